@@ -5,15 +5,15 @@ export const counting: ReadonlyArray<Row> = [
   {
     name: "command-counts-whenever-it-comes",
     file: "raft/ledger.ts",
-    find: "undefined && number === session.next",
-    replace: "undefined",
+    find: "if (session?.next !== number) return false",
+    replace: "if (session === undefined) return false",
     removes: "lets a number of a session count once, and only in its turn"
   },
   {
     name: "withdrawn-commands-count",
     file: "raft/ledger.ts",
-    find: "if (counts || isGivenUp)",
-    replace: "if (counts)",
+    find: "    session.next = number + 1\n",
+    replace: "",
     removes: "takes the numbers of withdrawn commands out of the session"
   },
   {
@@ -54,8 +54,8 @@ export const counting: ReadonlyArray<Row> = [
   {
     name: "late-withdrawal-lets-commands-count-again",
     file: "raft/ledger.ts",
-    find: "isWithdrawn === true && number >= session.next",
-    replace: "isWithdrawn === true",
+    find: "session === undefined || number < session.next",
+    replace: "session === undefined",
     removes: "ignores a withdrawal of numbers that have counted"
   },
   {

@@ -136,8 +136,8 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "state-that-no-snapshot-holds",
     file: "raft/settled.ts",
-    find: "return fault === undefined ?",
-    replace: `return fault !== "" ?`,
+    find: "this.fault = this.#checks.checkState(",
+    replace: "this.#checks.checkState(",
     removes: "refuses a state that would not come back from a snapshot",
     test: "packages/raft/test/fidelity.test.ts"
   },

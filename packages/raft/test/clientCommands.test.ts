@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
-import * as CommandQueue from "../src/internal/remote/commandQueue.ts"
 import * as Exchange from "../src/internal/remote/exchange.ts"
+import { makeCommands } from "./ClientQueues.ts"
 
 /** A client of members that say what became of a command. Returns the outcome, and who was asked. */
 const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string, object>>) {
@@ -16,7 +16,7 @@ const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string,
         return JSON.stringify({ outcomes: [members[member]], session: 3, seen: 9, leader: "n1" })
       })
   })
-  const ask = yield* CommandQueue.make({ exchange, requestTimeout: 5000 })
+  const ask = yield* makeCommands({ exchange, requestTimeout: 5000 })
   return { outcome: yield* Effect.exit(ask(["app/Counter", "Add", {}])), asked }
 })
 

@@ -3,9 +3,9 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Exit, type Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { type Outcome, readRequest, type RunCommands, write } from "../src/internal/remote/clientMessages.ts"
-import * as CommandQueue from "../src/internal/remote/commandQueue.ts"
 import * as Exchange from "../src/internal/remote/exchange.ts"
 import { Chance } from "./Chance.ts"
+import { makeCommands } from "./ClientQueues.ts"
 import * as Seeds from "./Seeds.ts"
 
 /** What the members of a cluster know of the sessions of clients. */
@@ -98,7 +98,7 @@ const run = Effect.fnUntraced(function*(seed: number) {
   const chance = new Chance(seed)
   const ledger = new Ledger(chance)
   const exchange = Exchange.make(endpointsOf(ledger, chance))
-  const ask = yield* CommandQueue.make({ exchange, requestTimeout: 300 })
+  const ask = yield* makeCommands({ exchange, requestTimeout: 300 })
   const callers: Array<Caller> = []
   for (let number = 0; number < 100; number++) {
     callers.push(yield* Effect.forkChild(ask(["app/Counter", "Add", number]), { startImmediately: true }))

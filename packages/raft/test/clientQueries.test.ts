@@ -9,8 +9,8 @@ import * as Deadlines from "../src/internal/remote/deadlines.ts"
 import * as Exchange from "../src/internal/remote/exchange.ts"
 import * as Operations from "../src/internal/remote/payloads.ts"
 import * as Queries from "../src/internal/remote/queries.ts"
-import * as QueryQueue from "../src/internal/remote/queryQueue.ts"
 import * as Registry from "../src/internal/service/registry.ts"
+import { makeQueries } from "./ClientQueues.ts"
 
 /** A client of one member, which answers each query with its payload after 10 ms. It answers only so many at once. */
 const start = Effect.fnUntraced(function*(atOnce: number) {
@@ -31,7 +31,7 @@ const start = Effect.fnUntraced(function*(atOnce: number) {
         }).pipe(Effect.delay(10))
       })
   }
-  const ask = yield* QueryQueue.make({ exchange: Exchange.make(endpoints), requestTimeout: 5000 })
+  const ask = yield* makeQueries({ exchange: Exchange.make(endpoints), requestTimeout: 5000 })
   const sizes = () => requests.splice(0).map(({ more = [] }) => 1 + more.length)
   return {
     ask: (payload: number, options = {}) => ask(["app/Counter", "Total", payload], options),
@@ -97,7 +97,7 @@ describe("queries of a client outside of the cluster", () => {
             return Effect.delay(Effect.succeed(silent), limit)
           })
       }
-      const ask = yield* QueryQueue.make({ exchange: Exchange.make(endpoints), requestTimeout: 5000 })
+      const ask = yield* makeQueries({ exchange: Exchange.make(endpoints), requestTimeout: 5000 })
       const asked = yield* Effect.forkChild(Effect.flip(ask(["app/Counter", "Total", 1], {})), {
         startImmediately: true
       })

@@ -4,10 +4,9 @@ import { Clock, Effect, Exit, Fiber } from "effect"
 import { Busy, NotLeader } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
 import { type Call, readRequest, type Request, type Response, write } from "../src/internal/remote/clientMessages.ts"
-import * as CommandQueue from "../src/internal/remote/commandQueue.ts"
 import * as Exchange from "../src/internal/remote/exchange.ts"
 import * as Poll from "../src/internal/remote/poll.ts"
-import * as QueryQueue from "../src/internal/remote/queryQueue.ts"
+import { makeCommands, makeQueries } from "./ClientQueues.ts"
 
 const callsOf = (request: Request): ReadonlyArray<Call> => {
   if ("do" in request) return request.do
@@ -42,8 +41,8 @@ const make = Effect.fnUntraced(function*(answer: Answer) {
         return write({ seen: 1, ...("any" in request ? { any } : told) })
       })
   })
-  const command = yield* CommandQueue.make({ exchange, requestTimeout: 5000 })
-  const query = yield* QueryQueue.make({ exchange, requestTimeout: 5000 })
+  const command = yield* makeCommands({ exchange, requestTimeout: 5000 })
+  const query = yield* makeQueries({ exchange, requestTimeout: 5000 })
   const poll = yield* Poll.make(exchange)
   const run = {
     command: (payload: unknown) => command(["s", "C", payload]),

@@ -9,9 +9,9 @@ import {
   type RunCommands,
   write
 } from "../src/internal/remote/clientMessages.ts"
-import * as CommandQueue from "../src/internal/remote/commandQueue.ts"
 import * as Exchange from "../src/internal/remote/exchange.ts"
 import type { Fate } from "../src/internal/sessions/fate.ts"
+import { makeCommands } from "./ClientQueues.ts"
 
 /** A client's commands, and the answers that it gets, one after the other. */
 const make = Effect.fnUntraced(function*(
@@ -48,7 +48,7 @@ const make = Effect.fnUntraced(function*(
     restorations: () => restorations,
     unreachable: () => undefined
   }
-  const ask = yield* CommandQueue.make({ exchange, requestTimeout: 1000 })
+  const ask = yield* makeCommands({ exchange, requestTimeout: 1000 })
   const add = (amount: number) => Effect.forkChild(ask(["app/Counter", "Add", { amount }]), { startImmediately: true })
   return { add, asked }
 })
@@ -192,7 +192,7 @@ const start = Effect.fnUntraced(function*(
         return "unreachable" in told ? told : write({ origin: 7, seen: 1, ...told })
       })
   })
-  const ask = yield* CommandQueue.make({ exchange, requestTimeout })
+  const ask = yield* makeCommands({ exchange, requestTimeout })
   return { add: Effect.forkChild(ask(["app/Counter", "Add", {}]), { startImmediately: true }), asked }
 })
 

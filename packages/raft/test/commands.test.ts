@@ -26,7 +26,7 @@ const answer = Effect.fnUntraced(function*(outcome: Outcome | Busy, speaks?: num
   }
   const options: Commands.Options = {
     deadlines: yield* Deadlines.make,
-    door: { refusalOf: () => outcome instanceof Busy ? outcome : undefined },
+    door: { isOpenFor: () => false, refusalOf: () => outcome instanceof Busy ? outcome : undefined },
     sessions: { submit },
     wake: () => {},
     applied: () => 1,

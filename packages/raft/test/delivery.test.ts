@@ -50,8 +50,10 @@ class Node {
     const { commands, sent } = read(entriesOf(log.slice(this.done, to), this.done + 1), this.ledger, false)
     this.done = to
     for (const { payload } of commands.toArray()) this.counted.push(textOf(payload))
-    for (const { numbered: { number, session }, place } of sent) {
-      this.delivery?.applied(session, number, Exit.succeed(textOf(commands.get(place).payload)))
+    for (const { count, number, place, session } of sent) {
+      for (let each = 0; each < count; each++) {
+        this.delivery?.applied(session, number + each, Exit.succeed(textOf(commands.get(place + each).payload)))
+      }
     }
     this.delivery?.release()
   }

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
-import { decode, type Marks, rowOf, split, stamp } from "../src/internal/sessions/markedEntry.ts"
+import { decode, type Marks, rowOf, split, stamp, Writer } from "../src/internal/sessions/markedEntry.ts"
 import { Chance } from "./Chance.ts"
 
 const numbers = [0, 1, 127, 128, 16_383, 16_384, 2 ** 32, Number.MAX_SAFE_INTEGER]
@@ -30,6 +30,15 @@ describe("an entry with marks", () => {
       assert.strictEqual(bytes[0], Entries.Kind.marked)
       assert.deepStrictEqual(decode(bytes.subarray(1)), marks)
     }
+  })
+
+  it("has the same bytes if its command is still a text", () => {
+    const writer = new Writer(1)
+    const texts = ["", "a", "ä€😀", "x".repeat(32), "€".repeat(33), "€".repeat(500)]
+    const numbered = { session: 1, number: 300 }
+    for (const command of texts) writer.add({ numbered, command })
+    const expected = texts.map((text) => rowOf({ numbered, command: new TextEncoder().encode(text) }).bytes)
+    assert.deepStrictEqual(split(writer.rows), expected)
   })
 
   it("that was changed anywhere is refused, or is what its bytes say and nothing else", () => {

@@ -39,6 +39,15 @@ describe("payloads of numbers and booleans", () => {
     }
   })
 
+  it("that a client has sent come into the log with the values of their JSON", () => {
+    for (let seed = 1; seed <= 300; seed++) {
+      const { payload, schema } = random(seed)
+      const codecs = Codecs.make({ state: Schema.Int, commands: { Add: { payload: schema } } })
+      const json = JSON.parse(JSON.stringify(Object.fromEntries(Object.entries(payload).toReversed())))
+      assert.deepStrictEqual(JSON.parse(codecs.writeAccepted("Add", json)), ["Add", json])
+    }
+  })
+
   it("are read from damaged texts as JSON reads them, or not at all", () => {
     for (let seed = 1; seed <= 1000; seed++) {
       const { chance, payload, pick, schema } = random(seed)

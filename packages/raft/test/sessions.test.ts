@@ -26,7 +26,7 @@ const make = () => {
   /** The log has this command, and the state machine applies it. */
   const apply = (number: number) => {
     ledger.admit(number + 1, { numbered: { session: 1, number }, command })
-    sessions.applied({ session: 1, number }, Exit.succeed(number))
+    sessions.applied({ session: 1, number, index: 1 }, [number])
     sessions.release(false)
   }
   return { apply, ledger, sent, sessions, submit }
@@ -59,7 +59,7 @@ describe("a member", () => {
     sessions.flush(0, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 2, first: 1, last: 1 })
     ledger.admit(3, { numbered: { session: 2, number: 1 }, command })
-    sessions.applied({ session: 2, number: 1 }, Exit.succeed("done"))
+    sessions.applied({ session: 2, number: 1, index: 1 }, ["done"])
     assert.deepStrictEqual(told, [Exit.succeed("done")])
   })
 
@@ -71,12 +71,12 @@ describe("a member", () => {
     sessions.flush(0, target)
     ledger.admit(2, { key: own })
     ledger.admit(3, { numbered: { session: 2, number: 1 }, command })
-    sessions.applied({ session: 2, number: 1 }, Exit.succeed("done"))
+    sessions.applied({ session: 2, number: 1, index: 1 }, ["done"])
     sessions.release(false)
     sessions.flush(1, target)
     assert.deepStrictEqual(told, [Exit.succeed("done")])
     ledger.admit(4, { numbered: { session: 2, number: 2 }, command })
-    sessions.applied({ session: 2, number: 2 }, Exit.succeed("as well"))
+    sessions.applied({ session: 2, number: 2, index: 1 }, ["as well"])
     sessions.release(false)
     assert.deepStrictEqual(told, [Exit.succeed("done"), Exit.succeed("as well")])
   })
@@ -190,7 +190,7 @@ describe("a member", () => {
     push()
     sessions.flush(0, target)
     ledger.admit(2, { numbered: { session: 1, number: 1 }, command })
-    sessions.applied({ session: 1, number: 1 }, Exit.succeed(1))
+    sessions.applied({ session: 1, number: 1, index: 1 }, [1])
     sessions.release(false)
     // Meanwhile this node leads, and sends nothing. Many others send something.
     sessions.flush(1, target)
@@ -203,7 +203,7 @@ describe("a member", () => {
     sessions.release(false)
     sessions.flush(3, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 9, first: 1 })
-    sessions.applied({ session: 9, number: 1 }, Exit.succeed(2))
+    sessions.applied({ session: 9, number: 1, index: 1 }, [2])
     assert.deepStrictEqual(told, [Exit.succeed(1), Exit.succeed(2)])
   })
 
@@ -301,7 +301,7 @@ describe("a member", () => {
           () => giveUp?.()
         )
         ledger.admit(number + 1, { numbered: { session: 1, number }, command })
-        sessions.applied({ session: 1, number }, Exit.succeed(number))
+        sessions.applied({ session: 1, number, index: 1 }, [number])
         assert.isTrue(sessions.isIdle)
       }
     }
@@ -354,7 +354,7 @@ describe("a member", () => {
     for (let client = 2; client <= 71; client++) {
       ledger.admit(client, { key: keyOf(client) })
       ledger.admit(100 + client, { numbered: { session: client, number: 1 }, command })
-      sessions.applied({ session: client, number: 1 }, Exit.succeed(report))
+      sessions.applied({ session: client, number: 1, index: 1 }, [report])
     }
     const told: Array<Outcome> = []
     for (const client of [2, 8, 9, 71]) submit({ key: keyOf(client), session: client, first: 1 }, told)
@@ -374,7 +374,7 @@ describe("a member", () => {
     const node = Uint8Array.of(0, 2, 3, 4, 5, 6, 7, 8)
     ledger.admit(2, { key: node })
     ledger.admit(3, { numbered: { session: 2, number: 1 }, command })
-    sessions.applied({ session: 2, number: 1 }, Exit.succeed(1))
+    sessions.applied({ session: 2, number: 1, index: 1 }, [1])
     const told: Array<Outcome> = []
     submit({ key: node, session: 2, first: 1 }, told)
     assert.deepStrictEqual(told, [undefined])
@@ -394,7 +394,7 @@ describe("a member", () => {
     const keyOf = (client: number) => Uint8Array.of(1, 0, 0, 0, 0, 0, client >> 8, client & 255)
     const apply = (client: number, number: number) => {
       ledger.admit(1000, { numbered: { session: client, number }, command })
-      sessions.applied({ session: client, number }, Exit.succeed(number))
+      sessions.applied({ session: client, number, index: 1 }, [number])
     }
     for (let client = 1; client <= 100; client++) {
       ledger.admit(client, { key: keyOf(client) })

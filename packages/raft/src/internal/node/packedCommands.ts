@@ -20,16 +20,18 @@ export class PackedCommands {
   readonly bytes: Uint8Array
   /** For each command: where its payload begins and ends, its index, its term and its time. */
   private readonly numbers: Array<number>
+  private count = 0
 
-  constructor(bytes: Uint8Array, numbers: Array<number> = []) {
+  /** `room` says how many commands there will be at most. Quicker: a list that grows is copied again and again. */
+  constructor(bytes: Uint8Array, room: number) {
     this.bytes = bytes
-    this.numbers = numbers
+    this.numbers = Array<number>(width * room)
   }
 
   /** Copies the payloads, with a byte between them, as in the log. */
   static of(commands: ReadonlyArray<Command>): PackedCommands {
     const bytes = new Uint8Array(commands.reduce((sum, { payload }) => sum + payload.length + 1, 0))
-    const packed = new PackedCommands(bytes)
+    const packed = new PackedCommands(bytes, commands.length)
     let start = 0
     for (const { now = 0, payload, position: { index, term } } of commands) {
       bytes.set(payload, start)
@@ -41,11 +43,17 @@ export class PackedCommands {
 
   /** Adds a command whose payload stands in the bytes from `start` to `end`, behind that of the command before. */
   add(start: number, end: number, index: Index, term: Term, now: number): void {
-    this.numbers.push(start, end, index, term, now)
+    const { numbers } = this
+    const at = width * this.count++
+    numbers[at] = start
+    numbers[at + 1] = end
+    numbers[at + 2] = index
+    numbers[at + 3] = term
+    numbers[at + 4] = now
   }
 
   get length(): number {
-    return this.numbers.length / width
+    return this.count
   }
 
   startOf(place: number): number {
@@ -80,7 +88,11 @@ export class PackedCommands {
 
   /** The commands from one place up to another one. */
   slice(from: number, to: number): PackedCommands {
-    return new PackedCommands(this.bytes, this.numbers.slice(width * from, width * to))
+    const part = new PackedCommands(this.bytes, to - from)
+    for (let place = from; place < to; place++) {
+      part.add(this.startOf(place), this.endOf(place), this.indexOf(place), this.termOf(place), this.nowOf(place))
+    }
+    return part
   }
 
   /**

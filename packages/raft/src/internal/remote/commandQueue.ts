@@ -26,16 +26,13 @@ export interface Options {
   readonly requestTimeout: number
 }
 
-/**
- * Stands for a command that nobody waits for any more, and that still has its number. No member of any release has it,
- * so members withdraw the number. A caller may have heard that the command did not happen.
- */
-const withdrawn: Call = ["", "", null]
-
 const closed = Exit.fail(new NotLeader({ leader: undefined }))
 
 /** Whether a member may know the command by its place in the queue. */
 const hasNumber = ({ fate }: Callers.Caller): boolean => fate !== "DidNotHappen"
+
+/** Whether the command keeps its place in the queue. */
+const isWanted = (caller: Callers.Caller): boolean => hasNumber(caller) || Callers.isWaiting(caller)
 
 /** What a member says of a command. `refusal` is what became of it if this member refuses it. */
 const fateIn = (outcome: Outcome, refusal: Fate): Fate => {
@@ -76,14 +73,13 @@ class CommandQueue {
   }
 
   /** Adds a command behind all others. */
-  readonly ask = (call: Call, read?: Callers.Read): Callers.Result =>
-    Effect.callback((resume) => {
-      if (this.isClosed) return resume(closed)
-      const caller = this.callers.add(call, resume, read)
-      if (caller === undefined) return
-      this.queue.push(caller)
-      this.news.openUnsafe()
-    })
+  readonly add = (call: Call, resume: Callers.Resume, read?: Callers.Read): void => {
+    if (this.isClosed) return resume(closed)
+    const caller = this.callers.add(call, resume, read)
+    if (caller === undefined) return
+    this.queue.push(caller)
+    this.news.openUnsafe()
+  }
 
   /** Fails the callers that still wait, because the client ends. */
   close(): void {
@@ -118,12 +114,13 @@ class CommandQueue {
       gone++
     }
     this.first += gone
-    this.queue = this.queue.filter((each, place) => place >= gone && (hasNumber(each) || Callers.isWaiting(each)))
+    this.queue = this.queue.slice(gone)
+    if (!this.queue.every(isWanted)) this.queue = this.queue.filter(isWanted)
   }
 
   private request(batch: ReadonlyArray<Callers.Caller>): RunCommands {
     const { exchange, first, key, session } = this
-    const calls = batch.map((caller) => Callers.isWaiting(caller) ? caller.call : withdrawn)
+    const calls = batch.map(({ call }) => call)
     const isInDoubt = exchange.refusal !== "DidNotHappen" || batch.some(hasNumber)
     return {
       do: calls,
@@ -155,7 +152,7 @@ class CommandQueue {
     const { before, ...tracking } = Callers.tracking(batch)
     const without = batch.find(Callers.isWaiting)?.without
     // A command must not count once its caller was told that it did not happen.
-    const mayLeave = () => batch.every((each) => hasNumber(each) || Callers.isWaiting(each))
+    const mayLeave = () => batch.every(isWanted)
     const options = { attempts: this.attempts, without, mayLeave, ...tracking }
     const begin = this.callers.now
     return Effect.flatMap(this.exchange.ask(this.request(batch), patience, options), (told) => {
@@ -220,5 +217,5 @@ export const make = Effect.fnUntraced(function*({ exchange, requestTimeout }: Op
   )
   yield* Effect.forkScoped(Effect.forever(queue.turn, { disableYield: true }), { startImmediately: true })
   yield* Effect.addFinalizer(() => Effect.sync(() => queue.close()))
-  return queue.ask
+  return queue.add
 })

@@ -54,17 +54,18 @@ class QueryQueue {
     this.run = run
   }
 
-  /** If the answer of one member does not fit, the client asks another one, which may run another release. */
-  readonly ask = (call: Call, options: Options, read?: Callers.Read): Callers.Result =>
-    Effect.callback((resume) => {
-      if (this.isClosed) return resume(Callers.unknown)
-      const caller = this.callers.add(call, resume, read)
-      if (caller === undefined) return
-      const group = this.groupOf(options)
-      group.waiting.push(caller)
-      this.send(group)
-      return Effect.sync(() => this.callers.giveUp(caller))
-    })
+  /**
+   * Adds a query, and returns the effect that gives it up. If the answer of one member does not fit, the client asks
+   * another one, which may run another release.
+   */
+  readonly add = (call: Call, options: Options, resume: Callers.Resume, read?: Callers.Read) => {
+    const caller = this.isClosed ? void resume(Callers.unknown) : this.callers.add(call, resume, read)
+    if (caller === undefined) return undefined
+    const group = this.groupOf(options)
+    group.waiting.push(caller)
+    this.send(group)
+    return Effect.sync(() => this.callers.giveUp(caller))
+  }
 
   /** The client ends, and nobody asks the members any more. */
   close(): void {
@@ -160,5 +161,5 @@ export const make = Effect.fnUntraced(function*({ exchange, requestTimeout }: Se
   const run = yield* FiberSet.makeRuntime<never, void, never>()
   const queue = new QueryQueue(exchange, yield* Callers.make(exchange, requestTimeout), run)
   yield* Effect.addFinalizer(() => Effect.sync(() => queue.close()))
-  return queue.ask
+  return queue.add
 })

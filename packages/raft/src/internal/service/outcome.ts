@@ -3,8 +3,11 @@ import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
 
-/** The new state and the reply, or an error of the command's own. */
-export type Outcome = readonly [state: unknown, reply: unknown] | Result.Result<never, unknown>
+/** The new state and the reply. */
+type Pair = readonly [state: unknown, reply: unknown]
+
+/** That, or an error of the command's own. */
+export type Outcome = Pair | Result.Result<never, unknown>
 
 /**
  * Handles the rejection of a promise, because an unhandled one ends the process, on every node. Throws if nobody may
@@ -14,16 +17,23 @@ export const silence = (value: unknown): void => {
   if (typeof value === "object" && Predicate.isPromise(value)) value.catch(() => {})
 }
 
-/** Returns the outcome of the command `tag`. Throws an error that says what to return instead if it is none. */
-export const check = (nameOf: (tag: string) => string, tag: string, outcome: unknown): Outcome => {
-  if (Array.isArray(outcome)) {
-    const [state, reply]: ReadonlyArray<unknown> = outcome
-    silence(reply)
-    return [state, reply]
-  }
-  if (Result.isResult(outcome) && Result.isFailure(outcome)) return Result.fail(outcome.failure)
+export const isPair = (outcome: unknown): outcome is Pair => Array.isArray(outcome)
+
+/** Throws if nobody may look at the reply. */
+export const replyOf = (outcome: Pair): unknown => {
+  const reply = outcome[1]
+  silence(reply)
+  return reply
+}
+
+/**
+ * Returns the error of the command `name`, whose outcome is no pair. If it is no error either, throws what to return
+ * instead.
+ */
+export const errorOf = (name: string, outcome: unknown): unknown => {
+  if (Result.isResult(outcome) && Result.isFailure(outcome)) return outcome.failure
   silence(outcome)
-  throw new TypeError(`${nameOf(tag)} returned ${describe(outcome)}`)
+  throw new TypeError(`${name} returned ${describe(outcome)}`)
 }
 
 const describe = (outcome: unknown): string => {

@@ -7,10 +7,9 @@
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Result from "effect/Result"
 import type { Codecs } from "./codecs.ts"
 import { isExhaustion } from "./exhaustion.ts"
-import { accept } from "./settled.ts"
+import { Gate } from "./settled.ts"
 
 export interface Options {
   /** The name of the service. */
@@ -26,6 +25,7 @@ const never = Number.POSITIVE_INFINITY
 
 export class TimedChanges {
   private readonly options: Options
+  private readonly gate: Gate
   /** What the log has already. A mistake shows again and again. */
   private readonly told = new Set<string>()
   /** The newest state that `due` was asked about, and its answer. Each state is asked about several times. */
@@ -33,6 +33,7 @@ export class TimedChanges {
 
   constructor(options: Options) {
     this.options = options
+    this.gate = new Gate(options.codecs)
   }
 
   /** Returns when the state next changes by itself. */
@@ -57,21 +58,16 @@ export class TimedChanges {
 
   /** Returns the state that holds from `now` on. */
   change(state: unknown, now: number): unknown {
-    const { codecs, onDue } = this.options
+    const { gate, options: { onDue } } = this
     if (onDue === undefined) return state
     try {
-      const after = onDue(state, now)
-      let invalid: string | undefined
-      const accepted = accept(codecs, state, after, (why) => {
-        invalid = why
-      })
-      if (Result.isSuccess(accepted)) {
-        if (invalid !== undefined) {
-          this.tell("onDue", `returned a state that fails a check: ${invalid}. It is kept as it is`)
-        }
-        return accepted.success
+      const accepted = gate.accept(state, onDue(state, now))
+      if (gate.fault !== undefined) {
+        this.tell("onDue", `returned a state that a snapshot cannot hold: ${gate.fault}. The state stays as it was`)
+      } else if (gate.invalid !== undefined) {
+        this.tell("onDue", `returned a state that fails a check: ${gate.invalid}. It is kept as it is`)
       }
-      this.tell("onDue", `returned a state that a snapshot cannot hold: ${accepted.failure}. The state stays as it was`)
+      return accepted
     } catch (defect) {
       this.tell("onDue", "threw; the state stays as it was", defect)
     }

@@ -3,20 +3,22 @@ import type { Index } from "../../engine/data/LogPosition.ts"
 import { type Entries, Kind } from "../../Entries.ts"
 import { PackedCommands } from "../node/packedCommands.ts"
 import type { Ledger } from "./ledger.ts"
-import { find, type Numbered } from "./markedEntry.ts"
+import { find, findNumbered, type Numbered } from "./markedEntry.ts"
 
-/** The number by which the sender of a command recognizes the reply. */
-export interface Sent {
-  /** The place of the command among those of its batch. */
+/** Commands of one session that stand side by side in the log. Their numbers follow each other, from `number` on. */
+export interface Series extends Numbered {
+  /** The entry of the first one, and its place among the commands of its batch. */
+  readonly index: Index
   readonly place: number
-  readonly numbered: Numbered
+  count: number
 }
 
 export interface Piece {
   /** The last entry that was read. */
   readonly last: Index
   readonly commands: PackedCommands
-  readonly sent: ReadonlyArray<Sent>
+  /** The commands that have numbers. By these, their senders recognize the replies. */
+  readonly sent: ReadonlyArray<Series>
 }
 
 /** Commands that the state machine has applied, with one reply for each. */
@@ -32,19 +34,28 @@ export interface Answered extends Omit<Piece, "last"> {
  * none behind it.
  */
 export const read = ({ bytes, ends, first, runs }: Entries, ledger: Ledger, stopsAtChanges: boolean): Piece => {
-  const commands = new PackedCommands(bytes)
-  const sent: Array<Sent> = []
+  const commands = new PackedCommands(bytes, ends.length)
+  const sent: Array<Series> = []
+  /** The newest series. */
+  let series: Series | undefined
   let { now } = ledger
   let index = first
   let start = 0
   let run = 0
-  // Every node does this for every command, so a plain one needs no object.
+  // Every node does this for every command, so most of them need no object.
   for (const end of ends) {
-    while ((runs[run + 1]?.start ?? Number.POSITIVE_INFINITY) <= index) run++
+    while (run + 1 < runs.length && (runs[run + 1]?.start ?? 0) <= index) run++
     const term = runs[run]?.term ?? 0
     const kind = bytes[start]
+    const next = kind === Kind.marked && series !== undefined && series.index + series.count === index
+      ? findNumbered(bytes, start + 1, end, series.session, series.number + series.count)
+      : undefined
     if (kind === Kind.command) {
       commands.add(start + 1, end, index, term, now)
+    } else if (series !== undefined && next !== undefined) {
+      // The number before it has counted, so this one does.
+      ledger.count(index, series.session, series.number + series.count++)
+      commands.add(next, end, index, term, now)
     } else if (kind === Kind.marked) {
       const marks = find(bytes, start + 1, end)
       if (marks === undefined) throw new Error(`the marks of entry ${index} are damaged`)
@@ -53,7 +64,10 @@ export const read = ({ bytes, ends, first, runs }: Entries, ledger: Ledger, stop
       const counts = ledger.admit(index, marks)
       now = ledger.now
       if (counts && marks.start !== undefined) {
-        if (marks.numbered !== undefined) sent.push({ place: commands.length, numbered: marks.numbered })
+        const { numbered } = marks
+        series = numbered &&
+          { session: numbered.session, number: numbered.number, index, place: commands.length, count: 1 }
+        if (series !== undefined) sent.push(series)
         commands.add(marks.start, end, index, term, now)
       }
     } else if (kind === undefined || kind > Kind.marked) {

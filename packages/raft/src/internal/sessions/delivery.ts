@@ -15,19 +15,22 @@ import { hasRoom, type Limits } from "../node/batch.ts"
 import { GrowingPause } from "../node/growingPause.ts"
 import type { Commands, ForwardingMessage, LeaderAnswer } from "./forwardingMessages.ts"
 import type { Ledger } from "./ledger.ts"
-import { Writer } from "./markedEntry.ts"
+import { mostBytesOf, Writer } from "./markedEntry.ts"
 import * as SessionKey from "./sessionKey.ts"
 
 /**
  * Gets the reply of the state machine and the place of the command in the log, or the reason why there is none: `Busy`
- * if the number of the command was withdrawn.
+ * if the number of the command was withdrawn. The commands of a request share one receiver, so it also gets the `place`
+ * of each.
  */
-export type Receiver = (exit: Exit.Exit<unknown, Busy | Unknown>, index?: Index) => void
+export type Receiver = (exit: Exit.Exit<unknown, Busy | Unknown>, index?: Index, place?: number) => void
 
 /** A command for the leader. */
 export interface ForwardedCommand {
   /** Undefined if the receiver only wants to know whether the number has counted, and it must not count any more. */
-  readonly payload: Uint8Array | undefined
+  readonly payload: Uint8Array | string | undefined
+  /** Its place among the commands with which it has come. */
+  readonly place?: number
   receiver: Receiver | undefined
   /** Some log may hold it. */
   isSent: boolean
@@ -66,6 +69,9 @@ export interface Options {
 
 /** The time for an answer doubles so often at most. */
 const longestRow = 5
+
+/** About how many bytes a short command has with its marks. */
+const usualBytes = 64
 
 export class Delivery {
   private readonly options: Options
@@ -224,7 +230,7 @@ export class Delivery {
     const receiver = command?.receiver
     if (command === undefined || receiver === undefined) return
     command.receiver = undefined
-    receiver(exit, index)
+    receiver(exit, index, command.place)
   }
 
   private turnTo(target: Target | undefined): void {
@@ -277,21 +283,20 @@ export class Delivery {
   private nextMessage(): Commands | undefined {
     const { limits, session } = this
     if (session === undefined) return undefined
-    const entries = new Writer()
+    const entries = new Writer(usualBytes * Math.min(limits.count, this.commands.length))
     let last = 0
     const first = this.next
     for (let place = Math.max(0, first - this.first); place < this.commands.length; place++) {
       const command = this.commands[place]
-      if (command === undefined || !hasRoom(limits, entries.count, entries.size, command.payload?.length ?? 0)) break
+      const payload = command?.payload
+      if (command === undefined || !hasRoom(limits, entries.count, entries.size, mostBytesOf(payload))) break
       const number = this.first + place
       if (command.receiver === undefined) continue
       if (number - 1 > Math.max(last, first - 1)) {
         entries.add({ numbered: { session, number: number - 1 }, isWithdrawn: true })
       }
       const numbered = { session, number }
-      entries.add(
-        command.payload === undefined ? { numbered, isWithdrawn: true } : { numbered, command: command.payload }
-      )
+      entries.add(payload === undefined ? { numbered, isWithdrawn: true } : { numbered, command: payload })
       last = number
     }
     if (last === 0) return undefined

@@ -4,8 +4,9 @@
  * A member keeps a limited number of them: of one session, and in all. It first lets go of those of the session that
  * was quiet for longest.
  */
-import * as Exit from "effect/Exit"
+import type * as Exit from "effect/Exit"
 import type { Index } from "../../engine/data/LogPosition.ts"
+import { ofReply } from "./commandExit.ts"
 import { weightOf } from "./weight.ts"
 
 const leastOfSession = 256
@@ -15,38 +16,47 @@ const part = 64
 /** A client fetches the replies to one request in parts, and must find the last ones here. */
 const maxBytes = 64 * 1024 * 1024
 
+/** The replies of one session, in the order of their numbers. Quicker than an object for each. */
 interface Kept {
-  readonly number: number
-  readonly reply: Exit.Exit<unknown>
-  readonly bytes: number
+  readonly numbers: Array<number>
+  readonly replies: Array<unknown>
+  readonly weights: Array<number>
 }
 
 export class KeptReplies {
-  /** By session, in the order of their numbers. The session that was used last comes last. */
-  private readonly replies = new Map<Index, Array<Kept>>()
+  /** The session that was used last comes last. */
+  private readonly sessions = new Map<Index, Kept>()
   private newest: Index | undefined
   private count = 0
   private bytes = 0
 
   find(session: Index, number: number): Exit.Exit<unknown> | undefined {
-    return this.replies.get(session)?.find((kept) => kept.number === number)?.reply
+    const kept = this.sessions.get(session)
+    const place = kept?.numbers.indexOf(number) ?? -1
+    return place < 0 ? undefined : ofReply(kept?.replies[place])
   }
 
   /** Calls `tell` with each reply of a session. */
   each(session: Index, tell: (number: number, reply: Exit.Exit<unknown>) => void): void {
-    for (const { number, reply } of this.replies.get(session) ?? []) tell(number, reply)
+    const kept = this.sessions.get(session)
+    kept?.numbers.forEach((number, place) => tell(number, ofReply(kept.replies[place])))
   }
 
-  /** Keeps the reply to the newest command of a session. */
-  keep(session: Index, number: number, reply: Exit.Exit<unknown>): void {
-    const ofSession = this.ofNewest(session)
-    const bytes = Exit.isSuccess(reply) ? weightOf(reply.value) : 0
-    ofSession.push({ number, reply, bytes })
-    this.count++
-    this.bytes += bytes
-    if (ofSession.length >= leastOfSession + part) this.drop(session, ofSession, part)
+  /** Keeps the replies to the newest commands of a session. Their numbers follow each other, from `first` on. */
+  keep(session: Index, first: number, replies: ReadonlyArray<unknown>): void {
+    const kept = this.ofNewest(session)
+    replies.forEach((reply, place) => {
+      const weight = weightOf(reply)
+      kept.numbers.push(first + place)
+      kept.replies.push(reply)
+      kept.weights.push(weight)
+      this.bytes += weight
+    })
+    this.count += replies.length
+    const excess = kept.numbers.length - leastOfSession
+    if (excess >= part) this.drop(session, kept, excess)
     while (this.count > maxReplies || this.bytes > maxBytes) {
-      const [oldest] = this.replies
+      const [oldest] = this.sessions
       if (oldest === undefined) return
       // Large replies go one by one, because a client may still fetch the last ones.
       this.drop(...oldest, this.count > maxReplies ? part : 1)
@@ -55,29 +65,29 @@ export class KeptReplies {
 
   /** The client has the replies before this number, or no longer waits for them. */
   forgetBefore(session: Index, first: number): void {
-    const ofSession = this.replies.get(session)
-    if (ofSession === undefined) return
-    const place = ofSession.findIndex(({ number }) => number >= first)
-    this.drop(session, ofSession, place < 0 ? ofSession.length : place)
+    const kept = this.sessions.get(session)
+    if (kept === undefined) return
+    const place = kept.numbers.findIndex((number) => number >= first)
+    this.drop(session, kept, place < 0 ? kept.numbers.length : place)
   }
 
   /** Returns the replies of a session, which is the one that was used last from now on. */
-  private ofNewest(session: Index): Array<Kept> {
-    const known = this.replies.get(session)
-    // Quicker: the commands of one request follow each other.
+  private ofNewest(session: Index): Kept {
+    const known = this.sessions.get(session)
+    // Quicker: a client often sends several requests in a row.
     if (known !== undefined && session === this.newest) return known
-    const ofSession = known ?? []
-    this.replies.delete(session)
-    this.replies.set(session, ofSession)
+    const kept = known ?? { numbers: [], replies: [], weights: [] }
+    this.sessions.delete(session)
+    this.sessions.set(session, kept)
     this.newest = session
-    return ofSession
+    return kept
   }
 
   /** Lets go of the first replies of a session. */
-  private drop(session: Index, ofSession: Array<Kept>, count: number): void {
-    const dropped = ofSession.splice(0, count)
-    for (const { bytes } of dropped) this.bytes -= bytes
-    this.count -= dropped.length
-    if (ofSession.length === 0) this.replies.delete(session)
+  private drop(session: Index, { numbers, replies, weights }: Kept, count: number): void {
+    replies.splice(0, count)
+    this.count -= numbers.splice(0, count).length
+    for (const weight of weights.splice(0, count)) this.bytes -= weight
+    if (numbers.length === 0) this.sessions.delete(session)
   }
 }

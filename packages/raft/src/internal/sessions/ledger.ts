@@ -11,7 +11,7 @@
  */
 import * as Schema from "effect/Schema"
 import type { Index } from "../../engine/data/LogPosition.ts"
-import type { Marks } from "./markedEntry.ts"
+import type { Marks, Numbered } from "./markedEntry.ts"
 import * as SessionKey from "./sessionKey.ts"
 import { Withdrawals } from "./withdrawals.ts"
 
@@ -80,15 +80,30 @@ export class Ledger {
     if (agreed !== undefined) this.agreements = agreed
     if (key !== undefined) this.open(index, SessionKey.toText(key))
     if (numbered === undefined) return true
-    const { number } = numbered
-    const session = this.sessions.get(numbered.session)
-    if (session === undefined) return false
-    session.used = index
-    const counts = isWithdrawn === undefined && number === session.next
-    const isGivenUp = isWithdrawn === true && number >= session.next
-    if (isGivenUp) this.withdrawals.add(numbered.session, session.next, number)
-    if (counts || isGivenUp) session.next = number + 1
-    return counts
+    if (isWithdrawn === undefined) return this.count(index, numbered.session, numbered.number)
+    this.withdraw(index, numbered)
+    return false
+  }
+
+  /** Does the same for a command with a number and no other marks. */
+  count(index: Index, name: Index, number: number): boolean {
+    const session = this.use(index, name)
+    if (session?.next !== number) return false
+    session.next++
+    return true
+  }
+
+  private withdraw(index: Index, { number, session: name }: Numbered): void {
+    const session = this.use(index, name)
+    if (session === undefined || number < session.next) return
+    this.withdrawals.add(name, session.next, number)
+    session.next = number + 1
+  }
+
+  private use(index: Index, name: Index): Session | undefined {
+    const session = this.sessions.get(name)
+    if (session !== undefined) session.used = index
+    return session
   }
 
   /** Whether no entry has changed the ledger yet. */

@@ -8,12 +8,12 @@
  *
  * The session of this node has one `Delivery`, and that of a client has one for each request that waits for an answer.
  */
-import type * as Exit from "effect/Exit"
 import type { Index, NodeId, Term } from "../../engine/data/LogPosition.ts"
+import { ofReply } from "./commandExit.ts"
+import type { Series } from "./countedCommands.ts"
 import { Delivery, type ForwardedCommand, type Options, type Receiver, type Target, withdrawn } from "./delivery.ts"
 import type { LeaderAnswer } from "./forwardingMessages.ts"
 import { KeptReplies } from "./keptReplies.ts"
-import type { Numbered } from "./markedEntry.ts"
 import * as SessionKey from "./sessionKey.ts"
 
 /** The commands of one request. Their numbers follow each other. */
@@ -24,7 +24,7 @@ export interface CommandRequest {
   /** The number of the first command. Earlier numbers that have not counted yet are withdrawn. */
   readonly first: number
   /** Undefined withdraws a number, for example because the payload of its command was invalid. */
-  readonly commands: ReadonlyArray<Uint8Array | undefined>
+  readonly commands: ReadonlyArray<ForwardedCommand["payload"]>
   /** Whether the client wants to know if a withdrawn number has counted before. */
   readonly isInDoubt?: boolean
   /** Called once the ledger has the session. */
@@ -98,11 +98,12 @@ export class Sessions {
     const next = known?.next ?? 1
     if (session !== undefined) this.replies.forgetBefore(session, first)
     const delivery = new Delivery(this.options, { key, session, next: Math.max(first, next) })
+    const receiver: Receiver = (exit, _, place = 0) => receive(place, exit)
     commands.forEach((command, place) => {
       const number = first + place
       if (command === undefined && !isInDoubt) return number >= next ? delivery.skip() : undefined
       if (number < next) return receive(place, this.outcomeOf(session ?? 0, number))
-      delivery.push({ payload: command, isSent: false, receiver: (exit) => receive(place, exit) })
+      delivery.push({ payload: command, place, isSent: false, receiver })
       if (command === undefined) this.inDoubt.add(delivery)
     })
     this.open.add(delivery)
@@ -156,13 +157,13 @@ export class Sessions {
     }
   }
 
-  /** The state machine has applied a command. */
-  applied({ number, session }: Numbered, reply: Exit.Exit<unknown>, index?: Index): void {
-    if (this.options.ledger.find(session)?.key.startsWith("00") !== true) this.replies.keep(session, number, reply)
+  /** The state machine has applied the commands of a series, and has a reply for each. */
+  applied({ index, number, session }: Omit<Series, "count" | "place">, replies: ReadonlyArray<unknown>): void {
+    if (this.options.ledger.find(session)?.key.startsWith("00") !== true) this.replies.keep(session, number, replies)
     for (const delivery of this.named.get(session) ?? []) {
       // The last reply ends the request, and `giveUp` removes it from all lists.
       this.changed.add(delivery)
-      delivery.applied(session, number, reply, index)
+      replies.forEach((reply, place) => delivery.applied(session, number + place, ofReply(reply), index + place))
     }
   }
 

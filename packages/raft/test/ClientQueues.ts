@@ -1,0 +1,19 @@
+/** The queues of a client, with functions that return effects. */
+import { Effect } from "effect"
+import type { Read } from "../src/internal/remote/callers.ts"
+import type { Call } from "../src/internal/remote/clientMessages.ts"
+import * as CommandQueue from "../src/internal/remote/commandQueue.ts"
+import * as QueryQueue from "../src/internal/remote/queryQueue.ts"
+
+export const makeCommands = (options: CommandQueue.Options) =>
+  Effect.map(
+    CommandQueue.make(options),
+    (add) => (call: Call, read?: Read) => Effect.callback<unknown, unknown>((resume) => add(call, resume, read))
+  )
+
+export const makeQueries = (settings: QueryQueue.Settings) =>
+  Effect.map(
+    QueryQueue.make(settings),
+    (add) => (call: Call, options: Parameters<typeof add>[1], read?: Read) =>
+      Effect.callback<unknown, unknown>((resume) => add(call, options, resume, read))
+  )
