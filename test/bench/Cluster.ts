@@ -8,6 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { freePorts } from "../freePorts.ts"
+import { type Entrant, patience } from "./Bursts.ts"
 import * as Program from "./Program.ts"
 
 /** The command that starts one node, given what all nodes are told. */
@@ -26,7 +27,8 @@ const stoppedBySignal = 130
 
 export class Cluster {
   readonly directories: ReadonlyArray<string>
-  readonly #ports: string
+  /** As the nodes are told them. */
+  readonly ports: string
   readonly #launch: Launch
   readonly #programs = new Map<string, Program.Program>()
   readonly #heard = new Set<(said: Said) => void>()
@@ -35,14 +37,14 @@ export class Cluster {
 
   constructor(folder: string, ports: string, launch: Launch) {
     this.directories = ids.map((id) => join(folder, id))
-    this.#ports = ports
+    this.ports = ports
     this.#launch = launch
   }
 
   start(id: string): void {
     const directory = this.directories[ids.indexOf(id)] ?? ""
     mkdirSync(directory, { recursive: true })
-    const program = Program.start(this.#launch([id, directory, this.#ports]), (text) => {
+    const program = Program.start(this.#launch([id, directory, this.ports]), (text) => {
       for (const listener of this.#heard) listener({ id, text })
     })
     this.#programs.set(id, program)
@@ -56,6 +58,24 @@ export class Cluster {
 
   startAll(): void {
     for (const id of ids) this.start(id)
+  }
+
+  /** Starts all nodes, and returns the one that says first that it is ready for orders: the leader. */
+  async startForOrders(): Promise<string> {
+    const ready = this.hear(1, patience)
+    this.startAll()
+    return (await ready)[0]?.id ?? ""
+  }
+
+  /** Sends a node an order, and returns its answer: see `Bursts.ts`. */
+  async ask(id: string, line: string): Promise<string> {
+    const said = this.hear(1, patience, (each) => each.id === id && each.text.includes("operations"))
+    this.#programs.get(id)?.child.stdin?.write(`${line}\n`)
+    return (await said)[0]?.text ?? ""
+  }
+
+  get processes(): ReadonlyArray<number> {
+    return ids.map((id) => this.processOf(id))
   }
 
   /** Gives a node no time to say anything. */
@@ -127,18 +147,17 @@ export const use = async <A>(launch: Launch, body: (cluster: Cluster) => Promise
   }
 }
 
+/** A new cluster whose callers are inside of its leader. */
+export const enter = <A>(launch: Launch, body: (entrant: Entrant, cluster: Cluster) => Promise<A>): Promise<A> =>
+  use(launch, async (cluster) => {
+    const leader = await cluster.startForOrders()
+    return body({ ask: (line) => cluster.ask(leader, line), processes: cluster.processes }, cluster)
+  })
+
 /** Runs a new cluster until it has said so many lines, and ends it. */
-export const lines = (
-  launch: Launch,
-  count: number,
-  milliseconds: number,
-  inspect?: (directories: ReadonlyArray<string>, lines: ReadonlyArray<string>) => Promise<void>
-): Promise<ReadonlyArray<string>> =>
+export const lines = (launch: Launch, count: number, milliseconds: number): Promise<ReadonlyArray<string>> =>
   use(launch, async (cluster) => {
     const hearing = cluster.hear(count, milliseconds)
     cluster.startAll()
-    const said = (await hearing).map(({ text }) => text)
-    await cluster.stopAll()
-    await inspect?.(cluster.directories, said)
-    return said
+    return (await hearing).map(({ text }) => text)
   })

@@ -32,8 +32,10 @@ export interface Program {
 }
 
 export const start = ({ args, program }: Command, onLine: (line: string) => void): Program => {
-  const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] })
+  const child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"] })
   running.add(child)
+  // Its end is noticed by its exit code.
+  child.stdin.on("error", () => {})
   let complaint = ""
   const complain = (text: string) => {
     complaint = (complaint + text).slice(-maxComplaint)
@@ -70,20 +72,41 @@ export const stop = async ({ child, ended }: Program): Promise<void> => {
   clearTimeout(late)
 }
 
-/** Runs a program until it has said a line; fails if it ends, or time is over, before. */
-export const line = async (command: Command, milliseconds: number): Promise<string> => {
-  let say: (line: string) => void = () => {}
-  const said = new Promise<string>((resolve) => {
-    say = resolve
-  })
-  const program = start(command, (text) => say(text))
-  const late = setTimeout(() => program.child.kill("SIGKILL"), milliseconds)
-  const first = await Promise.race([said, program.ended])
-  clearTimeout(late)
-  await stop(program)
-  if (first === undefined) throw new Error(`${command.program} said nothing. ${program.complaint()}`)
-  return first
+/** A program that has said its first line, and answers each line with another one. */
+export interface Dialogue {
+  readonly first: string
+  readonly pid: number
+  readonly ask: (line: string) => Promise<string>
 }
+
+/** Runs a program for as long as it is used. Fails if it ends, or is silent for so many milliseconds. */
+export const use = async <A>(command: Command, milliseconds: number, body: (dialogue: Dialogue) => Promise<A>) => {
+  let say: (line: string) => void = () => {}
+  const program = start(command, (text) => say(text))
+  const next = async (): Promise<string> => {
+    const said = new Promise<string>((resolve) => {
+      say = resolve
+    })
+    const late = setTimeout(() => program.child.kill("SIGKILL"), milliseconds)
+    const line = await Promise.race([said, program.ended])
+    clearTimeout(late)
+    if (line === undefined) throw new Error(`${command.program} said nothing. ${program.complaint()}`)
+    return line
+  }
+  const ask = (line: string) => {
+    program.child.stdin?.write(`${line}\n`)
+    return next()
+  }
+  try {
+    return await body({ first: await next(), pid: program.child.pid ?? 0, ask })
+  } finally {
+    await stop(program)
+  }
+}
+
+/** Runs a program until it has said a line. */
+export const line = (command: Command, milliseconds: number): Promise<string> =>
+  use(command, milliseconds, ({ first }) => Promise.resolve(first))
 
 /** Runs a program to its end, and returns its lines; fails if it says more or fewer than `count`. */
 export const lines = async (command: Command, count: number, milliseconds: number): Promise<ReadonlyArray<string>> => {

@@ -7,20 +7,22 @@
  *
  * --only ours,hashicorp   only those whose name contains one of these
  * --rounds 3              how often everyone has a turn
- * --profile               prints where the time of our leader went
+ * --profile               prints where the time of the process with our callers went
+ * --beside ../other       lets another checkout of this project take turns as well
  *
  * Figures are kept in `results/bench`, and those of a quick or a partial run in `results/bench/trials`;
  * `pnpm bench record` takes the former into the docs. Nothing else should run meanwhile: what counts are the ratios
  * within a run, and even they suffer.
  */
 import { mkdirSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
+import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
-import { ours, ratios, rows, type Sample } from "./Figures.ts"
+import * as Bursts from "./Bursts.ts"
+import { type Goal, ours, ratios, rows, type Sample } from "./Figures.ts"
 import * as Page from "./Page.ts"
 import * as Results from "./Results.ts"
 import * as Soak from "./Soak.ts"
-import type { Contestant, Options, Table } from "./Table.ts"
+import type { Contestant, Measured, Options, Table } from "./Table.ts"
 import { chartsOf, names, tables } from "./Tables.ts"
 
 const root = join(import.meta.dirname, "../..")
@@ -28,7 +30,7 @@ const folder = join(root, "results/bench")
 
 const usage = (): string =>
   [
-    "pnpm bench <table> [--quick] [--only <name,name>] [--rounds <n>] [--profile]\n",
+    "pnpm bench <table> [--quick] [--only <name,name>] [--rounds <n>] [--profile] [--beside <checkout>]\n",
     ...tables.map(({ flags = {}, name, title }) => {
       const own = Object.entries(flags).map(([flag, value]) => `--${flag} ${value}`).join(" ")
       return `  ${name.padEnd(10)} ${title}${own === "" ? "" : ` (${own})`}`
@@ -42,9 +44,13 @@ interface Asked {
   readonly options: Options
   readonly rounds: number
   readonly isWanted: (contestant: Contestant) => boolean
+  /** The folder with the programs of another checkout. */
+  readonly beside: string | undefined
   /** Nothing to show to others. */
   readonly isTrial: boolean
 }
+
+const nodesIn = (checkout: string): string => resolve(checkout, "test/bench/nodes")
 
 const read = (args: ReadonlyArray<string>): Asked | undefined => {
   const table = tables.find(({ name }) => name === args[0])
@@ -57,6 +63,7 @@ const read = (args: ReadonlyArray<string>): Asked | undefined => {
       profile: { type: "boolean", default: false },
       rounds: { type: "string" },
       only: { type: "string" },
+      beside: { type: "string" },
       ...Object.fromEntries(own.map(([flag, value]) => [flag, { type: "string" as const, default: value }]))
     }
   })
@@ -64,10 +71,11 @@ const read = (args: ReadonlyArray<string>): Asked | undefined => {
   const only = values.only?.split(",")
   return {
     table,
-    options: { isQuick: values.quick, isProfiled: values.profile, flags },
+    options: { isQuick: values.quick, isProfiled: values.profile, nodes: nodesIn(root), flags },
     rounds: Number(values.rounds ?? (values.quick ? table.rounds.quick : table.rounds.full)),
     isWanted: ({ name }) => only?.some((each) => name.includes(each === "ours" ? ours : each)) ?? true,
-    isTrial: values.quick || values.profile || only !== undefined
+    beside: values.beside === undefined ? undefined : nodesIn(values.beside),
+    isTrial: values.quick || values.profile || only !== undefined || values.beside !== undefined
   }
 }
 
@@ -75,24 +83,62 @@ const read = (args: ReadonlyArray<string>): Asked | undefined => {
 const variantOf = ({ options, table }: Asked): ReadonlyArray<string> =>
   Object.entries(options.flags).filter(([flag, value]) => value !== table.flags?.[flag]).map((flag) => flag.join(" "))
 
+const other = "the other checkout"
+
+/** Those of the table, and ours once more with the programs of another checkout. */
+const contestantsOf = ({ beside: nodes, isWanted, table: { contestants } }: Asked): ReadonlyArray<Contestant> => {
+  const own = contestants.find(({ name }) => name === ours)
+  if (nodes === undefined) return contestants.filter(isWanted)
+  if (own === undefined || !("enter" in own)) {
+    throw new Error("--beside needs a table whose contestants take turns in bursts")
+  }
+  const enter: Bursts.Enter = (options, body) => own.enter({ ...options, nodes }, body)
+  return [...contestants.filter(isWanted), { name: other, settings: nodes, enter }]
+}
+
+/** Starts the contestants one after the other, and lets them take turns. */
+const inBursts = (
+  { options, table }: Pick<Asked, "options" | "table">,
+  [next, ...others]: ReadonlyArray<{ readonly name: string; readonly enter: Bursts.Enter }>,
+  entrants: ReadonlyArray<Bursts.Entrant> = []
+): Promise<ReadonlyArray<Measured>> => {
+  const plan = table.plan?.(options)
+  if (plan === undefined) return Promise.resolve([])
+  if (next === undefined) return Bursts.takeTurns(plan, entrants)
+  return next.enter(options, async (entrant) => {
+    const figures = await inBursts({ options, table }, others, [...entrants, entrant])
+    if (options.isProfiled && next.name === ours) await Bursts.profile(plan, entrant)
+    return figures
+  })
+}
+
 /** Everyone has a turn, and then everyone has the next. */
-const takeTurns = async ({ isWanted, options, rounds, table }: Asked) => {
+const takeTurns = async (asked: Asked) => {
   const absent: Array<{ readonly name: string; readonly why: string }> = []
   const present: Array<Contestant> = []
-  for (const contestant of table.contestants.filter(isWanted)) {
+  for (const contestant of contestantsOf(asked)) {
     const why = await contestant.prepare?.()
     if (why === undefined) present.push(contestant)
     else absent.push({ name: contestant.name, why })
   }
+  const together = present.filter((each) => "enter" in each)
   const samples: Array<Sample> = []
-  for (let round = 1; round <= rounds; round++) {
-    for (const { measure, name } of present) {
-      console.error(`round ${round} of ${rounds}: ${name}`)
-      for (const measured of await measure(options)) samples.push({ ...measured, contestant: name, round })
+  for (let round = 1; round <= asked.rounds; round++) {
+    console.error(`round ${round} of ${asked.rounds}`)
+    const figures = await inBursts(asked, together)
+    for (const each of present) {
+      const measured = "enter" in each ? figures[together.indexOf(each)] ?? [] : await each.measure(asked.options)
+      for (const figure of measured) samples.push({ ...figure, contestant: each.name, round })
     }
   }
   return { absent, present, samples }
 }
+
+/** Ours should be at least as good as those of the other checkout. */
+const goalsBeside = (samples: ReadonlyArray<Sample>): ReadonlyArray<Goal> =>
+  rows(samples).flatMap(({ contestant, unit, what }) =>
+    contestant === other ? [{ what, unit, against: other, must: 1, aim: 1 }] : []
+  )
 
 if (process.argv[2] === "soak") process.exit(await Soak.run(process.argv.slice(3)))
 if (process.argv[2] === "record") {
@@ -118,7 +164,7 @@ const results: Results.Results = {
   contestants: present.map(({ name, settings }) => ({ name, settings })),
   absent,
   rows: rows(samples),
-  ratios: ratios(samples, table.goals)
+  ratios: ratios(samples, [...table.goals, ...goalsBeside(samples)])
 }
 console.log(Results.print(results))
 const name = [table.name, ...variant].join("-").replaceAll(/[ ,]/g, "-")

@@ -1,23 +1,17 @@
 /**
- * Asks the runners of Effect Cluster: alone, and with 64 callers.
+ * Asks the runners of Effect Cluster on order: a request, or a workflow.
  *
- *     node caller.ts <port,port,port> <milliseconds> <requests to warm up> <pid,pid,...> [url of PostgreSQL]
- *
- * One line of JSON for each figure. The processor time is that of the processes with these ids, and of this one.
+ *     node caller.ts <port,port,port> [url of PostgreSQL]
  */
-import { Clock, Console, Effect, Schedule } from "effect"
-import * as Processor from "../Processor.ts"
+import { Clock, Effect, Schedule } from "effect"
 import { Account, Order } from "./Errands.ts"
-import * as Load from "./Load.ts"
+import * as Orders from "./Orders.ts"
 import * as Sharded from "./sharded.ts"
 
-const [ports = "", milliseconds = "", warming = "", processes = "", url] = process.argv.slice(2)
-const watched = [process.pid, ...processes.split(",").map(Number)]
+const [ports = "", url] = process.argv.slice(2)
 
 /** After their start, the runners share the shards out. That is over by then. */
 const settling = "8 seconds"
-
-const say = (what: string, unit: string, value: number) => Console.log(JSON.stringify({ what, unit, value }))
 
 const program = Effect.gen(function*() {
   const account = yield* Account.client
@@ -32,16 +26,8 @@ const program = Effect.gen(function*() {
   // The runners may not be there yet.
   yield* Effect.retry(Effect.sandbox(deposit), Schedule.spaced("500 millis"))
   yield* Effect.sleep(settling)
-  // A request runs through so much code that V8 compiles for thousands of them.
-  yield* Load.times(Number(warming), 64, deposit)
-  yield* Load.times(Number(warming) / 10, 16, order)
-  for (const [what, call] of [["a request", deposit], ["a workflow of two steps", order]] as const) {
-    const { p50 } = yield* Load.run(1, Number(milliseconds), call)
-    yield* say(`${what}, one caller`, "p50 ms", p50 / 1000)
-  }
-  const before = Processor.millis(watched)
-  const { all } = yield* Load.run(64, Number(milliseconds), deposit)
-  yield* say("a request, 64 callers", "processor ms", (Processor.millis(watched) - before) / all)
+  yield* Orders.sayReady
+  yield* Orders.serve({ request: deposit, workflow: order })
 })
 
 await Effect.runPromise(Effect.provide(program, Sharded.layerCaller(ports.split(",").map(Number), url)))

@@ -1,28 +1,19 @@
 /**
- * A node whose clients write.
+ * A node whose clients write on order. It says that it is ready once it leads.
  *
- *     node durable.ts <id> <directory> <port,port,port> <command bytes> <milliseconds> <clients,clients,...> [profile]
- *
- * For each number of clients one line of JSON, from whichever node leads.
+ *     node durable.ts <id> <directory> <port,port,port> <command bytes>
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
-import { Console, Effect } from "effect"
-import * as Profile from "../Profile.ts"
+import { Effect } from "effect"
 import { commandOf, Ledger } from "./Ledger.ts"
-import * as Load from "./Load.ts"
 import * as Member from "./member.ts"
+import * as Orders from "./Orders.ts"
 
-const [place, [bytes = "", milliseconds = "", clients = "", profile]] = Member.place()
+const [place, [bytes = ""]] = Member.place()
 
 const program = Effect.gen(function*() {
-  yield* Member.leads
-  const command = commandOf(yield* Ledger, Number(bytes))
-  for (const count of clients.split(",")) {
-    const run = Load.run(Number(count), Number(milliseconds), command)
-    const [load, hottest] = profile === undefined ? [yield* run, undefined] : yield* Profile.during(run)
-    yield* Console.log(JSON.stringify({ ...load, hottest }))
-  }
-  return yield* Effect.never
+  yield* Effect.forkChild(Effect.andThen(Member.leads, Orders.sayReady))
+  yield* Orders.serve({ write: commandOf(yield* Ledger, Number(bytes)) })
 })
 
 NodeRuntime.runMain(Effect.provide(program, Member.layer(place, Ledger.layer)))

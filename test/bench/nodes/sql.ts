@@ -1,7 +1,7 @@
 /**
- * A node with a SQL database. The leader has callers in its process.
+ * A node with a SQL database. The leader has callers in its process, which work on order.
  *
- *     node sql.ts <id> <directory> <port,port,port> <milliseconds>
+ *     node sql.ts <id> <directory> <port,port,port>
  */
 import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
@@ -12,7 +12,7 @@ import { join } from "node:path"
 import * as Member from "./member.ts"
 import * as Work from "./sqlWork.ts"
 
-const [place, [milliseconds]] = Member.place()
+const [place] = Member.place()
 const { listen, members } = Member.addresses(place)
 
 const node = Sql.layer({
@@ -25,6 +25,6 @@ const node = Sql.layer({
   Layer.provide(TcpTransport.layer({ listen }))
 )
 
-const program = Effect.andThen(Member.leads, Effect.andThen(Work.measure(Number(milliseconds)), Effect.never))
+const program = Effect.andThen(Member.leads, Work.serve)
 
 NodeRuntime.runMain(Effect.provide(program, node))

@@ -3,10 +3,9 @@
  *
  *     node sqlFile.ts <directory> <milliseconds>
  */
-import { Effect } from "effect"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { draw, say } from "./sqlWork.ts"
+import { draw } from "./sqlWork.ts"
 
 const [directory = "", milliseconds] = process.argv.slice(2)
 
@@ -36,6 +35,6 @@ for (const [name, work] of [["inserts", () => insert.run(draw())], ["transaction
   for (; performance.now() < begin + Number(milliseconds); count++) work()
   const { system, user } = process.cpuUsage(before)
   const what = `${name}, 1 caller`
-  Effect.runSync(say(what, "per second", 1000 * count / (performance.now() - begin)))
-  Effect.runSync(say(what, "processor µs", (system + user) / count))
+  console.log(JSON.stringify({ what, unit: "per second", value: 1000 * count / (performance.now() - begin) }))
+  console.log(JSON.stringify({ what, unit: "processor µs", value: (system + user) / count }))
 }

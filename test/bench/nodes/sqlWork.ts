@@ -1,13 +1,9 @@
 /** What callers do with a SQL database: inserts, and transactions that read a row and change two. */
-import { Array as Arr, Console, Effect } from "effect"
-import { SqlClient } from "effect/sql"
-import * as Processor from "../Processor.ts"
-import * as Load from "./Load.ts"
+import { Array as Arr, Effect } from "effect"
+import { SqlClient, type SqlError } from "effect/sql"
+import * as Orders from "./Orders.ts"
 
 const accounts = 1000
-
-/** V8 compiles what was called often. A lone caller runs other code, because it waits for threads that sleep. */
-export const warmUp = (milliseconds: number) => ({ together: 5 * milliseconds, alone: 1500 })
 
 const prepare = Effect.gen(function*() {
   const sql = yield* SqlClient.SqlClient
@@ -32,27 +28,18 @@ const transfer = (sql: SqlClient.SqlClient) =>
     yield* sql`UPDATE accounts SET balance = balance + 1 WHERE id = ${to}`
   }))
 
-export const say = (what: string, unit: string, value: number) => Console.log(JSON.stringify({ what, unit, value }))
+/**
+ * PostgreSQL ends one of two transactions that wait for each other's rows. It runs again, as one of ours does that has
+ * lost.
+ */
+const isDeadlock = ({ reason }: SqlError.SqlError): boolean => reason._tag === "DeadlockError"
 
-/** Says two figures for each kind of work and each number of callers. */
-export const measure = Effect.fnUntraced(function*(milliseconds: number) {
+export const serve = Effect.gen(function*() {
   const sql = yield* SqlClient.SqlClient
   yield* prepare
-  const works = [["inserts", insert(sql)], ["transactions", transfer(sql)]] as const
-  const { alone, together } = warmUp(milliseconds)
-  for (const [, work] of works) {
-    yield* Load.times(together, 64, work)
-    yield* Load.times(alone, 1, work)
-  }
-  for (const [name, work] of works) {
-    for (const callers of [1, 16, 64]) {
-      // The benchmark has started all processes that take part.
-      const before = Processor.millis([process.ppid])
-      const { all, operations, seconds } = yield* Load.run(callers, milliseconds, work)
-      const used = Processor.millis([process.ppid]) - before
-      const what = `${name}, ${callers === 1 ? "1 caller" : `${callers} callers`}`
-      yield* say(what, "per second", operations / seconds)
-      yield* say(what, "processor µs", 1000 * used / all)
-    }
-  }
+  yield* Orders.sayReady
+  yield* Orders.serve({
+    inserts: Effect.suspend(() => insert(sql)),
+    transactions: Effect.retry(transfer(sql), { while: isDeadlock })
+  })
 })

@@ -4,6 +4,7 @@
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import * as Contents from "../Contents.ts"
 import { type Goal, ours } from "../Figures.ts"
@@ -12,79 +13,55 @@ import * as Peers from "../Peers.ts"
 import { line, node } from "../Program.ts"
 import type { Contestant, Measured, Options, Table } from "../Table.ts"
 
-const program = join(import.meta.dirname, "../nodes/durable.ts")
 const diskProgram = join(import.meta.dirname, "../nodes/disk.ts")
 
-const stageOf = ({ isQuick }: Options): number => isQuick ? 800 : 2000
-
-/**
- * How long a stage may take, with its warm-up and its end, on a machine that is busy; and how long it takes to start.
- */
-const patience = (stages: number, milliseconds: number): number => 20_000 + stages * (milliseconds * 2 + 3000)
-
-/**
- * Stages that do not count, the same for everyone: a node runs for weeks, and some languages are compiled while they
- * run. Without them the first numbers of clients show the compiler, which takes longest where the least is done: one
- * client is as quick as it will be after some ten seconds.
- */
-const warmUps = ["256", "256", "16", "1", "1", "1", "1"]
-
-const stages = (options: Options): ReadonlyArray<string> => [...warmUps, ...(options.flags["clients"] ?? "").split(",")]
-
-/** What the lines say that count. */
-const measured = (lines: ReadonlyArray<string>): Measured =>
-  lines.slice(warmUps.length).flatMap((line) => {
-    const { clients, operations, p50, p99, seconds }: Load = JSON.parse(line)
-    const what = clients === 1 ? "1 client" : `${clients} clients`
-    return [
-      { what, unit: "writes/s", value: operations / seconds },
-      { what, unit: "p50 µs", value: p50 },
-      { what, unit: "p99 µs", value: p99 }
-    ]
-  })
-
-const workload = (options: Options): ReadonlyArray<string> => [
-  options.flags["bytes"] ?? "",
-  String(stageOf(options)),
-  stages(options).join(",")
-]
-
-/** A new cluster, which says a line for each number of clients. */
-const run = (options: Options, launch: Cluster.Launch, inspect?: Parameters<typeof Cluster.lines>[3]) => {
-  const count = stages(options).length
-  return Cluster.lines(launch, count, patience(count, stageOf(options)), inspect)
-}
+const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
+  warmUps: [
+    { work: "write", callers: 256, seconds: isQuick ? 1 : 4 },
+    { work: "write", callers: 16, seconds: isQuick ? 1 : 2 },
+    { work: "write", callers: 1, seconds: isQuick ? 3 : 20 }
+  ],
+  stages: (flags["clients"] ?? "").split(",").map((callers) => ({ work: "write", callers: Number(callers) })),
+  turns: isQuick ? 2 : 8,
+  length: 400,
+  figures: (totals) =>
+    totals.flatMap(({ callers, p50, p99, perSecond, processor }) => {
+      const what = Bursts.counted(callers, "client")
+      return [
+        { what, unit: "writes/s", value: perSecond },
+        { what, unit: "processor µs", value: processor },
+        { what, unit: "p50 µs", value: p50 },
+        { what, unit: "p99 µs", value: p99 }
+      ]
+    })
+})
 
 const peer = (name: string, title: string, settings: string): Contestant => ({
   name: title,
   settings,
   prepare: () => Peers.build(name),
-  measure: async (options) =>
-    measured(
-      await run(options, (place) => ({ program: Peers.programOf(name), args: [...place, ...workload(options)] }))
-    )
+  enter: ({ flags }, body) =>
+    Cluster.enter((place) => ({ program: Peers.programOf(name), args: [...place, flags["bytes"] ?? ""] }), body)
 })
 
-/** Everything that was acknowledged, also while it warmed up, was at least what was counted. */
-const acknowledged = (lines: ReadonlyArray<string>): number =>
-  lines.reduce((sum, line) => {
-    const { operations }: Load = JSON.parse(line)
-    return sum + operations
-  }, 0)
-
-const measureOurs = async (options: Options): Promise<Measured> => {
-  const profile = options.isProfiled ? ["profile"] : []
-  const said = await run(
-    options,
-    (place) => node(program, [...place, ...workload(options), ...profile]),
-    (directories, lines) => Contents.verify(directories, "bench", acknowledged(lines))
+/** Afterwards the disks must have all that was acknowledged. */
+const enterOurs: Bursts.Enter = ({ flags, nodes }, body) =>
+  Cluster.enter(
+    (place) => node(join(nodes, "durable.ts"), [...place, flags["bytes"] ?? ""]),
+    async (entrant, cluster) => {
+      let acknowledged = 0
+      const ask = async (order: string, work: string) => {
+        const said = await entrant.ask(order, work)
+        const { all }: Load = JSON.parse(said)
+        acknowledged += all
+        return said
+      }
+      const result = await body({ ...entrant, ask })
+      await cluster.stopAll()
+      await Contents.verify(cluster.directories, "bench", acknowledged)
+      return result
+    }
   )
-  for (const line of said) {
-    const { clients, hottest }: Load & { readonly hottest?: ReadonlyArray<string> } = JSON.parse(line)
-    if (hottest !== undefined) console.log([`\nThe leader with ${clients} clients:`, ...hottest].join("\n"))
-  }
-  return measured(said)
-}
 
 /** What nobody here can do without. */
 const measureDisk = async (): Promise<Measured> => {
@@ -120,18 +97,17 @@ export const durable: Table = {
   title: "Durable writes",
   conditions: (options) =>
     `Three processes on loopback TCP, ${options.flags["bytes"]} B commands, data synced by a majority before a write `
-    + `counts. Each client is inside the leader's process and sends its next command when the last one is answered; `
-    + `each number of clients for ${stageOf(options)} ms after a quarter of that to warm up, and all that `
-    + `after ${warmUps.length} stages that do not count, so that just-in-time compilers have done their work. After each run our `
-    + `directories are opened again and compared.`,
-  rounds: { full: 5, quick: 1 },
+    + `counts. Each client is inside the leader's process and sends its next command when the last one is answered. `
+    + `${Bursts.describe(plan(options))} After each round our directories are opened again and compared.`,
+  rounds: { full: 3, quick: 1 },
   flags: { bytes: "16", clients: "1,16,256,1024" },
+  plan,
   goals,
   contestants: [
     {
       name: ours,
       settings: "a typed service through `Replicated`, `FileStorage`, `TcpTransport`; all defaults, invariants on",
-      measure: measureOurs
+      enter: enterOurs
     },
     peer(
       "canonical-raft",

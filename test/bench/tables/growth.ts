@@ -46,18 +46,25 @@ const engineAt = async (what: string, options: Options, nodes: number, before: n
   return [{ what, unit: engine, value: perSecond }]
 }
 
-/** A cluster whose leader says a line for each of these. */
-const durableAt = async (
-  program: string,
-  args: ReadonlyArray<string>,
-  whats: ReadonlyArray<string>
-): Promise<Measured> => {
-  const lines = await Cluster.lines((place) => node(programOf(program), [...place, ...args]), whats.length, patience)
-  return lines.map((text, place) => {
-    const { operations, seconds }: Load = JSON.parse(text)
-    return { what: whats[place] ?? "", unit: durable, value: operations / seconds }
-  })
+const rateIn = (what: string, text: string): Measured[number] => {
+  const { operations, seconds }: Load = JSON.parse(text)
+  return { what, unit: durable, value: operations / seconds }
 }
+
+/** A cluster whose leader says a line after so many writes. */
+const afterAll = async (written: ReadonlyArray<number>, length: string): Promise<Measured> => {
+  const launch: Cluster.Launch = (place) => node(programOf("growth"), [...place, length, written.join()])
+  const lines = await Cluster.lines(launch, written.length, patience)
+  return lines.map((text, place) => rateIn(afterWrites(written[place] ?? 0), text))
+}
+
+/** A cluster in whose leader so many clients write. */
+const durableAt = (bytes: number, length: string, asking: ReadonlyArray<number>, name: (count: number) => string) =>
+  Cluster.enter((place) => node(programOf("durable"), [...place, String(bytes)]), async ({ ask }) => {
+    const measured: Array<Measured[number]> = []
+    for (const count of asking) measured.push(rateIn(name(count), await ask(`write ${count} ${length}`, "write")))
+    return measured
+  })
 
 /** What a program measures in memory, in a process of its own. */
 const inMemory = async (program: string): Promise<Measured> => {
@@ -70,13 +77,9 @@ const measure = async (options: Options): Promise<Measured> => {
   const measured: Array<Measured[number]> = []
   for (const count of some(entries, options)) measured.push(...await engineAt(afterEntries(count), options, 3, count))
   for (const count of some(members, options)) measured.push(...await engineAt(withMembers(count), options, count, 0))
-  const written = some(writes, options)
-  measured.push(...await durableAt("growth", [length, written.join()], written.map(afterWrites)))
-  const asking = some(clients, options)
-  measured.push(...await durableAt("durable", ["16", length, asking.join()], asking.map(withClients)))
-  for (const size of some(sizes, options)) {
-    measured.push(...await durableAt("durable", [String(size), length, "64"], [ofBytes(size)]))
-  }
+  measured.push(...await afterAll(some(writes, options), length))
+  measured.push(...await durableAt(16, length, some(clients, options), withClients))
+  for (const size of some(sizes, options)) measured.push(...await durableAt(size, length, [64], () => ofBytes(size)))
   // What a command costs with larger and larger states, and what nodes cost that have little to do.
   measured.push(...await inMemory("states"), ...await inMemory("quiet"))
   return measured

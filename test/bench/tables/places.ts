@@ -2,61 +2,59 @@
  * The same writes from three places: inside the leader, inside a follower, and from another process.
  */
 import { join } from "node:path"
+import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import { type Goal, ours } from "../Figures.ts"
-import type { Load } from "../nodes/Load.ts"
 import * as Program from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
-const nodes = join(import.meta.dirname, "../nodes")
-
-/** The first three do not count. */
-const stages = ["256", "1", "1", "1", "1024"]
+const names = { leader: "on the leader", follower: "on a follower", outside: "from another process" }
 
 /** How much longer than on the leader a write may take, in microseconds. */
 const allowed = { "on a follower": 500, "from another process": 150 }
 
-const lengthOf = ({ isQuick }: Options): number => isQuick ? 1000 : 3000
+const stagesOf = (callers: number) => Object.keys(names).map((work) => ({ work, callers }))
 
-const measured = (place: string, lines: ReadonlyArray<string>): Measured =>
-  lines.slice(-2).flatMap((line) => {
-    const { clients, operations, p50, seconds }: Load = JSON.parse(line)
-    const what = `${place}, ${clients === 1 ? "1 client" : `${clients} clients`}`
-    return clients === 1 ? [{ what, unit: "p50 µs", value: p50 }] : [{ what, unit: "/s", value: operations / seconds }]
-  })
-
-const measure = (options: Options): Promise<Measured> => {
-  const length = String(lengthOf(options))
-  const patience = 30_000 + stages.length * lengthOf(options) * 3
-  let ports = ""
-  const launch: Cluster.Launch = (place) => {
-    ports = place[2] ?? ""
-    return Program.node(join(nodes, "places.ts"), [...place, length, stages.join()])
-  }
-  return Cluster.use(launch, async (cluster) => {
-    const leads = cluster.hear(1, 60_000)
-    cluster.startAll()
-    const leader = (await leads)[0]?.id ?? ""
-    const writeOn = async (id: string) => {
-      const said = cluster.hear(stages.length, patience, (line) => line.id === id)
-      process.kill(cluster.processOf(id), "SIGUSR2")
-      return (await said).map(({ text }) => text)
-    }
-    const samples = [
-      ...measured("on the leader", await writeOn(leader)),
-      ...measured("on a follower", await writeOn(leader === "1" ? "2" : "1"))
-    ]
-    const command = Program.node(join(nodes, "outside.ts"), [ports, stages.join(), length])
-    const lines = await Program.lines(command, 2 * stages.length, 2 * patience)
-    // Every second line is about reads.
-    samples.push(...measured("from another process", lines.filter((_, place) => place % 2 === 0)))
-    const alone = samples.find(({ unit }) => unit === "p50 µs")?.value ?? Number.NaN
-    const limits = Object.entries(allowed).map(([place, more]) => (
-      { what: `${place}, 1 client, at most`, unit: "p50 µs", value: alone + more }
-    ))
-    return [...samples, ...limits]
-  })
+const figures = (totals: ReadonlyArray<Bursts.Total>): Measured => {
+  const samples = Object.entries(names).flatMap(([name, place]) =>
+    totals.filter(({ work }) => work === name).flatMap(({ callers, p50, perSecond, processor }) => {
+      const what = `${place}, ${Bursts.counted(callers, "client")}`
+      const first = callers === 1 ? { what, unit: "p50 µs", value: p50 } : { what, unit: "/s", value: perSecond }
+      return [first, { what, unit: "processor µs", value: processor }]
+    })
+  )
+  const alone = samples[0]?.value ?? Number.NaN
+  const limits = Object.entries(allowed).map(([place, more]) => (
+    { what: `${place}, 1 client, at most`, unit: "p50 µs", value: alone + more }
+  ))
+  return [...samples, ...limits]
 }
+
+const plan = ({ isQuick }: Options): Bursts.Plan => ({
+  warmUps: [
+    ...stagesOf(256).map((stage) => ({ ...stage, seconds: isQuick ? 1 : 4 })),
+    ...stagesOf(1).map((stage) => ({ ...stage, seconds: isQuick ? 3 : 20 }))
+  ],
+  stages: [...stagesOf(1), ...stagesOf(1024)],
+  turns: isQuick ? 2 : 8,
+  length: 400,
+  figures
+})
+
+/** The kind of work says where the clients are. */
+const enter: Bursts.Enter = ({ nodes }, body) =>
+  Cluster.use((place) => Program.node(join(nodes, "durable.ts"), [...place, "16"]), async (cluster) => {
+    const leader = await cluster.startForOrders()
+    const command = Program.node(join(nodes, "outside.ts"), [cluster.ports])
+    return Bursts.callers(command, cluster.processes, (outside) => {
+      const ask = (line: string, work: string) => {
+        const order = line.replace(work, "write")
+        if (work === "outside") return outside.ask(order, work)
+        return cluster.ask(work === "leader" ? leader : leader === "1" ? "2" : "1", order)
+      }
+      return body({ ...outside, ask })
+    })
+  })
 
 const latency = (place: string): Goal => ({
   what: `${place}, 1 client`,
@@ -71,13 +69,11 @@ export const places: Table = {
   name: "places",
   title: "Writes from the leader, a follower and another process",
   conditions: (options) =>
-    `Three processes on loopback TCP. Clients write 16 B, first inside the leader's process, then inside that of a `
-    + `follower, then in one more process. Each asks again once it has its answer; each number of clients for `
-    + `${
-      lengthOf(options)
-    } ms after a quarter of that to warm up, and all that after three stages that do not count. A `
-    + `write may take 500 µs longer on a follower than on the leader, and 150 µs longer from another process.`,
+    "Three processes on loopback TCP. Clients write 16 B inside the leader's process, inside that of a follower, and in "
+    + "one more process. Each asks again once it has its answer. A write may take 500 µs longer on a follower than on the "
+    + `leader, and 150 µs longer from another process. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
+  plan,
   goals: [
     latency("on a follower"),
     {
@@ -90,5 +86,5 @@ export const places: Table = {
     },
     latency("from another process")
   ],
-  contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
+  contestants: [{ name: ours, settings: "all defaults, invariants on", enter }]
 }

@@ -2,43 +2,44 @@
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import { type Goal, ours } from "../Figures.ts"
-import { warmUp } from "../nodes/sqlWork.ts"
 import * as Postgres from "../Postgres.ts"
 import * as Program from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const postgres = "PostgreSQL"
 
-const programOf = (name: string): string => join(import.meta.dirname, `../nodes/${name}.ts`)
+const works = ["inserts", "transactions"]
 
-const lengthOf = ({ isQuick }: Options): number => isQuick ? 1000 : 3000
+const plan = ({ isQuick }: Options): Bursts.Plan => ({
+  // A lone caller runs other code, because it waits for threads that sleep.
+  warmUps: works.flatMap((work) => [
+    { work, callers: 64, calls: isQuick ? 5000 : 15_000 },
+    { work, callers: 1, seconds: isQuick ? 2 : 10 }
+  ]),
+  stages: works.flatMap((work) => [1, 16, 64].map((callers) => ({ work, callers }))),
+  turns: isQuick ? 2 : 6,
+  length: 500,
+  figures: (totals) =>
+    totals.flatMap(({ callers, perSecond, processor, work }) => {
+      const what = `${work}, ${Bursts.counted(callers, "caller")}`
+      return [{ what, unit: "per second", value: perSecond }, { what, unit: "processor µs", value: processor }]
+    })
+})
 
-/** Two kinds of work, three numbers of callers, and two figures for each. */
-const figures = 12
+const enterOurs: Bursts.Enter = ({ nodes }, body) =>
+  Cluster.enter((place) => Program.node(join(nodes, "sql.ts"), place), body)
 
-/** Six stages, each with a warm-up, and the calls before them, on a machine that is busy. */
-const patience = (options: Options): number => 180_000 + 60 * lengthOf(options)
+const enterPostgres: Bursts.Enter = ({ nodes }, body) =>
+  Postgres.use((url, server) => Bursts.callers(Program.node(join(nodes, "sqlPostgres.ts"), [url]), [server], body))
 
-const read = (lines: ReadonlyArray<string>): Measured => lines.map((line): Measured[number] => JSON.parse(line))
-
-const measureOurs = async (options: Options): Promise<Measured> => {
-  const launch: Cluster.Launch = (place) => Program.node(programOf("sql"), [...place, String(lengthOf(options))])
-  return read(await Cluster.lines(launch, figures, patience(options)))
-}
-
-const measurePostgres = (options: Options): Promise<Measured> =>
-  Postgres.use(async (url) => {
-    const command = Program.node(programOf("sqlPostgres"), [url, String(lengthOf(options))])
-    return read(await Program.lines(command, figures, patience(options)))
-  })
-
-const measureFile = async (options: Options): Promise<Measured> => {
+const measureFile = async ({ isQuick, nodes }: Options): Promise<Measured> => {
   const directory = mkdtempSync(join(tmpdir(), "effect-raft-bench-"))
   try {
-    const command = Program.node(programOf("sqlFile"), [directory, String(lengthOf(options))])
-    return read(await Program.lines(command, 4, patience(options)))
+    const command = Program.node(join(nodes, "sqlFile.ts"), [directory, isQuick ? "1000" : "3000"])
+    return (await Program.lines(command, 4, Bursts.patience)).map((line): Measured[number] => JSON.parse(line))
   } finally {
     rmSync(directory, { recursive: true, force: true })
   }
@@ -57,32 +58,28 @@ const goals: ReadonlyArray<Goal> = [
 export const sql: Table = {
   name: "sql",
   title: "A SQL database on every node",
-  conditions: (options) => {
-    const length = lengthOf(options)
-    const { alone, together } = warmUp(length)
-    return "Three processes on loopback TCP, and the callers in that of the leader. A transaction reads a row and changes "
-      + "two, of 1,000. Ours are serializable, and on the disks of a majority before they count. PostgreSQL has one copy, "
-      + `and its transactions are READ COMMITTED. Each figure comes from ${length} ms after a quarter of that to warm up, `
-      + `and after ${together} calls of 64 callers and ${alone} of a lone one. `
-      + "Processor time is that of all processes together, for one insert or transaction."
-  },
+  conditions: (options) =>
+    "Three processes on loopback TCP, and the callers in that of the leader. A transaction reads a row and changes "
+    + "two, of 1,000. Ours are serializable, and on the disks of a majority before they count. PostgreSQL has one copy, "
+    + `and its transactions are READ COMMITTED. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
+  plan,
   goals,
   contestants: [
     {
       name: ours,
       settings: "`Sql.layer`, `FileStorage` and `TcpTransport`, all defaults",
-      measure: measureOurs
+      enter: enterOurs
     },
     {
       name: postgres,
       settings: "the server of Debian and `@effect/sql-pg`, all defaults, 64 connections",
       prepare: () => Promise.resolve(Postgres.absence()),
-      measure: measurePostgres
+      enter: enterPostgres
     },
     {
       name: "a file of SQLite",
-      settings: "`node:sqlite` without Effect, `synchronous = FULL`: one copy, one caller",
+      settings: "`node:sqlite` without Effect, `synchronous = FULL`: one copy, one caller, after the others",
       measure: measureFile
     }
   ]

@@ -4,45 +4,48 @@
 import { Effect } from "effect"
 import { join } from "node:path"
 import { freePorts } from "../../freePorts.ts"
+import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
 import { type Goal, ours } from "../Figures.ts"
 import * as Postgres from "../Postgres.ts"
 import * as Program from "../Program.ts"
-import type { Measured, Options, Table } from "../Table.ts"
+import type { Options, Table } from "../Table.ts"
 
 const postgres = "PostgreSQL"
 
-const runner = join(import.meta.dirname, "../nodes/runner.ts")
-const caller = join(import.meta.dirname, "../nodes/caller.ts")
+const plan = ({ isQuick }: Options): Bursts.Plan => ({
+  warmUps: [
+    { work: "request", callers: 64, calls: isQuick ? 4000 : 10_000 },
+    { work: "workflow", callers: 16, calls: isQuick ? 400 : 1000 },
+    { work: "request", callers: 1, seconds: isQuick ? 3 : 20 }
+  ],
+  stages: [{ work: "request", callers: 1 }, { work: "workflow", callers: 1 }, { work: "request", callers: 64 }],
+  turns: isQuick ? 2 : 8,
+  length: 800,
+  figures: (totals) =>
+    totals.flatMap(({ callers, p50, perSecond, processor, work }) => {
+      const who = callers === 1 ? "one caller" : `${callers} callers`
+      const what = `${work === "request" ? "a request" : "a workflow of two steps"}, ${who}`
+      return [
+        callers === 1 ? { what, unit: "p50 ms", value: p50 / 1000 } : { what, unit: "per second", value: perSecond },
+        { what, unit: "processor ms", value: processor / 1000 }
+      ]
+    })
+})
 
-const lengthOf = ({ isQuick }: Options): number => isQuick ? 2000 : 5000
-
-/** So many requests come before the first figure, and a tenth as many workflows. */
-const warmingOf = ({ isQuick }: Options): number => isQuick ? 4000 : 10_000
-
-/** Starts three runners, and runs the caller until it has said its three lines. */
-const measure = async (options: Options, url: ReadonlyArray<string>, others: ReadonlyArray<number>) => {
+/** Starts three runners and the caller. `url` has that of a database, and `others` its processes. */
+const enter = (url: ReadonlyArray<string>, others: ReadonlyArray<number>): Bursts.Enter => async ({ nodes }, body) => {
   const runners = await Effect.runPromise(freePorts(3))
-  let ports = ""
-  const launch: Cluster.Launch = (place) => {
-    ports = place[2] ?? ""
-    return Program.node(runner, [...place, String(runners[Number(place[0]) - 1]), ...url])
-  }
-  return Cluster.use(launch, async (cluster): Promise<Measured> => {
+  const launch: Cluster.Launch = (place) =>
+    Program.node(join(nodes, "runner.ts"), [...place, String(runners[Number(place[0]) - 1]), ...url])
+  return Cluster.use(launch, (cluster) => {
     cluster.startAll()
-    const processes = [...["1", "2", "3"].map((id) => cluster.processOf(id)), ...others].join()
-    const length = lengthOf(options)
-    const warming = warmingOf(options)
-    const lines = await Program.lines(
-      Program.node(caller, [ports, String(length), String(warming), processes, ...url]),
-      3,
-      120_000 + 10 * length + 20 * warming
-    )
-    return lines.map((line): Measured[number] => JSON.parse(line))
+    const caller = Program.node(join(nodes, "caller.ts"), [cluster.ports, ...url])
+    return Bursts.callers(caller, [...cluster.processes, ...others], body)
   })
 }
 
-const goal = (what: string, unit: string): Goal => ({ what, unit, against: postgres, must: 1, aim: 0.8 })
+const wait = (what: string): Goal => ({ what, unit: "p50 ms", against: postgres, must: 1, aim: 0.8 })
 
 export const stores: Table = {
   name: "stores",
@@ -50,28 +53,25 @@ export const stores: Table = {
   conditions: (options) =>
     "Three runners, and the caller in one more process. A request goes to an entity and has a primary key, so it and its "
     + "reply are stored. A workflow stores two activities besides. The stores are on the disks of three members, which "
-    + "are the runners themselves; PostgreSQL has one copy. Each figure comes from "
-    + `${lengthOf(options)} ms after a quarter of that to warm up, and after ${
-      warmingOf(options)
-    } requests and a tenth as many `
-    + "workflows. Processor time is that of all processes together.",
-  rounds: { full: 5, quick: 1 },
+    + `are the runners themselves; PostgreSQL has one copy. ${Bursts.describe(plan(options))}`,
+  rounds: { full: 3, quick: 1 },
+  plan,
   goals: [
-    goal("a request, one caller", "p50 ms"),
-    goal("a workflow of two steps, one caller", "p50 ms"),
-    goal("a request, 64 callers", "processor ms")
+    wait("a request, one caller"),
+    wait("a workflow of two steps, one caller"),
+    { what: "a request, 64 callers", unit: "processor ms", against: postgres, must: 0.25, aim: 0.2 }
   ],
   contestants: [
     {
       name: ours,
       settings: "`Stores.layer` and `FileStorage`, all defaults",
-      measure: (options) => measure(options, [], [])
+      enter: enter([], [])
     },
     {
       name: postgres,
       settings: "the server of Debian and `@effect/sql-pg`, all defaults",
       prepare: () => Promise.resolve(Postgres.absence()),
-      measure: (options) => Postgres.use((url, server) => measure(options, [url], [server]))
+      enter: (options, body) => Postgres.use((url, server) => enter([url], [server])(options, body))
     }
   ]
 }

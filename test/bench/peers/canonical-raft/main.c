@@ -1,9 +1,10 @@
 /*
  * One node of the C library `raft` (Canonical), with its own disk and network code, and clients inside the leader.
  *
- *     program <id> <directory> <port,port,port> <command bytes> <milliseconds> <clients,clients,...>
+ *     program <id> <directory> <port,port,port> <command bytes>
  *
- * Every client sends its next command when the last one is applied. For each number of clients one line of JSON.
+ * Every client sends its next command when the last one is applied. The leader says that it is ready, and
+ * then takes orders: see Bursts.ts.
  */
 #include <raft.h>
 #include <raft/uv.h>
@@ -11,9 +12,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define MAX_CLIENTS 4096
-#define MAX_STAGES 16
 /* Latencies are counted by the microsecond, up to a second. */
 #define BINS 1000000
 
@@ -29,17 +30,16 @@ static struct raft_io io;
 static struct raft_fsm fsm;
 static struct raft node;
 static uv_timer_t poll;
+static uv_poll_t input;
 
 static struct client clients[MAX_CLIENTS];
 static uint32_t bins[BINS];
 static size_t commandBytes;
-static uint64_t stageNanoseconds;
-static int stages[MAX_STAGES];
-static int stageCount;
-static int stage = -1;
+static int asking;
 static int busy;
 static uint64_t applied;
 static uint64_t operations;
+static uint64_t all;
 static uint64_t begin;
 static uint64_t end;
 
@@ -86,25 +86,30 @@ static void report(void)
         if (half == 0 && seen * 2 >= operations) half = bin;
         if (most == 0 && seen * 100 >= operations * 99) most = bin;
     }
-    printf("{\"clients\":%d,\"operations\":%llu,\"seconds\":%.3f,\"p50\":%llu,\"p99\":%llu}\n", stages[stage],
-           (unsigned long long)operations, (double)(end - begin) / 1e9, (unsigned long long)half,
-           (unsigned long long)most);
+    printf("{\"clients\":%d,\"operations\":%llu,\"all\":%llu,\"seconds\":%.3f,\"p50\":%llu,\"p99\":%llu}\n", asking,
+           (unsigned long long)operations, (unsigned long long)all, (double)(end - begin) / 1e9,
+           (unsigned long long)half, (unsigned long long)most);
     fflush(stdout);
 }
 
 static void submit(struct client *client);
 
-static void next(void)
+/* An order comes only after the answer to the one before, so one read has all of it. */
+static void onOrder(uv_poll_t *handle, int status, int events)
 {
-    if (stage >= 0) report();
-    if (++stage >= stageCount) return;
+    char line[64] = {0};
+    unsigned milliseconds;
+    (void)handle;
+    (void)events;
+    if (status != 0 || read(STDIN_FILENO, line, sizeof line - 1) <= 0) exit(0);
+    if (sscanf(line, "write %d %u", &asking, &milliseconds) != 2 || asking < 1 || asking > MAX_CLIENTS) exit(2);
     memset(bins, 0, sizeof bins);
-    operations = 0;
-    busy = stages[stage];
+    operations = all = 0;
+    busy = asking;
     /* The first quarter warms up. */
-    begin = uv_hrtime() + stageNanoseconds / 4;
-    end = begin + stageNanoseconds;
-    for (int place = 0; place < stages[stage]; place++) submit(&clients[place]);
+    begin = uv_hrtime() + milliseconds * 250000ull;
+    end = begin + milliseconds * 1000000ull;
+    for (int place = 0; place < asking; place++) submit(&clients[place]);
 }
 
 static void onApplied(struct raft_apply *request, int status, void *result)
@@ -113,13 +118,14 @@ static void onApplied(struct raft_apply *request, int status, void *result)
     uint64_t now = uv_hrtime();
     (void)result;
     check(status, "apply");
+    all++;
     if (now >= begin && now < end) {
         uint64_t micros = (now - client->sent) / 1000;
         bins[micros < BINS ? micros : BINS - 1]++;
         operations++;
     }
     if (now < end) submit(client);
-    else if (--busy == 0) next();
+    else if (--busy == 0) report();
 }
 
 static void submit(struct client *client)
@@ -135,22 +141,20 @@ static void onPoll(uv_timer_t *timer)
 {
     if (raft_state(&node) != RAFT_LEADER) return;
     uv_timer_stop(timer);
-    next();
+    check(uv_poll_init(&loop, &input, STDIN_FILENO), "input");
+    check(uv_poll_start(&input, UV_READABLE, onOrder), "input");
+    puts("{\"isReady\":true}");
+    fflush(stdout);
 }
 
 int main(int count, char **arguments)
 {
-    if (count != 7) return 2;
+    if (count != 5) return 2;
     int id = atoi(arguments[1]);
     char addresses[3][32];
     struct raft_configuration members;
     int place = 0;
     commandBytes = strtoul(arguments[4], NULL, 10);
-    stageNanoseconds = strtoull(arguments[5], NULL, 10) * 1000000;
-    for (char *each = strtok(arguments[6], ","); each != NULL; each = strtok(NULL, ",")) {
-        stages[stageCount] = atoi(each);
-        if (stages[stageCount] < 1 || stages[stageCount] > MAX_CLIENTS || ++stageCount == MAX_STAGES) return 2;
-    }
     raft_configuration_init(&members);
     for (char *each = strtok(arguments[3], ","); each != NULL && place < 3; each = strtok(NULL, ","), place++) {
         snprintf(addresses[place], sizeof addresses[place], "127.0.0.1:%s", each);

@@ -1,8 +1,9 @@
 // One node of hashicorp/raft with its own TCP transport and raft-boltdb, and clients inside the leader.
 //
-//	program <id> <directory> <port,port,port> <command bytes> <milliseconds> <clients,clients,...>
+//	program <id> <directory> <port,port,port> <command bytes>
 //
-// Every client sends its next command when the last one is applied. For each number of clients one line of JSON.
+// Every client sends its next command when the last one is applied. The leader says that it is ready, and
+// then takes orders: see Bursts.ts.
 package main
 
 import (
@@ -14,6 +15,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -93,11 +95,13 @@ func measure(node *raft.Raft, clients int, size int, length time.Duration) {
 	end := begin.Add(length)
 	latencies := make([][]int64, clients)
 	var group sync.WaitGroup
+	var calls atomic.Int64
 	for client := range clients {
 		group.Go(func() {
 			for {
 				sent := time.Now()
 				check(node.Apply(make([]byte, size), 10*time.Second).Error())
+				calls.Add(1)
 				now := time.Now()
 				if !now.Before(end) {
 					return
@@ -114,23 +118,27 @@ func measure(node *raft.Raft, clients int, size int, length time.Duration) {
 	if len(all) == 0 {
 		all = []int64{0}
 	}
-	fmt.Printf("{\"clients\":%d,\"operations\":%d,\"seconds\":%.3f,\"p50\":%d,\"p99\":%d}\n",
-		clients, len(all), length.Seconds(), all[len(all)/2], all[len(all)*99/100])
+	fmt.Printf("{\"clients\":%d,\"operations\":%d,\"all\":%d,\"seconds\":%.3f,\"p50\":%d,\"p99\":%d}\n",
+		clients, len(all), calls.Load(), length.Seconds(), all[len(all)/2], all[len(all)*99/100])
 }
 
 func main() {
-	if len(os.Args) != 7 {
+	if len(os.Args) != 5 {
 		os.Exit(2)
 	}
 	id := must(strconv.Atoi(os.Args[1]))
 	size := must(strconv.Atoi(os.Args[4]))
-	length := time.Duration(must(strconv.Atoi(os.Args[5]))) * time.Millisecond
 	node := start(id, os.Args[2], strings.Split(os.Args[3], ","))
 	if !<-node.LeaderCh() {
 		select {}
 	}
-	for _, clients := range strings.Split(os.Args[6], ",") {
-		measure(node, must(strconv.Atoi(clients)), size, length)
+	fmt.Println(`{"isReady":true}`)
+	var work string
+	var clients, milliseconds int
+	for {
+		if _, err := fmt.Scanln(&work, &clients, &milliseconds); err != nil {
+			return
+		}
+		measure(node, clients, size, time.Duration(milliseconds)*time.Millisecond)
 	}
-	select {}
 }
