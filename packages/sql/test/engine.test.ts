@@ -166,6 +166,44 @@ describe("a transaction that another one has interrupted", () => {
     assert.property(third.next("SELECT 1"), "lost")
   })
 
+  it.each([
+    ["rows", ["INSERT INTO t VALUES (7)", "UPDATE t SET n = 8"]],
+    ["a savepoint that is open", ["SAVEPOINT s", "INSERT INTO t VALUES (7)"]],
+    ["a setting", ["PRAGMA user_version = 7"]],
+    ["a trigger", ["CREATE TRIGGER twice AFTER INSERT ON t BEGIN INSERT INTO f VALUES ('word'); END"]],
+    ["a key that is checked at the end", ["INSERT INTO late VALUES (7)"]]
+  ])("leaves nothing to the other one: %s", (_, statements) => {
+    const before = [
+      "CREATE TABLE t (n PRIMARY KEY)",
+      "CREATE TABLE late (n REFERENCES t DEFERRABLE INITIALLY DEFERRED)",
+      "CREATE VIRTUAL TABLE f USING fts5(text)"
+    ]
+    const answersAfter = (statements: ReadonlyArray<string>) => {
+      const one = new OneDatabase()
+      one.run(...before)
+      const [first, second] = [one.begin(), one.begin()]
+      for (const sql of statements) assert.property(first.next(sql), "rows")
+      const questions = [
+        "SELECT last_insert_rowid(), changes()",
+        "RELEASE s",
+        "INSERT INTO t VALUES (1)",
+        "SELECT (SELECT sum(n) FROM t), (SELECT count(*) FROM f('word')), (SELECT count(*) FROM late)",
+        "PRAGMA user_version"
+      ]
+      return [questions.map((sql) => second.next(sql)), one.apply(second.command()), one.value("SELECT sum(n) FROM t")]
+    }
+    assert.deepStrictEqual(answersAfter(statements), answersAfter([]))
+  })
+
+  it("keeps its own way with foreign keys", () => {
+    const one = new OneDatabase()
+    one.run("CREATE TABLE t (n PRIMARY KEY)", "CREATE TABLE u (n REFERENCES t)")
+    const turns = [false, true, true, false, false].map((ignores) =>
+      one.begin(ignores).next("INSERT INTO u VALUES (7)")
+    )
+    assert.deepStrictEqual(turns.map((outcome) => "rows" in outcome), [false, true, true, false, false])
+  })
+
   it("is not taken for whole if it could not be tried again", () => {
     const home = new CountingHome()
     const one = new OneDatabase(home)

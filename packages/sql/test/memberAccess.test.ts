@@ -2,6 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Option } from "effect"
 import { NotLeader, Unknown } from "effect-raft/RaftError"
+import { TestClock } from "effect/testing"
 import { Transaction } from "../src/internal/client/Access.ts"
 import * as MemberAccess from "../src/internal/client/memberAccess.ts"
 import type { Reply } from "../src/internal/commands/Statement.ts"
@@ -107,6 +108,24 @@ it.effect("only what is certain is foretold, and only to a lone caller", () =>
     one.run("CREATE TABLE d (n REFERENCES t(n) DEFERRABLE INITIALLY DEFERRED)")
     assert.strictEqual(yield* access.commit(command(request("INSERT INTO d VALUES (9)"))), late)
     assert.deepStrictEqual(counts, { tried: 2, asked: 9 })
+  }))
+
+it.effect("a transaction goes into the log with those whose statements are being tried", () =>
+  Effect.gen(function*() {
+    const call = here(new OneDatabase().database)
+    const answering = Latch.makeUnsafe()
+    let proposed = 0
+    const propose = () => Effect.andThen(Effect.sync(() => proposed++), Effect.never)
+    const raft = { read: () => Effect.void, propose, peers: Effect.succeed([]) }
+    const readers: MemberAccess.Readers = { read: () => Effect.die("unused"), view: Effect.die("unused") }
+    const slow: typeof call = (name, ...args) => Effect.andThen(answering.await, call(name, ...args))
+    const access = MemberAccess.make(raft, slow, readers, { maxCommandBytes: 1000 })
+    yield* Effect.forkChild(access.next(new Transaction(false), request("SELECT 1")), { startImmediately: true })
+    yield* Effect.forkChild(access.commit(new Transaction(false)), { startImmediately: true })
+    assert.strictEqual(proposed, 0)
+    yield* answering.open
+    yield* TestClock.adjust(0)
+    assert.strictEqual(proposed, 1)
   }))
 
 it.live("a caller can give up a write that the database still tries", () =>

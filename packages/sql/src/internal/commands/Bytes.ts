@@ -1,10 +1,9 @@
 /** Writes and reads values as bytes. Equal values give equal bytes on every node. */
+import * as Text from "effect-raft/Text"
+import { Buffer } from "node:buffer"
 import type { Value } from "./Statement.ts"
 
 const [isNull, isInteger, isDouble, isBigInt, isText, isBytes] = [0, 1, 2, 3, 4, 5] as const
-
-const encoder = new TextEncoder()
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true })
 
 export class Writer {
   #bytes = new Uint8Array(512)
@@ -31,16 +30,14 @@ export class Writer {
     // The length stands before the text, and is known after it. Most texts are short.
     const start = this.#at
     this.#reserve(8 + 3 * value.length)
-    const { written } = encoder.encodeInto(value, this.#bytes.subarray(start + 1))
+    const written = Text.write(value, this.#bytes, start + 1) ?? 0
     if (written < 128) {
       this.#bytes[start] = written
       this.#at = start + 1 + written
       return
     }
     this.natural(written)
-    this.#bytes.copyWithin(this.#at, start + 1, start + 1 + written)
-    encoder.encodeInto(value, this.#bytes.subarray(this.#at))
-    this.#at += written
+    this.#at += Text.write(value, this.#bytes, this.#at) ?? 0
   }
 
   value(value: Value): void {
@@ -64,9 +61,11 @@ export class Writer {
     this.#at += value.length
   }
 
-  /** What was written so far. Later calls do not change it. */
-  get bytes(): Uint8Array<ArrayBuffer> {
-    return this.#bytes.slice(0, this.#at)
+  /** Returns what was written, and begins anew. Later calls overwrite these bytes. */
+  take(): Uint8Array<ArrayBuffer> {
+    const bytes = this.#bytes.subarray(0, this.#at)
+    this.#at = 0
+    return bytes
   }
 
   #number(value: number): void {
@@ -89,19 +88,35 @@ export class Writer {
   }
 }
 
+/** A writer with more memory than this is not kept for the next time. */
+const mostKept = 64 * 1024
+
+let spare: Writer | undefined
+
+/**
+ * Returns what `write` writes. The next call overwrites these bytes: to make memory for a statement would take longer
+ * than to write it.
+ */
+export const written = (write: (writer: Writer) => void): Uint8Array<ArrayBuffer> => {
+  const writer = spare ?? new Writer()
+  spare = undefined
+  write(writer)
+  const bytes = writer.take()
+  if (bytes.buffer.byteLength <= mostKept) spare = writer
+  return bytes
+}
+
 /** Reads what a `Writer` has written. Throws a `RangeError` where the bytes end too early. */
 export class Reader {
-  readonly #bytes: Uint8Array
-  readonly #view: DataView
+  readonly #bytes: Buffer
   #at = 0
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = bytes
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   }
 
   byte(): number {
-    return this.#view.getUint8(this.#at++)
+    return this.#bytes[this.#move(1)] ?? 0
   }
 
   natural(): number {
@@ -115,7 +130,16 @@ export class Reader {
   }
 
   text(): string {
-    return decoder.decode(this.#piece(this.natural()))
+    return this.#bytes.toString("utf8", this.#move(this.natural()), this.#at)
+  }
+
+  /** Reads a number, and so many items. Each has a byte at least. */
+  list<A>(read: (reader: Reader) => A): Array<A> {
+    const length = this.natural()
+    this.#need(length)
+    const items: Array<A> = []
+    while (items.length < length) items.push(read(this))
+    return items
   }
 
   value(): Value {
@@ -126,25 +150,25 @@ export class Reader {
       case isInteger:
         return this.natural()
       case isDouble:
-        return this.#view.getFloat64(this.#move(8))
+        return this.#bytes.readDoubleBE(this.#move(8))
       case isBigInt:
-        return this.#view.getBigInt64(this.#move(8))
+        return this.#bytes.readBigInt64BE(this.#move(8))
       case isText:
         return this.text()
       case isBytes:
-        return this.#piece(this.natural()).slice()
+        return new Uint8Array(this.#bytes.subarray(this.#move(this.natural()), this.#at))
     }
     throw new RangeError(`there is no value of kind ${kind}`)
   }
 
-  #piece(length: number): Uint8Array {
-    const start = this.#move(length)
-    if (this.#at > this.#bytes.length) throw new RangeError("the bytes end too early")
-    return this.#bytes.subarray(start, this.#at)
-  }
-
+  /** Passes so many bytes, and returns where they begin. */
   #move(length: number): number {
+    this.#need(length)
     this.#at += length
     return this.#at - length
+  }
+
+  #need(length: number): void {
+    if (!(this.#at + length <= this.#bytes.length)) throw new RangeError("the bytes end too early")
   }
 }

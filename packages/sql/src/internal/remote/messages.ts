@@ -6,7 +6,7 @@
  */
 import * as RaftError from "effect-raft/RaftError"
 import * as Schema from "effect/Schema"
-import { Reader, Writer } from "../commands/Bytes.ts"
+import { Reader, type Writer, written } from "../commands/Bytes.ts"
 import { readStep, writeStep } from "../commands/Format.ts"
 import type { Answer, Row, Step, Value } from "../commands/Statement.ts"
 
@@ -70,21 +70,20 @@ const form = <Head, Item>(
   const toText = Schema.encodeSync(codec)
   const fromText = Schema.decodeSync(codec)
   return {
-    encode: (head: Head, items: ReadonlyArray<Item>): Uint8Array<ArrayBuffer> => {
-      const writer = new Writer()
-      writer.byte(magic)
-      writer.byte(version)
-      writer.text(toText(head))
-      writer.natural(items.length)
-      for (const item of items) writeItem(writer, item)
-      return writer.bytes
-    },
+    encode: (head: Head, items: ReadonlyArray<Item>): Uint8Array<ArrayBuffer> =>
+      written((writer) => {
+        writer.byte(magic)
+        writer.byte(version)
+        writer.text(toText(head))
+        writer.natural(items.length)
+        for (const item of items) writeItem(writer, item)
+      }).slice(),
     /** Throws if the bytes are no such message. */
     decode: (bytes: Uint8Array): { readonly head: Head; readonly items: ReadonlyArray<Item> } => {
       const reader = new Reader(bytes)
       if (reader.byte() !== magic || reader.byte() !== version) throw new Error("another release has written it")
       const head = fromText(reader.text())
-      return { head, items: Array.from({ length: reader.natural() }, () => readItem(reader)) }
+      return { head, items: reader.list(readItem) }
     }
   }
 }
@@ -118,7 +117,7 @@ const readAnswer = (reader: Reader): Answer => {
     isArray
       ? Array.from({ length: width }, () => reader.value())
       : Object.fromEntries(names.map((name) => [name, reader.value()]))
-  const rows = Array.from({ length: reader.natural() }, readRow)
+  const rows = reader.list(readRow)
   if ((flags & hasWritten) === 0) return { rows }
   return { rows, written: { changes: readNumber(reader), lastInsertRowid: readNumber(reader) } }
 }
