@@ -21,7 +21,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "late-foreign-key-fails-other-commands",
     file: "sql/Engine.ts",
-    find: "this.#defersKeys ||\n",
+    find: "this.#defersWork ||\n",
     replace: "\n",
     removes: "ends the transaction of SQLite after each command if a foreign key is checked only then",
     test: "packages/sql/test/engines.test.ts"

@@ -132,6 +132,11 @@ describe("what could differ between nodes is refused by name", () => {
     ["INSERT INTO s VALUES (datetime('now', 'localtime'))", "time zone"],
     ["INSERT INTO s SELECT position FROM effect_raft", "effect_raft"],
     ["INSERT INTO s SELECT pgsize FROM dbstat", "dbstat"],
+    ["INSERT INTO s SELECT count(*) FROM DBSTAT", "dbstat"],
+    ["PRAGMA main.data_version", "data_version"],
+    ["PRAGMA page_size = 512", "page_size"],
+    ["INSERT INTO s SELECT * FROM Pragma_Data_Version", "data_version"],
+    ["INSERT INTO s SELECT * FROM pragma_page_count", "page_count"],
     ["UPDATE effect_raft SET position = 0", "effect_raft"],
     ["DROP TABLE effect_raft", "effect_raft"],
     ["INSERT INTO s VALUES (load_extension('x'))", "load_extension"]

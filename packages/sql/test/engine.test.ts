@@ -169,6 +169,7 @@ describe("a transaction that another one has interrupted", () => {
   it.each([
     ["rows", ["INSERT INTO t VALUES (7)", "UPDATE t SET n = 8"]],
     ["a savepoint that is open", ["SAVEPOINT s", "INSERT INTO t VALUES (7)"]],
+    ["words for a search", ["INSERT INTO f VALUES ('word')"]],
     ["a setting", ["PRAGMA user_version = 7"]],
     ["a trigger", ["CREATE TRIGGER twice AFTER INSERT ON t BEGIN INSERT INTO f VALUES ('word'); END"]],
     ["a key that is checked at the end", ["INSERT INTO late VALUES (7)"]]

@@ -8,6 +8,7 @@
 import { hash } from "node:crypto"
 import { digest } from "../commands/digest.ts"
 import type { Row } from "../commands/Statement.ts"
+import { quote } from "./catalog.ts"
 import type { Connection } from "./Connection.ts"
 import { sizeOf } from "./pieces.ts"
 
@@ -21,12 +22,10 @@ const mostBytes = 256 * 1024
 const draw = (...texts: ReadonlyArray<string | number>): number =>
   hash("sha256", texts.join(" "), "buffer").readUInt32LE() / 2 ** 32
 
-/** The tables of the program. SQLite writes its own ones in ways that may differ, as for full-text search. */
+/** The tables of the program. Versions of SQLite may write their own ones differently, as for full-text search. */
 const tablesOf = `SELECT name, wr FROM pragma_table_list
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name <> 'effect_raft'
   ORDER BY name`
-
-const quote = (name: string): string => `"${name.replaceAll("\"", "\"\"")}"`
 
 export class Sample {
   readonly #connection: Connection

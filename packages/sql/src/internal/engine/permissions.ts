@@ -25,14 +25,14 @@ const sameEverywhere = words(
 /** Questions whose answer depends on the node. */
 const ofNode = words(
   "compile_options data_version database_list freelist_count function_list journal_mode module_list page_count " +
-    "page_size pragma_list schema_version synchronous"
+    "pragma_list schema_version synchronous"
 )
 
 const functionsOfNode = words(
   "load_extension sqlite_compileoption_get sqlite_compileoption_used sqlite_source_id sqlite_version total_changes"
 )
 
-const tablesOfNode = words(`${ownTable} dbstat sqlite_dbpage sqlite_stmt`)
+const tablesOfNode = words(`${ownTable} dbstat pragma_data_version sqlite_dbpage sqlite_stmt`)
 
 const reading = new Set([constants.SQLITE_SELECT, constants.SQLITE_READ, constants.SQLITE_RECURSIVE])
 
@@ -45,10 +45,18 @@ const temporary = new Set([
 
 const pragma = (name: string, value: string | null, sender: Sender): string | undefined => {
   if (sameEverywhere.has(name) || sender === "query" && value === null && ofNode.has(name)) return undefined
+  // Nobody can set it.
+  if (name === "page_size" && value === null) return undefined
   if (name !== "foreign_keys") return `PRAGMA ${name} is a setting of one node, and all nodes must have the same`
   const isOff = value !== null && ["off", "0", "false", "no"].includes(value.toLowerCase())
   return isOff ? "foreign keys are always checked: see Sql.withoutForeignKeys" : undefined
 }
+
+export const changesNothing = "a query changes nothing"
+
+/** Full-text search asks whether another connection has written. No program sees the answer. */
+export const isAskedByModule = (action: number, first: string | null): boolean =>
+  action === constants.SQLITE_PRAGMA && first === "data_version"
 
 /** Returns why SQLite must not do this; undefined if it may. The arguments are those of `setAuthorizer`. */
 export const obstacleOf = (
@@ -61,23 +69,24 @@ export const obstacleOf = (
   if (sender === "question") {
     return obstacleOf("log", action, first, second) ?? obstacleOf("query", action, first, second)
   }
-  if (action === constants.SQLITE_PRAGMA) return pragma(first ?? "", second, sender)
+  const name = first?.toLowerCase() ?? ""
+  if (action === constants.SQLITE_PRAGMA) return pragma(name, second, sender)
   if (action === constants.SQLITE_FUNCTION) {
     if (sender === "query" || !functionsOfNode.has(second ?? "")) return undefined
     return `${second}() may answer differently on each node`
   }
   if (reading.has(action)) {
-    const isOfNode = sender === "log" && tablesOfNode.has(first ?? "")
-    return isOfNode ? `the table ${first} is different on each node` : undefined
+    const isOfNode = sender === "log" && tablesOfNode.has(name)
+    return isOfNode ? `the table ${name} is different on each node` : undefined
   }
   if (action === constants.SQLITE_TRANSACTION) return "use sql.withTransaction in the place of BEGIN and COMMIT"
   if (action === constants.SQLITE_ATTACH || action === constants.SQLITE_DETACH) {
     return "a node has one database, and cannot attach others"
   }
   if (temporary.has(action)) return "there are no temporary tables: a transaction may go on at another node"
-  if (sender === "query") return "a query changes nothing"
+  if (sender === "query") return changesNothing
   // It looks at all tables.
   if (action === constants.SQLITE_ANALYZE) return undefined
-  const isOwn = [first, second].some((name) => name?.toLowerCase().startsWith(ownTable) === true)
+  const isOwn = [first, second].some((each) => each?.toLowerCase().startsWith(ownTable) === true)
   return isOwn ? `names that begin with ${ownTable} belong to @effect-raft/sql` : undefined
 }

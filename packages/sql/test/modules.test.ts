@@ -1,0 +1,91 @@
+/** Virtual tables. Their modules send statements of their own, once for each connection. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { FileHome } from "../src/internal/engine/FileHome.ts"
+import { Queries } from "../src/internal/engine/Queries.ts"
+import { OneDatabase, request, told } from "./OneDatabase.ts"
+import { temporaryDirectory } from "./temporaryDirectory.ts"
+
+const modules = [
+  ["fts5(text)", "INSERT INTO v VALUES ('some words')", "SELECT count(*) AS n FROM v WHERE v MATCH 'words'"],
+  ["fts4(text)", "INSERT INTO v VALUES ('some words')", "SELECT count(*) AS n FROM v WHERE v MATCH 'words'"],
+  ["rtree(id, low, high)", "INSERT INTO v VALUES (NULL, 1, 2)", "SELECT count(*) AS n FROM v WHERE low < 3"]
+] as const
+
+describe.each(modules)("a table of %s", (module, write, read) => {
+  const create = `CREATE VIRTUAL TABLE v USING ${module}`
+
+  it("can be written, whatever the connection has done before", () => {
+    const one = new OneDatabase()
+    assert.deepStrictEqual(one.run(create, write).map(told), [[[]], [[]]])
+    assert.strictEqual(one.value(read), 1)
+    const { command, next } = one.begin()
+    assert.deepStrictEqual([next(write), next(read)], [{ rows: [] }, { rows: [{ n: 2 }] }])
+    assert.deepStrictEqual(one.begin().next(read), { rows: [{ n: 1 }] })
+    one.apply(command())
+    assert.strictEqual(one.value(read), 2)
+  })
+
+  it.effect("can be read by a connection that has not seen it, also after the schema has changed", () =>
+    Effect.gen(function*() {
+      const file = join(yield* temporaryDirectory, "app.db")
+      const one = new OneDatabase(new FileHome(file))
+      const queries = new Queries(() => new DatabaseSync(file, { readOnly: true }))
+      for (const sql of [`${create}`, "CREATE TABLE t (n)", "ANALYZE"]) {
+        one.run(sql, "DELETE FROM v", write)
+        assert.deepStrictEqual(queries.read(request(read), 0), { rows: [{ n: 1 }] })
+        queries.keep(1)
+        assert.deepStrictEqual(queries.piece(1, request(read)).outcome, { rows: [{ n: 1 }] })
+        queries.release(1)
+      }
+      queries.close()
+      one.database.close()
+      const again = new OneDatabase(new FileHome(file))
+      assert.deepStrictEqual(again.begin().next(read), { rows: [{ n: 1 }] })
+      assert.include(again.value(write), "a query changes nothing")
+      again.database.close()
+    }))
+})
+
+describe("a mistake of a program fails its statement, and the node goes on", () => {
+  const largest = 2n ** 63n - 1n
+  const counted = "CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)"
+  const copying = "CREATE TRIGGER copy AFTER INSERT ON t BEGIN INSERT INTO v (rowid, text) VALUES (1, new.text); END"
+  it.each<readonly [string, ReadonlyArray<string>, string, string]>([
+    ["it writes into an index itself", ["CREATE VIRTUAL TABLE v USING fts5(text)"], "DELETE FROM v_data", "modified"],
+    ...["content = t", "c = ''", "content = '', contentless_unindexed = 1"].map((option) =>
+      [
+        `it writes into an index with ${option}`,
+        ["CREATE TABLE t (text)", `CREATE VIRTUAL TABLE v USING fts5(text, more UNINDEXED, ${option})`, copying],
+        "INSERT INTO t VALUES ('some words')",
+        "without the option content"
+      ] as const
+    ),
+    [
+      "its index has other words than its table",
+      [
+        "CREATE TABLE t AS SELECT 'one' AS text",
+        "CREATE VIRTUAL TABLE v USING fts4(text, content=t)",
+        "INSERT INTO v (docid, text) VALUES (1, 'another')"
+      ],
+      "INSERT INTO v (v) VALUES ('integrity-check')",
+      "malformed"
+    ],
+    [
+      "it changes a tree while it reads it",
+      ["CREATE VIRTUAL TABLE v USING rtree(id, low, high)", "INSERT INTO v VALUES (1, 1, 2), (2, 1, 2)"],
+      "UPDATE v SET low = (SELECT low FROM v AS o WHERE o.high > v.low) WHERE id = 1",
+      "locked"
+    ],
+    ["no row id is left", [counted, `INSERT INTO t VALUES (${largest})`], "INSERT INTO t VALUES (NULL)", "row id"],
+    ["it takes the last row id and one more", [counted], `INSERT INTO t VALUES (${largest}), (NULL)`, "row id"]
+  ])("%s", (_, before, sql, said) => {
+    const one = new OneDatabase()
+    one.run(...before, "CREATE TABLE other (n)")
+    const [, result] = one.run("INSERT INTO other VALUES (1)", sql, "INSERT INTO other VALUES (2)").map(told)
+    assert.include(result, said)
+    assert.strictEqual(one.value("SELECT sum(n) FROM other"), 3)
+  })
+})
