@@ -106,6 +106,19 @@ describe("time and chance", () => {
   })
 
   it.each([
+    ["unixepoch('subsec')", 1_767_268_800.25],
+    ["datetime('SUBSECOND', '+1 day')", "2026-01-02 12:00:00.250"],
+    ["strftime('%s', 'subsec')", "1767268800.250"],
+    ["datetime('2020-01-01', 'subsec')", "2020-01-01 00:00:00.000"],
+    ["timediff('now', 'subsec')", "+0000-00-00 00:00:00.000"],
+    ["date(CAST('now' AS BLOB))", "2026-01-01"],
+    ["date('now' || char(0) || 'and more')", "2026-01-01"]
+  ])("are those of the statement however it asks: %s", (expression, value) => {
+    const sent = { ...request(`SELECT ${expression} AS value`), at: Date.UTC(2026, 0, 1, 12, 0, 0, 250) }
+    assert.deepStrictEqual(new OneDatabase().database.read(sent), { rows: [{ value }] })
+  })
+
+  it.each([
     "CREATE TABLE t (n, at AS (datetime('now')))",
     "CREATE TABLE t (n, at GENERATED ALWAYS AS (unixepoch()) STORED)",
     "CREATE TABLE t (n CHECK (n < date('NOW')))",
@@ -130,6 +143,9 @@ describe("what could differ between nodes is refused by name", () => {
     ["INSERT INTO s VALUES (sqlite_version())", "sqlite_version"],
     ["INSERT INTO s VALUES (total_changes())", "total_changes"],
     ["INSERT INTO s VALUES (datetime('now', 'localtime'))", "time zone"],
+    ["INSERT INTO s VALUES (datetime('now', CAST('utc' AS BLOB)))", "time zone"],
+    ["INSERT INTO s VALUES (fts5_source_id())", "fts5_source_id"],
+    ["INSERT INTO s VALUES (fts3_tokenizer('simple'))", "fts3_tokenizer"],
     ["INSERT INTO s SELECT position FROM effect_raft", "effect_raft"],
     ["INSERT INTO s SELECT pgsize FROM dbstat", "dbstat"],
     ["INSERT INTO s SELECT count(*) FROM DBSTAT", "dbstat"],
@@ -147,6 +163,17 @@ describe("what could differ between nodes is refused by name", () => {
     assert.strictEqual(one.value("SELECT count(*) FROM s"), 0)
   })
 })
+
+it("no query learns an address in the memory of a node", () => {
+  assert.include(new OneDatabase().value("SELECT fts3_tokenizer('simple')"), "fts3_tokenizer")
+})
+
+it.each(["", " ; ", "-- only a comment", "\0SELECT 1"])(
+  "a text without a statement fails, and the node goes on: %j",
+  (sql) => {
+    assert.include(String(told(new OneDatabase().run(sql)[0])), "has no statement")
+  }
+)
 
 describe("what a transaction writes counts, however it is written", () => {
   it.each([

@@ -80,6 +80,12 @@ describe("a mistake of a program fails its statement, and the node goes on", () 
       "locked"
     ],
     ["no row id is left", [counted, `INSERT INTO t VALUES (${largest})`], "INSERT INTO t VALUES (NULL)", "row id"],
+    [
+      "it has set the counter of the row ids",
+      [counted, `INSERT INTO sqlite_sequence VALUES ('t', '${largest}')`],
+      "INSERT INTO t VALUES (NULL)",
+      "row id"
+    ],
     ["it takes the last row id and one more", [counted], `INSERT INTO t VALUES (${largest}), (NULL)`, "row id"]
   ])("%s", (_, before, sql, said) => {
     const one = new OneDatabase()

@@ -6,6 +6,7 @@ import { DatabaseSync } from "node:sqlite"
 import { encode } from "../src/internal/commands/Format.ts"
 import { Database } from "../src/internal/engine/Database.ts"
 import { FileHome } from "../src/internal/engine/FileHome.ts"
+import { MemoryHome } from "../src/internal/engine/MemoryHome.ts"
 import { command, request } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
@@ -53,3 +54,24 @@ it.effect.each([
     assert.notStrictEqual(two, one)
     for (const database of databases) database.close()
   }))
+
+it.each([
+  ["row ids that JavaScript has no numbers for", [
+    "CREATE TABLE t (id INTEGER PRIMARY KEY)",
+    "INSERT INTO t VALUES (-9007199254740993), (1320000000000000001)"
+  ]],
+  ["a column with the name rowid that fails", [
+    "CREATE TABLE t (text)",
+    "INSERT INTO t VALUES ('no json')",
+    "ALTER TABLE t ADD COLUMN rowid AS (json(text))"
+  ]],
+  ["a column that is computed from the time", [
+    "CREATE TABLE t (at, day AS (date(at)))",
+    "INSERT INTO t VALUES ('now')"
+  ]]
+])("nodes go on, and agree, with %s", (_, statements) => {
+  const databases = [new Database(new MemoryHome()), new Database(new MemoryHome())] as const
+  for (const database of databases) statements.forEach((sql, place) => applyIn(database, place + 1, sql))
+  databases[0].read({ ...request("SELECT 1"), at: 0 })
+  assert.strictEqual(applyIn(databases[0], 100, "SELECT 1"), applyIn(databases[1], 100, "SELECT 1"))
+})

@@ -7,3 +7,9 @@ const isComment = (text: string): boolean => text.startsWith("--") || text.start
 export function* piecesOf(sql: string): Generator<string, void> {
   for (const [text] of sql.matchAll(piece)) if (!isComment(text)) yield text.toLowerCase()
 }
+
+/** Whether SQLite finds no statement in the text. It reads no further than to a zero. */
+export const isEmpty = (sql: string): boolean => {
+  for (const text of piecesOf(sql.split("\0", 1)[0] ?? "")) if (text !== ";") return false
+  return true
+}

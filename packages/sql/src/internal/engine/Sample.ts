@@ -7,7 +7,7 @@
  */
 import { hash } from "node:crypto"
 import { digest } from "../commands/digest.ts"
-import type { Row } from "../commands/Statement.ts"
+import type { Outcome, Row, Value } from "../commands/Statement.ts"
 import { quote } from "./catalog.ts"
 import type { Connection } from "./Connection.ts"
 import { sizeOf } from "./pieces.ts"
@@ -48,8 +48,8 @@ export class Sample {
 
   #ofRows(name: string, second: number): string {
     const table = quote(name)
-    const [ends] = this.#connection.rowsOf(`SELECT min(rowid) AS first, max(rowid) AS last FROM ${table}`)
-    const [first, last] = [Number(ends?.["first"] ?? 0), Number(ends?.["last"] ?? 0)]
+    const ends = this.#rowsOf(`SELECT min(rowid) AS first, max(rowid) AS last FROM ${table}`)
+    const [first = 0, last = 0] = "rows" in ends ? Object.values<Value>(ends.rows[0] ?? []).map(Number) : []
     const start = Math.floor(first + draw(second, name) * Math.max(0, last - first + 1 - others))
     return this.#read(`SELECT rowid, * FROM ${table} ORDER BY rowid DESC LIMIT ${newest}`)
       + this.#read(`SELECT rowid, * FROM ${table} WHERE rowid >= ${start} ORDER BY rowid LIMIT ${others}`)
@@ -67,6 +67,10 @@ export class Sample {
   }
 
   #read(sql: string): string {
+    return digest(this.#rowsOf(sql))
+  }
+
+  #rowsOf(sql: string): Outcome {
     const rows: Array<Row> = []
     let bytes = 0
     try {
@@ -77,8 +81,8 @@ export class Sample {
       }
     } catch (error) {
       // A column may be computed from others, and fail.
-      return digest({ refusal: this.#connection.refusalOf(error) })
+      return { refusal: this.#connection.refusalOf(error) }
     }
-    return digest({ rows })
+    return { rows }
   }
 }

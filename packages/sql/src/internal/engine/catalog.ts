@@ -28,7 +28,7 @@ export const defersWork = (database: DatabaseSync): boolean =>
 /** Whether one of the tables has `AUTOINCREMENT` and has had the largest row id, or a statement has just taken it. */
 export const hasNoRowIdLeft = (database: DatabaseSync, tables: ReadonlySet<string>): boolean => {
   if (tables.size === 0 || namesWhere(database, "name = 'sqlite_sequence'").length === 0) return false
-  const exhausted = `SELECT name FROM sqlite_sequence WHERE seq = ${largestRowId}
+  const exhausted = `SELECT name FROM sqlite_sequence WHERE CAST(seq AS INTEGER) = ${largestRowId}
     UNION SELECT NULL WHERE last_insert_rowid() = ${largestRowId}`
   return database.prepare(exhausted).all().some(({ name }) => name === null || tables.has(String(name)))
 }

@@ -29,7 +29,8 @@ const ofNode = words(
 )
 
 const functionsOfNode = words(
-  "load_extension sqlite_compileoption_get sqlite_compileoption_used sqlite_source_id sqlite_version total_changes"
+  "fts5_source_id load_extension sqlite_compileoption_get sqlite_compileoption_used sqlite_source_id sqlite_version " +
+    "total_changes"
 )
 
 const tablesOfNode = words(`${ownTable} dbstat pragma_data_version sqlite_dbpage sqlite_stmt`)
@@ -72,6 +73,7 @@ export const obstacleOf = (
   const name = first?.toLowerCase() ?? ""
   if (action === constants.SQLITE_PRAGMA) return pragma(name, second, sender)
   if (action === constants.SQLITE_FUNCTION) {
+    if (second === "fts3_tokenizer") return "fts3_tokenizer() takes and gives addresses in the memory of a node"
     if (sender === "query" || !functionsOfNode.has(second ?? "")) return undefined
     return `${second}() may answer differently on each node`
   }
