@@ -69,7 +69,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "plans-follow-from-what-is-gone",
     file: "sql/Connection.ts",
-    find: "if (this.#hasStatistics) this.database.exec(\"PRAGMA writable_schema = RESET\")",
+    find: "this.database.exec(\"PRAGMA writable_schema = RESET\")",
     replace: "",
     removes: "plans by what the database contains, as a node does that has just started",
     test: "packages/sql/test/engines.test.ts"

@@ -32,13 +32,16 @@ describe("the third of five commands in a batch", () => {
     assert.strictEqual(found.results[2], "no three")
   })
 
-  it("may break a foreign key that is checked at the end: the others count", () => {
-    const deferred = "CREATE TABLE t (n INTEGER PRIMARY KEY, p REFERENCES t(n) DEFERRABLE INITIALLY DEFERRED)"
-    const row = (n: number, p: number) => `INSERT INTO t VALUES (${n}, ${p})`
-    const found = both([deferred], row(1, 1), row(2, 1), row(3, 9), row(4, 2), row(5, 5))
-    assert.deepStrictEqual(found.rows, [1, 2, 4, 5])
-    assert.strictEqual(found.results[2], "FOREIGN KEY constraint failed")
-  })
+  it.each([" ", "\n  ", "/* later */"])(
+    "may break a foreign key that is checked at the end: the others count",
+    (gap) => {
+      const deferred = `CREATE TABLE t (n INTEGER PRIMARY KEY, p REFERENCES t(n) DEFERRABLE INITIALLY${gap}deferred)`
+      const row = (n: number, p: number) => `INSERT INTO t VALUES (${n}, ${p})`
+      const found = both([deferred], row(1, 1), row(2, 1), row(3, 9), row(4, 2), row(5, 5))
+      assert.deepStrictEqual(found.rows, [1, 2, 4, 5])
+      assert.strictEqual(found.results[2], "FOREIGN KEY constraint failed")
+    }
+  )
 
   it("may bring such a key itself", () => {
     const made = "CREATE TABLE o (p REFERENCES t(n) DEFERRABLE INITIALLY DEFERRED)"

@@ -60,6 +60,8 @@ export const statements = (draw: (limit: number) => number): ReadonlyArray<() =>
     () => ["INSERT INTO g (n) VALUES (last_insert_rowid() + changes())"],
     () => ["INSERT INTO g (n) VALUES (9007199254740993) RETURNING n"],
     () => ["INSERT INTO g (n) VALUES (?)", 2n ** 60n + BigInt(n())],
+    () => ["INSERT OR IGNORE INTO g (id, n) VALUES (?, unixepoch('subsec'))", 2n ** 60n + BigInt(n())],
+    () => ["INSERT INTO b SELECT name, ncol FROM pragma_table_list LIMIT 2"],
     () => ["SELECT random() AS r, julianday('now') AS j, exp(?) AS e", n() / 7],
     () => [`CREATE TABLE IF NOT EXISTS t${n()} (id INTEGER PRIMARY KEY, p INTEGER)`],
     () => [`CREATE TABLE IF NOT EXISTS o${draw(3)} (p REFERENCES a(id) DEFERRABLE INITIALLY DEFERRED)`],

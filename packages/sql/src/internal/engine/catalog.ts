@@ -23,7 +23,7 @@ export const hasStatistics = (database: DatabaseSync): boolean =>
 
 /** Whether SQLite leaves work to the end of a transaction: it checks a foreign key, or a module writes its index. */
 export const defersWork = (database: DatabaseSync): boolean =>
-  namesWhere(database, "sql LIKE '%INITIALLY DEFERRED%'").length > 0 || virtualTables(database).length > 0
+  namesWhere(database, "sql LIKE '%INITIALLY%DEFERRED%'").length > 0 || virtualTables(database).length > 0
 
 /** Whether one of the tables has `AUTOINCREMENT` and has had the largest row id, or a statement has just taken it. */
 export const hasNoRowIdLeft = (database: DatabaseSync, tables: ReadonlySet<string>): boolean => {
