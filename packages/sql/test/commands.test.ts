@@ -1,6 +1,7 @@
 /** Commands in which something goes wrong, between others in one batch. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Seeds from "../../raft/test/Seeds.ts"
+import { keepsTime } from "../src/internal/commands/keptTime.ts"
 import { command, OneDatabase, request, told } from "./OneDatabase.ts"
 
 const insert = (n: number) => `INSERT INTO t VALUES (${n})`
@@ -133,6 +134,15 @@ describe("time and chance", () => {
     one.run("CREATE TABLE s (n)")
     assert.include(String(told(one.run(sql)[0])), "may not depend on the time")
   })
+})
+
+it("a table may take the time as a default, behind a CHECK and a generated column", () => {
+  const sql = "CREATE TABLE t (n CHECK ((n) > 0), m AS (abs(n)), at DEFAULT (datetime('now')))"
+  assert.deepStrictEqual(told(new OneDatabase().run(sql)[0]), [[]])
+})
+
+it("a megabyte of constraints is looked through at once", () => {
+  assert.isTrue(keepsTime(`CREATE TABLE t (n ${"CHECK (n) ".repeat(100_000)} CHECK ((n) < date()))`))
 })
 
 describe("what could differ between nodes is refused by name", () => {

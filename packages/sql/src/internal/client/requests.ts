@@ -25,6 +25,9 @@ const valueOf = (param: unknown): Value | undefined => {
     : undefined
 }
 
+const nameOf = (param: unknown): string =>
+  typeof param === "bigint" ? `bigint ${param}` : Object.prototype.toString.call(param)
+
 /** Each client has a name that is its own. With a number it makes a seed that no other statement has. */
 export const make: Effect.Effect<MakeRequest> = Effect.map(
   Turns.drawTicket,
@@ -36,8 +39,7 @@ export const make: Effect.Effect<MakeRequest> = Effect.map(
         for (const param of params) {
           const value = valueOf(param)
           if (value === undefined) {
-            const what = typeof param === "object" ? Object.prototype.toString.call(param) : `${typeof param} ${param}`
-            const message = `SQLite cannot store parameter ${values.length + 1}: ${what}`
+            const message = `SQLite cannot store parameter ${values.length + 1}: ${nameOf(param)}`
             return fail(new SqlError.UnknownError({ cause: param, message, operation: "execute" }))
           }
           values.push(value)
