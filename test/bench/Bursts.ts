@@ -78,7 +78,7 @@ const warmUp = async (entrant: Entrant, { calls = 0, seconds = 0, ...stage }: Wa
   for (let done = 0; done < calls || performance.now() < end;) done += (await burst(entrant, stage, "400")).all
 }
 
-/** Rates and processor time come from the sums, so that what is seldom and dear counts, such as a snapshot. */
+/** Rates and processor time come from the sums, so they include rare work, such as a snapshot. */
 export const totalOf = (stage: Stage, bursts: ReadonlyArray<Burst>): Total => {
   const sum = (name: "all" | "millis" | "operations" | "seconds") => bursts.reduce((sum, each) => sum + each[name], 0)
   const median = (name: "p50" | "p99") => spread(bursts.map((each) => each[name])).median
@@ -116,8 +116,10 @@ export const describe = ({ length, turns, warmUps }: Plan): string => {
     `${calls === undefined ? `${seconds} s` : calls.toLocaleString("en-US")} of \`${work}\` by ${callers}`
   )
   return `All contestants run at the same time, and take turns: a figure of a round comes from ${turns} bursts of `
-    + `${length} ms, each after a quarter of that. Before, each has warmed up with ${until.join(", ")}. Processor time `
-    + `is that of all its processes together, for one call.`
+    + `${length} ms. The work goes on for ${
+      length / 4
+    } ms before each burst is measured. Each contestant has warmed up `
+    + `with ${until.join(", ")}. Processor time is that of all its processes together, for one call.`
 }
 
 /** Such as `1 caller` and `16 callers`. */

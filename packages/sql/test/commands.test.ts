@@ -110,6 +110,8 @@ describe("time and chance", () => {
   })
 
   it.each([
+    ["date()", "2026-01-01"],
+    ["strftime('%H')", "12"],
     ["unixepoch('subsec')", 1_767_268_800.25],
     ["datetime('SUBSECOND', '+1 day')", "2026-01-02 12:00:00.250"],
     ["strftime('%s', 'subsec')", "1767268800.250"],
@@ -126,6 +128,7 @@ describe("time and chance", () => {
     "CREATE TABLE t (n, at AS (datetime('now')))",
     "CREATE TABLE t (n, at GENERATED ALWAYS AS (unixepoch()) STORED)",
     "CREATE TABLE t (n CHECK (n < date('NOW')))",
+    "CREATE TABLE t (n NUMERIC(5) CHECK (n < date()))",
     "CREATE INDEX i ON s (datetime('now'))",
     "CREATE INDEX i ON s (n) WHERE n < date('now')",
     "ALTER TABLE s ADD COLUMN at AS (date())"
@@ -136,8 +139,12 @@ describe("time and chance", () => {
   })
 })
 
-it("a table may take the time as a default, behind a CHECK and a generated column", () => {
-  const sql = "CREATE TABLE t (n CHECK ((n) > 0), m AS (abs(n)), at DEFAULT (datetime('now')))"
+it.each([
+  "CREATE TABLE t (n CHECK ((n) > 0), m AS (abs(n)), at DEFAULT (datetime('now')))",
+  "CREATE TABLE t (n NUMERIC(5), at DEFAULT (datetime('now')))",
+  "CREATE TABLE t AS WITH d AS (SELECT date('now')) SELECT * FROM d",
+  "CREATE VIEW v AS WITH d AS (VALUES (date('now'))) SELECT * FROM d"
+])("a schema may take the time where SQLite keeps no value: %s", (sql) => {
   assert.deepStrictEqual(told(new OneDatabase().run(sql)[0]), [[]])
 })
 

@@ -3,13 +3,16 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { largestRowId } from "../src/internal/engine/catalog.ts"
 import { FileHome } from "../src/internal/engine/FileHome.ts"
 import { Queries } from "../src/internal/engine/Queries.ts"
+import { refusalOf } from "../src/internal/engine/refusals.ts"
 import { OneDatabase, request, told } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 const modules = [
   ["fts5(text)", "INSERT INTO v VALUES ('some words')", "SELECT count(*) AS n FROM v WHERE v MATCH 'words'"],
+  ["FTS5(content, tokenize = porter)", "INSERT INTO v VALUES ('word')", "SELECT count(*) AS n FROM v('words')"],
   ["fts4(text)", "INSERT INTO v VALUES ('some words')", "SELECT count(*) AS n FROM v WHERE v MATCH 'words'"],
   ["rtree(id, low, high)", "INSERT INTO v VALUES (NULL, 1, 2)", "SELECT count(*) AS n FROM v WHERE low < 3"]
 ] as const
@@ -55,7 +58,7 @@ describe("a mistake of a program fails its statement, and the node goes on", () 
   const copying = "CREATE TRIGGER copy AFTER INSERT ON t BEGIN INSERT INTO v (rowid, text) VALUES (1, new.text); END"
   it.each<readonly [string, ReadonlyArray<string>, string, string]>([
     ["it writes into an index itself", ["CREATE VIRTUAL TABLE v USING fts5(text)"], "DELETE FROM v_data", "modified"],
-    ...["content = t", "c = ''", "content = '', contentless_unindexed = 1"].map((option) =>
+    ...["content = t", "c = ''", "content=v_content", "content = '', contentless_unindexed = 1"].map((option) =>
       [
         `it writes into an index with ${option}`,
         ["CREATE TABLE t (text)", `CREATE VIRTUAL TABLE v USING fts5(text, more UNINDEXED, ${option})`, copying],
@@ -94,4 +97,31 @@ describe("a mistake of a program fails its statement, and the node goes on", () 
     assert.include(result, said)
     assert.strictEqual(one.value("SELECT sum(n) FROM other"), 3)
   })
+})
+
+it("the index of a search is the same, wherever batches end", () => {
+  const [together, alone] = [new OneDatabase(), new OneDatabase()]
+  const inserts = Array.from({ length: 5 }, (_, n) => `INSERT INTO v VALUES ('word${n}', changes())`)
+  for (const one of [together, alone]) {
+    one.run("CREATE VIRTUAL TABLE v USING fts4(a, b)", "INSERT INTO v (v) VALUES ('automerge=2')")
+  }
+  together.run(...inserts)
+  for (const sql of inserts) alone.run(sql)
+  for (const sql of ["SELECT * FROM v", "SELECT * FROM v_segdir"]) {
+    assert.deepStrictEqual(together.read(sql), alone.read(sql))
+  }
+})
+
+it("a full disk is the machine's fault, also beside a table that has no row id left", () => {
+  const database = new DatabaseSync(":memory:")
+  database.exec(`CREATE TABLE plain (n); CREATE TABLE counted (id INTEGER PRIMARY KEY AUTOINCREMENT);
+    INSERT INTO counted VALUES (${largestRowId})`)
+  const refuse = (errcode: number, table: string) => () =>
+    refusalOf(Object.assign(new Error("failed"), { errcode }), database, {
+      obstacle: undefined,
+      changed: new Set([table])
+    })
+  assert.throws(refuse(13, "plain"), "failed")
+  assert.throws(refuse(10, "counted"), "failed")
+  assert.include(refuse(13, "counted")().message, "row id")
 })

@@ -9,3 +9,15 @@ it.effect("no two clients send the same seed, also if programs use the same rand
     const requests = yield* Effect.forEach(clients, (make) => make("SELECT random()", [], "rows"))
     assert.strictEqual(new Set(requests.map(({ seed }) => seed)).size, 20)
   }))
+
+it.effect.each([
+  [new Date(0), "[object Date]"],
+  [undefined, "[object Undefined]"],
+  [Symbol("s"), "[object Symbol]"],
+  [2n ** 63n, "bigint 9223372036854775808"]
+])("a parameter that SQLite cannot store is named: %#", ([param, name]) =>
+  Effect.gen(function*() {
+    const make = yield* Requests.make
+    const { message } = yield* Effect.flip(make("SELECT ?, ?", [1, param], "rows"))
+    assert.strictEqual(message, `SQLite cannot store parameter 2: ${String(name)}`)
+  }))

@@ -12,7 +12,7 @@ export interface Waiting {
 
 const never = Number.POSITIVE_INFINITY
 
-/** How many more callers with answers than without may stay in the queue. */
+/** `add` removes the callers that have their answers, once they outnumber the others by more than this. */
 const mostAnswered = 64
 
 const isOpen = ({ answer }: Waiting): boolean => answer !== undefined
@@ -68,6 +68,7 @@ export class Line<C extends Waiting> {
 
   /** When the time of the next caller is over; infinity without any. */
   get expiry(): number {
+    // Quicker: those that have their answers are looked at once.
     const first = this.queue.findIndex(isOpen)
     if (first > 0) this.queue.splice(0, first)
     else if (first < 0 && this.queue.length > 0) this.queue = []

@@ -2,9 +2,8 @@
  * Lets the end of a transaction wait a moment for others whose statements the database is trying. Then they go into the
  * log together.
  *
- * A round of the log costs all nodes about as much as five transactions. Without this, callers that have once come
- * apart stay so, and each few of them have rounds of their own. A transaction beside which nothing is tried never
- * waits.
+ * A round of the log costs all nodes about as much as five transactions. Without this wait, callers drift into small
+ * groups, and each group needs its own rounds. A lone caller never waits.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -36,7 +35,7 @@ export class Gathering {
     if (this.#tried === 0) this.#together?.openUnsafe()
   }
 
-  /** Waits until no statement is tried any more. The first one who waits looks at the time for all. */
+  /** Waits until no statement is tried any more. The first one who waits has the timer for all. */
   readonly wait: Effect.Effect<unknown> = Effect.suspend(() => {
     if (this.#together !== undefined) return this.#together.await
     if (this.#tried === 0) return Effect.void

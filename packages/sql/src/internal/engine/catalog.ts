@@ -1,5 +1,6 @@
 /** What a database says of its own tables. */
 import type { DatabaseSync } from "node:sqlite"
+import { piecesOf } from "../commands/pieces.ts"
 
 export const quote = (name: string): string => `"${name.replaceAll("\"", "\"\"")}"`
 
@@ -8,14 +9,20 @@ export const largestRowId: bigint = 2n ** 63n - 1n
 const namesWhere = (database: DatabaseSync, condition: string): ReadonlyArray<string> =>
   database.prepare(`SELECT name FROM sqlite_schema WHERE ${condition}`).all().map(({ name }) => String(name))
 
-/** The tables of modules, such as full-text search. */
-export const virtualTables = (database: DatabaseSync): ReadonlyArray<string> =>
-  namesWhere(database, "type = 'table' AND rootpage = 0")
+const isVirtual = "type = 'table' AND rootpage = 0"
 
-/** Finds the names of those tables of FTS5 that do not have the texts of their index. */
-export const bareIndexes = `SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage = 0
-  AND name || '_idx' IN (SELECT name FROM sqlite_schema)
-  AND (name || '_content' NOT IN (SELECT name FROM sqlite_schema) OR sql LIKE '%contentless%')`
+/** The tables of modules, such as full-text search. */
+export const virtualTables = (database: DatabaseSync): ReadonlyArray<string> => namesWhere(database, isVirtual)
+
+/** Finds the name and the definition of each virtual table. */
+export const definitions = `SELECT name, sql FROM sqlite_schema WHERE ${isVirtual}`
+
+/** Whether a definition makes a table of FTS5 with the option `content`. SQLite takes any beginning of that word. */
+export const isBareIndex = (definition: string): boolean => {
+  const pieces = [...piecesOf(definition)]
+  const isSearch = /^\W?fts5\W?$/.test(pieces[pieces.indexOf("using") + 1] ?? "")
+  return isSearch && pieces.some((word, at) => "content".startsWith(word) && pieces[at + 1] === "=")
+}
 
 /** Whether the database has statistics of `ANALYZE`. */
 export const hasStatistics = (database: DatabaseSync): boolean =>
@@ -27,7 +34,9 @@ export const defersWork = (database: DatabaseSync): boolean =>
 
 /** Whether one of the tables has `AUTOINCREMENT` and has had the largest row id, or a statement has just taken it. */
 export const hasNoRowIdLeft = (database: DatabaseSync, tables: ReadonlySet<string>): boolean => {
-  if (tables.size === 0 || namesWhere(database, "name = 'sqlite_sequence'").length === 0) return false
+  const counted = namesWhere(database, "sql LIKE '%AUTOINCREMENT%'")
+  const hasCounters = namesWhere(database, "name = 'sqlite_sequence'").length > 0
+  if (!hasCounters || !counted.some((name) => tables.has(name))) return false
   const exhausted = `SELECT name FROM sqlite_sequence WHERE CAST(seq AS INTEGER) = ${largestRowId}
     UNION SELECT NULL WHERE last_insert_rowid() = ${largestRowId}`
   return database.prepare(exhausted).all().some(({ name }) => name === null || tables.has(String(name)))

@@ -1,4 +1,4 @@
-/** Tells errors that every node gets from those of one machine. A node must not go on after one of the latter. */
+/** Separates the errors that all nodes get from those of one machine. After one of those, a node must not go on. */
 import type { DatabaseSync } from "node:sqlite"
 import type { Refusal } from "../commands/Statement.ts"
 import { hasNoRowIdLeft, largestRowId } from "./catalog.ts"
