@@ -40,9 +40,9 @@ const plainRoute = HttpRouter.add(
 /** Serves a route until the scope closes, and returns its URL. */
 const serve = Effect.fnUntraced(function*(
   route: typeof plainRoute | ReturnType<typeof ClientRoute.layer>,
-  addresses: ReadonlyArray<string> = ["n1:7101"]
+  addresses: ReadonlyArray<string> = ["n1:7101"],
+  server = createServer()
 ) {
-  const server = createServer()
   yield* Layer.build(
     HttpRouter.serve(route, { disableLogger: true, disableListenLog: true }).pipe(
       Layer.provide([nodeOf(addresses), NodeHttpServer.layer(() => server, { host: "127.0.0.1", port: 0 })])
@@ -144,11 +144,15 @@ describe("the route for clients", () => {
     it.live(`${name} does not keep a server that closes waiting for its clients`, () =>
       Effect.gen(function*() {
         const scope = yield* Scope.make()
-        const url = yield* Scope.provide(serve(route), scope)
+        const server = createServer()
+        const url = yield* Scope.provide(serve(route, undefined, server), scope)
+        const read = new Promise((resolve) => server.once("request", (request) => request.once("end", resolve)))
         const poll = () => ask(url, { headers: json, body: JSON.stringify({ tell: "app/Counter", wait: 10_000 }) })
         const held = yield* Effect.forkChild(
           Effect.flatMap(poll(), (response) => Effect.promise(() => response.json()))
         )
+        yield* Effect.promise(() => read)
+        // From here on the request waits for nothing outside of this process.
         yield* Effect.sleep(100)
         const closed = yield* Effect.timeoutOption(Scope.close(scope, Exit.void), 2500)
         assert.strictEqual(closed._tag, "Some")

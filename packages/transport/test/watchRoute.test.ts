@@ -125,8 +125,10 @@ describe("a watched query as server-sent events", () => {
       assert.strictEqual(id, "the end")
       assert.match(data, /^: 1 pages watch here, and no more may\nretry: \d{5}\n\n$/)
       yield* first.close
-      yield* Effect.sleep(100)
-      assert.deepStrictEqual((yield* (yield* open(`${url}/few/a`)).event).data, { _tag: "None" })
+      // The server hears a little later that the first page has gone.
+      const next = Effect.flatMap(Effect.delay(open(`${url}/few/a`), 20), (page) => page.event)
+      const letIn = yield* Effect.repeat(next, { while: (each) => each.id === "the end", times: 200 })
+      assert.deepStrictEqual(letIn.data, { _tag: "None" })
     }).pipe(quiet))
 
   it.live("does not keep a server that closes", () =>
