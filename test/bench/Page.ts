@@ -86,7 +86,7 @@ export const print = (all: ReadonlyArray<Results>, chartsOf: (table: string) => 
     headlines(all),
     "Below each table stand its machine and its command. `pnpm bench durable --quick` measures the first two rows on your "
       + "machine in less than a minute.",
-    "The contestants take turns, because a shared machine can be twice as fast an hour later. So compare figures within a "
+    "The contestants take turns, because a shared machine can be twice as fast a minute later. So compare figures within a "
       + "table, and take each by itself for its order of magnitude. A figure is the median of all rounds, with the lowest and "
       + "the highest in brackets. [Goals](./performance-goals.md) and [what costs time](./performance-notes.md) are for contributors.",
     ...all.map((results) => section(results, chartsOf(results.table)))
