@@ -1,6 +1,7 @@
 /** Nodes compare samples of their databases. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { encode } from "../src/internal/commands/Format.ts"
@@ -75,3 +76,30 @@ it.each([
   databases[0].read({ ...request("SELECT 1"), at: 0 })
   assert.strictEqual(applyIn(databases[0], 100, "SELECT 1"), applyIn(databases[1], 100, "SELECT 1"))
 })
+
+// SQLite fails if it comes to a page of zeros. So such a page shows whether a sample goes through the whole table.
+it.effect.each([
+  "(id INTEGER PRIMARY KEY, text)",
+  "(id, text)",
+  "(id PRIMARY KEY, text) WITHOUT ROWID",
+  "(id PRIMARY KEY DESC, text) WITHOUT ROWID",
+  "(id, text, PRIMARY KEY (text, id)) WITHOUT ROWID"
+])("do not read the middle of a large table: %s", (columns) =>
+  Effect.gen(function*() {
+    const file = join(yield* temporaryDirectory, "app.db")
+    const before = new Database(new FileHome(file))
+    applyIn(before, 1, `CREATE TABLE t ${columns}`)
+    const numbers = "WITH RECURSIVE n(i) AS (SELECT 10000 UNION ALL SELECT i + 1 FROM n WHERE i < 30000)"
+    applyIn(before, 2, `INSERT INTO t ${numbers} SELECT i, 'row ' || i FROM n`)
+    before.close()
+    const whole = readFileSync(file)
+    const page = Math.floor(whole.indexOf("row 20000") / 4096) * 4096
+    const [one, two] = [whole, Buffer.from(whole).fill(0, page, page + 4096)].map((bytes) => {
+      writeFileSync(file, bytes)
+      const database = new Database(new FileHome(file))
+      const sample = applyIn(database, 3, "CREATE TABLE more (n)")
+      database.close()
+      return sample
+    })
+    assert.strictEqual(two, one)
+  }))

@@ -48,7 +48,8 @@ export class Sample {
 
   #ofRows(name: string, second: number): string {
     const table = quote(name)
-    const ends = this.#rowsOf(`SELECT min(rowid) AS first, max(rowid) AS last FROM ${table}`)
+    // Asked for both in one `SELECT`, SQLite reads the whole table.
+    const ends = this.#rowsOf(`SELECT (SELECT min(rowid) FROM ${table}), (SELECT max(rowid) FROM ${table})`)
     const [first = 0, last = 0] = "rows" in ends ? Object.values<Value>(ends.rows[0] ?? []).map(Number) : []
     const start = Math.floor(first + draw(second, name) * Math.max(0, last - first + 1 - others))
     return this.#read(`SELECT rowid, * FROM ${table} ORDER BY rowid DESC LIMIT ${newest}`)
