@@ -83,14 +83,15 @@ it.effect.each([
   "(id, text)",
   "(id PRIMARY KEY, text) WITHOUT ROWID",
   "(id PRIMARY KEY DESC, text) WITHOUT ROWID",
-  "(id, text, PRIMARY KEY (text, id)) WITHOUT ROWID"
+  "(id, text, PRIMARY KEY (text, id)) WITHOUT ROWID",
+  "(id, text, owner DEFAULT 1, PRIMARY KEY (owner, id DESC)) WITHOUT ROWID"
 ])("do not read the middle of a large table: %s", (columns) =>
   Effect.gen(function*() {
     const file = join(yield* temporaryDirectory, "app.db")
     const before = new Database(new FileHome(file))
     applyIn(before, 1, `CREATE TABLE t ${columns}`)
     const numbers = "WITH RECURSIVE n(i) AS (SELECT 10000 UNION ALL SELECT i + 1 FROM n WHERE i < 30000)"
-    applyIn(before, 2, `INSERT INTO t ${numbers} SELECT i, 'row ' || i FROM n`)
+    applyIn(before, 2, `INSERT INTO t (id, text) ${numbers} SELECT i, 'row ' || i FROM n`)
     before.close()
     const whole = readFileSync(file)
     const page = Math.floor(whole.indexOf("row 20000") / 4096) * 4096

@@ -10,6 +10,7 @@ import { digest } from "../commands/digest.ts"
 import type { Outcome, Row, Value } from "../commands/Statement.ts"
 import { quote } from "./catalog.ts"
 import type { Connection } from "./Connection.ts"
+import { firstRows } from "./keyOrder.ts"
 import { sizeOf } from "./pieces.ts"
 
 /** How many tables are read, and how many rows of each: from the end, and from somewhere. */
@@ -48,34 +49,26 @@ export class Sample {
 
   #ofRows(name: string, second: number): string {
     const table = quote(name)
+    const ask = (sql: string) => this.#collect(() => this.#connection.iterate(sql))
     // Asked for both in one `SELECT`, SQLite reads the whole table.
-    const ends = this.#rowsOf(`SELECT (SELECT min(rowid) FROM ${table}), (SELECT max(rowid) FROM ${table})`)
+    const ends = ask(`SELECT (SELECT min(rowid) FROM ${table}), (SELECT max(rowid) FROM ${table})`)
     const [first = 0, last = 0] = "rows" in ends ? Object.values<Value>(ends.rows[0] ?? []).map(Number) : []
     const start = Math.floor(first + draw(second, name) * Math.max(0, last - first + 1 - others))
-    return this.#read(`SELECT rowid, * FROM ${table} ORDER BY rowid DESC LIMIT ${newest}`)
-      + this.#read(`SELECT rowid, * FROM ${table} WHERE rowid >= ${start} ORDER BY rowid LIMIT ${others}`)
+    return digest(ask(`SELECT rowid, * FROM ${table} ORDER BY rowid DESC LIMIT ${newest}`))
+      + digest(ask(`SELECT rowid, * FROM ${table} WHERE rowid >= ${start} ORDER BY rowid LIMIT ${others}`))
   }
 
   /** A table without rowids has no numbers to pick from. So its ends are read. */
   #ofKeys(name: string): string {
-    const columns = this.#connection.rowsOf(
-      `SELECT name FROM pragma_table_info('${name.replaceAll("'", "''")}') WHERE pk > 0 ORDER BY pk`
-    )
-    const keys = columns.map((column) => quote(String(column["name"])))
-    return ["", " DESC"].map((order) =>
-      this.#read(`SELECT * FROM ${quote(name)} ORDER BY ${keys.map((key) => key + order).join()} LIMIT ${newest}`)
-    ).join("")
+    const end = (direction: "ASC" | "DESC") => this.#collect(() => firstRows(this.#connection, name, direction, newest))
+    return digest(end("ASC")) + digest(end("DESC"))
   }
 
-  #read(sql: string): string {
-    return digest(this.#rowsOf(sql))
-  }
-
-  #rowsOf(sql: string): Outcome {
+  #collect(read: () => Iterable<Row>): Outcome {
     const rows: Array<Row> = []
     let bytes = 0
     try {
-      for (const row of this.#connection.iterate(sql)) {
+      for (const row of read()) {
         rows.push(row)
         bytes += sizeOf(row)
         if (bytes > mostBytes) break

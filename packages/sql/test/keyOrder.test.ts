@@ -1,0 +1,38 @@
+/** Members of an earlier release read the ends of a table by `ORDER BY`, and all members must find the same rows. */
+import { assert, it } from "@effect/vitest"
+import { DatabaseSync } from "node:sqlite"
+import { Connection } from "../src/internal/engine/Connection.ts"
+import { firstRows } from "../src/internal/engine/keyOrder.ts"
+
+const values = ["1", "2.5", "-3", "'a'", "'A'", "'b'", "'7'", "''", "x'00'", "x''", "9007199254740993", "'ä'"]
+const types = ["", "INTEGER", "TEXT", "REAL", "TEXT COLLATE NOCASE", "NUMERIC"]
+const columns = ["a", "\"b ?\"", "\"1\""]
+
+it("finds the rows that ORDER BY finds, whatever the key is", () => {
+  let seed = 1
+  const draw = (count: number) => (seed = seed * 48_271 % 2_147_483_647) % count
+  const pick = <A>(list: ReadonlyArray<A>) => list[draw(list.length)]!
+  for (let round = 0; round < 300; round++) {
+    const connection = new Connection(new DatabaseSync(":memory:"))
+    const key = columns.toReversed().slice(draw(3))
+    const table = `CREATE TABLE "t'" (${columns.map((name) => `${name} ${pick(types)}`)},
+      PRIMARY KEY (${key.map((name) => `${name} ${pick(["ASC", "DESC"])}`)})) WITHOUT ROWID`
+    connection.control(table)
+    const some = values.slice(draw(values.length))
+    for (let left = draw(100); left > 0; left--) {
+      connection.control(`INSERT OR IGNORE INTO "t'" VALUES (${columns.map(() => pick(some))})`)
+    }
+    for (const direction of ["ASC", "DESC"] as const) {
+      const sorted = `SELECT * FROM "t'" ORDER BY ${key.map((name) => `${name} ${direction}`)} LIMIT 16`
+      const found = [...firstRows(connection, "t'", direction, 16)]
+      assert.deepStrictEqual(found, [...connection.iterate(sorted)], table)
+    }
+  }
+})
+
+it("ends if a key has bytes that are no text", () => {
+  const connection = new Connection(new DatabaseSync(":memory:"))
+  connection.control("CREATE TABLE t (a, b, PRIMARY KEY (a, b DESC)) WITHOUT ROWID")
+  connection.control("INSERT INTO t VALUES ('a', 1), (CAST(x'ff' AS TEXT), 2)")
+  assert.strictEqual([...firstRows(connection, "t", "ASC", 16)][0]?.["a"], "a")
+})
