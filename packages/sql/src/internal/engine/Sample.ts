@@ -1,9 +1,9 @@
 /**
  * A sample of the content of a database, to compare it with those of the other nodes.
  *
- * Once in a second of the cluster, between two commands, each node reads some rows of some tables: the newest ones, and
- * others that the number of the second picks. So it costs the same however large the database is, and finds also what
- * another program has written. The next samples have other rows.
+ * Each node takes one sample for each second of the cluster, between two commands. It reads the last rows of some
+ * tables, and a window of rows that the number of the second picks. So a sample costs the same however large the
+ * database is. It also shows what another program has written into these rows.
  */
 import { hash } from "node:crypto"
 import { digest } from "../commands/digest.ts"
@@ -13,17 +13,17 @@ import type { Connection } from "./Connection.ts"
 import { firstRows } from "./keyOrder.ts"
 import { sizeOf } from "./pieces.ts"
 
-/** How many tables are read, and how many rows of each: from the end, and from somewhere. */
-const [mostTables, newest, others] = [8, 16, 64] as const
+/** How many tables are read, and how many rows of each: at an end, and in the window. */
+const [mostTables, atEnd, inWindow] = [8, 16, 64] as const
 
-/** No more rows of a table are read once they have this many bytes. */
+/** A read stops once its rows have this many bytes. */
 const mostBytes = 256 * 1024
 
-/** A number from 0 up to 1 that follows from the texts. */
+/** Hashes its arguments to a number from 0 up to 1. */
 const draw = (...texts: ReadonlyArray<string | number>): number =>
   hash("sha256", texts.join(" "), "buffer").readUInt32LE() / 2 ** 32
 
-/** The tables of the program. Versions of SQLite may write their own ones differently, as for full-text search. */
+/** Leaves out SQLite's own tables and virtual ones. Their content may differ between versions of SQLite. */
 const tablesOf = `SELECT name, wr FROM pragma_table_list
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name <> 'effect_raft'
   ORDER BY name`
@@ -50,17 +50,17 @@ export class Sample {
   #ofRows(name: string, second: number): string {
     const table = quote(name)
     const ask = (sql: string) => this.#collect(() => this.#connection.iterate(sql))
-    // Asked for both in one `SELECT`, SQLite reads the whole table.
+    // SQLite reads the whole table for `SELECT min(rowid), max(rowid)`.
     const ends = ask(`SELECT (SELECT min(rowid) FROM ${table}), (SELECT max(rowid) FROM ${table})`)
     const [first = 0, last = 0] = "rows" in ends ? Object.values<Value>(ends.rows[0] ?? []).map(Number) : []
-    const start = Math.floor(first + draw(second, name) * Math.max(0, last - first + 1 - others))
-    return digest(ask(`SELECT rowid, * FROM ${table} ORDER BY rowid DESC LIMIT ${newest}`))
-      + digest(ask(`SELECT rowid, * FROM ${table} WHERE rowid >= ${start} ORDER BY rowid LIMIT ${others}`))
+    const start = Math.floor(first + draw(second, name) * Math.max(0, last - first + 1 - inWindow))
+    return digest(ask(`SELECT rowid, * FROM ${table} ORDER BY rowid DESC LIMIT ${atEnd}`))
+      + digest(ask(`SELECT rowid, * FROM ${table} WHERE rowid >= ${start} ORDER BY rowid LIMIT ${inWindow}`))
   }
 
   /** A table without rowids has no numbers to pick from. So its ends are read. */
   #ofKeys(name: string): string {
-    const end = (direction: "ASC" | "DESC") => this.#collect(() => firstRows(this.#connection, name, direction, newest))
+    const end = (direction: "ASC" | "DESC") => this.#collect(() => firstRows(this.#connection, name, direction, atEnd))
     return digest(end("ASC")) + digest(end("DESC"))
   }
 
@@ -74,7 +74,7 @@ export class Sample {
         if (bytes > mostBytes) break
       }
     } catch (error) {
-      // A column may be computed from others, and fail.
+      // SQLite may fail to compute a generated column. Then the sample has the error instead of the rows.
       return { refusal: this.#connection.refusalOf(error) }
     }
     return { rows }
