@@ -6,7 +6,7 @@ import { firstRows } from "../src/internal/engine/keyOrder.ts"
 
 const values = ["1", "2.5", "-3", "'a'", "'A'", "'b'", "'7'", "''", "x'00'", "x''", "9007199254740993", "'ä'"]
 const types = ["", "INTEGER", "TEXT", "REAL", "TEXT COLLATE NOCASE", "NUMERIC"]
-const columns = ["a", "\"b ?\"", "\"1\""]
+const columns = ["value", "\"b ?\"", "\"1\""]
 
 it("finds the rows that ORDER BY finds, whatever the key is", () => {
   let seed = 1
@@ -30,9 +30,14 @@ it("finds the rows that ORDER BY finds, whatever the key is", () => {
   }
 })
 
-it("ends if a key has bytes that are no text", () => {
+it("finds the same rows if a key has bytes that are no text", () => {
   const connection = new Connection(new DatabaseSync(":memory:"))
   connection.control("CREATE TABLE t (a, b, PRIMARY KEY (a, b DESC)) WITHOUT ROWID")
   connection.control("INSERT INTO t VALUES ('a', 1), (CAST(x'ff' AS TEXT), 2)")
   assert.strictEqual([...firstRows(connection, "t", "ASC", 16)][0]?.["a"], "a")
+  connection.control("INSERT INTO t VALUES (CAST(x'80' AS TEXT), 3), ('é', 4), (char(65533), 5), ('a' || char(0), 6)")
+  for (const direction of ["ASC", "DESC"] as const) {
+    const sorted = connection.iterate(`SELECT * FROM t ORDER BY a ${direction}, b ${direction}`)
+    assert.deepStrictEqual([...firstRows(connection, "t", direction, 16)], [...sorted])
+  }
 })

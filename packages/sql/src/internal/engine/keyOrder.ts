@@ -10,10 +10,11 @@ import type { Connection } from "./Connection.ts"
 
 type Rows = Iterable<Readonly<Record<string, Value>>>
 
-/**
- * Returns the first `count` rows, sorted by all columns of the key in one direction. It may miss rows if a key has a
- * text that is no valid UTF-8.
- */
+/** Whether JavaScript has another text than SQLite. It replaces invalid UTF-8, and Node 24.10 ends a text at a zero. */
+const isAltered = ({ bytes, value }: Readonly<Record<string, Value>>): boolean =>
+  typeof value === "string" && Buffer.from(value).toString("hex").toUpperCase() !== bytes
+
+/** Returns the first `count` rows, sorted by all columns of the key in one direction. */
 export function* firstRows(connection: Connection, name: string, direction: "ASC" | "DESC", count: number): Rows {
   const key = Array.from(
     connection.iterate(`SELECT name, "desc" FROM pragma_index_xinfo(?) WHERE key ORDER BY seqno`, name),
@@ -28,23 +29,25 @@ export function* firstRows(connection: Connection, name: string, direction: "ASC
   function* beginningWith(values: ReadonlyArray<Value>): Rows {
     const [same, rest] = [columns.slice(0, values.length), columns.slice(values.length)]
     const from = `FROM ${quote(name)} WHERE ${["1", ...same.map((column) => `${column} = ?`)].join(" AND ")}`
-    if (values.length === uniformFrom) {
-      const order = rest.map((column) => `${column} ${direction}`).join()
-      for (const row of connection.iterate(`SELECT * ${from} ORDER BY ${order} LIMIT ${left}`, ...values)) {
-        left--
-        yield row
-      }
-      return
-    }
-    // Each pass finds a row, so `count` passes are enough. Without this limit, invalid UTF-8 could be found for ever.
     let last: ReadonlyArray<Value> = []
-    for (let pass = 0; pass < count && left > 0; pass++) {
-      const afterLast = last.length === 0 ? "" : `AND ${rest[0]} ${direction === "ASC" ? ">" : "<"} ?`
-      const search = `SELECT ${rest[0]} ${from} ${afterLast} ORDER BY 1 ${direction} LIMIT 1`
+    const afterLast = () => last.length === 0 ? from : `${from} AND ${rest[0]} ${direction === "ASC" ? ">" : "<"} ?`
+    // Each pass finds a row, so `count` passes are enough.
+    for (let pass = 0; values.length < uniformFrom && pass < count && left > 0; pass++) {
+      const search = `SELECT ${rest[0]} AS value, hex(${rest[0]}) AS bytes ${afterLast()}
+        ORDER BY 1 ${direction} LIMIT 1`
       const [next] = connection.iterate(search, ...values, ...last)
       if (next === undefined) return
-      last = Object.values(next)
+      // No parameter can name such a text, so SQLite must sort the remaining rows.
+      if (isAltered(next)) break
+      last = [next["value"] ?? null]
       yield* beginningWith([...values, ...last])
+    }
+    if (left === 0) return
+    const order = rest.map((column) => `${column} ${direction}`).join()
+    const sorted = `SELECT * ${afterLast()} ORDER BY ${order} LIMIT ${left}`
+    for (const row of connection.iterate(sorted, ...values, ...last)) {
+      left--
+      yield row
     }
   }
 
