@@ -1,6 +1,8 @@
 /** Members of an earlier release read the ends of a table by `ORDER BY`, and all members must find the same rows. */
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
+import { Chance } from "../../raft/test/Chance.ts"
+import * as Seeds from "../../raft/test/Seeds.ts"
 import { Connection } from "../src/internal/engine/Connection.ts"
 import { firstRows } from "../src/internal/engine/keyOrder.ts"
 
@@ -9,18 +11,16 @@ const types = ["", "INTEGER", "TEXT", "REAL", "TEXT COLLATE NOCASE", "NUMERIC"]
 const columns = ["value", "\"b ?\"", "\"1\""]
 
 it("finds the rows that ORDER BY finds, whatever the key is", () => {
-  let seed = 1
-  const draw = (count: number) => (seed = seed * 48_271 % 2_147_483_647) % count
-  const pick = <A>(list: ReadonlyArray<A>) => list[draw(list.length)]!
+  const chance = new Chance(Seeds.first)
   for (let round = 0; round < 300; round++) {
     const connection = new Connection(new DatabaseSync(":memory:"))
-    const key = columns.toReversed().slice(draw(3))
-    const table = `CREATE TABLE "t'" (${columns.map((name) => `${name} ${pick(types)}`)},
-      PRIMARY KEY (${key.map((name) => `${name} ${pick(["ASC", "DESC"])}`)})) WITHOUT ROWID`
+    const key = columns.toReversed().slice(chance.between(0, 3))
+    const table = `CREATE TABLE "t'" (${columns.map((name) => `${name} ${chance.pick(types)}`)},
+      PRIMARY KEY (${key.map((name) => `${name} ${chance.pick(["ASC", "DESC"])}`)})) WITHOUT ROWID`
     connection.control(table)
-    const some = values.slice(draw(values.length))
-    for (let left = draw(100); left > 0; left--) {
-      connection.control(`INSERT OR IGNORE INTO "t'" VALUES (${columns.map(() => pick(some))})`)
+    const some = values.slice(chance.between(0, values.length))
+    for (let left = chance.between(0, 100); left > 0; left--) {
+      connection.control(`INSERT OR IGNORE INTO "t'" VALUES (${columns.map(() => chance.pick(some))})`)
     }
     for (const direction of ["ASC", "DESC"] as const) {
       const sorted = `SELECT * FROM "t'" ORDER BY ${key.map((name) => `${name} ${direction}`)} LIMIT 16`
