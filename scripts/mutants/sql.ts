@@ -21,8 +21,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "late-foreign-key-fails-other-commands",
     file: "sql/Engine.ts",
-    find: "this.#defersWork ||\n",
-    replace: "\n",
+    find: "this.#defersWork || all",
+    replace: "all",
     removes: "ends the transaction of SQLite after each command if a foreign key is checked only then",
     test: "packages/sql/test/engines.test.ts"
   },
@@ -36,11 +36,27 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "answer-is-foretold-for-another-place",
-    file: "sql/memberAccess.ts",
-    find: "&& foretold.base === reply.after",
+    file: "sql/Forecasts.ts",
+    find: "&& foretold.base === this.#after",
     replace: "",
     removes: "waits for the answer of the log if another command came first",
     test: "packages/sql/test/memberAccess.test.ts"
+  },
+  {
+    name: "answer-is-foretold-behind-a-gap",
+    file: "sql/Forecasts.ts",
+    find: "pending.after === this.#indexes[place - 1]",
+    replace: "pending.after !== undefined",
+    removes: "waits for the answer of the log if another command stands between those of a group",
+    test: "packages/sql/test/memberAccess.test.ts"
+  },
+  {
+    name: "rehearsal-counts-for-other-commands",
+    file: "sql/Engine.ts",
+    find: "sent.every(isNext)",
+    replace: "sent.some(isNext)",
+    removes: "commits what was rehearsed only if the log has all of these commands next",
+    test: "packages/sql/test/engine.test.ts"
   },
   {
     name: "query-overtakes-commands",

@@ -6,7 +6,7 @@ import type { DatabaseSync } from "node:sqlite"
 import type { Command, Request, Step } from "../src/internal/commands/Statement.ts"
 import { MemoryHome } from "../src/internal/engine/MemoryHome.ts"
 import { dumpOf } from "./dump.ts"
-import { command, OneDatabase, request } from "./OneDatabase.ts"
+import { command, OneDatabase, request, told } from "./OneDatabase.ts"
 
 /** Counts how often statements call the function `ran`. */
 class CountingHome extends MemoryHome {
@@ -54,10 +54,14 @@ const compare = (
   return homes[0].ran
 }
 
+/** Rehearses each statement as a command of its own. */
 const tried = (...requests: ReadonlyArray<Request>) => (one: OneDatabase) => {
-  talk(one, requests)
-  return requests.map((request) => command(request))
+  const commands = requests.map((request) => command(request))
+  one.rehearse(...commands)
+  return commands
 }
+
+const more = { ...insert, params: [7], seed: "more" }
 
 const others = [request("INSERT INTO t (n) VALUES (last_insert_rowid() + changes())"), request("DELETE FROM t")]
 
@@ -66,6 +70,25 @@ describe("what was tried does not run again for the log", () => {
     assert.strictEqual(compare(tried(insert)), 0)
     assert.strictEqual(compare(tried({ ...insert, params: [1] })), 0)
     assert.strictEqual(compare((one) => [...tried(insert)(one), ...others.map((each) => command(each))]), 0)
+  })
+
+  it("if it was several commands, of which each sees those before it", () => {
+    assert.strictEqual(compare(tried(insert, ...others, more, more)), 0)
+  })
+
+  it("if it was two transactions, of which the second one loses by the first", () => {
+    const one = new OneDatabase()
+    one.run("CREATE TABLE t (n)")
+    const [first, second, third] = [one.begin(), one.begin(), one.begin()]
+    for (const each of [first, second, third]) {
+      each.next("SELECT count(*) FROM t")
+      each.next("INSERT INTO t VALUES (1)")
+    }
+    const foretold = one.rehearse(first.command(), second.command())
+    assert.deepStrictEqual(foretold?.replies.map(told), [[], "lost"])
+    assert.deepStrictEqual(one.apply(first.command(), second.command()), foretold?.replies)
+    assert.deepStrictEqual(one.apply(third.command()).map(told), ["lost"])
+    assert.strictEqual(one.value("SELECT count(*) FROM t"), 1)
   })
 
   it("if it was a transaction", () => {
@@ -82,6 +105,9 @@ describe("what was tried does not run again for the log", () => {
     one.read("SELECT 1")
     talk(one, [insert])
     assert.deepStrictEqual(one.tablesOf("INSERT INTO u VALUES (2)"), ["u"])
+    const written = command(insert)
+    one.rehearse(written)
+    assert.deepStrictEqual(one.applied([written]).tables, ["t"])
   })
 })
 
@@ -95,11 +121,15 @@ describe("what was tried runs again", () => {
     ["kind of number", { bigints: true }]
   ])("if the log has another %s", (_, change) => {
     assert.strictEqual(compare((one) => (tried(insert)(one), [command({ ...insert, ...change })])), 1)
+    const changed = (said: Command) => ({ ...said, steps: said.steps.map((step) => ({ ...step, ...change })) })
+    assert.strictEqual(compare((one) => [changed(talk(one, [insert]))]), 1)
   })
 
   it("if the log has more, or less, or nothing", () => {
-    const more = { ...insert, params: [7], seed: "more" }
     assert.strictEqual(compare((one) => (tried(insert)(one), [command(insert, more)])), 2)
+    assert.strictEqual(compare((one) => tried(insert, more)(one).slice(0, 1)), 1)
+    assert.strictEqual(compare((one) => tried(insert, more)(one).toReversed()), 2)
+    assert.strictEqual(compare((one) => [command(request("SELECT 1")), ...tried(insert)(one)]), 1)
     assert.strictEqual(compare((one) => (talk(one, [insert, more]), [command(insert)])), 1)
     assert.strictEqual(compare((one) => (talk(one, [insert]), [command()])), 0)
   })
@@ -146,8 +176,49 @@ describe("what was tried runs again", () => {
   })
 
   it("if the database is sampled before", () => {
-    const more = Array.from({ length: 8 }, () => command(request("SELECT 1")))
-    assert.strictEqual(compare(tried(insert), { before: [...schema, ...more] }), 1)
+    const reads = Array.from({ length: 8 }, () => command(request("SELECT 1")))
+    assert.strictEqual(compare(tried(insert), { before: [...schema, ...reads] }), 1)
+    assert.strictEqual(compare((one) => [talk(one, [insert])], { before: [...schema, ...reads] }), 1)
+  })
+
+  it("if something else has needed the connection since", () => {
+    assert.strictEqual(compare((one) => (tried(insert)(one), one.read("SELECT 1"), [command(insert)])), 1)
+    assert.strictEqual(compare((one) => (tried(insert)(one), talk(one, [more]), [command(insert)])), 1)
+  })
+})
+
+describe("nothing is foretold", () => {
+  it("of a transaction that has seen more of the log than this database", () => {
+    const one = new OneDatabase()
+    one.run("CREATE TABLE t (n)")
+    const transaction = one.begin()
+    transaction.next("INSERT INTO t VALUES (1)")
+    assert.isDefined(one.rehearse(transaction.command()))
+    assert.isUndefined(one.rehearse({ ...transaction.command(), base: 2 }))
+  })
+
+  it.each(["CREATE TABLE u (n)", "INSERT OR ROLLBACK INTO t VALUES (1)"])("of a group with %s", (sql) => {
+    const one = new OneDatabase()
+    one.run("CREATE TABLE t (n UNIQUE)")
+    assert.isUndefined(one.rehearse(command(request("INSERT INTO t VALUES (1)")), command(request(sql))))
+    assert.strictEqual(one.value("SELECT count(*) FROM t"), 0)
+  })
+
+  it("of bytes that are no command", () => {
+    assert.isUndefined(new OneDatabase().database.rehearse({ ends: [3], bytes: new Uint8Array(3) }))
+  })
+
+  it("if the disk is full, and the log's commands find nothing of the attempt", () => {
+    const home = new CountingHome()
+    const one = new OneDatabase(home)
+    one.run("CREATE TABLE t (n)")
+    const commands = ["1", "zeroblob(100000)"].map((value) => command(request(`INSERT INTO t VALUES (${value})`)))
+    home.database!.exec("PRAGMA max_page_count = 12")
+    assert.throws(() => one.rehearse(...commands), /full/)
+    assert.isFalse(home.database!.isTransaction)
+    home.database!.exec("PRAGMA max_page_count = 1000")
+    one.apply(...commands)
+    assert.strictEqual(one.value("SELECT count(*) FROM t"), 2)
   })
 })
 

@@ -124,15 +124,15 @@ it.effect("each command knows which one came before it, but not after a snapshot
           payload: encode(command(request("SELECT 1"))),
           now: 1000
         }))),
-        (replies) => replies.map((reply) => reply instanceof Pending ? reply.after : "known")
+        (replies) => replies.map((reply) => reply instanceof Pending ? `${reply.index} after ${reply.after}` : "known")
       )
     assert.deepStrictEqual(yield* apply(2), ["known"])
-    assert.deepStrictEqual(yield* apply(3, 5), [2, 3])
-    assert.deepStrictEqual(yield* apply(8), [5])
+    assert.deepStrictEqual(yield* apply(3, 5), ["3 after 2", "5 after 3"])
+    assert.deepStrictEqual(yield* apply(8), ["8 after 5"])
     const snapshot = Buffer.concat(yield* Stream.runCollect(yield* machine.snapshot))
     yield* machine.restore(Stream.succeed(snapshot))
     assert.deepStrictEqual(yield* apply(9), ["known"])
-    assert.deepStrictEqual(yield* apply(10), [9])
+    assert.deepStrictEqual(yield* apply(10), ["10 after 9"])
   }))
 
 it.effect("a node waits for a database that has too much to do, and stops with one that has failed", () =>

@@ -3,12 +3,12 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Option } from "effect"
 import { NotLeader, Unknown } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
-import { Transaction } from "../src/internal/client/Access.ts"
+import { type Access, Transaction } from "../src/internal/client/Access.ts"
 import * as MemberAccess from "../src/internal/client/memberAccess.ts"
-import type { Reply } from "../src/internal/commands/Statement.ts"
+import type { Command, Reply } from "../src/internal/commands/Statement.ts"
 import { here } from "../src/internal/node/calls.ts"
 import { Pending } from "../src/internal/node/Pipeline.ts"
-import { command, OneDatabase, request } from "./OneDatabase.ts"
+import { command, OneDatabase, request, told } from "./OneDatabase.ts"
 
 /** Fails so often, because another node leads from then on. */
 const accessTo = (failures: number) => {
@@ -32,82 +32,131 @@ it.live("a question is asked again if another node leads by then", () =>
     assert.deepStrictEqual(error, new NotLeader({ leader: "n2" }))
   }))
 
-/** A member with three commands in its database, whose log takes others behind the entry `after`. */
-const writing = (after: number | undefined) => {
+/**
+ * A member with three commands in its database. Its log takes the next ones behind these entries, and counts on from
+ * there.
+ */
+const writing = (...afters: Array<number | undefined>) => {
   const one = new OneDatabase()
   one.run("CREATE TABLE t (n UNIQUE)", "INSERT INTO t VALUES (1)", "CREATE TABLE u (n)")
-  const counts = { tried: 0, asked: 0 }
+  /** What the database was asked, what the log was given, and how often a caller has waited for the database. */
+  const events: Array<string> = []
   const call = here(one.database)
-  const committed = Latch.makeUnsafe()
-  /** Open once the database has carried out what the log has. */
-  const carriedOut = Latch.makeUnsafe(true)
+  const committed = Latch.makeUnsafe(true)
   const late: Reply = { answers: [{ rows: [{ n: "as the log has it" }] }] }
+  let newest = 3
+  const pending = () => {
+    const after = afters.length > 0 ? afters.shift() : newest
+    newest = (after ?? newest) + 1
+    return new Pending(Effect.sync(() => (events.push("wait"), late)), newest, after)
+  }
   const raft = {
-    read: () => Effect.void,
-    propose: () =>
-      Effect.as(
-        committed.await,
-        new Pending(Effect.andThen(carriedOut.await, Effect.sync(() => (counts.asked++, late))), after)
-      ),
+    read: () => Effect.sync(() => events.push("read")),
+    propose: () => Effect.suspend(() => (events.push("log"), Effect.map(committed.await, pending))),
     peers: Effect.succeed([])
   }
-  const readers: MemberAccess.Readers = { read: () => Effect.succeed({ rows: [] }), view: Effect.die("unused") }
-  const listening: typeof call = (name, ...args) => (counts.tried++, call(name, ...args))
+  const readers: MemberAccess.Readers = {
+    getReady: () => events.push("get ready"),
+    read: () => Effect.succeed({ rows: [] }),
+    view: Effect.die("unused")
+  }
+  const listening: typeof call = (name, ...args) => (events.push(name), call(name, ...args))
   const access = MemberAccess.make(raft, listening, readers, { maxCommandBytes: 1000 })
-  return { access, carriedOut, committed, counts, late, one }
+  const together = (...commands: ReadonlyArray<Command>) =>
+    Effect.forEach(commands, access.commit, { concurrency: "unbounded" })
+  return { access, committed, events, late, one, together }
 }
 
-const insert = () => command(request("INSERT INTO t VALUES (2) RETURNING n"))
+const insert = (n = 2) => command(request("INSERT INTO t VALUES (?) RETURNING n", n))
+const inserted = (n: number): Reply => ({ answers: [{ rows: [{ n }] }] })
 
-it.effect("a lone write is tried while the log takes it, and its caller waits for nothing else", () =>
+it.effect("the database gets ready while a caller waits for the node to catch up", () =>
   Effect.gen(function*() {
-    const { access, committed, counts } = writing(3)
-    committed.openUnsafe()
-    assert.deepStrictEqual(yield* access.commit(insert()), { answers: [{ rows: [{ n: 2 }] }] })
-    const twice = yield* access.commit(command(request("INSERT INTO t VALUES (1)")))
-    assert.strictEqual("refusal" in twice && twice.refusal.errcode, 2067)
-    const transaction = new Transaction(false)
-    yield* access.next(transaction, request("INSERT INTO t VALUES (3)"))
-    assert.deepStrictEqual(yield* access.commit(transaction), { answers: [] })
-    assert.deepStrictEqual(counts, { tried: 3, asked: 0 })
+    const { access, events } = writing()
+    yield* access.catchUp({})
+    assert.deepStrictEqual(events, ["get ready", "read"])
   }))
 
-it.effect("what was tried does not count if another command came first, or may have", () =>
+it.effect("writes are rehearsed together before the log takes them, and their callers wait for nothing else", () =>
+  Effect.gen(function*() {
+    const { events, together } = writing()
+    const [first, twice, third] = yield* together(insert(2), insert(2), insert(3))
+    assert.deepStrictEqual([first, third], [inserted(2), inserted(3)])
+    assert.strictEqual(twice !== undefined && "refusal" in twice && twice.refusal.errcode, 2067)
+    assert.deepStrictEqual(events, ["rehearse", "log", "log", "log"])
+  }))
+
+it.effect("a lone transaction needs no rehearsal, and several do: one may lose by another", () =>
+  Effect.gen(function*() {
+    const counting = Effect.fnUntraced(function*({ next }: Access) {
+      const transaction = new Transaction(false)
+      yield* next(transaction, request("INSERT INTO u SELECT count(*) FROM u RETURNING n"))
+      return transaction
+    })
+    const lone = writing()
+    assert.deepStrictEqual(yield* lone.together(yield* counting(lone.access)), [{ answers: [] }])
+    assert.deepStrictEqual(lone.events, ["next", "log"])
+    const { access, events, together } = writing()
+    const replies = yield* together(yield* counting(access), yield* counting(access))
+    assert.deepStrictEqual(replies.map(told), [[], "lost"])
+    assert.deepStrictEqual(events, ["next", "next", "rehearse", "log", "log"])
+  }))
+
+it.effect("what was foretold does not count if another command came first, or may have", () =>
   Effect.gen(function*() {
     for (const after of [2, 4, undefined]) {
-      const { access, committed, counts, late } = writing(after)
-      committed.openUnsafe()
-      assert.strictEqual(yield* access.commit(insert()), late)
+      const { late, together } = writing(after)
+      assert.deepStrictEqual(yield* together(insert(2), insert(3)), [late, late])
+      const { access } = writing(after)
       const transaction = new Transaction(false)
       yield* access.next(transaction, request("INSERT INTO t VALUES (3)"))
-      assert.strictEqual(yield* access.commit(transaction), late)
-      assert.strictEqual(counts.asked, 2)
+      assert.deepStrictEqual(yield* access.commit(transaction), late)
     }
   }))
 
-it.effect("only what is certain is foretold, and only to a lone caller", () =>
+it.effect("it counts up to the place where another command stands between", () =>
   Effect.gen(function*() {
-    const { access, carriedOut, committed, counts, late, one } = writing(3)
-    const both = Effect.all([access.commit(insert()), access.commit(insert())], { concurrency: 2 })
-    yield* Effect.all([both, committed.open], { concurrency: 2 })
-    assert.deepStrictEqual(counts, { tried: 1, asked: 1 })
-    const large = `DELETE FROM t WHERE n = '${"x".repeat(1000)}'`
-    for (const sql of ["CREATE TABLE v (n)", "SELECT 1", "SAVEPOINT s", large]) {
-      assert.strictEqual(yield* access.commit(command(request(sql))), late)
-    }
-    assert.strictEqual(yield* access.commit(command(request("DELETE FROM t"), request("DELETE FROM u"))), late)
-    assert.strictEqual(counts.tried, 1)
-    // Callers that get their answers together come back together.
-    carriedOut.closeUnsafe()
-    const first = yield* Effect.forkChild(access.commit(command(request("SELECT 1"))), { startImmediately: true })
-    const second = yield* Effect.forkChild(access.commit(insert()), { startImmediately: true })
-    yield* carriedOut.open
-    assert.deepStrictEqual([yield* Fiber.join(first), yield* Fiber.join(second)], [late, late])
-    assert.strictEqual(counts.tried, 1)
-    // SQLite finds out at the end of its transaction that there is no such row.
-    one.run("CREATE TABLE d (n REFERENCES t(n) DEFERRABLE INITIALLY DEFERRED)")
-    assert.strictEqual(yield* access.commit(command(request("INSERT INTO d VALUES (9)"))), late)
-    assert.deepStrictEqual(counts, { tried: 2, asked: 9 })
+    const { late, together } = writing(3, 4, 6)
+    const replies = yield* together(insert(2), insert(3), insert(4), insert(5))
+    assert.deepStrictEqual(replies, [inserted(2), inserted(3), late, late])
+  }))
+
+it.effect.each([0, 1])(
+  "it does not count behind command %i of a group, if its caller has given up",
+  (gone) =>
+    Effect.gen(function*() {
+      const { access, committed, late } = writing()
+      committed.closeUnsafe()
+      const start = (n: number) => Effect.forkChild(access.commit(insert(n)), { startImmediately: true })
+      const fibers = yield* Effect.forEach([2, 3, 4], start)
+      yield* TestClock.adjust(1)
+      yield* Fiber.interruptAll(fibers.splice(gone, 1))
+      yield* committed.open
+      assert.deepStrictEqual(yield* Fiber.joinAll(fibers), [gone === 0 ? late : inserted(2), late])
+    })
+)
+
+it.effect("nothing is rehearsed while another command is under way, nor a group that is too large", () =>
+  Effect.gen(function*() {
+    const { access, committed, events, late, together } = writing()
+    committed.closeUnsafe()
+    const first = yield* Effect.forkChild(access.commit(insert(2)), { startImmediately: true })
+    yield* TestClock.adjust(1)
+    const second = yield* Effect.forkChild(access.commit(insert(3)), { startImmediately: true })
+    yield* TestClock.adjust(1)
+    yield* committed.open
+    assert.deepStrictEqual(yield* Fiber.joinAll([first, second]), [inserted(2), late])
+    const large = command(request(`DELETE FROM t WHERE n = '${"x".repeat(500)}'`))
+    yield* together(large, large)
+    yield* together(large)
+    assert.deepStrictEqual(events.filter((each) => each !== "wait").join(" "), "rehearse log log log log rehearse log")
+  }))
+
+it.effect("the caller gets the reply of the log if the rehearsal fails", () =>
+  Effect.gen(function*() {
+    const { access, late, one } = writing()
+    one.database.close()
+    assert.strictEqual(yield* access.commit(insert()), late)
   }))
 
 it.effect("a transaction goes into the log with those whose statements are being tried", () =>
@@ -124,7 +173,7 @@ it.effect("a transaction goes into the log with those whose statements are being
     yield* Effect.forkChild(access.commit(new Transaction(false)), { startImmediately: true })
     assert.strictEqual(proposed, 0)
     yield* answering.open
-    yield* TestClock.adjust(0)
+    for (let turn = 0; turn < 5; turn++) yield* Effect.yieldNow
     assert.strictEqual(proposed, 1)
   }))
 
@@ -141,7 +190,11 @@ it.effect("the caller hears that the answer is lost, if a snapshot has brought t
   Effect.gen(function*() {
     const known = { known: true }
     for (
-      const reply of [known, new Pending(Effect.succeed(known), 1), new Pending(Effect.die("the disk is full"), 1)]
+      const reply of [
+        known,
+        new Pending(Effect.succeed(known), 2, 1),
+        new Pending(Effect.die("the disk is full"), 2, 1)
+      ]
     ) {
       const raft = { read: () => Effect.void, propose: () => Effect.succeed(reply), peers: Effect.succeed([]) }
       const readers: MemberAccess.Readers = { read: () => Effect.die("unused"), view: Effect.die("unused") }

@@ -108,9 +108,9 @@ it.effect.each(
     assert.strictEqual(count(), work === "transaction" ? 1 : 0)
   }).pipe(Effect.provide(Reactivity.layer)))
 
-it.effect("a write happens although the database could not try it before", () =>
+it.effect("a write happens although the database could not rehearse it", () =>
   Effect.gen(function*() {
-    const { count, isOver, sql } = yield* make(undefined, "is lost", "next")
+    const { count, isOver, sql } = yield* make(undefined, "is lost", "rehearse")
     yield* insert(sql)
     assert.isTrue(isOver())
     assert.strictEqual(count(), 1)

@@ -1,7 +1,6 @@
 /** A transaction that has not come to its end. */
 import { isDeepStrictEqual } from "node:util"
-import { kindOf } from "../commands/kind.ts"
-import type { Command, Outcome, Reply, Request, Step } from "../commands/Statement.ts"
+import type { Command, Request, Step } from "../commands/Statement.ts"
 
 /** What was said in a transaction so far. */
 export interface Conversation {
@@ -16,13 +15,11 @@ const isSame = (one: Request, other: Request | undefined): boolean =>
   one.seed === other?.seed && one.sql === other.sql && one.at === other.at && one.form === other.form &&
   one.bigints === other.bigints && isDeepStrictEqual(one.params, other.params)
 
-/** A transaction as a node tries it, or a statement that stands for itself. */
+/** A transaction as a node tries it. */
 export class Trial implements Conversation {
   readonly steps: Array<Step>
   readonly ignoresForeignKeys: boolean
   base: number
-  /** What came of the last step. */
-  last: Outcome | undefined
 
   constructor({ base, ignoresForeignKeys, steps }: Conversation) {
     this.steps = [...steps]
@@ -30,19 +27,13 @@ export class Trial implements Conversation {
     this.ignoresForeignKeys = ignoresForeignKeys
   }
 
-  /** Returns the reply to a command that does the same; undefined if it does something else. */
-  replyTo({ base, steps }: Command): Reply | undefined {
-    const [first] = steps
-    const isTried = steps.length === this.steps.length && steps.every((step, place) => isSame(step, this.steps[place]))
-    if (!isTried || first === undefined || this.last === undefined) return undefined
-    if (first.saw === undefined) return kindOf(first.sql) === "change" ? replyOf(this.last) : undefined
-    // With another base, other nodes compare what the program saw.
-    return base === this.base && steps.every(({ saw }) => saw !== undefined) ? { answers: [] } : undefined
+  /** Whether the command is this transaction. With another base, other nodes would compare what the program saw. */
+  is({ base, ignoresForeignKeys, steps }: Command): boolean {
+    const isTried = (step: Step, place: number) => step.saw !== undefined && isSame(step, this.steps[place])
+    return base === this.base && ignoresForeignKeys === this.ignoresForeignKeys && steps.length > 0 &&
+      steps.length === this.steps.length && steps.every(isTried)
   }
 }
-
-/** The reply to a statement that stands for itself. */
-export const replyOf = (outcome: Outcome): Reply => "refusal" in outcome ? outcome : { answers: [outcome] }
 
 /** Another transaction has changed the answer to `question`, which a program had seen. */
 export class Lost extends Error {
