@@ -169,6 +169,8 @@ describe("what could differ between nodes is refused by name", () => {
     ["INSERT INTO s SELECT position FROM effect_raft", "effect_raft"],
     ["INSERT INTO s SELECT pgsize FROM dbstat", "dbstat"],
     ["INSERT INTO s SELECT count(*) FROM DBSTAT", "dbstat"],
+    ["CREATE VIRTUAL TABLE pages USING dbstat", "dbstat"],
+    ["CREATE VIRTUAL TABLE pages USING 'DBSTAT'(main)", "dbstat"],
     ["PRAGMA main.data_version", "data_version"],
     ["PRAGMA page_size = 512", "page_size"],
     ["INSERT INTO s SELECT * FROM Pragma_Data_Version", "data_version"],

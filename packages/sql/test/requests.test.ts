@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Random } from "effect"
+import { Effect, Logger, Random } from "effect"
 import * as Requests from "../src/internal/client/requests.ts"
 
 it.effect("no two clients send the same seed, also if programs use the same random numbers", () =>
@@ -9,6 +9,30 @@ it.effect("no two clients send the same seed, also if programs use the same rand
     const requests = yield* Effect.forEach(clients, (make) => make("SELECT random()", [], "rows"))
     assert.strictEqual(new Set(requests.map(({ seed }) => seed)).size, 20)
   }))
+
+const trigger = "CREATE TRIGGER c AFTER INSERT ON t BEGIN SELECT CASE WHEN 1 THEN 2 END; DELETE FROM u; END"
+
+it.effect.each<[string, number]>([
+  ["CREATE TABLE t (n); CREATE UNIQUE INDEX i ON t (n)", 1],
+  [";DELETE FROM t;;DELETE FROM u;", 1],
+  [`${trigger}; DELETE FROM t`, 1],
+  [`${trigger};`, 0],
+  [`EXPLAIN ${trigger}`, 0],
+  ["; DELETE FROM t; ; -- and nothing; else", 0],
+  ["SELECT ';', \"a;b\", [c;d] /* ; e */", 0]
+])(
+  "a text with a second statement is named once, because SQLite leaves that out: %s",
+  ([sql, warnings]) =>
+    Effect.gen(function*() {
+      const lines: Array<string> = []
+      const make = yield* Requests.make
+      const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+      const requests = yield* Effect.provide(Effect.replicateEffect(make(sql, [], "rows"), 2), logger)
+      assert.deepStrictEqual(requests.map(({ sql }) => sql), [sql, sql])
+      assert.lengthOf(lines, warnings)
+      for (const line of lines) assert.include(line, sql)
+    })
+)
 
 it.effect.each([
   [new Date(0), "[object Date]"],

@@ -3,6 +3,8 @@ import * as Turns from "effect-raft/Turns"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { SqlClient, SqlError } from "effect/sql"
+import { remembering } from "../commands/kind.ts"
+import { hasSecondStatement } from "../commands/pieces.ts"
 import type { Form, Request, Value } from "../commands/Statement.ts"
 import { fail } from "./errors.ts"
 
@@ -28,11 +30,19 @@ const valueOf = (param: unknown): Value | undefined => {
 const nameOf = (param: unknown): string =>
   typeof param === "bigint" ? `bigint ${param}` : Object.prototype.toString.call(param)
 
+/** Each text is named once. So many are remembered. */
+const mostNamed = 1000
+
+const onlyFirst = "SQLite runs only the first statement of a text. Send each by itself"
+
+const losesStatements = remembering(hasSecondStatement)
+
 /** Each client has a name that is its own. With a number it makes a seed that no other statement has. */
 export const make: Effect.Effect<MakeRequest> = Effect.map(
   Turns.drawTicket,
   (name) => {
     let count = 0
+    const named = new Set<string>()
     return (sql, params, form) =>
       Effect.withFiber((fiber) => {
         const values: Array<Value> = []
@@ -46,7 +56,12 @@ export const make: Effect.Effect<MakeRequest> = Effect.map(
         }
         const at = fiber.getRef(Clock.Clock).currentTimeMillisUnsafe()
         const seed = `${name}.${(count++).toString(36)}`
-        return Effect.succeed({ sql, params: values, form, bigints: fiber.getRef(SqlClient.SafeIntegers), at, seed })
+        const request = { sql, params: values, form, bigints: fiber.getRef(SqlClient.SafeIntegers), at, seed }
+        if (!sql.includes(";") || named.size >= mostNamed) return Effect.succeed(request)
+        const beginning = sql.trim().slice(0, 300)
+        if (named.has(beginning) || !losesStatements(sql)) return Effect.succeed(request)
+        named.add(beginning)
+        return Effect.as(Effect.logWarning(`${onlyFirst}: ${beginning}`), request)
       })
   }
 )

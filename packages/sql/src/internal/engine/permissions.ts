@@ -81,6 +81,9 @@ export const obstacleOf = (
     const isOfNode = sender === "log" && tablesOfNode.has(name)
     return isOfNode ? `the table ${name} is different on each node` : undefined
   }
+  if (action === constants.SQLITE_CREATE_VTABLE && tablesOfNode.has(second?.toLowerCase() ?? "")) {
+    return `a table of ${second?.toLowerCase()} is different on each node`
+  }
   if (action === constants.SQLITE_TRANSACTION) return "use sql.withTransaction in the place of BEGIN and COMMIT"
   if (action === constants.SQLITE_ATTACH || action === constants.SQLITE_DETACH) {
     return "a node has one database, and cannot attach others"
