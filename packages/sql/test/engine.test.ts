@@ -129,6 +129,7 @@ describe("what was tried runs again", () => {
     assert.strictEqual(compare((one) => (tried(insert)(one), [command(insert, more)])), 2)
     assert.strictEqual(compare((one) => tried(insert, more)(one).slice(0, 1)), 1)
     assert.strictEqual(compare((one) => tried(insert, more)(one).toReversed()), 2)
+    assert.strictEqual(compare((one) => tried(insert, more)(one).with(1, command({ ...more, params: [8] }))), 2)
     assert.strictEqual(compare((one) => [command(request("SELECT 1")), ...tried(insert)(one)]), 1)
     assert.strictEqual(compare((one) => (talk(one, [insert, more]), [command(insert)])), 1)
     assert.strictEqual(compare((one) => (talk(one, [insert]), [command()])), 0)
