@@ -209,6 +209,13 @@ describe("what a release has written itself", () => {
     assert.deepStrictEqual(decoder(Sized)("ab"), { text: "ab" })
   })
 
+  it("is not decoded strictly as well, which would take more of the stack", () => {
+    let checks = 0
+    const counted = Schema.Struct({ n: Schema.Int.check(Schema.makeFilter(() => ++checks > 0)) })
+    assert.deepStrictEqual(decoder(counted)({ n: 1 }), { n: 1 })
+    assert.strictEqual(checks, 1)
+  })
+
   const Named: Codec = Schema.Struct({
     at: Schema.DateFromString,
     in: Schema.optionalKey(Schema.suspend((): Codec => Named))
