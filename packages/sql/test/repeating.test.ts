@@ -1,0 +1,22 @@
+/** When a transaction that has lost runs again. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Fiber, Random } from "effect"
+import { TestClock } from "effect/testing"
+import { Transaction } from "../src/internal/client/Access.ts"
+import * as Repeating from "../src/internal/client/repeating.ts"
+import { Lost } from "../src/internal/engine/Trial.ts"
+
+it.effect("a transaction runs again at once, and after its second loss it pauses", () =>
+  Effect.gen(function*() {
+    let runs = 0
+    const losesTwice = Effect.flatMap(Repeating.CurrentAttempt, (attempt) => {
+      attempt!.transaction = Object.assign(new Transaction(false), { end: new Lost("SELECT 1") })
+      return ++runs > 2 ? Effect.void : Effect.fail("lost")
+    })
+    const fiber = yield* Effect.forkChild(Random.withSeed(Repeating.make(5)(losesTwice), "pauses"))
+    yield* TestClock.adjust(0)
+    assert.strictEqual(runs, 2)
+    yield* TestClock.adjust(2)
+    yield* Fiber.join(fiber)
+    assert.strictEqual(runs, 3)
+  }))
