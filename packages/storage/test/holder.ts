@@ -17,7 +17,12 @@ if (uid !== "") process.setuid?.(Number(uid))
 const layer = name === "SqliteStorage" ? SqliteStorage.layer({ file: path }) : FileStorage.layer({ directory: path })
 
 // `console.log` may print later. The line must be out before the next write begins.
-const say = (line: string) => Effect.sync(() => writeSync(1, `${line}\n`))
+const say = (line: string): Effect.Effect<unknown> =>
+  Effect.catchDefect(
+    Effect.sync(() => writeSync(1, `${line}\n`)),
+    // A busy test has not read the lines before it yet.
+    (defect) => Object(defect).code === "EAGAIN" ? Effect.delay(say(line), 1) : Effect.die(defect)
+  )
 
 const program = Effect.gen(function*() {
   const storage = Context.get(yield* Layer.build(layer), Storage)
