@@ -6,6 +6,7 @@ import { LongestFirst } from "./test/LongestFirst.ts"
 export default defineConfig({
   test: {
     include: ["{packages,examples}/*/test/**/*.test.ts", "{scripts,test}/**/*.test.ts"],
+    setupFiles: ["test/seededChance.ts"],
     // A test may hang, or change the working directory. A process can be killed then, a thread cannot.
     pool: "forks",
     // To load Effect for each file takes longer than most files. Tests share no state, because the packages have no

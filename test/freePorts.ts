@@ -5,12 +5,13 @@
  * while a node is down. Each process begins its search at a random port, so that tests do not meet.
  */
 import { Effect } from "effect"
+import { randomInt } from "node:crypto"
 import { createServer } from "node:net"
 
 const lowest = 10_240
 const highest = 32_000
 
-let next = lowest + Math.floor(Math.random() * (highest - lowest))
+let next = randomInt(lowest, highest)
 
 const isFree = (port: number): Effect.Effect<boolean> =>
   Effect.callback((resume) => {

@@ -120,8 +120,9 @@ describe("a client that waits", () => {
 
     it.effect(`makes no last attempt that would only leave a doubt whether a ${kind} has happened`, () =>
       Effect.gen(function*() {
+        // The caller waits 5,000 ms, and an attempt needs 100.
         const { together } = yield* make((_member, _calls, _text, now) =>
-          Exchange.failureOf("n1", "Absent", "it is lost", now < 4900)
+          Exchange.failureOf("n1", "Absent", "it is lost", now <= 4900)
         )
         assert.include(String(yield* together(kind, [1])), "NotLeader")
       }))
