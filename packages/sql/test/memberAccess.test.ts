@@ -106,12 +106,22 @@ it.effect("what was foretold does not count if another command came first, or ma
   Effect.gen(function*() {
     for (const after of [2, 4, undefined]) {
       const { late, together } = writing(after)
-      assert.deepStrictEqual(yield* together(insert(2), insert(3)), [late, late])
-      const { access } = writing(after)
+      assert.sameOrderedMembers(yield* together(insert(2), insert(3)), [late, late])
+      const lone = writing(after)
       const transaction = new Transaction(false)
-      yield* access.next(transaction, request("INSERT INTO t VALUES (3)"))
-      assert.deepStrictEqual(yield* access.commit(transaction), late)
+      yield* lone.access.next(transaction, request("INSERT INTO t VALUES (3)"))
+      assert.strictEqual(yield* lone.access.commit(transaction), lone.late)
     }
+  }))
+
+it.effect("a change of the schema is not foretold, and no write while SQLite defers checks", () =>
+  Effect.gen(function*() {
+    const changing = writing()
+    assert.strictEqual(yield* changing.access.commit(command(request("CREATE TABLE v (n)"))), changing.late)
+    // SQLite finds out at the end of its transaction that there is no such row.
+    const { access, late, one } = writing(4)
+    one.run("CREATE TABLE d (n REFERENCES t(n) DEFERRABLE INITIALLY DEFERRED)")
+    assert.strictEqual(yield* access.commit(command(request("INSERT INTO d VALUES (9)"))), late)
   }))
 
 it.effect("it counts up to the place where another command stands between", () =>

@@ -21,7 +21,6 @@ import { Transaction } from "./Access.ts"
 
 class Group {
   readonly commands: Array<Uint8Array> = []
-  size = 0
   /** Lets the commands go to the log. A leader may write to its disk at once, so the database hears of them before. */
   readonly departure = Latch.makeUnsafe()
   /** Absent if nothing is foretold. */
@@ -66,7 +65,6 @@ export class Forecasts {
       const bytes = encode(command)
       const group = this.#open ?? this.#begin(command, currentDispatcher)
       const place = group.commands.push(bytes) - 1
-      group.size += bytes.length
       this.#underWay++
       return Effect.flatMap(
         Effect.onExitPrimitive(group.departure.whenOpen(propose(bytes)), this.#end),
@@ -91,11 +89,12 @@ export class Forecasts {
     return group
   }
 
-  #foretell({ commands, size }: Group, first: Command): Effect.Effect<Foretold | undefined> | undefined {
+  #foretell({ commands }: Group, first: Command): Effect.Effect<Foretold | undefined> | undefined {
     // What becomes of a transaction is known from its last statement.
     if (commands.length === 1 && first instanceof Transaction && first.isFinal) {
       return Effect.succeed({ base: first.base, replies: [{ answers: [] }] })
     }
+    const size = commands.reduce((sum, { length }) => sum + length, 0)
     const isAlone = this.#underWay === commands.length
     return isAlone && size <= this.#mostBytes ? this.#call("rehearse", pack(commands)) : undefined
   }

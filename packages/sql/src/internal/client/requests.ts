@@ -4,6 +4,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import { SqlClient, SqlError } from "effect/sql"
 import { remembering } from "../commands/kind.ts"
+import { NamedTexts } from "../commands/NamedTexts.ts"
 import { hasSecondStatement } from "../commands/pieces.ts"
 import type { Form, Request, Value } from "../commands/Statement.ts"
 import { fail } from "./errors.ts"
@@ -30,9 +31,6 @@ const valueOf = (param: unknown): Value | undefined => {
 const nameOf = (param: unknown): string =>
   typeof param === "bigint" ? `bigint ${param}` : Object.prototype.toString.call(param)
 
-/** Each text is named once. So many are remembered. */
-const mostNamed = 1000
-
 const onlyFirst = "SQLite runs only the first statement of a text. Send each by itself"
 
 const losesStatements = remembering(hasSecondStatement)
@@ -42,7 +40,7 @@ export const make: Effect.Effect<MakeRequest> = Effect.map(
   Turns.drawTicket,
   (name) => {
     let count = 0
-    const named = new Set<string>()
+    const named = new NamedTexts()
     return (sql, params, form) =>
       Effect.withFiber((fiber) => {
         const values: Array<Value> = []
@@ -57,11 +55,8 @@ export const make: Effect.Effect<MakeRequest> = Effect.map(
         const at = fiber.getRef(Clock.Clock).currentTimeMillisUnsafe()
         const seed = `${name}.${(count++).toString(36)}`
         const request = { sql, params: values, form, bigints: fiber.getRef(SqlClient.SafeIntegers), at, seed }
-        if (!sql.includes(";") || named.size >= mostNamed) return Effect.succeed(request)
-        const beginning = sql.trim().slice(0, 300)
-        if (named.has(beginning) || !losesStatements(sql)) return Effect.succeed(request)
-        named.add(beginning)
-        return Effect.as(Effect.logWarning(`${onlyFirst}: ${beginning}`), request)
+        if (!sql.includes(";") || !named.isNew(sql) || !losesStatements(sql)) return Effect.succeed(request)
+        return Effect.as(Effect.logWarning(`${onlyFirst}: ${named.name(sql)}`), request)
       })
   }
 )
