@@ -2,10 +2,10 @@
 import * as Sql from "@effect-raft/sql"
 import { NodeHttpServer } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Exit, Layer, Scope, Stream } from "effect"
+import { Context, Effect, Exit, Layer, Logger, Scope, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
 import { HttpRouter, HttpServerRequest } from "effect/http"
-import { SqlClient } from "effect/sql"
+import { Migrator, SqlClient } from "effect/sql"
 import { createServer } from "node:http"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
@@ -67,6 +67,33 @@ describe("a program outside", () => {
         Effect.exit
       )
       assert.include(messageOf(seen), "a query changes nothing")
+    }).pipe(Effect.scoped))
+
+  it.live("is refused and warned as a program on a member is, however it sends a statement", () =>
+    Effect.gen(function*() {
+      const member = yield* lone()
+      yield* member.sql`CREATE TABLE t (n)`
+      let count = 0
+      for (const sql of [member.sql, yield* clientOf({ urls: [member.url] })]) {
+        const ways = [
+          (text: string) => sql.unsafe(text),
+          (text: string) => sql.withTransaction(sql.unsafe(text)),
+          (text: string) => sql.batch([sql.unsafe(text)]),
+          (text: string) =>
+            Migrator.make({})({ loader: Migrator.fromRecord({ [`${++count}_step`]: Effect.asVoid(sql.unsafe(text)) }) })
+              .pipe(Effect.provideService(SqlClient.SqlClient, sql))
+        ]
+        for (const send of ways) {
+          const refused = yield* Effect.exit<unknown, unknown, never>(send("CREATE VIRTUAL TABLE pages USING dbstat"))
+          assert.include(messageOf(refused), "dbstat is different on each node")
+          const lines: Array<string> = []
+          const text = `INSERT INTO t VALUES (${++count}); DELETE FROM t`
+          const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+          yield* Effect.provide(Effect.exit<unknown, unknown, never>(send(text)), logger)
+          assert.lengthOf(lines.filter((line) => line.endsWith(text)), 1)
+        }
+      }
+      assert.lengthOf(yield* member.sql`SELECT n FROM t`, 8)
     }).pipe(Effect.scoped))
 
   it.live("goes on with a transaction at another member when its own one dies, and the leader with it", () =>
