@@ -108,15 +108,29 @@ interface Report {
   }>
 }
 
+/** How many bytes a run may print. */
+const mostOutput = 256 * 1024 * 1024
+
 /** Runs the tests on a driver. Returns those that pass, and why the others fail. */
 const run = (driver: keyof typeof drivers, part: string) => {
   const [config, report] = [join(work, `${driver}.config.ts`), join(work, `${driver}.json`)]
   writeFileSync(config, configuration(drivers[driver]))
   const vitest = join(root, "node_modules/vitest/vitest.mjs")
-  const args = [vitest, "run", "--config", config, "--reporter=json", `--outputFile.json=${report}`, part]
-  spawnSync(process.execPath, args, { cwd: root, stdio: "ignore" })
+  const args = [
+    vitest,
+    "run",
+    "--config",
+    config,
+    "--reporter=dot",
+    "--reporter=json",
+    `--outputFile.json=${report}`,
+    part
+  ]
+  const { stderr } = spawnSync(process.execPath, args, { cwd: root, encoding: "utf8", maxBuffer: mostOutput })
   const { testResults }: Report = JSON.parse(readFileSync(report, "utf8"))
   const tests = testResults.flatMap(({ assertionResults }) => assertionResults)
+  // The process that ran them has ended. Only Vitest can say why.
+  if (tests.some(({ status }) => status === "pending")) console.log(`Some tests on ${driver} did not end:\n${stderr}`)
   return {
     passed: tests.filter(({ status }) => status === "passed").map(({ fullName }) => fullName),
     failed: new Map(tests.map(({ failureMessages, fullName }) => [fullName, failureMessages.join("\n")]))
