@@ -34,3 +34,26 @@ it.live("a node whose database was changed answers no more, and makes it anew wh
     const again = yield* start(directory, network, "n3")
     assert.deepStrictEqual(yield* again.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
   }).pipe(Effect.scoped))
+
+it.live("a database that was changed while its node was down is noticed, although nobody writes", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
+    const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id), { concurrency: 3 })
+    const { raft, sql } = nodes[0]!
+    yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n)`
+    yield* sql`INSERT INTO t VALUES (1, 1), (2, 2)`
+    const { leader } = yield* raft.status
+    const follower = nodes.find(({ id }) => id !== leader)!
+    assert.strictEqual((yield* follower.sql`SELECT * FROM t`).length, 2)
+    yield* follower.stop
+    const other = new DatabaseSync(join(directory, `${follower.id}.db`))
+    other.exec("UPDATE t SET n = 3 WHERE id = 2")
+    other.close()
+
+    const again = yield* start(directory, network, follower.id)
+    const isFound = ({ alarms = [] }: Raft.RaftStatus) =>
+      alarms.some(({ about, kind }) => kind === "state" && about === follower.id)
+    yield* Effect.repeat(Effect.delay(again.raft.status, 100), { until: isFound }).pipe(Effect.timeout("1 minute"))
+    assert.include(String(yield* Effect.exit(again.sql`SELECT * FROM t`)), "not that of the others")
+  }).pipe(Effect.scoped))
