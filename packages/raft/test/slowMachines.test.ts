@@ -206,4 +206,13 @@ describe("a slow state machine", () => {
       isApart = true
       assert.match(yield* warningAfter("b"), /entry \d+ took 3\d\d\d ms$/)
     }))))
+
+  it.effect("is not said to hold up a lone node, which makes no turns while it waits", () =>
+    seeded(Effect.gen(function*() {
+      const machine = paced(new Map([["n1", { apply: 3000 }]]))
+      const nodes = yield* TestNodes.make({ ids: ["n1"], machine, config: { requestTimeout: 20_000 } })
+      const { raft } = yield* nodes.awaitLeader
+      yield* result(raft.propose(bytes("a")))
+      assert.match((yield* raft.explain()).reasons.at(-1) ?? "", /entry \d+ took 3\d\d\d ms$/)
+    })))
 })

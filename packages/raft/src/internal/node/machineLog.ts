@@ -19,6 +19,8 @@ export interface Options {
   readonly slow: number
   /** When the loop has made its last turn. A state machine may work in a thread of its own, and hold up nothing. */
   readonly turnedAt: () => number
+  /** A lone node sends no heartbeats. So its loop rests also if nothing holds it up, and nobody can take its place. */
+  readonly isAlone: () => boolean
   readonly nameOf: ((work: unknown) => string | undefined) | undefined
   /** See `StateMachine`. */
   readonly timeInFunctions?: (() => number | undefined) | undefined
@@ -78,13 +80,13 @@ export class MachineLog {
    * the application took, if that is known.
    */
   held(elapsed: number, who: string, inFunctions = elapsed): void {
-    const { clock, slow, turnedAt } = this.options
+    const { clock, isAlone, slow, turnedAt } = this.options
     if (elapsed < slow) return
     const at = clock.now()
     const hasHeldUp = at - turnedAt() >= slow
     if (hasHeldUp) this.heldUpAt = at
     const share = inFunctions > elapsed / 2 ? "" : `, ${Math.round(inFunctions)} ms of them in the function itself`
-    const [effect, consequence] = hasHeldUp
+    const [effect, consequence] = hasHeldUp && !isAlone()
       ? [", in which this node did nothing else", "Others may have elected another leader meanwhile"]
       : ["", "Later commands and queries had to wait"]
     const what = `${who} took ${Math.round(elapsed)} ms${share}${effect}`
