@@ -30,7 +30,7 @@ export class Trial implements Conversation {
   /** Whether the command is this transaction. With another base, other nodes would compare what the program saw. */
   is({ base, ignoresForeignKeys, steps }: Command): boolean {
     const isTried = (step: Step, place: number) => step.saw !== undefined && isSame(step, this.steps[place])
-    return base === this.base && ignoresForeignKeys === this.ignoresForeignKeys && steps.length > 0 &&
+    return base === this.base && ignoresForeignKeys === this.ignoresForeignKeys &&
       steps.length === this.steps.length && steps.every(isTried)
   }
 }
