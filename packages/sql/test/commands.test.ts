@@ -186,6 +186,11 @@ describe("what could differ between nodes is refused by name", () => {
   })
 })
 
+it("a column may have the name of a table that is refused", () => {
+  const results = new OneDatabase().run("CREATE TABLE t (dbstat)", "UPDATE t SET dbstat = 1")
+  assert.deepStrictEqual(results.map(told), [[[]], [[]]])
+})
+
 it("no query learns an address in the memory of a node", () => {
   assert.include(new OneDatabase().value("SELECT fts3_tokenizer('simple')"), "fts3_tokenizer")
 })

@@ -133,6 +133,8 @@ describe("what was tried runs again", () => {
     assert.strictEqual(compare((one) => [command(request("SELECT 1")), ...tried(insert)(one)]), 1)
     assert.strictEqual(compare((one) => (talk(one, [insert, more]), [command(insert)])), 1)
     assert.strictEqual(compare((one) => (talk(one, [insert]), [command()])), 0)
+    const shorter = (said: Command) => ({ ...said, steps: said.steps.slice(0, 1) })
+    assert.strictEqual(compare((one) => [shorter(talk(one, [insert, more]))]), 1)
   })
 
   it("if the program says something else of what it saw", () => {
@@ -168,6 +170,7 @@ describe("what was tried runs again", () => {
     const free = request("INSERT INTO k VALUES (9)")
     compare((one) => (talk(one, [free], true), [command(free)]), { before: [...schema, key] })
     compare((one) => [talk(one, [free], true), command({ ...free, seed: "late" })], { before: [...schema, key] })
+    compare((one) => [{ ...talk(one, [free]), ignoresForeignKeys: true }], { before: [...schema, key] })
     compare((one) => [talk(one, [request("ANALYZE"), insert]), command(request("ANALYZE"))])
   })
 
@@ -185,6 +188,21 @@ describe("what was tried runs again", () => {
   it("if something else has needed the connection since", () => {
     assert.strictEqual(compare((one) => (tried(insert)(one), one.read("SELECT 1"), [command(insert)])), 1)
     assert.strictEqual(compare((one) => (tried(insert)(one), talk(one, [more]), [command(insert)])), 1)
+  })
+})
+
+describe("a command that needs a transaction of SQLite of its own", () => {
+  it("does not make those before it run twice", () => {
+    assert.strictEqual(compare(() => [command(insert), command(request("CREATE TABLE u (n)"))]), 1)
+  })
+
+  it("may ignore foreign keys, and the others of its batch may not", () => {
+    const one = new OneDatabase()
+    one.run("CREATE TABLE t (n UNIQUE)", "CREATE TABLE k (n REFERENCES t(n))")
+    const free = command(request("INSERT INTO k VALUES (9)"))
+    const refused = "FOREIGN KEY constraint failed"
+    const replies = one.apply(free, { ...free, ignoresForeignKeys: true }, free)
+    assert.deepStrictEqual(replies.map(told), [refused, [[]], refused])
   })
 })
 
@@ -207,6 +225,17 @@ describe("nothing is foretold", () => {
 
   it("of bytes that are no command", () => {
     assert.isUndefined(new OneDatabase().database.rehearse({ ends: [3], bytes: new Uint8Array(3) }))
+  })
+
+  it("if the machine fails, and SQLite's transaction does not stay open", () => {
+    const home = new CountingHome()
+    const one = new OneDatabase(home)
+    home.database!.function("fails", () => {
+      throw Object.assign(new Error("disk I/O error"), { code: "ERR_SQLITE_ERROR", errcode: 10 })
+    })
+    one.run("CREATE TABLE t (n)")
+    assert.throws(() => one.rehearse(command(request("INSERT INTO t VALUES (fails())"))), /I\/O/)
+    assert.isFalse(home.database!.isTransaction)
   })
 
   it("if the disk is full, and the log's commands find nothing of the attempt", () => {

@@ -122,6 +122,11 @@ it.effect("a change of the schema is not foretold, and no write while SQLite def
     const { access, late, one } = writing(4)
     one.run("CREATE TABLE d (n REFERENCES t(n) DEFERRABLE INITIALLY DEFERRED)")
     assert.strictEqual(yield* access.commit(command(request("INSERT INTO d VALUES (9)"))), late)
+    const lone = writing(4)
+    lone.one.run("CREATE TABLE d (n REFERENCES t(n) DEFERRABLE INITIALLY DEFERRED)")
+    const transaction = new Transaction(false)
+    yield* lone.access.next(transaction, request("INSERT INTO d VALUES (9)"))
+    assert.strictEqual(yield* lone.access.commit(transaction), lone.late)
   }))
 
 it.effect("it counts up to the place where another command stands between", () =>
@@ -131,11 +136,11 @@ it.effect("it counts up to the place where another command stands between", () =
     assert.deepStrictEqual(replies, [inserted(2), inserted(3), late, late])
   }))
 
-it.effect.each([0, 1])(
-  "it does not count behind command %i of a group, if its caller has given up",
-  (gone) =>
+it.effect.each<[gone: number, afters: Array<number | undefined>]>([[0, []], [1, []], [1, [3, undefined]]])(
+  "it does not count behind a command of the group whose caller has given up: %j",
+  ([gone, afters]) =>
     Effect.gen(function*() {
-      const { access, committed, late } = writing()
+      const { access, committed, late } = writing(...afters)
       committed.closeUnsafe()
       const start = (n: number) => Effect.forkChild(access.commit(insert(n)), { startImmediately: true })
       const fibers = yield* Effect.forEach([2, 3, 4], start)

@@ -20,3 +20,14 @@ it.effect("a transaction runs again at once, and after its second loss it pauses
     yield* Fiber.join(fiber)
     assert.strictEqual(runs, 3)
   }))
+
+it.effect("no pause is longer than half a second", () =>
+  Effect.gen(function*() {
+    const loses = Effect.flatMap(Repeating.CurrentAttempt, (attempt) => {
+      attempt!.transaction = Object.assign(new Transaction(false), { end: new Lost("SELECT 1") })
+      return Effect.fail("lost")
+    })
+    const fiber = yield* Effect.forkChild(Repeating.make(20)(loses))
+    yield* TestClock.adjust(20 * 500)
+    assert.isDefined(fiber.pollUnsafe())
+  }))

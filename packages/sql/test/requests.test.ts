@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Random } from "effect"
 import * as Requests from "../src/internal/client/requests.ts"
+import { hasSecondStatement } from "../src/internal/commands/pieces.ts"
 
 it.effect("no two clients send the same seed, also if programs use the same random numbers", () =>
   Effect.gen(function*() {
@@ -24,6 +25,7 @@ it.effect.each<[string, number]>([
   "a text with a second statement is named once, because SQLite leaves that out: %s",
   ([sql, warnings]) =>
     Effect.gen(function*() {
+      assert.strictEqual(hasSecondStatement(sql), warnings === 1)
       const lines: Array<string> = []
       const make = yield* Requests.make
       const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
@@ -45,3 +47,7 @@ it.effect.each([
     const { message } = yield* Effect.flip(make("SELECT ?, ?", [1, param], "rows"))
     assert.strictEqual(message, `SQLite cannot store parameter 2: ${String(name)}`)
   }))
+
+it("a trigger of a megabyte is looked through at once", () => {
+  assert.isFalse(hasSecondStatement(`CREATE TRIGGER c AFTER INSERT ON t BEGIN ${"SELECT 1; ".repeat(100_000)} END;`))
+})

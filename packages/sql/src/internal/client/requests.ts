@@ -55,7 +55,8 @@ export const make: Effect.Effect<MakeRequest> = Effect.map(
         const at = fiber.getRef(Clock.Clock).currentTimeMillisUnsafe()
         const seed = `${name}.${(count++).toString(36)}`
         const request = { sql, params: values, form, bigints: fiber.getRef(SqlClient.SafeIntegers), at, seed }
-        if (!sql.includes(";") || !named.isNew(sql) || !losesStatements(sql)) return Effect.succeed(request)
+        if (!sql.includes(";")) return Effect.succeed(request) // Quicker: most texts have none.
+        if (!named.isNew(sql) || !losesStatements(sql)) return Effect.succeed(request)
         return Effect.as(Effect.logWarning(`${onlyFirst}: ${named.name(sql)}`), request)
       })
   }
