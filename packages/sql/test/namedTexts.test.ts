@@ -1,4 +1,5 @@
 import { assert, it } from "@effect/vitest"
+import { collectGarbage } from "../../raft/test/collectGarbage.ts"
 import { NamedTexts } from "../src/internal/commands/NamedTexts.ts"
 
 it("a warning shows the beginning of a text, and texts that begin alike are named once", () => {
@@ -15,4 +16,13 @@ it("no more than 1,000 texts are named", () => {
   assert.isTrue(named.isNew("SELECT 0"))
   named.name("SELECT 1000")
   assert.isFalse(named.isNew("SELECT 0"))
+})
+
+it("the rest of a large text is not kept", () => {
+  const named = new NamedTexts()
+  const heap = () => (collectGarbage(), process.memoryUsage().heapUsed)
+  const before = heap()
+  for (let number = 0; number < 100; number++) named.name(`${number}`.padEnd(1_000_000, "x"))
+  assert.isBelow(heap() - before, 20_000_000)
+  assert.isFalse(named.isNew("7".padEnd(300, "x")))
 })

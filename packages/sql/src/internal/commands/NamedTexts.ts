@@ -17,7 +17,8 @@ export class NamedTexts {
   /** Notes the text, and returns what the warning shows of it. */
   name(sql: string): string {
     const beginning = beginningOf(sql)
-    this.#beginnings.add(beginning)
+    // A copy, because V8 keeps the whole text for a slice of it.
+    this.#beginnings.add(structuredClone(beginning))
     return beginning
   }
 }
