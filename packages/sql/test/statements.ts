@@ -10,13 +10,17 @@ export const schema = [
     INSERT INTO l (what, a) VALUES (hex(randomblob(3)) || datetime('now'), new.id); END`,
   "CREATE TRIGGER tb BEFORE DELETE ON b WHEN old.y = 7 BEGIN SELECT RAISE(ROLLBACK, 'seven'); END",
   "CREATE TRIGGER tc BEFORE INSERT ON b WHEN new.y = 8 BEGIN SELECT RAISE(FAIL, 'eight'); END",
+  "CREATE TABLE g (id INTEGER PRIMARY KEY, n INTEGER, d INTEGER GENERATED ALWAYS AS (n * 2) STORED)",
+  "CREATE INDEX day ON a (date(at))"
+]
+
+/** While a database has a virtual table, each command has a transaction of SQLite of its own, and none is rehearsed. */
+export const virtualTables = [
   "CREATE VIRTUAL TABLE f USING fts5(text)",
   "CREATE VIRTUAL TABLE older USING fts4(text)",
   "CREATE VIRTUAL TABLE boxes USING rtree(id, low, high)",
   "CREATE VIRTUAL TABLE words USING fts5(x)",
-  "CREATE TRIGGER tw AFTER INSERT ON b BEGIN INSERT INTO words VALUES (new.x); END",
-  "CREATE TABLE g (id INTEGER PRIMARY KEY, n INTEGER, d INTEGER GENERATED ALWAYS AS (n * 2) STORED)",
-  "CREATE INDEX day ON a (date(at))"
+  "CREATE TRIGGER tw AFTER INSERT ON b BEGIN INSERT INTO words VALUES (new.x); END"
 ]
 
 export type Sent = readonly [sql: string, ...params: ReadonlyArray<Value>]
@@ -47,16 +51,6 @@ export const statements = (draw: (limit: number) => number): ReadonlyArray<() =>
     () => ["WITH d AS (SELECT max(id) AS m FROM a) UPDATE a SET n = n + 1 WHERE id IN (SELECT m FROM d)"],
     () => ["WITH d AS (SELECT id FROM a) SELECT count(*) FROM d"],
     () => ["SELECT v FROM c WHERE k = ?", `k${n()}`],
-    () => ["INSERT INTO f VALUES (?)", `word${n()} word${n()}`],
-    () => ["SELECT rowid FROM f WHERE f MATCH ?", `word${n()}`],
-    () => ["DELETE FROM f WHERE rowid = ?", n()],
-    () => ["INSERT INTO older VALUES (?)", `word${n()} word${n()}`],
-    () => ["INSERT INTO g (n) SELECT count(*) FROM older WHERE older MATCH ?", `word${n()}`],
-    () => ["INSERT INTO boxes VALUES (NULL, ?, 9)", n()],
-    () => ["SELECT id FROM boxes WHERE low < ?", n()],
-    () => ["UPDATE words SET x = ? WHERE rowid = ?", `x${n()}`, n()],
-    () => ["SELECT x, rank FROM words WHERE words MATCH ? ORDER BY rank", `x${n()}`],
-    () => ["INSERT INTO words (words) VALUES (?)", ["rebuild", "optimize", "integrity-check"][draw(3)]!],
     () => ["INSERT INTO g (n) VALUES (last_insert_rowid() + changes())"],
     () => ["INSERT INTO g (n) VALUES (9007199254740993) RETURNING n"],
     () => ["INSERT INTO g (n) VALUES (?)", 2n ** 60n + BigInt(n())],
@@ -64,9 +58,12 @@ export const statements = (draw: (limit: number) => number): ReadonlyArray<() =>
     () => ["INSERT INTO b SELECT name, ncol FROM pragma_table_list LIMIT 2"],
     () => ["SELECT random() AS r, julianday('now') AS j, exp(?) AS e", n() / 7],
     () => [`CREATE TABLE IF NOT EXISTS t${n()} (id INTEGER PRIMARY KEY, p INTEGER)`],
-    () => [`CREATE TABLE IF NOT EXISTS o${draw(3)} (p REFERENCES a(id) DEFERRABLE INITIALLY DEFERRED)`],
-    () => [`INSERT INTO o${draw(3)} VALUES (?)`, n()],
-    () => [`DROP TABLE IF EXISTS o${draw(3)}`],
+    // Such a key has the same effect as a virtual table. So it is there for about a third of the time.
+    () => ["CREATE TABLE IF NOT EXISTS o (p REFERENCES a(id) DEFERRABLE INITIALLY DEFERRED)"],
+    () => ["INSERT INTO o VALUES (?)", n()],
+    () => ["INSERT INTO o SELECT max(id) + ? FROM a", draw(2)],
+    () => ["DROP TABLE IF EXISTS o"],
+    () => ["DROP TABLE IF EXISTS o"],
     () => [`DROP TABLE IF EXISTS t${n()}`],
     () => [`INSERT INTO t${n()} (p) VALUES (?)`, n()],
     () => [`ALTER TABLE t${n()} ADD COLUMN q${draw(3)}`],
@@ -82,6 +79,23 @@ export const statements = (draw: (limit: number) => number): ReadonlyArray<() =>
     () => ["SAVEPOINT s"],
     () => ["ROLLBACK TO s"],
     () => ["RELEASE s"]
+  ]
+}
+
+/** Statements on `virtualTables`. */
+export const searching = (draw: (limit: number) => number): ReadonlyArray<() => Sent> => {
+  const n = () => draw(12)
+  return [
+    () => ["INSERT INTO f VALUES (?)", `word${n()} word${n()}`],
+    () => ["SELECT rowid FROM f WHERE f MATCH ?", `word${n()}`],
+    () => ["DELETE FROM f WHERE rowid = ?", n()],
+    () => ["INSERT INTO older VALUES (?)", `word${n()} word${n()}`],
+    () => ["INSERT INTO g (n) SELECT count(*) FROM older WHERE older MATCH ?", `word${n()}`],
+    () => ["INSERT INTO boxes VALUES (NULL, ?, 9)", n()],
+    () => ["SELECT id FROM boxes WHERE low < ?", n()],
+    () => ["UPDATE words SET x = ? WHERE rowid = ?", `x${n()}`, n()],
+    () => ["SELECT x, rank FROM words WHERE words MATCH ? ORDER BY rank", `x${n()}`],
+    () => ["INSERT INTO words (words) VALUES (?)", ["rebuild", "optimize", "integrity-check"][draw(3)]!]
   ]
 }
 
