@@ -119,7 +119,8 @@ export const elections: ReadonlyArray<Row> = [
     file: "raft/Succession.ts",
     find: "heir === undefined || isReluctant(state, heir)",
     replace: "heir === undefined",
-    removes: "leaves a member in peace that has ignored its request to take over"
+    removes: "leaves a member in peace that has ignored its request to take over",
+    test: "packages/raft/test/engine/succession.test.ts"
   },
   {
     name: "new-leader-takes-commands-at-once",

@@ -121,5 +121,21 @@ export const sql: ReadonlyArray<Row> = [
     replace: "return ",
     removes: "keeps its database if another member is the one that differs",
     test: "packages/sql/test/outvoted.test.ts"
+  },
+  {
+    name: "changed-file-is-trusted-until-a-write",
+    file: "sql/index.ts",
+    find: "if (isOld) yield* Effect.forkScoped(FreshSample.request(raft))",
+    replace: "",
+    removes: "has its database compared after a start, also if nobody writes",
+    test: "packages/sql/test/different.test.ts"
+  },
+  {
+    name: "transaction-succeeds-before-its-late-checks",
+    file: "sql/Forecasts.ts",
+    find: " && first.isFinal",
+    replace: "",
+    removes: "waits for the database if SQLite checks foreign keys at the end of a transaction",
+    test: "packages/sql/test/memberAccess.test.ts"
   }
 ]
