@@ -7,6 +7,10 @@ import { DatabaseSync } from "node:sqlite"
 import { members, start } from "./nodes.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
+/** Whether a status has the alarm that the state of this member differs. */
+const differs = (id: string) => ({ alarms = [] }: Raft.RaftStatus) =>
+  alarms.some(({ about, kind }) => kind === "state" && about === id)
+
 it.live("a node whose database was changed answers no more, and makes it anew when it starts again", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
@@ -22,9 +26,7 @@ it.live("a node whose database was changed answers no more, and makes it anew wh
     other.close()
 
     const look = Effect.andThen(sql`INSERT INTO t (n) VALUES (0)`, third.raft.status)
-    const isFound = ({ alarms = [] }: Raft.RaftStatus) =>
-      alarms.some(({ about, kind }) => kind === "state" && about === "n3")
-    yield* Effect.repeat(Effect.delay(look, 200), { until: isFound })
+    yield* Effect.repeat(Effect.delay(look, 200), { until: differs("n3") })
     const exit = yield* Effect.exit(third.sql`SELECT * FROM t`)
     assert.include(String(exit), "not that of the others")
     // The node looks at its alarms now and then.
@@ -52,8 +54,8 @@ it.live("a database that was changed while its node was down is noticed, althoug
     other.close()
 
     const again = yield* start(directory, network, follower.id)
-    const isFound = ({ alarms = [] }: Raft.RaftStatus) =>
-      alarms.some(({ about, kind }) => kind === "state" && about === follower.id)
-    yield* Effect.repeat(Effect.delay(again.raft.status, 100), { until: isFound }).pipe(Effect.timeout("1 minute"))
+    yield* Effect.repeat(Effect.delay(again.raft.status, 100), { until: differs(follower.id) }).pipe(
+      Effect.timeout("1 minute")
+    )
     assert.include(String(yield* Effect.exit(again.sql`SELECT * FROM t`)), "not that of the others")
   }).pipe(Effect.scoped))

@@ -6,13 +6,15 @@ import { Transaction } from "../src/internal/client/Access.ts"
 import * as Repeating from "../src/internal/client/repeating.ts"
 import { Lost } from "../src/internal/engine/Trial.ts"
 
+const loses = Effect.flatMap(Repeating.CurrentAttempt, (attempt) => {
+  attempt!.transaction = Object.assign(new Transaction(false), { end: new Lost("SELECT 1") })
+  return Effect.fail("lost")
+})
+
 it.effect("a transaction runs again at once, and after its second loss it pauses", () =>
   Effect.gen(function*() {
     let runs = 0
-    const losesTwice = Effect.flatMap(Repeating.CurrentAttempt, (attempt) => {
-      attempt!.transaction = Object.assign(new Transaction(false), { end: new Lost("SELECT 1") })
-      return ++runs > 2 ? Effect.void : Effect.fail("lost")
-    })
+    const losesTwice = Effect.suspend(() => ++runs > 2 ? Effect.void : loses)
     const fiber = yield* Effect.forkChild(Random.withSeed(Repeating.make(5)(losesTwice), "pauses"))
     yield* TestClock.adjust(0)
     assert.strictEqual(runs, 2)
@@ -23,10 +25,6 @@ it.effect("a transaction runs again at once, and after its second loss it pauses
 
 it.effect("no pause is longer than half a second", () =>
   Effect.gen(function*() {
-    const loses = Effect.flatMap(Repeating.CurrentAttempt, (attempt) => {
-      attempt!.transaction = Object.assign(new Transaction(false), { end: new Lost("SELECT 1") })
-      return Effect.fail("lost")
-    })
     const fiber = yield* Effect.forkChild(Repeating.make(20)(loses))
     yield* TestClock.adjust(20 * 500)
     assert.isDefined(fiber.pollUnsafe())
