@@ -1,4 +1,4 @@
-/** Tests when a node asks for the states of the others, and that it rests otherwise. Nobody answers it here. */
+/** Tests when a node asks the other members for their states, and that it does no work between. They never answer. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import * as Text from "effect-raft/Text"

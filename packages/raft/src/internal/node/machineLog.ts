@@ -19,7 +19,10 @@ export interface Options {
   readonly slow: number
   /** When the loop has made its last turn. A state machine may work in a thread of its own, and hold up nothing. */
   readonly turnedAt: () => number
-  /** A lone node sends no heartbeats. So its loop rests also if nothing holds it up, and nobody can take its place. */
+  /**
+   * Whether this node is the only member. Such a leader sends no heartbeats, so `turnedAt` does not show that the state
+   * machine has held it up. And no other member can become the leader.
+   */
   readonly isAlone: () => boolean
   readonly nameOf: ((work: unknown) => string | undefined) | undefined
   /** See `StateMachine`. */
