@@ -6,7 +6,7 @@ import { SnapshotUnavailable } from "effect-raft/StateMachine"
 import { TestClock, TestConsole } from "effect/testing"
 import { readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as TestNodes from "../../raft/test/TestNodes.ts"
+import { settle } from "../../raft/test/VirtualTime.ts"
 import * as RemoteBackup from "../src/internal/running/RemoteBackup.ts"
 import { temporary } from "./Directory.ts"
 import * as FakeNode from "./FakeNode.ts"
@@ -95,13 +95,11 @@ describe("effect-raft backup, over the network", () => {
 
       const running = yield* begin(["backup", second])
       const alone = yield* begin(["backup", join(directory, "third.backup"), "--from", node])
-      yield* TestClock.adjust("6 minutes")
 
-      // The file is written in real time.
-      assert.strictEqual(yield* yield* TestNodes.result(Fiber.join(running)), 0)
+      // Each waits five minutes for the snapshot.
+      assert.deepStrictEqual(yield* settle(Fiber.joinAll([running, alone]), 1000), [0, 1])
       assert.strictEqual(yield* commandsIn(second), `["one","two"]`)
       assert.notStrictEqual((yield* Backup.describe(second)).node, node)
-      assert.strictEqual(yield* yield* TestNodes.result(Fiber.join(alone)), 1)
       const sentence = `Nothing was backed up: ${node} has not finished its snapshot: the disk is full`
       assert.include((yield* TestConsole.errorLines).join("\n"), sentence)
     })))

@@ -14,6 +14,7 @@ import * as StateMachine from "effect-raft/StateMachine"
 import { Storage } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import * as VirtualTime from "./VirtualTime.ts"
 
 export interface Node {
   readonly id: string
@@ -71,7 +72,7 @@ export const until = Effect.fnUntraced(function*<A, E, R>(condition: Effect.Effe
   for (let turn = 0; turn < 2000; turn++) {
     const found = yield* condition
     if (Option.isSome(found)) return found.value
-    yield* TestClock.adjust(10)
+    yield* VirtualTime.pass(10)
   }
   return yield* Effect.die(new Error("it did not come to that in twenty seconds"))
 })
