@@ -7,6 +7,7 @@ import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import { createServer, type Server } from "node:http"
+import { settle } from "./VirtualTime.ts"
 
 class Empty extends Schema.TaggedError<Empty>()("Empty", { total: Schema.Int }) {}
 
@@ -48,13 +49,6 @@ const start = Effect.gen(function*() {
   return { network, nodes, client }
 })
 
-/** Asks, and lets time pass until there is an answer. */
-const ask = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
-
 /** Serves `answer` of a node over HTTP, and returns the address. */
 const route = (raft: Raft.Raft["Service"]) =>
   Effect.acquireRelease(
@@ -85,11 +79,11 @@ describe("a client outside of the cluster", () => {
     seeded(Effect.gen(function*() {
       const { client } = yield* start
       const counter = yield* client
-      assert.strictEqual(yield* ask(counter.Add({ amount: 3 })), 3)
-      assert.strictEqual(yield* ask(counter.Take({ amount: 1 })), 2)
-      assert.deepStrictEqual(yield* ask(Effect.flip(counter.Take({ amount: 9 }))), new Empty({ total: 2 }))
+      assert.strictEqual(yield* settle(counter.Add({ amount: 3 })), 3)
+      assert.strictEqual(yield* settle(counter.Take({ amount: 1 })), 2)
+      assert.deepStrictEqual(yield* settle(Effect.flip(counter.Take({ amount: 9 }))), new Empty({ total: 2 }))
       for (const maxAge of [undefined, 0, 2.5, Number.POSITIVE_INFINITY]) {
-        assert.strictEqual(yield* ask(counter.Total({}, { consistency: "lease", maxAge })), 2)
+        assert.strictEqual(yield* settle(counter.Total({}, { consistency: "lease", maxAge })), 2)
       }
     })))
 
@@ -97,7 +91,7 @@ describe("a client outside of the cluster", () => {
     seeded(Effect.gen(function*() {
       const { client, network, nodes } = yield* start
       const counter = yield* client
-      assert.strictEqual(yield* ask(counter.Add({ amount: 0 })), 0)
+      assert.strictEqual(yield* settle(counter.Add({ amount: 0 })), 0)
       yield* network.change({ loss: 0.05, duplication: 0.1 })
       const asked: Array<Fiber.Fiber<number, unknown>> = []
       for (let count = 0; count < 60; count++) {
@@ -109,14 +103,14 @@ describe("a client outside of the cluster", () => {
       yield* TestClock.adjust(6000)
       const replies = yield* Effect.forEach(asked, Fiber.join)
       assert.deepStrictEqual(replies, asked.map((_, place) => place + 1))
-      assert.strictEqual(yield* ask(counter.Total()), 60)
+      assert.strictEqual(yield* settle(counter.Total()), 60)
     })))
 
   it.effect("is told when an answer changes, also when the member that it had asked is gone", () =>
     seeded(Effect.gen(function*() {
       const { client, nodes } = yield* start
       const counter = yield* client
-      yield* ask(counter.Add({ amount: 1 }))
+      yield* settle(counter.Add({ amount: 1 }))
       const seen: Array<number> = []
       const watch = Stream.runForEach(
         Replicated.watch(Counter, "Total"),
@@ -125,11 +119,11 @@ describe("a client outside of the cluster", () => {
       yield* Effect.forkChild(Effect.provideService(watch, Counter, counter))
       yield* TestClock.adjust("30 seconds")
       assert.deepStrictEqual(seen, [1])
-      yield* ask(counter.Add({ amount: 1 }))
+      yield* settle(counter.Add({ amount: 1 }))
       yield* TestClock.adjust(100)
       assert.deepStrictEqual(seen, [1, 2])
       yield* stopLeader(nodes)
-      yield* ask(counter.Add({ amount: 1 }))
+      yield* settle(counter.Add({ amount: 1 }))
       yield* TestClock.adjust("1 second")
       assert.deepStrictEqual(seen, [1, 2, 3])
     })))
@@ -148,8 +142,8 @@ describe("a client outside of the cluster", () => {
       )
       yield* Effect.forkChild(Effect.provideService(listen, Counter, counter))
       for (let total = 1; total <= 20; total++) {
-        yield* ask(counter.Add({ amount: 1 }))
-        yield* ask(Effect.flip(counter.Take({ amount: 100 })))
+        yield* settle(counter.Add({ amount: 1 }))
+        yield* settle(Effect.flip(counter.Take({ amount: 100 })))
         if (total !== 10) continue
         yield* stopLeader(nodes)
       }
@@ -161,8 +155,8 @@ describe("a client outside of the cluster", () => {
     seeded(Effect.gen(function*() {
       const { client, network } = yield* start
       const scope = yield* Scope.make()
-      const counter = yield* ask(Effect.provideService(client, Scope.Scope, scope))
-      yield* ask(counter.Add({ amount: 1 }))
+      const counter = yield* settle(Effect.provideService(client, Scope.Scope, scope))
+      yield* settle(counter.Add({ amount: 1 }))
       yield* network.change({ loss: 1 })
       const calls = [counter.Add({ amount: 1 }), counter.Add({ amount: 1 }), counter.Total()]
       const asked = yield* Effect.forEach(

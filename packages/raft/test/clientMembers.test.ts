@@ -1,12 +1,13 @@
 /** Tests that clients outlive the members that they were given. */
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Context, Effect, Exit, Fiber, Layer, Random, Schema, Scope, Stream } from "effect"
+import { Clock, Context, Effect, Exit, Layer, Random, Schema, Scope, Stream } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
+import { settle } from "./VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,
@@ -20,13 +21,6 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
 }
 
 const first = { id: "n1", address: "n1" }
-
-/** Lets time pass until there is an answer. */
-const settle = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(10)
-  return yield* Fiber.join(fiber)
-})
 
 const makeNetwork = Effect.gen(function*() {
   const outer = yield* Effect.scope

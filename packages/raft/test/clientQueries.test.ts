@@ -11,6 +11,7 @@ import * as Operations from "../src/internal/remote/payloads.ts"
 import * as Queries from "../src/internal/remote/queries.ts"
 import * as Registry from "../src/internal/service/registry.ts"
 import { makeQueries } from "./ClientQueues.ts"
+import { settle } from "./VirtualTime.ts"
 
 /** A client of one member, which answers each query with its payload after 10 ms. It answers only so many at once. */
 const start = Effect.fnUntraced(function*(atOnce: number) {
@@ -39,13 +40,6 @@ const start = Effect.fnUntraced(function*(atOnce: number) {
     sizes,
     underWay
   }
-})
-
-/** Lets time pass until there is an answer. */
-const settle = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
 })
 
 /** Asks all queries at once. */

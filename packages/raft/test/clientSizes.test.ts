@@ -7,6 +7,7 @@ import { type Call, readRequest, type Request, type Response, write } from "../s
 import * as Exchange from "../src/internal/remote/exchange.ts"
 import * as Poll from "../src/internal/remote/poll.ts"
 import { makeCommands, makeQueries } from "./ClientQueues.ts"
+import { settle } from "./VirtualTime.ts"
 
 const callsOf = (request: Request): ReadonlyArray<Call> => {
   if ("do" in request) return request.do
@@ -49,12 +50,8 @@ const make = Effect.fnUntraced(function*(answer: Answer) {
     query: (payload: unknown) => query(["s", "Q", payload], {}),
     watch: (payload: unknown) => poll({ see: ["s", "Q", payload], unlike: "", wait: 1000 })
   }
-  const together = Effect.fnUntraced(function*(kind: keyof typeof run, payloads: ReadonlyArray<unknown>) {
-    const asking = Effect.forEach(payloads, (payload) => Effect.exit(run[kind](payload)), { concurrency: "unbounded" })
-    const fiber = yield* Effect.forkChild(asking, { startImmediately: true })
-    while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(10)
-    return yield* Fiber.join(fiber)
-  })
+  const together = (kind: keyof typeof run, payloads: ReadonlyArray<unknown>) =>
+    settle(Effect.forEach(payloads, (payload) => Effect.exit(run[kind](payload)), { concurrency: "unbounded" }), 10)
   return { asked, query, together }
 })
 

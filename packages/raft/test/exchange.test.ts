@@ -6,6 +6,7 @@ import { TestClock } from "effect/testing"
 import { Attempts } from "../src/internal/remote/attempts.ts"
 import type { Outcome, Response, RunQueries } from "../src/internal/remote/clientMessages.ts"
 import * as Exchange from "../src/internal/remote/exchange.ts"
+import { settle } from "./VirtualTime.ts"
 
 type Answer = Partial<Response> | Exchange.Failure | string
 
@@ -35,13 +36,8 @@ const make = (answerOf: (member: string) => Answer, endpoints: Partial<Exchange.
   const attempts = new Attempts()
   const query: RunQueries = { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000 }
   /** Asks once, and lets the pause pass. */
-  const ask = Effect.fnUntraced(function*(fields: Partial<RunQueries> = {}, patience = 5000) {
-    const asking = yield* Effect.forkChild(exchange.ask({ ...query, ...fields }, patience, { attempts }), {
-      startImmediately: true
-    })
-    while (asking.pollUnsafe() === undefined) yield* TestClock.adjust(10)
-    return yield* Fiber.join(asking)
-  })
+  const ask = (fields: Partial<RunQueries> = {}, patience = 5000) =>
+    settle(exchange.ask({ ...query, ...fields }, patience, { attempts }), 10)
   return { ask, asked, attempts, exchange, given, known, query }
 }
 

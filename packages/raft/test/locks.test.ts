@@ -1,11 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Exit, Fiber, Layer, Random, Scope } from "effect"
+import { Context, Effect, Exit, Layer, Random, Scope } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import type * as Raft from "effect-raft/Raft"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import { Held, Locks } from "./Locks.ts"
+import { settle } from "./VirtualTime.ts"
 
 const ids = ["n1", "n2", "n3"]
 
@@ -29,13 +30,6 @@ const cluster = Effect.gen(function*() {
   return { start, stop, locksOf: (id: string) => nodes.get(id)?.locks ?? assert.fail("it does not run") }
 })
 
-/** Asks, and lets time pass until there is an answer. */
-const ask = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
-
 const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "locks")
 
 describe("a lock that expires", () => {
@@ -43,41 +37,41 @@ describe("a lock that expires", () => {
     seeded(Effect.gen(function*() {
       const { locksOf } = yield* cluster
       const [one, other] = [locksOf("n1"), locksOf("n2")]
-      const first = yield* ask(one.Take({ name: "mail", owner: "w1", millis: 10_000 }))
-      const held = yield* ask(Effect.flip(other.Take({ name: "mail", owner: "w2", millis: 10_000 })))
+      const first = yield* settle(one.Take({ name: "mail", owner: "w1", millis: 10_000 }))
+      const held = yield* settle(Effect.flip(other.Take({ name: "mail", owner: "w2", millis: 10_000 })))
       assert.deepStrictEqual(held, new Held({ owner: "w1" }))
       yield* TestClock.adjust("9 seconds")
-      assert.strictEqual(yield* ask(other.Owner({ name: "mail" })), "w1")
+      assert.strictEqual(yield* settle(other.Owner({ name: "mail" })), "w1")
       yield* TestClock.adjust("2 seconds")
-      assert.isUndefined(yield* ask(other.Owner({ name: "mail" })), "nobody has asked for anything")
-      assert.isAbove(yield* ask(other.Take({ name: "mail", owner: "w2", millis: 10_000 })), first)
+      assert.isUndefined(yield* settle(other.Owner({ name: "mail" })), "nobody has asked for anything")
+      assert.isAbove(yield* settle(other.Take({ name: "mail", owner: "w2", millis: 10_000 })), first)
     })))
 
   it.effect("never ends early, whichever nodes stop and come back", () =>
     seeded(Effect.gen(function*() {
       const { locksOf, start, stop } = yield* cluster
-      yield* ask(locksOf("n1").Take({ name: "mail", owner: "w1", millis: 10_000 }))
+      yield* settle(locksOf("n1").Take({ name: "mail", owner: "w1", millis: 10_000 }))
       for (const id of ids) {
         yield* stop(id)
         yield* TestClock.adjust("2 seconds")
         yield* start(id)
         yield* TestClock.adjust("1 second")
       }
-      assert.strictEqual(yield* ask(locksOf("n2").Owner({ name: "mail" })), "w1", "after nine seconds")
+      assert.strictEqual(yield* settle(locksOf("n2").Owner({ name: "mail" })), "w1", "after nine seconds")
       yield* TestClock.adjust("10 seconds")
-      assert.isUndefined(yield* ask(locksOf("n2").Owner({ name: "mail" })))
+      assert.isUndefined(yield* settle(locksOf("n2").Owner({ name: "mail" })))
     })))
 
   it.effect("ends in time after all nodes have stopped and come back", () =>
     seeded(Effect.gen(function*() {
       const { locksOf, start, stop } = yield* cluster
       yield* TestClock.adjust("1 minute")
-      yield* ask(locksOf("n1").Take({ name: "mail", owner: "w1", millis: 10_000 }))
+      yield* settle(locksOf("n1").Take({ name: "mail", owner: "w1", millis: 10_000 }))
       yield* Effect.forEach(ids, stop)
       yield* Effect.forEach(ids, start)
       yield* TestClock.adjust("5 seconds")
-      assert.strictEqual(yield* ask(locksOf("n2").Owner({ name: "mail" })), "w1")
+      assert.strictEqual(yield* settle(locksOf("n2").Owner({ name: "mail" })), "w1")
       yield* TestClock.adjust("15 seconds")
-      assert.isUndefined(yield* ask(locksOf("n2").Owner({ name: "mail" })))
+      assert.isUndefined(yield* settle(locksOf("n2").Owner({ name: "mail" })))
     })))
 })

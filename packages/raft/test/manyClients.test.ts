@@ -11,6 +11,7 @@ import { type Endpoints, failureOf } from "../src/internal/remote/exchange.ts"
 import * as Client from "../src/internal/remote/remoteClient.ts"
 import * as Registry from "../src/internal/service/registry.ts"
 import { maxSessions } from "../src/internal/sessions/ledger.ts"
+import { settle } from "./VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,
@@ -22,13 +23,6 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
     Total: (total) => total
   })
 }
-
-/** Lets time pass until the effect ends. */
-const settle = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
 
 it.effect("a command counts once although more clients came before it was repeated than a cluster remembers", () =>
   Effect.gen(function*() {

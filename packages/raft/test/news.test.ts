@@ -5,6 +5,7 @@ import { TestClock } from "effect/testing"
 import { PackedCommands } from "../src/internal/node/packedCommands.ts"
 import { RecentChanges } from "../src/internal/sessions/recentChanges.ts"
 import * as TypedCluster from "./TypedCluster.ts"
+import { settle } from "./VirtualTime.ts"
 
 class Full extends Schema.TaggedError<Full>()("Full", {}) {}
 
@@ -30,13 +31,6 @@ class Words extends Replicated.Service<Words>()("app/Words", {
 
 const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "news")
 
-/** Asks, and lets time pass until there is an answer. */
-const ask = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
-
 const cluster = Effect.gen(function*() {
   const nodes = yield* TypedCluster.make({ snapshotEntries: 1_000_000 })
   const services = new Map<string, Effect.Success<ReturnType<typeof nodes.start<Words>>>>()
@@ -55,34 +49,34 @@ describe("the changes of a service", () => {
   it.effect("are the same on every node: the commands that took effect, and what was due", () =>
     seeded(Effect.gen(function*() {
       const { add, told } = yield* cluster
-      for (const word of ["a", "", "b", "c", "d"]) yield* ask(add("n1", word))
+      for (const word of ["a", "", "b", "c", "d"]) yield* settle(add("n1", word))
       yield* TestClock.adjust("11 seconds")
-      yield* ask(add("n2", "e"))
-      const changes = yield* ask(told("n1", 5))
+      yield* settle(add("n2", "e"))
+      const changes = yield* settle(told("n1", 5))
       const seen = changes.map((change) =>
         change._tag === "Applied" ? [change.tag, change.payload.word, change.reply] : change._tag
       )
       assert.deepStrictEqual(seen, [["Add", "a", 1], ["Add", "b", 2], ["Add", "c", 3], "Due", ["Add", "e", 1]])
-      for (const id of ["n2", "n3"]) assert.deepStrictEqual(yield* ask(told(id, 5)), changes)
+      for (const id of ["n2", "n3"]) assert.deepStrictEqual(yield* settle(told(id, 5)), changes)
       for (const [place, { at }] of changes.slice(0, -1).entries()) {
         const stored: Replicated.Place = JSON.parse(JSON.stringify(at))
-        assert.deepStrictEqual(yield* ask(told("n3", 4 - place, stored)), changes.slice(place + 1))
+        assert.deepStrictEqual(yield* settle(told("n3", 4 - place, stored)), changes.slice(place + 1))
       }
     })))
 
   it.effect("go on after the restart of a node, and end when it stops", () =>
     seeded(Effect.gen(function*() {
       const { add, on, start, stop, told } = yield* cluster
-      yield* ask(add("n1", "a"))
-      const [first] = yield* ask(told("n3", 1))
+      yield* settle(add("n1", "a"))
+      const [first] = yield* settle(told("n3", 1))
       const open = yield* Effect.forkChild(on("n3", Stream.runDrain(Replicated.changes(Words, { after: first?.at }))))
       yield* TestClock.adjust(1000)
       assert.isUndefined(open.pollUnsafe())
       yield* stop("n3")
       assert.strictEqual((yield* Effect.flip(Fiber.join(open)))._tag, "Fatal")
-      yield* ask(add("n1", "b"))
+      yield* settle(add("n1", "b"))
       yield* start("n3")
-      const [next] = yield* ask(told("n3", 1, first?.at))
+      const [next] = yield* settle(told("n3", 1, first?.at))
       assert.isTrue(next?._tag === "Applied" && next.payload.word === "b")
     })))
 })

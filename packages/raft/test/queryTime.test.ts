@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Schema } from "effect"
+import { Context, Effect, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import type { State } from "../src/engine/data/State.ts"
@@ -7,6 +7,7 @@ import { QueryTime } from "../src/internal/sessions/queryTime.ts"
 import * as Nodes from "./Nodes.ts"
 import * as SetClock from "./SetClock.ts"
 import * as TypedCluster from "./TypedCluster.ts"
+import { settle } from "./VirtualTime.ts"
 
 class Seats extends Replicated.Service<Seats>()("app/Seats", {
   state: Schema.Finite,
@@ -19,26 +20,19 @@ class Seats extends Replicated.Service<Seats>()("app/Seats", {
   })
 }
 
-/** Asks, and lets time pass until there is an answer. */
-const ask = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
-
 it.effect("a query tells on each node how much time is left, although nobody writes", () =>
   Effect.gen(function*() {
     const { start } = yield* TypedCluster.make()
     const nodes = yield* Effect.forEach(TypedCluster.ids, (id) => start(id, Seats.layer))
     const seats = nodes.map((services) => Context.get(services, Seats))
     const { Hold } = seats[0] ?? assert.fail("it does not run")
-    yield* ask(Hold({ millis: 60_000 }))
+    yield* settle(Hold({ millis: 60_000 }))
     for (const passed of [0, 3000, 6000]) {
-      for (const { Left } of seats) assert.approximately(yield* ask(Left()), 60_000 - passed, 100)
+      for (const { Left } of seats) assert.approximately(yield* settle(Left()), 60_000 - passed, 100)
       yield* TestClock.adjust(3000)
     }
     // The next command goes on from there.
-    assert.isAtLeast(yield* ask(Hold({ millis: 0 })), 9000)
+    assert.isAtLeast(yield* settle(Hold({ millis: 0 })), 9000)
   }))
 
 /** The state of a node that knows this leader. */

@@ -13,6 +13,7 @@ import { optionsOf } from "../src/internal/service/services.ts"
 import * as StateVersions from "../src/internal/service/stateVersions.ts"
 import * as TypedCluster from "./TypedCluster.ts"
 import { logged } from "./TypedNodes.ts"
+import { settle } from "./VirtualTime.ts"
 
 const { ids } = TypedCluster
 
@@ -45,27 +46,20 @@ const both = (options: Raft.Options) => Replicated.node([Votes.layer, Likes.laye
 
 const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "services")
 
-/** Asks, and lets time pass until there is an answer. */
-const ask = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
-
 type Services = Context.Context<Votes | Likes>
 
 const vote = (services: Services, amount: number) =>
-  ask(Effect.provide(Effect.flatMap(Votes, (votes) => votes.Add({ amount })), services))
+  settle(Effect.provide(Effect.flatMap(Votes, (votes) => votes.Add({ amount })), services))
 
 const like = (services: Services, amount: number) =>
-  ask(Effect.provide(Effect.flatMap(Likes, (likes) => likes.Add({ amount })), services))
+  settle(Effect.provide(Effect.flatMap(Likes, (likes) => likes.Add({ amount })), services))
 
 const totals = Effect.fnUntraced(function*(services: Services) {
   const read = Effect.all([
     Effect.flatMap(Votes, (votes) => votes.Total()),
     Effect.flatMap(Likes, (likes) => likes.Total())
   ])
-  return yield* ask(Effect.provide(read, services))
+  return yield* settle(Effect.provide(read, services))
 })
 
 describe("a service that is added to a cluster", () => {
@@ -73,13 +67,15 @@ describe("a service that is added to a cluster", () => {
     seeded(Effect.gen(function*() {
       const { rafts, start } = yield* TypedCluster.make({ snapshotEntries: 1_000_000 })
       const alone = yield* Effect.forEach(ids, (id) => start(id, Votes.layer))
-      yield* ask(Effect.provide(Effect.flatMap(Votes, (votes) => votes.Add({ amount: 5 })), alone[0] ?? assert.fail()))
+      yield* settle(
+        Effect.provide(Effect.flatMap(Votes, (votes) => votes.Add({ amount: 5 })), alone[0] ?? assert.fail())
+      )
 
       const one = yield* start("n1", both)
       const two = yield* start("n2", both)
       assert.strictEqual(yield* vote(two, 1), 6)
       const request = { do: [["app/Likes", "Add", { amount: 1 }]], key: "0123456789abcdef", first: 1, wait: 5000 }
-      const told = yield* ask(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
+      const told = yield* settle(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
       assert.deepInclude(JSON.parse(told), { not: "now", pause: 1000 })
       const begun = yield* Clock.currentTimeMillis
       const { message } = yield* Effect.flip(like(one, 1))
@@ -87,9 +83,9 @@ describe("a service that is added to a cluster", () => {
       assert.isAtLeast((yield* Clock.currentTimeMillis) - begun, 5000)
 
       // Until then the way back is open, also behind a snapshot.
-      for (const raft of rafts()) yield* ask(raft.snapshot)
+      for (const raft of rafts()) yield* settle(raft.snapshot)
       const back = yield* start("n2", Votes.layer)
-      assert.strictEqual(yield* ask(Effect.provide(Effect.flatMap(Votes, (votes) => votes.Total()), back)), 6)
+      assert.strictEqual(yield* settle(Effect.provide(Effect.flatMap(Votes, (votes) => votes.Total()), back)), 6)
       const again = yield* start("n2", both)
 
       const early = yield* Effect.forkChild(like(one, 3))
@@ -101,7 +97,7 @@ describe("a service that is added to a cluster", () => {
 
       // Once from the log, and once from a snapshot.
       assert.deepStrictEqual(yield* totals(yield* start("n1", both)), [6, 7])
-      for (const raft of rafts()) yield* ask(raft.snapshot)
+      for (const raft of rafts()) yield* settle(raft.snapshot)
       for (const id of ids) assert.deepStrictEqual(yield* totals(yield* start(id, both)), [6, 7])
     })))
 
@@ -157,7 +153,7 @@ describe("two services on one node", () => {
         Stream.runCollect(Stream.take(Replicated.changes(Votes), 2)),
         Stream.runCollect(Stream.take(Replicated.changes(Likes), 2))
       ])
-      const seen = (yield* ask(Effect.provide(told, two))).map((changes) =>
+      const seen = (yield* settle(Effect.provide(told, two))).map((changes) =>
         changes.map((change) => change._tag === "Applied" ? change.payload.amount : change._tag)
       )
       assert.deepStrictEqual(seen, [[1, "Due"], [2, "Due"]])
@@ -266,10 +262,10 @@ describe("a follower", () => {
         ids,
         (id) => start(id, (options) => Votes.layer(id === "n2" ? { ...options, forwards: false } : options))
       )
-      yield* ask(lead("n1"))
+      yield* settle(lead("n1"))
       const add = Effect.flatMap(Votes, (votes) => votes.Add({ amount: 1 }))
-      assert.deepInclude(yield* ask(Effect.flip(Effect.provide(add, two))), { _tag: "NotLeader", leader: "n1" })
-      assert.strictEqual(yield* ask(Effect.provide(add, three)), 1)
+      assert.deepInclude(yield* settle(Effect.flip(Effect.provide(add, two))), { _tag: "NotLeader", leader: "n1" })
+      assert.strictEqual(yield* settle(Effect.provide(add, three)), 1)
     })))
 })
 
@@ -281,7 +277,7 @@ describe("a client outside of the cluster", () => {
       if (one === undefined) return assert.fail("it does not run")
       yield* like(one, 5)
       const calls = [["app/Votes", "Add", { amount: 1 }], ["app/Likes", "Add", { amount: 2 }]]
-      const say = (request: object) => ask(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
+      const say = (request: object) => settle(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
       const done = yield* say({ do: calls, key: "0123456789abcdef", first: 1, wait: 5000 })
       assert.deepStrictEqual(JSON.parse(done).outcomes, [{ ok: 1 }, { ok: 7 }])
       const seen = yield* say({ see: ["app/Likes", "Total", {}], seen: 0, wait: 5000 })
@@ -303,14 +299,14 @@ describe("a retired service", () => {
       assert.strictEqual((yield* Effect.flip(like(one ?? assert.fail(), 2)))._tag, "Busy")
       for (const id of ids) yield* start(id, without)
       yield* TestClock.adjust("5 seconds")
-      for (const raft of rafts()) yield* ask(raft.snapshot)
+      for (const raft of rafts()) yield* settle(raft.snapshot)
       const late = Context.get(yield* start("n1", both), Raft.Raft)
       yield* TestClock.adjust("1 second")
       const { reasons } = yield* late.explain()
       assert.isTrue(reasons.some((reason) => reason.includes("app/Likes was retired")), reasons.join("\n"))
       for (const id of ids) {
         const services = yield* start(id, Votes.layer)
-        assert.strictEqual(yield* ask(Effect.provide(Effect.flatMap(Votes, (votes) => votes.Total()), services)), 1)
+        assert.strictEqual(yield* settle(Effect.provide(Effect.flatMap(Votes, (votes) => votes.Total()), services)), 1)
       }
     })))
 

@@ -1,12 +1,13 @@
 /** Tests which spans a tracer gets of a cluster and its callers. */
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Layer, Option, Random, Result, Schema, Tracer } from "effect"
+import { Context, Effect, Layer, Option, Random, Result, Schema, Tracer } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import * as CallSpans from "../src/internal/report/callSpans.ts"
 import { until } from "./TestNodes.ts"
 import * as TypedCluster from "./TypedCluster.ts"
+import { settle } from "./VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,
@@ -37,13 +38,6 @@ const recorded = <A, E, R>(test: (spans: ReadonlyArray<Tracer.Span>) => Effect.E
     return Random.withSeed(Effect.withTracer(test(spans), tracer), "spans")
   })
 
-/** Asks, and lets time pass until there is an answer. */
-const ask = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
-
 const newest = (spans: ReadonlyArray<Tracer.Span>, name: string): Tracer.Span =>
   spans.findLast((span) => span.name === name) ?? assert.fail(`there is no span ${name}`)
 
@@ -56,7 +50,7 @@ const exitOf = ({ status }: Tracer.Span) => status._tag === "Ended" ? status.exi
 const startAll = Effect.fnUntraced(function*() {
   const cluster = yield* TypedCluster.make()
   const nodes = yield* Effect.forEach(TypedCluster.ids, (id) => cluster.start(id, Counter.layer))
-  yield* ask(cluster.lead("n1"))
+  yield* settle(cluster.lead("n1"))
   const [leader = assert.fail(), follower = assert.fail()] = nodes.map((node) => Context.get(node, Counter))
   return { ...cluster, leader, follower }
 })
@@ -67,7 +61,7 @@ describe("spans of a typed service", () => {
       Effect.gen(function*() {
         const { follower, leader, rafts } = yield* startAll()
         for (const [node, counter] of [["n1", leader], ["n2", follower]] as const) {
-          yield* ask(Effect.withSpan(counter.Add({ amount: 2 }), "caller"))
+          yield* settle(Effect.withSpan(counter.Add({ amount: 2 }), "caller"))
           const span = newest(spans, "Counter.Add")
           const { applied } = yield* rafts()[0]?.status ?? assert.fail()
           assert.deepStrictEqual(attributesOf(span), {
@@ -87,13 +81,13 @@ describe("spans of a typed service", () => {
     recorded((spans) =>
       Effect.gen(function*() {
         const { leader } = yield* startAll()
-        assert.strictEqual(yield* ask(leader.Total()), 0)
+        assert.strictEqual(yield* settle(leader.Total()), 0)
         assert.deepStrictEqual(attributesOf(newest(spans, "Counter.Total")), {
           "raft.cluster": "raft",
           "raft.node": "n1",
           "raft.service": "app/Counter"
         })
-        assert.strictEqual(yield* ask(Effect.flip(leader.Take({ amount: 1 }))), "empty")
+        assert.strictEqual(yield* settle(Effect.flip(leader.Take({ amount: 1 }))), "empty")
         assert.strictEqual(exitOf(newest(spans, "Counter.Take")), "Failure")
       })
     ))
@@ -110,8 +104,8 @@ describe("spans of a typed service", () => {
           )
         )
         const counter = Context.get(outside, Counter)
-        yield* ask(counter.Add({ amount: 2 }))
-        assert.strictEqual(yield* ask(counter.Total()), 2)
+        yield* settle(counter.Add({ amount: 2 }))
+        assert.strictEqual(yield* settle(counter.Total()), 2)
         for (const name of ["Counter.Add", "Counter.Total"]) {
           const span = newest(spans, name)
           assert.strictEqual(span.kind, "client")
@@ -146,8 +140,8 @@ describe("spans of a node", () => {
         })
         assert.strictEqual(newest(spans, "Raft.transfer").attributes.get("raft.to"), "n1")
 
-        yield* ask(leader.Add({ amount: 1 }))
-        const index = yield* ask(Effect.withSpan(raft.snapshot, "caller"))
+        yield* settle(leader.Add({ amount: 1 }))
+        const index = yield* settle(Effect.withSpan(raft.snapshot, "caller"))
         const taken = newest(spans, "Raft.takeSnapshot")
         assert.deepInclude(attributesOf(taken), { "raft.node": "n1", "raft.index": index })
         assert.strictEqual(exitOf(taken), "Success")
@@ -158,7 +152,7 @@ describe("spans of a node", () => {
         yield* TestClock.adjust(1000)
         assert.deepInclude(attributesOf(newest(spans, "Raft.restoreSnapshot")), { "raft.index": index })
 
-        yield* Effect.firstSuccessOf(rafts().map((each) => ask(Effect.withSpan(each.remove("n3"), "caller"))))
+        yield* Effect.firstSuccessOf(rafts().map((each) => settle(Effect.withSpan(each.remove("n3"), "caller"))))
         const removal = newest(spans, "Raft.changeMembership")
         assert.strictEqual(removal.attributes.get("raft.change"), "Remove")
         assert.strictEqual(parentOf(removal), newest(spans, "caller").spanId)

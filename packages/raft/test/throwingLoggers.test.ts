@@ -1,11 +1,12 @@
 /** Loggers that throw, as one does whose disk is full. The node loses the line, and goes on. */
 import { assert, describe, it } from "@effect/vitest"
-import { Cause, Context, Effect, Fiber, Logger, Random, References, Schema } from "effect"
+import { Cause, Context, Effect, Logger, Random, References, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { withGuardedLoggers } from "../src/internal/node/loggers.ts"
 import * as TestNodes from "./TestNodes.ts"
 import * as TypedCluster from "./TypedCluster.ts"
+import { settle } from "./VirtualTime.ts"
 
 const full = Logger.make(() => {
   throw new Error("ENOSPC: no space left on device")
@@ -18,13 +19,6 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
   commands: { Add: Replicated.command({ payload: {}, success: Schema.Int }) },
   queries: { Total: Replicated.query({ success: Schema.Int }) }
 }) {}
-
-/** Asks, and lets time pass until there is an answer. */
-const ask = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
 
 describe("a logger that throws", () => {
   it.effect("gets the line again without what it cannot read", () =>
@@ -73,7 +67,7 @@ describe("a logger that throws", () => {
       )
       const counters = nodes.map((node) => Context.get(node ?? assert.fail("it does not run"), Counter))
 
-      yield* ask(counters[0]?.Add() ?? Effect.void)
+      yield* settle(counters[0]?.Add() ?? Effect.void)
       yield* TestClock.adjust("5 seconds")
 
       const totals = yield* Effect.forEach(counters, (counter) => counter.Total(undefined, { consistency: "stale" }))

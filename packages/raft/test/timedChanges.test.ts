@@ -1,11 +1,12 @@
 /** Mistakes in what changes a state without a command. All nodes make them at the same entry, and none may stop. */
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Fiber, Random, Schema } from "effect"
+import { Context, Effect, Random, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { TimedChanges } from "../src/internal/service/timedChanges.ts"
 import * as TypedCluster from "./TypedCluster.ts"
 import * as TypedNodes from "./TypedNodes.ts"
+import { settle } from "./VirtualTime.ts"
 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,
@@ -32,13 +33,6 @@ const mistakes: ReadonlyArray<readonly [string, Replicated.LayerOptions<number>,
   ["a change stays due after it was made", { due: past, onDue: same }, undefined]
 ]
 
-/** Asks, and lets time pass until there is an answer. */
-const ask = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
-
 describe("a cluster goes on", () => {
   it.effect.each(mistakes)("if %s", ([, options, line]) => {
     const log = TypedNodes.logged()
@@ -47,13 +41,13 @@ describe("a cluster goes on", () => {
       const { rafts, start } = yield* TypedCluster.make()
       const [one] = yield* Effect.forEach(TypedCluster.ids, (id) => start(id, release))
       const { Add } = Context.get(one ?? assert.fail("it does not run"), Counter)
-      assert.strictEqual(yield* ask(Add()), 1)
+      assert.strictEqual(yield* settle(Add()), 1)
       yield* TestClock.adjust("2 seconds")
       const before = yield* Effect.forEach(rafts(), ({ status }) => status)
       yield* TestClock.adjust("10 seconds")
       const after = yield* Effect.forEach(rafts(), ({ status }) => status)
 
-      assert.strictEqual(yield* ask(Add()), 2)
+      assert.strictEqual(yield* settle(Add()), 2)
       assert.deepStrictEqual(after.map(({ stopped }) => stopped), [undefined, undefined, undefined])
       // The leader must not fill the log with times that change nothing.
       assert.isAtMost((after[0]?.commit ?? 0) - (before[0]?.commit ?? 0), 12)

@@ -11,6 +11,7 @@ import { TestClock } from "effect/testing"
 import { Review } from "../src/internal/service/questions.ts"
 import * as Watch from "../src/internal/service/watch.ts"
 import { Feed } from "../src/internal/sessions/feed.ts"
+import { settle } from "./VirtualTime.ts"
 
 /** How often a query was run. */
 let looks = 0
@@ -66,13 +67,6 @@ const cluster = Effect.gen(function*() {
   }
 })
 
-/** Asks, and lets time pass until there is an answer. */
-const ask = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
-  const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
-  while (fiber.pollUnsafe() === undefined) yield* TestClock.adjust(1)
-  return yield* Fiber.join(fiber)
-})
-
 const set = (name: string, value: number) => Effect.flatMap(Board, (board) => board.Set({ name, value }))
 
 const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "watch")
@@ -81,7 +75,7 @@ describe("a query that is watched", () => {
   it.effect("is answered again on every node when its answer changes, and only then", () =>
     seeded(Effect.gen(function*() {
       const { on } = yield* cluster
-      yield* ask(on("n1", set("a", 1)))
+      yield* settle(on("n1", set("a", 1)))
       const told = yield* Effect.forEach(ids, (id) =>
         Effect.gen(function*() {
           const queue = yield* Queue.unbounded<number | undefined>()
@@ -94,7 +88,7 @@ describe("a query that is watched", () => {
         }))
       yield* TestClock.adjust(100)
       for (const [name, value] of [["a", 1], ["b", 7], ["a", 2], ["a", 3]] as const) {
-        yield* ask(on("n2", set(name, value)))
+        yield* settle(on("n2", set(name, value)))
         yield* TestClock.adjust(100)
       }
       for (const queue of told) assert.deepStrictEqual([...yield* Queue.takeAll(queue)], [1, 2, 3])
@@ -103,15 +97,15 @@ describe("a query that is watched", () => {
   it.effect("needs no payload if the query has no required fields", () =>
     seeded(Effect.gen(function*() {
       const { on } = yield* cluster
-      yield* ask(on("n1", set("a", 4)))
+      yield* settle(on("n1", set("a", 4)))
       const first = Stream.runHead(Replicated.watch(Board, "Sum"))
-      assert.deepStrictEqual(yield* ask(on("n3", first)), Option.some(4))
+      assert.deepStrictEqual(yield* settle(on("n3", first)), Option.some(4))
     })))
 
   it.effect("is not run while its consumer does not ask, nor for a state that it has seen", () =>
     seeded(Effect.gen(function*() {
       const { on } = yield* cluster
-      yield* ask(on("n1", set("a", 1)))
+      yield* settle(on("n1", set("a", 1)))
       const before = looks
       const seen: Array<number | undefined> = []
       const slow = Replicated.watch(Board, "Get", { name: "a" }).pipe(
@@ -119,11 +113,11 @@ describe("a query that is watched", () => {
       )
       yield* Effect.forkChild(on("n1", slow))
       yield* TestClock.adjust(100)
-      for (let value = 2; value <= 20; value++) yield* ask(on("n1", set("a", value)))
+      for (let value = 2; value <= 20; value++) yield* settle(on("n1", set("a", value)))
       assert.deepStrictEqual([seen, looks - before], [[1], 1])
       yield* TestClock.adjust("2 seconds")
       assert.deepStrictEqual([seen, looks - before], [[1, 20], 2])
-      yield* ask(on("n1", set("a", 20)))
+      yield* settle(on("n1", set("a", 20)))
       yield* TestClock.adjust("2 seconds")
       assert.deepStrictEqual([seen, looks - before], [[1, 20], 2], "the state is the same object")
     })))
@@ -131,7 +125,7 @@ describe("a query that is watched", () => {
   it.effect("runs its query once for all who watch the same", () =>
     seeded(Effect.gen(function*() {
       const { on } = yield* cluster
-      yield* ask(on("n1", set("a", 1)))
+      yield* settle(on("n1", set("a", 1)))
       const seen: Array<unknown> = []
       const watch = Stream.runForEach(
         Replicated.watch(Board, "Get", { name: "a" }),
@@ -140,7 +134,7 @@ describe("a query that is watched", () => {
       for (let each = 0; each < 100; each++) yield* Effect.forkChild(on("n1", watch))
       yield* TestClock.adjust(100)
       const before = looks
-      yield* ask(on("n1", set("a", 2)))
+      yield* settle(on("n1", set("a", 2)))
       for (let turn = 0; turn < 100; turn++) yield* TestClock.adjust(1)
 
       assert.deepStrictEqual(seen, [...Array.from({ length: 100 }, () => 1), ...Array.from({ length: 100 }, () => 2)])
@@ -150,7 +144,7 @@ describe("a query that is watched", () => {
   it.effect("stands still on a node that is cut off, and with a maximum age fails as a stale query does", () =>
     seeded(Effect.gen(function*() {
       const { network, on } = yield* cluster
-      yield* ask(on("n1", set("a", 1)))
+      yield* settle(on("n1", set("a", 1)))
       const watch = (options?: Replicated.QueryOptions) =>
         Effect.forkChild(on("n3", Stream.runDrain(Replicated.watch(Board, "Get", { name: "a" }, options))))
       const [patient, strict] = [yield* watch(), yield* watch({ maxAge: 2000 })]
