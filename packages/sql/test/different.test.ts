@@ -1,7 +1,12 @@
 /** Three nodes with files. Another program changes one of the databases. */
+import * as Sql from "@effect-raft/sql"
+import { NodeHttpServer } from "@effect/platform-node"
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer } from "effect"
+import { Context, Effect, Layer } from "effect"
 import { MemoryNetwork, type Raft } from "effect-raft"
+import { HttpRouter } from "effect/http"
+import { SqlClient } from "effect/sql"
+import { createServer } from "node:http"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { members, start } from "./nodes.ts"
@@ -10,6 +15,18 @@ import { temporaryDirectory } from "./temporaryDirectory.ts"
 /** Whether a status has the alarm that the state of this member differs. */
 const differs = (id: string) => ({ alarms = [] }: Raft.RaftStatus) =>
   alarms.some(({ about, kind }) => kind === "state" && about === id)
+
+/** Serves the route of a member, and returns its URL. */
+const serve = Effect.fnUntraced(function*(sql: SqlClient.SqlClient) {
+  const server = createServer()
+  const serving = HttpRouter.serve(Sql.route("/sql"), { disableLogger: true, disableListenLog: true }).pipe(
+    Layer.provide(NodeHttpServer.layer(() => server, { host: "127.0.0.1", port: 0 })),
+    Layer.provide(Layer.succeed(SqlClient.SqlClient, sql))
+  )
+  yield* Layer.build(Layer.fresh(serving))
+  const address = server.address()
+  return `http://127.0.0.1:${typeof address === "object" ? address?.port : undefined}/sql`
+})
 
 it.live("a node whose database was changed answers no more, and makes it anew when it starts again", () =>
   Effect.gen(function*() {
@@ -29,33 +46,47 @@ it.live("a node whose database was changed answers no more, and makes it anew wh
     yield* Effect.repeat(Effect.delay(look, 200), { until: differs("n3") })
     const exit = yield* Effect.exit(third.sql`SELECT * FROM t`)
     assert.include(String(exit), "not that of the others")
-    // The node looks at its alarms now and then.
-    yield* Effect.sleep("2 seconds")
     yield* third.stop
 
     const again = yield* start(directory, network, "n3")
     assert.deepStrictEqual(yield* again.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
   }).pipe(Effect.scoped))
 
-it.live("a database that was changed while its node was down is noticed, although nobody writes", () =>
-  Effect.gen(function*() {
-    const directory = yield* temporaryDirectory
-    const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
-    const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id), { concurrency: 3 })
-    const { raft, sql } = nodes[0]!
-    yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n)`
-    yield* sql`INSERT INTO t VALUES (1, 1), (2, 2)`
-    const { leader } = yield* raft.status
-    const follower = nodes.find(({ id }) => id !== leader)!
-    assert.strictEqual((yield* follower.sql`SELECT * FROM t`).length, 2)
-    yield* follower.stop
-    const other = new DatabaseSync(join(directory, `${follower.id}.db`))
-    other.exec("UPDATE t SET n = 3 WHERE id = 2")
-    other.close()
+it.live.each(
+  ["files", "SQLite"] as const
+)(
+  "a database that was changed while its node was down is noticed, although nobody writes: log in %s",
+  (log) =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
+      const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id, log), { concurrency: 3 })
+      const { raft, sql } = nodes[0]!
+      yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n)`
+      yield* sql`INSERT INTO t VALUES (1, 1), (2, 2)`
+      const { leader } = yield* raft.status
+      const follower = nodes.find(({ id }) => id !== leader)!
+      assert.strictEqual((yield* follower.sql`SELECT * FROM t`).length, 2)
+      yield* follower.stop
+      const other = new DatabaseSync(join(directory, `${follower.id}.db`))
+      other.exec("UPDATE t SET n = 3 WHERE id = 2")
+      other.close()
 
-    const again = yield* start(directory, network, follower.id)
-    yield* Effect.repeat(Effect.delay(again.raft.status, 100), { until: differs(follower.id) }).pipe(
-      Effect.timeout("1 minute")
-    )
-    assert.include(String(yield* Effect.exit(again.sql`SELECT * FROM t`)), "not that of the others")
-  }).pipe(Effect.scoped))
+      const again = yield* start(directory, network, follower.id, log)
+      yield* Effect.repeat(Effect.delay(again.raft.status, 100), { until: differs(follower.id) }).pipe(
+        Effect.timeout("1 minute")
+      )
+      assert.include(String(yield* Effect.exit(again.sql`SELECT * FROM t`)), "not that of the others")
+
+      const well = nodes.find(({ id }) => id !== follower.id)!
+      const urls = [yield* serve(again.sql), yield* serve(well.sql)]
+      const outside = Context.get(yield* Layer.build(Sql.layerHttp({ urls })), SqlClient.SqlClient)
+      const read = outside`SELECT n FROM t WHERE id = 2`
+      const stale = Effect.provideService(read, Sql.Consistency, { consistency: "stale" })
+      for (const way of [stale, read, outside.withTransaction(read)]) assert.deepStrictEqual(yield* way, [{ n: 2 }])
+
+      yield* again.stop
+      const anew = yield* start(directory, network, follower.id, log)
+      assert.deepStrictEqual(yield* anew.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
+    }).pipe(Effect.scoped)
+)

@@ -1,6 +1,7 @@
 /** Nodes of a cluster, each with its files. */
 import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
+import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
@@ -8,11 +9,21 @@ import { join } from "node:path"
 
 export const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
+const logs = {
+  files: (path: string) => FileStorage.layer({ directory: path }),
+  SQLite: (path: string) => SqliteStorage.layer({ file: `${path}.log` })
+}
+
 export const start = Effect.fnUntraced(
-  function*(directory: string, network: Layer.Layer<MemoryNetwork.MemoryNetwork>, id: string) {
+  function*(
+    directory: string,
+    network: Layer.Layer<MemoryNetwork.MemoryNetwork>,
+    id: string,
+    log: keyof typeof logs = "files"
+  ) {
     const scope = yield* Scope.make()
     const node = Sql.layer({ id, bootstrap: { members }, file: join(directory, `${id}.db`) }).pipe(
-      Layer.provide(FileStorage.layer({ directory: join(directory, id) })),
+      Layer.provide(logs[log](join(directory, id))),
       Layer.provide(MemoryNetwork.layerTransport),
       Layer.provide(network),
       // A machine that is busy may need long for what these tests do.

@@ -1,6 +1,6 @@
 /** When a member gives up its database. */
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import type { RaftStatus } from "effect-raft/Raft"
 import { TestClock } from "effect/testing"
 import * as Outvoted from "../src/internal/node/outvoted.ts"
@@ -22,3 +22,18 @@ it.effect.each<[string, string, string, number, boolean]>([
     yield* TestClock.adjust("1 minute")
     assert.strictEqual(hasGivenUp, givesUp)
   }))
+
+it.effect.each([true, false])(
+  "a member that is stopped looks at its alarms once more: one is new: %s",
+  (isNew) =>
+    Effect.gen(function*() {
+      let hasGivenUp = false
+      const alarms: Array<unknown> = []
+      const status = Effect.succeed({ id: "n1", members: [{}, {}, {}], alarms } as never as RaftStatus)
+      const giveUp = Effect.sync(() => void (hasGivenUp = true))
+      const watching = yield* Effect.forkChild(Outvoted.watch({ status }, giveUp), { startImmediately: true })
+      if (isNew) alarms.push({ kind: "state", about: "n1", since: 0 })
+      yield* Fiber.interrupt(watching)
+      assert.strictEqual(hasGivenUp, isNew)
+    })
+)
