@@ -8,6 +8,7 @@ import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, wri
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
 import { bundlePrograms } from "../test/bundle.ts"
+import { withoutRoutine } from "../test/printed.ts"
 
 const root = new URL("../", import.meta.url)
 // Below the root, so that imports find the packages of the workspace, as a reader's program finds installed ones.
@@ -21,9 +22,6 @@ const programsOf = (page: string): ReadonlyArray<string> =>
 
 const expected = (program: string): string =>
   [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map((match) => `${match[1]}\n`).join("")
-
-/** What a program printed, without the log of its nodes. */
-const withoutLog = (printed: string): string => printed.replace(/^\[[\d:.]+\] INFO .*\n/gm, "")
 
 /** Whether Vitest has to run the program. */
 const isSuite = (program: string): boolean => /^(?:\w+Test\.suite|it\.\w+)\(/m.test(program)
@@ -122,7 +120,7 @@ describe("the guide", () => {
   it.each([...new Set(scripts.map(({ page }) => page))])("prints what %s says it prints", async (page) => {
     for (const { name, text } of scripts.filter((program) => program.page === page)) {
       const printed = await runNode(name, new Map(), [fileURLToPath(new URL(`${name}.mjs`, bundles))])
-      assert.strictEqual(withoutLog(printed), expected(text))
+      assert.strictEqual(withoutRoutine(printed), expected(text))
     }
   })
 

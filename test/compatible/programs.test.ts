@@ -10,6 +10,7 @@ import { basename, join } from "node:path"
 import { promisify } from "node:util"
 import { bundlePrograms } from "../bundle.ts"
 import { freePorts } from "../freePorts.ts"
+import { withoutRoutine } from "../printed.ts"
 import { releases, results, root, tsc, unpack } from "../released/Release.ts"
 import { compilerOptions, installToday } from "./Today.ts"
 
@@ -32,8 +33,7 @@ const node = async (cwd: string, ...args: ReadonlyArray<string>): Promise<string
 /**
  * Nodes log more events than those of the release did, and on a busy machine the first election may need more terms.
  */
-const comparable = (text: string): string =>
-  text.replace(/^\[[\d:.]+\] INFO .*\n/gm, "").replace(/\bterm \d+/g, "term 1")
+const comparable = (text: string): string => withoutRoutine(text).replace(/\bterm \d+/g, "term 1")
 
 const printed = (program: string): string =>
   [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map((match) => `${match[1]}\n`).join("")

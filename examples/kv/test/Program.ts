@@ -56,14 +56,6 @@ const launch = (program: string, args: ReadonlyArray<string>): Program => {
   return { process: child, stdout: () => stdout, stderr: () => stderr, ended: Effect.promise(() => end) }
 }
 
-/** What a node rightly says when its machine or its disk is busy. */
-const ofBusyMachine =
-  /does not respond|did not run for|hands over to|does not answer n\d|answers again|no leader|leader again/
-
-/** The lines that a program has written to stderr, apart from those that a busy machine causes. */
-export const complaints = ({ stderr }: Program): ReadonlyArray<string> =>
-  stderr().split("\n").filter((line) => line !== "" && !ofBusyMachine.test(line))
-
 export const temporaryDirectory = Effect.acquireRelease(
   Effect.promise(() => mkdtemp(join(tmpdir(), "kv-"))),
   (directory) => Effect.promise(() => rm(directory, { recursive: true, force: true }))

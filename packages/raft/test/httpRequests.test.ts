@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Latch } from "effect"
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import * as Deadlines from "../src/internal/remote/deadlines.ts"
 import * as HttpRequests from "../src/internal/remote/httpRequests.ts"
@@ -112,10 +112,12 @@ describe("a member over HTTP", () => {
   it.live("is left alone once nobody waits for its answer, and nothing of the request stays", () =>
     Effect.gen(function*() {
       const gone: Array<string> = []
+      const arrived = Latch.makeUnsafe()
       const { url } = yield* serve((text, response) => {
         if (text === "answer") response.end("an answer")
         else response.on("close", () => gone.push(text))
         if (text === "refuse") response.writeHead(500).write("a long page")
+        if (text === "give up") arrived.openUnsafe()
       })
       const deadlines = new CountedDeadlines(yield* Clock.Clock)
       const { ask } = HttpRequests.make([url], {}, deadlines)
@@ -123,7 +125,7 @@ describe("a member over HTTP", () => {
       const attempt = { ...within(5000), onLeave: () => void left++ }
       assert.strictEqual(yield* ask(url, "answer", attempt), "an answer")
       assert.deepInclude(yield* ask(url, "refuse", attempt), { isCertain: false })
-      yield* Effect.timeoutOption(ask(url, "give up", attempt), 50)
+      yield* Effect.raceFirst(ask(url, "give up", attempt), arrived.await)
       assert.deepStrictEqual([left, deadlines.open.size], [3, 0])
       while (gone.length < 2) yield* Effect.sleep(5)
       assert.deepStrictEqual(gone, ["refuse", "give up"])

@@ -15,8 +15,9 @@ const secretOf = (text: string) => Redacted.make(`a secret of ${text}, and long 
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 
-/** Lets a client ask the node `m`, which answers with the same text. Returns whether it was answered. */
-const isAnswered = Effect.fnUntraced(function*(
+/** Lets a client ask the node `m`, which answers with the same text. Checks whether it is answered. */
+const expectAnswer = Effect.fnUntraced(function*(
+  isAnswered: boolean,
   node: Partial<TcpTransport.Options>,
   client: Partial<TcpTransport.Options>,
   ask: Partial<{ readonly node: string }> = {}
@@ -36,10 +37,11 @@ const isAnswered = Effect.fnUntraced(function*(
       yield* Effect.sleep(5)
     }
   })
-  yield* Effect.timeoutOption(asked, 400)
+  // A busy machine may be late with an answer. Only the wait for none must be short.
+  yield* Effect.timeoutOption(asked, isAnswered ? "1 minute" : 400)
   assert.deepStrictEqual(yield* m.peers, [], "the node has met no other node")
   assert.isFalse(m.send("client-1", vote("m")), "a client gets no messages")
-  return answers[0] === "m: hello"
+  assert.strictEqual(answers[0], isAnswered ? "m: hello" : undefined)
 })
 
 describe("a client is answered", () => {
@@ -70,10 +72,7 @@ describe("a client is answered", () => {
     ["but not if there is no room for clients", false, { maxClients: 0 }, {}]
   ]
   for (const [name, is, node, client] of cases) {
-    it.live(
-      name,
-      () => Effect.map(isAnswered(node, client), (answered) => assert.strictEqual(answered, is)).pipe(quiet)
-    )
+    it.live(name, () => expectAnswer(is, node, client).pipe(quiet))
   }
 })
 
@@ -196,7 +195,7 @@ describe("a client", () => {
 
   it.live("gets no notes for a node whose name it has", () =>
     Effect.gen(function*() {
-      assert.isTrue(yield* isAnswered({}, {}, { node: "n2" }))
+      yield* expectAnswer(true, {}, {}, { node: "n2" })
       const m = yield* alone()
       const c = yield* alone({}, { node: "n2", isClient: true })
       yield* c.setMembers([{ id: "m", address: `127.0.0.1:${m.port}` }])
