@@ -1,32 +1,17 @@
 /** Three nodes with files. Another program changes one of the databases. */
 import * as Sql from "@effect-raft/sql"
-import { NodeHttpServer } from "@effect/platform-node"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Layer } from "effect"
+import { Effect, Layer } from "effect"
 import { MemoryNetwork, type Raft } from "effect-raft"
-import { HttpRouter } from "effect/http"
-import { SqlClient } from "effect/sql"
-import { createServer } from "node:http"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { members, start } from "./nodes.ts"
+import { clientOf, serve } from "./route.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 /** Whether a status has the alarm that the state of this member differs. */
 const differs = (id: string) => ({ alarms = [] }: Raft.RaftStatus) =>
   alarms.some(({ about, kind }) => kind === "state" && about === id)
-
-/** Serves the route of a member, and returns its URL. */
-const serve = Effect.fnUntraced(function*(sql: SqlClient.SqlClient) {
-  const server = createServer()
-  const serving = HttpRouter.serve(Sql.route("/sql"), { disableLogger: true, disableListenLog: true }).pipe(
-    Layer.provide(NodeHttpServer.layer(() => server, { host: "127.0.0.1", port: 0 })),
-    Layer.provide(Layer.succeed(SqlClient.SqlClient, sql))
-  )
-  yield* Layer.build(Layer.fresh(serving))
-  const address = server.address()
-  return `http://127.0.0.1:${typeof address === "object" ? address?.port : undefined}/sql`
-})
 
 it.live("a node whose database was changed answers no more, and makes it anew when it starts again", () =>
   Effect.gen(function*() {
@@ -80,7 +65,7 @@ it.live.each(
 
       const well = nodes.find(({ id }) => id !== follower.id)!
       const urls = [yield* serve(again.sql), yield* serve(well.sql)]
-      const outside = Context.get(yield* Layer.build(Sql.layerHttp({ urls })), SqlClient.SqlClient)
+      const outside = yield* clientOf({ urls })
       const read = outside`SELECT n FROM t WHERE id = 2`
       const stale = Effect.provideService(read, Sql.Consistency, { consistency: "stale" })
       for (const way of [stale, read, outside.withTransaction(read)]) assert.deepStrictEqual(yield* way, [{ n: 2 }])

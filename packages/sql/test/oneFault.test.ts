@@ -1,30 +1,19 @@
 /** One request of a program outside fails, or its answer is lost. */
 import * as Sql from "@effect-raft/sql"
-import { NodeHttpServer } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
-import { HttpRouter } from "effect/http"
 import { SqlClient, type SqlError } from "effect/sql"
-import { createServer, type Server } from "node:http"
+import { createServer } from "node:http"
 import { questions } from "../src/internal/remote/messages.ts"
-
-const urlOf = (server: Server): string => {
-  const address = server.address()
-  return `http://127.0.0.1:${typeof address === "object" ? address?.port : undefined}/sql`
-}
+import { serve, urlOf } from "./route.ts"
 
 const member = Effect.gen(function*() {
-  const server = createServer()
   const node = Sql.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] }, file: ":memory:" }).pipe(
     Layer.provide([MemoryStorage.layer, Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())])
   )
-  const serving = HttpRouter.serve(Sql.route("/sql"), { disableLogger: true, disableListenLog: true }).pipe(
-    Layer.provide(NodeHttpServer.layer(() => server, { host: "127.0.0.1", port: 0 })),
-    Layer.provideMerge(node)
-  )
-  const services = yield* Layer.build(Layer.fresh(serving))
-  return { url: urlOf(server), sql: Context.get(services, SqlClient.SqlClient) }
+  const sql = Context.get(yield* Layer.build(Layer.fresh(node)), SqlClient.SqlClient)
+  return { url: yield* serve(sql), sql }
 })
 
 const ways = ["is lost", "is refused", "loses its answer"] as const

@@ -1,12 +1,12 @@
 /** A program without a disk uses the databases of members, by their routes. */
 import * as Sql from "@effect-raft/sql"
-import { NodeHttpServer } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Logger, Scope, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
-import { HttpRouter, HttpServerRequest } from "effect/http"
+import { HttpServerRequest } from "effect/http"
 import { Migrator, SqlClient } from "effect/sql"
 import { createServer } from "node:http"
+import { clientOf, serve } from "./route.ts"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
@@ -18,28 +18,20 @@ const start = Effect.fnUntraced(function*(
   options?: Sql.RouteOptions
 ) {
   const scope = yield* Scope.make()
-  const server = createServer()
   const node = Sql.layer({ id, bootstrap: { members: founders }, file: ":memory:" }).pipe(
     Layer.provide(MemoryStorage.layer),
     Layer.provide(MemoryNetwork.layerTransport),
     Layer.provide(network)
   )
-  const serving = HttpRouter.serve(Sql.route("/sql", options), { disableLogger: true, disableListenLog: true }).pipe(
-    Layer.provide(NodeHttpServer.layer(() => server, { host: "127.0.0.1", port: 0 })),
-    Layer.provideMerge(node)
-  )
-  const services = yield* Scope.provide(Layer.build(Layer.fresh(serving)), scope)
+  const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
   const stop = Scope.close(scope, Exit.void)
   yield* Effect.addFinalizer(() => stop)
-  const address = server.address()
-  const url = `http://127.0.0.1:${typeof address === "object" ? address?.port : undefined}/sql`
-  return { id, url, stop, sql: Context.get(services, SqlClient.SqlClient), raft: Context.get(services, Raft.Raft) }
+  const sql = Context.get(services, SqlClient.SqlClient)
+  const url = yield* Scope.provide(serve(sql, options), scope)
+  return { id, url, stop, sql, raft: Context.get(services, Raft.Raft) }
 })
 
 const lone = (options?: Sql.RouteOptions) => start(MemoryNetwork.layer(), members.slice(0, 1), "n1", options)
-
-const clientOf = (options: Sql.HttpOptions) =>
-  Effect.map(Layer.build(Layer.fresh(Sql.layerHttp(options))), (services) => Context.get(services, SqlClient.SqlClient))
 
 const messageOf = <A, E>(exit: Exit.Exit<A, E>): string => Exit.isFailure(exit) ? String(exit.cause) : "success"
 

@@ -1,0 +1,27 @@
+/** The route of a member, on a port of this machine. */
+import * as Sql from "@effect-raft/sql"
+import { NodeHttpServer } from "@effect/platform-node"
+import { Context, Effect, Layer } from "effect"
+import { HttpRouter } from "effect/http"
+import { SqlClient } from "effect/sql"
+import { createServer, type Server } from "node:http"
+
+export const urlOf = (server: Server): string => {
+  const address = server.address()
+  return `http://127.0.0.1:${typeof address === "object" ? address?.port : undefined}/sql`
+}
+
+/** Serves the route until the scope closes, and returns its URL. */
+export const serve = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, options?: Sql.RouteOptions) {
+  const server = createServer()
+  const serving = HttpRouter.serve(Sql.route("/sql", options), { disableLogger: true, disableListenLog: true }).pipe(
+    Layer.provide(NodeHttpServer.layer(() => server, { host: "127.0.0.1", port: 0 })),
+    Layer.provide(Layer.succeed(SqlClient.SqlClient, sql))
+  )
+  yield* Layer.build(Layer.fresh(serving))
+  return urlOf(server)
+})
+
+/** The client of a program outside. */
+export const clientOf = (options: Sql.HttpOptions) =>
+  Effect.map(Layer.build(Layer.fresh(Sql.layerHttp(options))), (services) => Context.get(services, SqlClient.SqlClient))
