@@ -10,9 +10,13 @@ const ofBusyMachine = [
   / (does not answer \w+|answers again)\./
 ]
 
-const isRoutine = (line: string): boolean =>
-  /^\[[\d:.]+\] INFO /.test(line) || (line.includes("WARN") && ofBusyMachine.some((warning) => warning.test(line)))
+const isOfBusyMachine = (line: string): boolean =>
+  line.includes("WARN") && ofBusyMachine.some((warning) => warning.test(line))
 
-/** Leaves out the log's lines of the level `INFO`, and the warnings that a busy machine causes. */
+/** Leaves out the warnings that a busy machine causes. */
+export const withoutBusyWarnings = (printed: string): string =>
+  printed.replace(/^.*\n/gm, (line) => isOfBusyMachine(line) ? "" : line)
+
+/** Also leaves out the log's lines of the level `INFO`. */
 export const withoutRoutine = (printed: string): string =>
-  printed.replace(/^.*\n/gm, (line) => isRoutine(line) ? "" : line)
+  withoutBusyWarnings(printed).replace(/^\[[\d:.]+\] INFO .*\n/gm, "")

@@ -13,7 +13,7 @@ import { delimiter, join, relative } from "node:path"
 import { promisify } from "node:util"
 import { folders } from "../../scripts/packages.ts"
 import { freePorts } from "../freePorts.ts"
-import { withoutRoutine } from "../printed.ts"
+import { withoutBusyWarnings } from "../printed.ts"
 import { root, tsc } from "../released/Release.ts"
 
 const env = {
@@ -82,7 +82,7 @@ const work = Effect.fnUntraced(function*(directory: string, packages: ReadonlyAr
   assert.strictEqual(tsc(["-p", "."], directory), "")
   for (const [name, program] of programs) {
     const prints = [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map((match) => `${match[1]}\n`).join("")
-    assert.strictEqual(withoutRoutine(yield* run(directory, "node", name)), prints, name)
+    assert.strictEqual(withoutBusyWarnings(yield* run(directory, "node", name)), prints, name)
   }
 })
 

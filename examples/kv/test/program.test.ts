@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from "node:fs"
 import { connect, type Socket } from "node:net"
 import { join } from "node:path"
 import { freePorts } from "../../../test/freePorts.ts"
-import { withoutRoutine } from "../../../test/printed.ts"
+import { withoutBusyWarnings } from "../../../test/printed.ts"
 import * as Capacity from "../src/Capacity.ts"
 import * as Flags from "../src/Flags.ts"
 import * as Serve from "../src/Serve.ts"
@@ -178,7 +178,7 @@ describe("a node as a process", () => {
       assert.strictEqual(before[0], 200)
       assert.deepStrictEqual(yield* ask(http, "GET", "/kv/a"), before)
       second.process.kill("SIGTERM")
-      assert.deepStrictEqual([yield* second.ended, withoutRoutine(second.stderr())], [0, ""])
+      assert.deepStrictEqual([yield* second.ended, withoutBusyWarnings(second.stderr())], [0, ""])
     }))
 
   it.live("ends what is under way when it is stopped, and tells no client that its disk has failed", () =>
@@ -201,7 +201,7 @@ describe("a node as a process", () => {
 
       const statuses = yield* Effect.forEach([1, 2, 3, 4], client, { concurrency: "unbounded" })
 
-      assert.deepStrictEqual([yield* node.ended, withoutRoutine(node.stderr())], [0, ""])
+      assert.deepStrictEqual([yield* node.ended, withoutBusyWarnings(node.stderr())], [0, ""])
       assert.notInclude(statuses.flat(), 500)
     }))
 
@@ -348,7 +348,7 @@ describe("start", () => {
       assert.strictEqual((yield* refusal(...args)).split("\n").length, 2)
 
       program.process.kill("SIGINT")
-      assert.deepStrictEqual([yield* program.ended, withoutRoutine(program.stderr())], [0, ""])
+      assert.deepStrictEqual([yield* program.ended, withoutBusyWarnings(program.stderr())], [0, ""])
       for (const place of [3, 4, 5]) {
         const answer = yield* Effect.exit(request(`127.0.0.1:${port + place}`, "GET", "/health"))
         assert.strictEqual(answer._tag, "Failure")

@@ -97,7 +97,8 @@ describe("effect-raft backup, over the network", () => {
       const alone = yield* begin(["backup", join(directory, "third.backup"), "--from", node])
 
       // Each waits five minutes for the snapshot.
-      assert.deepStrictEqual(yield* settle(Fiber.joinAll([running, alone]), 1000), [0, 1])
+      const codes = Effect.timeout(Fiber.joinAll([running, alone]), "6 minutes")
+      assert.deepStrictEqual(yield* settle(codes, 1000), [0, 1])
       assert.strictEqual(yield* commandsIn(second), `["one","two"]`)
       assert.notStrictEqual((yield* Backup.describe(second)).node, node)
       const sentence = `Nothing was backed up: ${node} has not finished its snapshot: the disk is full`
