@@ -6,14 +6,13 @@
  */
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { setTimeout } from "node:timers/promises"
 
 const worksOnFile = (): boolean =>
   process.getActiveResourcesInfo().some((name) => name.startsWith("FSReq") || name === "CloseReq")
 
 /** Waits until Node works on no file, and then lets so many milliseconds pass. */
 export const pass = Effect.fnUntraced(function*(millis: number) {
-  while (worksOnFile()) yield* Effect.promise(() => setTimeout(1))
+  while (worksOnFile()) yield* TestClock.withLive(Effect.sleep(1))
   yield* TestClock.adjust(millis)
 })
 

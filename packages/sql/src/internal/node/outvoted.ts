@@ -24,14 +24,14 @@ interface Node {
 export const watch = Effect.fnUntraced(
   function*({ status }: Node, giveUp: Effect.Effect<void>) {
     const since = yield* Clock.currentTimeMillis
-    const advice = "Start this node again: it then makes its database anew, from its log and its last snapshot"
-    const look = Effect.flatMap(
-      status,
-      (now) =>
-        isOutvoted(now, since)
-          ? Effect.as(Effect.andThen(giveUp, Effect.logError(advice)), true)
-          : Effect.succeed(false)
-    )
+    const look = Effect.gen(function*() {
+      if (!isOutvoted(yield* status, since)) return false
+      yield* giveUp
+      yield* Effect.logError(
+        "Start this node again: it then makes its database anew, from its log and its last snapshot"
+      )
+      return true
+    })
     // An operator may stop the node as soon as the alarm is there.
     while (!(yield* look)) yield* Effect.onInterrupt(Effect.sleep(pause), () => look)
   }
