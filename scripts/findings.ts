@@ -1,5 +1,5 @@
 /**
- * Stores the result of each mutant between runs, and prints `docs/mutants.md` from it.
+ * Stores the result of each mutant between runs, and prints `docs/internals/mutants.md` from it.
  */
 import { createHash } from "node:crypto"
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs"
@@ -123,7 +123,7 @@ export const page = (all: Findings, mutants: ReadonlyArray<Mutant>): string => {
   const killed = findings.mutants.filter((row) => caughtBy(row).length > 0).length
   const tables = areas.filter(([area]) => mutants.some(({ file }) => areaOf(file) === area))
     .map(([area, title]) => `\n### ${title}\n\n${table(area, mutants, rows)}\n`)
-  return `<!-- Printed by scripts/mutate.ts from docs/scoreboard/mutants.json. Do not edit. -->
+  return `<!-- Printed by scripts/mutate.ts from docs/internals/scoreboard/mutants.json. Do not edit. -->
 
 # Mutants
 

@@ -30,9 +30,9 @@ describe("layers", () => {
       faults({
         "packages/raft/src/Raft.ts":
           `import { Effect, pipe } from "effect"\nimport * as loop from "./internal/loop.ts"`,
-        "packages/raft/src/internal/node/loop.ts": `import { step } from "../../engine/Step.ts"`,
+        "packages/raft/src/internal/driver/loop.ts": `import { step } from "../../engine/Step.ts"`,
         "packages/raft/src/engine/Step.ts": `import * as Election from "./rules/Election.ts"`,
-        "packages/raft/src/engine/rules/Election.ts": `import type { State } from "../data/State.ts"`,
+        "packages/raft/src/engine/rules/election/Election.ts": `import type { State } from "../data/State.ts"`,
         "packages/raft/src/engine/data/State.ts": `import { Schema } from "effect"`,
         "packages/storage/src/FileStorage.ts": `import { Storage } from "effect-raft"\nimport "node:fs"`
       }),
@@ -51,8 +51,8 @@ describe("layers", () => {
   })
 
   it("finds a public module that users cannot import by its name", () => {
-    const exports = { "./Map": "./src/Map.ts", "./*": "./src/released/*.ts" }
-    const publishConfig = { exports: { "./Map": "./dist/Map.js", "./*": "./dist/released/*.js" } }
+    const exports = { "./Map": "./src/Map.ts", "./*": "./src/deprecated/*.ts" }
+    const publishConfig = { exports: { "./Map": "./dist/Map.js", "./*": "./dist/deprecated/*.js" } }
     const places = "exports and publishConfig.exports in packages/storage/package.json"
     assert.deepStrictEqual(
       faults({
@@ -60,12 +60,12 @@ describe("layers", () => {
         "packages/storage/src/Map.ts": "",
         "packages/storage/src/New.ts": "",
         "packages/storage/src/internal/New.ts": "",
-        "packages/storage/src/released/Map.ts": "",
-        "packages/storage/src/released/Old.ts": ""
+        "packages/storage/src/deprecated/Map.ts": "",
+        "packages/storage/src/deprecated/Old.ts": ""
       }),
       [
         `packages/storage/src/New.ts:1: ${places} do not both lead from ./New to it`,
-        `packages/storage/src/released/Map.ts:1: ${places} do not both lead from ./Map to it`
+        `packages/storage/src/deprecated/Map.ts:1: ${places} do not both lead from ./Map to it`
       ]
     )
   })
@@ -95,11 +95,11 @@ describe("layers", () => {
   it("finds a contract that imports the driver, and an engine that imports a contract", () => {
     assert.deepStrictEqual(
       faults({
-        "packages/raft/src/Storage.ts": `export * from "./internal/node/writer.ts"`,
+        "packages/raft/src/Storage.ts": `export * from "./internal/driver/logWriter.ts"`,
         "packages/raft/src/engine/data/Log.ts": `export const late = () => import("../../Storage.ts")`
       }),
       [
-        "packages/raft/src/Storage.ts:1: imports internal/node/writer, which stands above it",
+        "packages/raft/src/Storage.ts:1: imports internal/driver/logWriter, which stands above it",
         "packages/raft/src/engine/data/Log.ts:1: imports Storage, which stands above it"
       ]
     )
@@ -108,12 +108,13 @@ describe("layers", () => {
   it("finds a folder of the core that imports from one above it, also a mere type, and a folder without a place", () => {
     assert.deepStrictEqual(
       faults({
-        "packages/raft/src/internal/node/applier.ts": `import type { Ledger } from "../sessions/ledger.ts"`,
-        "packages/raft/src/internal/sessions/ledger.ts": `export * from "../node/defects.ts"`,
+        "packages/raft/src/internal/driver/applier.ts":
+          `import type { Ledger } from "../commands/sessions/sessionTable.ts"`,
+        "packages/raft/src/internal/commands/sessions/sessionTable.ts": `export * from "../../primitives/defects.ts"`,
         "packages/raft/src/internal/extras/more.ts": ""
       }),
       [
-        "packages/raft/src/internal/node/applier.ts:1: imports internal/sessions/ledger, which stands above it",
+        "packages/raft/src/internal/driver/applier.ts:1: imports internal/commands/sessions/sessionTable, which stands above it",
         "packages/raft/src/internal/extras/more.ts:1: internal/extras/more has no place among the storeys of scripts/layers.ts"
       ]
     )
@@ -142,14 +143,16 @@ describe("layers", () => {
     const inTime = `import { enable } from "effect/schema/SchemaJITCompiler"`
     const late = `export const compiler = () => import("effect/schema/SchemaJITCompiler")`
     const sentence = "imports effect/schema/SchemaJITCompiler, and effect does not call it stable"
-    assert.deepStrictEqual(faults({ "packages/raft/src/internal/service/parsers.ts": late }), [])
+    assert.deepStrictEqual(faults({ "packages/raft/src/internal/service/codec/compiledParsers.ts": late }), [])
     assert.deepStrictEqual(
-      faults({ "packages/raft/src/internal/service/codecs.ts": late }),
-      [`packages/raft/src/internal/service/codecs.ts:1: ${sentence}`]
+      faults({ "packages/raft/src/internal/service/codec/codecs.ts": late }),
+      [`packages/raft/src/internal/service/codec/codecs.ts:1: ${sentence}`]
     )
     assert.deepStrictEqual(
-      faults({ "packages/raft/src/internal/service/parsers.ts": inTime }),
-      [`packages/raft/src/internal/service/parsers.ts:1: ${sentence.replace("imports", "imports enable of")}`]
+      faults({ "packages/raft/src/internal/service/codec/compiledParsers.ts": inTime }),
+      [`packages/raft/src/internal/service/codec/compiledParsers.ts:1: ${
+        sentence.replace("imports", "imports enable of")
+      }`]
     )
   })
 

@@ -35,24 +35,33 @@ const filesOf = (name: string, file: string): ReadonlyArray<string> =>
 
 it("a test that is named after a module of the engine does not count for it", () => {
   const rules = "packages/raft/src/engine/rules"
-  assert.include(filesOf("rules", `${rules}/Read.ts`), "packages/raft/test/engine/transfer.test.ts")
-  assert.notInclude(filesOf("rules", `${rules}/Transfer.ts`), "packages/raft/test/engine/transfer.test.ts")
+  assert.include(
+    filesOf("rules", `${rules}/reads/ReadIndex.ts`),
+    "packages/raft/test/engine/leadershipTransfer.test.ts"
+  )
+  assert.notInclude(
+    filesOf("rules", `${rules}/election/LeadershipTransfer.ts`),
+    "packages/raft/test/engine/leadershipTransfer.test.ts"
+  )
 })
 
 it("tests that import a module or are named after it count first", () => {
-  const module = "packages/raft/src/internal/sessions/intake.ts"
+  const module = "packages/raft/src/internal/commands/forwarding/forwardReceiver.ts"
   assert.includeMembers(
     [...filesOf("near", module)],
-    ["packages/raft/test/intake.test.ts", "packages/raft/test/delivery.test.ts"]
+    ["packages/raft/test/forwardReceiver.test.ts", "packages/raft/test/forwardSender.test.ts"]
   )
-  assert.notInclude(filesOf("near", module), "packages/raft/test/forwarding.test.ts")
-  assert.include(filesOf("near", module.replace("intake", "forwarding")), "packages/raft/test/forwarding.test.ts")
+  assert.notInclude(filesOf("near", module), "packages/raft/test/commandRouter.test.ts")
+  assert.include(
+    filesOf("near", module.replace("forwardReceiver", "commandRouter")),
+    "packages/raft/test/commandRouter.test.ts"
+  )
 })
 
 it("the tests of the stores, the database and the command count for all their sources", () => {
   const [mutant = assert.fail()] = mutants
   const layersOf = (file: string) => layersFor({ ...mutant, file }).map(({ name }) => name)
-  assert.include(layersOf("packages/stores/src/mailboxes/delivery.ts"), "stores")
-  assert.include(layersOf("packages/sql/src/internal/engine/Engine.ts"), "databases")
-  assert.include(layersOf("packages/cli/src/internal/Table.ts"), "commands")
+  assert.include(layersOf("packages/stores/src/internal/cluster/service/writeHandlers.ts"), "stores")
+  assert.include(layersOf("packages/sql/src/internal/database/executor.ts"), "databases")
+  assert.include(layersOf("packages/cli/src/internal/terminal/table.ts"), "commands")
 })

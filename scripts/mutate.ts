@@ -8,8 +8,8 @@
  *       --layers walks,model       runs only these layers
  *       --new                      runs only mutants that have not been run, or have changed since
  *       --minutes 10               begins no further mutant after this time
- *       --json file                keeps the results in this file. The default is docs/scoreboard/mutants.json,
- *                                  from which docs/mutants.md is printed
+ *       --json file                keeps the results here. The default is docs/internals/scoreboard/mutants.json,
+ *                                  from which docs/internals/mutants.md is printed
  *       --print                    runs nothing, and also prints the page to standard output
  *
  * Everything happens in copies of the project. The result of a mutant stays until it is run again.
@@ -28,8 +28,8 @@ import type { Removal } from "./mutants/removals.ts"
 import { search } from "./mutants/search.ts"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
-const kept = join(root, "docs/scoreboard/mutants.json")
-const printed = join(root, "docs/mutants.md")
+const kept = join(root, "docs/internals/scoreboard/mutants.json")
+const printed = join(root, "docs/internals/mutants.md")
 
 const timed = async <A>(run: () => Promise<A>): Promise<readonly [A, seconds: number]> => {
   const start = performance.now()

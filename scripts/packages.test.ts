@@ -12,7 +12,7 @@ it("nodes of a package from git tell its commit, because all such packages have 
     const [source, target] = [join(directory, "raft"), join(directory, "copy")]
     const git = (...args: ReadonlyArray<string>) =>
       execFileSync("git", ["-c", "user.name=test", "-c", "user.email=test", ...args], { cwd: source, encoding: "utf8" })
-    const file = "internal/report/release"
+    const file = "internal/observability/status/version"
     mkdirSync(source)
     for (const name of ["package.json", `src/${file}.ts`]) {
       cpSync(join(import.meta.dirname, "../packages/raft", name), join(source, name))

@@ -1,7 +1,8 @@
 /**
  * Prints the protocol from the code that runs it, so that the two cannot differ.
  *
- * `node scripts/protocol-doc.ts` rewrites `docs/protocol.md` and `docs/invariants.md`; a test compares them.
+ * `node scripts/protocol-doc.ts` rewrites `docs/internals/protocol.md` and `docs/internals/invariants.md`; a test
+ * compares them.
  */
 import { Invariants, Step } from "effect-raft/engine"
 import { readFileSync, writeFileSync } from "node:fs"
@@ -73,8 +74,8 @@ ${list(Object.keys(Invariants.ofStep))}
 `
 
 export const pages: ReadonlyArray<readonly [path: string, text: string]> = [
-  [fileURLToPath(new URL("../docs/protocol.md", import.meta.url)), protocol()],
-  [fileURLToPath(new URL("../docs/invariants.md", import.meta.url)), invariants()]
+  [fileURLToPath(new URL("../docs/internals/protocol.md", import.meta.url)), protocol()],
+  [fileURLToPath(new URL("../docs/internals/invariants.md", import.meta.url)), invariants()]
 ]
 
 if (import.meta.main) { for (const [path, text] of pages) writeFileSync(path, text) }

@@ -1,6 +1,6 @@
 /**
  * Checks that users can import each module that a package offers: those at the root of its sources by their names, and
- * those in `released` by the names that earlier releases gave them.
+ * those in `deprecated` by the names that earlier releases gave them.
  */
 import type { Fault, Sources } from "./sources.ts"
 
@@ -18,7 +18,7 @@ const targetOf = (exports: Exports, name: string): string | undefined =>
 
 export const publicModules = (sources: Sources): ReadonlyArray<Fault> =>
   [...sources.keys()].flatMap((file) => {
-    const [, home, path = "", name = ""] = /^(packages\/[^/]+)\/src\/((?:released\/)?(\w+))\.ts$/.exec(file) ?? []
+    const [, home, path = "", name = ""] = /^(packages\/[^/]+)\/src\/((?:deprecated\/)?(\w+))\.ts$/.exec(file) ?? []
     const { exports, publishConfig }: Manifest = JSON.parse(sources.get(`${home}/package.json`) ?? "{}")
     // Without a pattern for names, a package offers its index alone.
     if (exports?.["./*"] === undefined || name === "index" || name === "main") return []

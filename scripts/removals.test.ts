@@ -120,7 +120,7 @@ it("a change touches the new lines of a diff", () => {
 })
 
 it("the search finds a piece without which no test fails, and none that a test notices", async () => {
-  const file = "packages/raft/src/internal/report/memberWatch.ts"
+  const file = "packages/raft/src/internal/observability/warnings/unreachableMembers.ts"
   const wanted = ["when `!isLeader(state)` is always true"]
 
   const outcome = await search(join(import.meta.dirname, ".."), [file], {

@@ -5,7 +5,7 @@ import { mutants } from "./mutants/all.ts"
 import * as Scoreboard from "./scoreboard.ts"
 
 const root = new URL("../", import.meta.url)
-const findings = Findings.read(new URL("docs/scoreboard/mutants.json", root).pathname)
+const findings = Findings.read(new URL("docs/internals/scoreboard/mutants.json", root).pathname)
 
 describe("the page of evidence", () => {
   it("contains the recorded figures", () => {
@@ -60,7 +60,10 @@ describe("the page of evidence", () => {
 
 describe("the page of mutants", () => {
   it("contains the results of the last run", () => {
-    assert.strictEqual(readFileSync(new URL("docs/mutants.md", root), "utf8"), Findings.page(findings, mutants))
+    assert.strictEqual(
+      readFileSync(new URL("docs/internals/mutants.md", root), "utf8"),
+      Findings.page(findings, mutants)
+    )
   })
 
   it("ignores the result of a mutant that has changed since", () => {

@@ -1,5 +1,5 @@
 /**
- * Prints `docs/evidence.md`, what has been tried to break the project, from the figures in `docs/scoreboard`.
+ * Prints `docs/evidence.md`, what has been tried to break the project, from the figures in `docs/internals/scoreboard`.
  *
  *     pnpm scoreboard              prints the page anew from the figures as they are
  *     pnpm scoreboard --measure    first runs the tests that count what they try, and counts the scripts
@@ -8,21 +8,21 @@
  *
  *     tests.json       `task.meta.counts` of the tests          pnpm scoreboard --measure
  *     mutants.json     the results of mutants                  pnpm mutate
- *     model.json       { bound, configurations }                pnpm model --json docs/scoreboard/model.json
- *     simulate.json    { command, seeds, operations, faults }   pnpm simulate --json docs/scoreboard/simulate.json
- *     torture.json     { hours, failed, runs, counts }          pnpm torture --json docs/scoreboard/torture.json
+ *     model.json       { bound, configurations }                pnpm model --json FILE
+ *     simulate.json    { command, seeds, operations, faults }   pnpm simulate --json FILE
+ *     torture.json     { hours, failed, runs, counts }          pnpm torture --json FILE
  */
 import { spawnSync } from "node:child_process"
 import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { dirname, join, relative, sep } from "node:path"
+import { join, relative, sep } from "node:path"
 import { fileURLToPath } from "node:url"
 import { add, type Counts } from "../test/TestCounts.ts"
 import * as Findings from "./findings.ts"
 import type { Tally } from "./torture.ts"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
-const figuresFolder = join(root, "docs/scoreboard")
+const figuresFolder = join(root, "docs/internals/scoreboard")
 
 interface Tests {
   readonly command: string
@@ -94,7 +94,7 @@ const missing = "not measured"
 
 const ofMutants = (mutants: Findings.Findings): string => {
   const noticed = mutants.mutants.filter((each) => Findings.caughtBy(each).length > 0).length
-  return `${noticed} of ${mutants.mutants.length} noticed: [each of them](./mutants.md)`
+  return `${noticed} of ${mutants.mutants.length} noticed: [each of them](./internals/mutants.md)`
 }
 
 const ofModel = ({ configurations }: Model): string => {
@@ -156,7 +156,7 @@ const aboutModel = (model: Model | undefined): ReadonlyArray<string> => {
   const columns = [...found].filter((name) => !ofTheMachine.includes(name))
   return [
     "## The model checker",
-    `\`pnpm model --states ${model.bound} --json docs/scoreboard/model.json\`. A search is exhausted when it has seen every state `
+    `\`pnpm model --states ${model.bound} --json docs/internals/scoreboard/model.json\`. A search is exhausted when it has seen every state `
     + "that its configuration allows.",
     table(columns.map(inWords), model.configurations.map((each) => columns.map((column) => written(each[column]))))
   ]
@@ -194,7 +194,7 @@ const aboutTests = (tests: Tests | undefined): ReadonlyArray<string> =>
 const aboutTorture = (torture: Tally | undefined): ReadonlyArray<string> =>
   torture === undefined ? [] : [
     "## Torture",
-    "`pnpm torture --minutes 60 --json docs/scoreboard/torture.json`, again and again: each time adds to these figures.",
+    "`pnpm torture --minutes 60 --json docs/internals/scoreboard/torture.json`, again and again: each time adds to these figures.",
     table(["what", "runs"], Object.entries(torture.runs).map(([name, count]) => [name, written(count)])),
     ...Object.entries(torture.counts ?? {}).flatMap(([name, counts]) => [
       `What the runs of ${name} have tried, as far as they count it:`,
@@ -205,11 +205,11 @@ const aboutTorture = (torture: Tally | undefined): ReadonlyArray<string> =>
 export const page = (figures: Figures): string =>
   `${
     [
-      "<!-- Printed by scripts/scoreboard.ts from docs/scoreboard. Do not edit. -->",
+      "<!-- Printed by scripts/scoreboard.ts from docs/internals/scoreboard. Do not edit. -->",
       "# Evidence",
       "What has been tried to break it, by the last recorded runs.",
       summary(figures),
-      "The [invariants](./invariants.md) are checked after every step, in all of these and in production.",
+      "The [invariants](./internals/invariants.md) are checked after every step, in all of these and in production.",
       "No test proves the absence of bugs. The model checker sees small clusters and few events. The simulation draws its faults "
       + "by chance. Mutants that no test notices are listed with the reason.",
       ...aboutModel(figures.model),
@@ -276,7 +276,7 @@ const measure = (): void => {
   writeFileSync(join(figuresFolder, "tests.json"), `${JSON.stringify(tests, undefined, 2)}\n`)
 }
 
-export const path = join(dirname(figuresFolder), "evidence.md")
+export const path = join(root, "docs/evidence.md")
 export const current = (): string => page(figuresIn(figuresFolder))
 
 if (import.meta.main) {

@@ -3,7 +3,7 @@
  *
  *     pnpm simulate                                     a hundred seeds
  *     pnpm simulate --seeds 5000 --from 1
- *     pnpm simulate --json docs/scoreboard/simulate.json
+ *     pnpm simulate --json docs/internals/scoreboard/simulate.json
  *     pnpm simulate --plan plan.txt                     one run of a written plan, with its trace
  *     pnpm simulate --show 17                           the plan of a seed, and its run
  *

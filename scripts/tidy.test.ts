@@ -113,7 +113,7 @@ describe("tidy", () => {
 
   it("finds a rule that Step does not name", () => {
     const step = "packages/raft/src/engine/Step.ts"
-    const election = "packages/raft/src/engine/rules/Election.ts"
+    const election = "packages/raft/src/engine/rules/election/Election.ts"
     assert.deepStrictEqual(
       faults({ [step]: "import * as Commit from \"./Commit.ts\"", [election]: "" }),
       [`${election}:1: Step.ts does not name Election`]

@@ -193,7 +193,7 @@ const unnamedRules = (sources: Sources): ReadonlyArray<Fault> => {
   const step = sources.get("packages/raft/src/engine/Step.ts")
   if (step === undefined) return []
   return engine["rules/"]
-    .map((rule) => [rule, engineFile(rule)] as const)
+    .map((rule) => [basename(rule), engineFile(basename(rule))] as const)
     .filter(([rule, file]) => sources.has(file) && !new RegExp(`\\b${rule}\\b`).test(step))
     .map(([rule, file]) => ({ file, line: 1, sentence: `Step.ts does not name ${rule}` }))
 }

@@ -22,7 +22,7 @@ it.live("the engine runs in a browser: its bundle imports nothing and needs only
     assert.deepStrictEqual(chunk?.imports, [])
     const modules = chunk?.moduleIds.filter((id) => !id.startsWith("\0rolldown/")) ?? []
     // Beside the engine and its old names there are only Effect's schemas and what they consist of.
-    const strange = modules.filter((id) => !/\/(?:raft\/src\/(?:released\/)?engine|effect\/dist)\//.test(id))
+    const strange = modules.filter((id) => !/\/(?:raft\/src\/(?:deprecated\/)?engine|effect\/dist)\//.test(id))
     assert.isAbove(modules.length, 10)
     assert.deepStrictEqual(strange, [])
     // This context has the language and nothing of Node: no process, no require, no Buffer, no timers.
@@ -47,8 +47,8 @@ it.live("a page that uses a service loads nothing of a node", () =>
 
     const page = chunks.find(({ isEntry }) => isEntry)
     const modules = page?.moduleIds.map((id) => id.replace(/^.*\/raft\/src\//, "")) ?? []
-    assert.include(modules, "internal/run/clients.ts")
-    assert.notInclude(modules, "internal/host/driver.ts")
+    assert.include(modules, "internal/hosting/clientLayers.ts")
+    assert.notInclude(modules, "internal/lifecycle/startNode.ts")
     assert.notInclude(modules, "engine/Step.ts")
   }))
 

@@ -30,7 +30,7 @@ const places: Plugin = {
 /** Keeps what bundlers leave out. Without it, a node waits until its driver is loaded: in virtual time for ever. */
 const driver: Plugin = {
   name: "driver",
-  transform: { filter: { id: /eagerDriver\.[jt]s$/ }, handler: () => ({ moduleSideEffects: true }) }
+  transform: { filter: { id: /eagerLoad\.[jt]s$/ }, handler: () => ({ moduleSideEffects: true }) }
 }
 
 /**

@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Layer, Option, Random } from "effect"
 import { Locks } from "../packages/raft/test/Locks.ts"
 import * as Seeds from "../packages/raft/test/Seeds.ts"
-import { SkewedClock } from "../packages/testing/src/internal/SkewedClock.ts"
+import { SkewedClock } from "../packages/testing/src/internal/simulation/skewedClock.ts"
 
 /** A lock that a client was granted. Both times are true ones, which no machine of the cluster knows. */
 interface Lease {

@@ -4,35 +4,35 @@ import type { Row } from "./Mutant.ts"
 export const counting: ReadonlyArray<Row> = [
   {
     name: "command-counts-whenever-it-comes",
-    file: "raft/ledger.ts",
+    file: "raft/sessionTable.ts",
     find: "if (session?.next !== number) return false",
     replace: "if (session === undefined) return false",
     removes: "lets a number of a session count once, and only in its turn"
   },
   {
     name: "withdrawn-commands-count",
-    file: "raft/ledger.ts",
+    file: "raft/sessionTable.ts",
     find: "    session.next = number + 1\n",
     replace: "",
     removes: "takes the numbers of withdrawn commands out of the session"
   },
   {
     name: "leader-adds-copies",
-    file: "raft/intake.ts",
+    file: "raft/forwardReceiver.ts",
     find: "first === next ? last + 1 : next",
     replace: "next",
     removes: "adds each number of a session once in a term"
   },
   {
     name: "snapshot-without-the-ledger",
-    file: "raft/ledgerSnapshot.ts",
+    file: "raft/sessionTableSnapshot.ts",
     find: "head: ledger.isEmpty ? none : encode(ledger)",
     replace: "head: none",
     removes: "keeps the ledger in snapshots"
   },
   {
     name: "forgotten-session-is-used-on",
-    file: "raft/delivery.ts",
+    file: "raft/forwardSender.ts",
     find: "if (session === undefined) return this.beginAnew()",
     replace: "if (session === undefined) return",
     removes: "begins a new session when the ledger has forgotten its own"
@@ -46,21 +46,21 @@ export const counting: ReadonlyArray<Row> = [
   },
   {
     name: "session-that-was-opened-twice-starts-again",
-    file: "raft/ledger.ts",
+    file: "raft/sessionTable.ts",
     find: "if (!this.names.has(key)) this",
     replace: "this",
     removes: "goes on with the first session of a key when the log opens it twice"
   },
   {
     name: "late-withdrawal-lets-commands-count-again",
-    file: "raft/ledger.ts",
+    file: "raft/sessionTable.ts",
     find: "session === undefined || number < session.next",
     replace: "session === undefined",
     removes: "ignores a withdrawal of numbers that have counted"
   },
   {
     name: "forgotten-session-comes-into-the-log",
-    file: "raft/intake.ts",
+    file: "raft/forwardReceiver.ts",
     find: "if (known === undefined) return undefined",
     replace: "if (known === undefined) return true",
     removes: "keeps commands out of the log whose session the ledger has forgotten"
@@ -74,7 +74,7 @@ export const counting: ReadonlyArray<Row> = [
   },
   {
     name: "time-of-the-cluster-goes-back",
-    file: "raft/ledger.ts",
+    file: "raft/sessionTable.ts",
     find: "undefined && time > this.time",
     replace: "undefined",
     removes: "keeps the latest time when the log holds an earlier one behind it"

@@ -4,71 +4,71 @@ import type { Row } from "./Mutant.ts"
 export const durability: ReadonlyArray<Row> = [
   {
     name: "message-leaves-before-its-write",
-    file: "raft/sender.ts",
+    file: "raft/messageSender.ts",
     find: "<= persisted",
     replace: ">= 0",
     removes: "holds a message until the write it promises is durable"
   },
   {
     name: "told-before-it-is-written",
-    file: "raft/writer.ts",
-    find: "return AtOnce.map((store.now ?? store)(",
+    file: "raft/logWriter.ts",
+    find: "return Eager.map((store.now ?? store)(",
     replace: `onPersisted(write)
-    return AtOnce.map((store.now ?? store)(`,
+    return Eager.map((store.now ?? store)(`,
     removes: "says that a write is durable when the disk has said so"
   },
   {
     name: "written-again-after-a-failure",
-    file: "raft/writer.ts",
+    file: "raft/logWriter.ts",
     find: "0 || busySince !== undefined",
     replace: "0",
     removes: "never writes again after a write has failed"
   },
   {
     name: "write-is-not-synced",
-    file: "storage/SyncPolicy.ts",
+    file: "storage/fsyncPolicy.ts",
     find: "const error = inPlace()",
     replace: "const error: StorageError | undefined = undefined",
     removes: "syncs a write before it says that it is durable"
   },
   {
     name: "snapshot-is-not-synced",
-    file: "storage/SnapshotFile.ts",
+    file: "storage/snapshotFile.ts",
     find: "      Effect.andThen(this.#file.sync),\n",
     replace: "",
     removes: "syncs a snapshot before it gets its name"
   },
   {
     name: "new-file-is-not-in-its-directory",
-    file: "storage/Segment.ts",
+    file: "storage/segment.ts",
     find: "  yield* disk.syncDirectory(directory)\n",
     replace: "",
     removes: "syncs the directory after a new file has its name"
   },
   {
     name: "new-file-has-its-name-at-once",
-    file: "storage/Segment.ts",
+    file: "storage/segment.ts",
     find: "const draft = `${path}.draft`",
     replace: "const draft = path",
     removes: "gives a file its name when it is whole"
   },
   {
     name: "record-checksum-is-not-compared",
-    file: "storage/WalRecord.ts",
+    file: "storage/walRecord.ts",
     find: "size && crc32(body, seed) === head.checksum",
     replace: "size",
     removes: "compares the checksum of a record"
   },
   {
     name: "block-checksum-is-not-compared",
-    file: "storage/SnapshotFile.ts",
+    file: "storage/snapshotFile.ts",
     find: "blockChecksum(seed, place, bytes) !==",
     replace: "block.readUInt32LE(filled) !==",
     removes: "compares the checksums of a snapshot's blocks"
   },
   {
     name: "damage-is-taken-for-a-crash",
-    file: "storage/LogScan.ts",
+    file: "storage/logScan.ts",
     find: "  if (follower !== undefined) {\n",
     replace: "  if (follower === null) {\n",
     removes: "refuses a log that is damaged before its end",
@@ -76,21 +76,21 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "damage-to-the-last-batch-is-taken-for-a-crash",
-    file: "storage/LogScan.ts",
+    file: "storage/logScan.ts",
     find: "return whole === undefined ? undefined : damage(",
     replace: "return offset >= 0 ? undefined : damage(",
     removes: "tells from the last seal that a batch was written to its end"
   },
   {
     name: "torn-tail-stays",
-    file: "storage/Segment.ts",
+    file: "storage/segment.ts",
     find: "  if (scanned.torn) yield* file.truncate(scanned.end)\n",
     replace: "",
     removes: "cuts off what a crash left behind"
   },
   {
     name: "what-was-read-is-not-made-durable",
-    file: "storage/Segment.ts",
+    file: "storage/segment.ts",
     find: `  yield* writeAll(file, [part], at)
   }
   yield* file.sync`,
@@ -99,21 +99,21 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "foreign-log-is-opened",
-    file: "storage/Segment.ts",
+    file: "storage/segment.ts",
     find: "!== expected.cluster || found.node !== expected.node",
     replace: `=== ""`,
     removes: "refuses the log of another node"
   },
   {
     name: "directory-is-shared",
-    file: "storage/LockFile.ts",
+    file: "storage/lockFile.ts",
     find: "BEGIN EXCLUSIVE",
     replace: "BEGIN",
     removes: "keeps others out of its directory"
   },
   {
     name: "used-after-a-failed-write",
-    file: "storage/OpenOnce.ts",
+    file: "storage/lifecycle.ts",
     find: `leave("a write has failed")`,
     replace: "undefined",
     removes: "refuses everything after a write has failed",
@@ -121,36 +121,36 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "failed-sync-is-believed",
-    file: "storage/SyncPolicy.ts",
+    file: "storage/fsyncPolicy.ts",
     find: "    if (error !== undefined) return Effect.fail(error)\n",
     replace: "",
     removes: "fails a write that could not be synced"
   },
   {
     name: "files-go-in-any-order",
-    file: "storage/Segment.ts",
+    file: "storage/segment.ts",
     find: "    yield* disk.syncDirectory(dirname(path))\n",
     replace: "",
     removes: "makes sure that a file is gone before the next one goes"
   },
   {
     name: "state-that-no-snapshot-holds",
-    file: "raft/settled.ts",
+    file: "raft/stripUnknownFields.ts",
     find: "this.fault = this.#checks.checkState(",
     replace: "this.#checks.checkState(",
     removes: "refuses a state that would not come back from a snapshot",
-    test: "packages/raft/test/fidelity.test.ts"
+    test: "packages/raft/test/roundTripCheck.test.ts"
   },
   {
     name: "sqlite-does-not-sync",
-    file: "storage/Connection.ts",
+    file: "storage/connection.ts",
     find: "PRAGMA synchronous = FULL",
     replace: "PRAGMA synchronous = NORMAL",
     removes: "syncs a transaction before it says that it is durable"
   },
   {
     name: "sqlite-file-is-shared",
-    file: "storage/Connection.ts",
+    file: "storage/connection.ts",
     find: "acquireLock(path, lockOf(file))",
     replace: `new DatabaseSync(":memory:")`,
     removes: "keeps others from writing to its file",
@@ -158,14 +158,14 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "slab-checksum-is-not-compared",
-    file: "storage/Tables.ts",
+    file: "storage/tables.ts",
     find: "if (sum !== checksum(`entries ${first}`, bytes))",
     replace: "if (false)",
     removes: "compares the checksum of entries"
   },
   {
     name: "damage-is-taken-for-the-end-of-the-journal",
-    file: "storage/Connection.ts",
+    file: "storage/connection.ts",
     find: "if (fault !== undefined) throw new Refused",
     replace: "if (false) throw new Refused",
     removes: "refuses a journal that SQLite would read only in part"
@@ -188,11 +188,11 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "copied-snapshot-is-replaced",
-    file: "raft/snapshotPieces.ts",
+    file: "raft/snapshotExport.ts",
     find: "if (!isRead) return undefined",
     replace: "if (isRead || !isRead) return undefined",
     removes: "keeps a snapshot as long as an operator copies it",
-    test: "packages/raft/test/snapshotCopy.test.ts"
+    test: "packages/raft/test/snapshotDownload.test.ts"
   },
   {
     name: "damaged-backup-is-restored",
@@ -210,7 +210,7 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "record-that-is-being-written-is-damage",
-    file: "storage/LogScan.ts",
+    file: "storage/logScan.ts",
     find: "damage !== undefined && (yield* isWrittenSince(options, end))",
     replace: "damage === null",
     removes: "reads a record again that an inspection has seen before its node had written it",

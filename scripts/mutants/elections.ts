@@ -102,25 +102,25 @@ export const elections: ReadonlyArray<Row> = [
   },
   {
     name: "hands-over-to-any-member",
-    file: "raft/Succession.ts",
-    find: "\n      && Readiness.obstacleOf(readiness) === undefined",
+    file: "raft/Successor.ts",
+    find: "\n      && FollowerStatus.obstacleOf(readiness) === undefined",
     replace: "",
     removes: "hands over only to a member that could answer"
   },
   {
     name: "stands-before-better-nodes",
-    file: "raft/Succession.ts",
+    file: "raft/Successor.ts",
     find: "|| obstacleOf(state) === undefined",
     replace: "|| true",
     removes: "lets others stand first while it has its log to apply"
   },
   {
     name: "asks-a-silent-member-for-ever",
-    file: "raft/Succession.ts",
+    file: "raft/Successor.ts",
     find: "heir === undefined || isReluctant(state, heir)",
     replace: "heir === undefined",
     removes: "leaves a member in peace that has ignored its request to take over",
-    test: "packages/raft/test/engine/succession.test.ts"
+    test: "packages/raft/test/engine/successor.test.ts"
   },
   {
     name: "new-leader-takes-commands-at-once",

@@ -4,7 +4,7 @@ import type { Row } from "./Mutant.ts"
 export const identity: ReadonlyArray<Row> = [
   {
     name: "seed-decides-about-disks",
-    file: "raft/identity.ts",
+    file: "raft/uniqueIds.ts",
     find: "(own ^ chance)",
     replace: "chance",
     removes: "gives a disk a number of its own, whatever random numbers the program draws",
@@ -12,7 +12,7 @@ export const identity: ReadonlyArray<Row> = [
   },
   {
     name: "strange-disk-is-heard",
-    file: "raft/Admission.ts",
+    file: "raft/MessageFilter.ts",
     find: "if (isStranger(state, receive))",
     replace: "if (false)",
     removes: "turns away whoever comes with another disk"
@@ -26,14 +26,14 @@ export const identity: ReadonlyArray<Row> = [
   },
   {
     name: "other-clusters-are-heard",
-    file: "raft/Identity.ts",
+    file: "raft/ClusterId.ts",
     find: "past.origin <= unknownOrigin && ",
     replace: "true || ",
     removes: "hears no node of another cluster"
   },
   {
     name: "unconfirmed-candidates-are-heard",
-    file: "raft/Identity.ts",
+    file: "raft/ClusterId.ts",
     find: "!fromLeadersAndCandidates.includes(message._tag)",
     replace: "true",
     removes: "hears leaders and candidates only of its own cluster"
@@ -41,20 +41,20 @@ export const identity: ReadonlyArray<Row> = [
   {
     name: "founds-beside-a-cluster",
     file: "raft/Election.ts",
-    find: "\n    && !Founding.belongsElsewhere(state)\n",
+    find: "\n    && !Bootstrap.belongsElsewhere(state)\n",
     replace: "\n",
     removes: "founds no cluster once it has met one"
   },
   {
     name: "helps-to-found-beside-a-cluster",
-    file: "raft/Founding.ts",
+    file: "raft/Bootstrap.ts",
     find: "(!belongsElsewhere(state) && ",
     replace: "(",
     removes: "helps nobody to found a cluster once it has met one"
   },
   {
     name: "founders-need-not-agree",
-    file: "raft/Founding.ts",
+    file: "raft/Bootstrap.ts",
     find: " && !hasOtherFounders(state, past?.founders ?? 0)",
     replace: "",
     removes: "founds no cluster with nodes that were given other founders"
@@ -83,14 +83,14 @@ export const identity: ReadonlyArray<Row> = [
   },
   {
     name: "any-proof-will-do",
-    file: "transport/introduction.ts",
+    file: "transport/handshakeExchange.ts",
     find: "if (known.length === 0) return",
     replace: "if (payload.length === 0) return",
     removes: "compares what proves the secret"
   },
   {
     name: "a-certificate-for-anybody",
-    file: "transport/introduction.ts",
+    file: "transport/handshakeExchange.ts",
     find: "isFor(certificate, node)) return undefined",
     replace: "true) return undefined",
     removes: "holds the name of a node against its certificate"
@@ -105,11 +105,11 @@ export const identity: ReadonlyArray<Row> = [
   },
   {
     name: "pages-may-do-everything",
-    file: "raft/permission.ts",
+    file: "raft/authorization.ts",
     find: "if (!isAllowed(use)) throw",
     replace: "if (false && !isAllowed(use)) throw",
     removes: "limits what pages may use to what their route allows",
-    test: "packages/raft/test/permission.test.ts"
+    test: "packages/raft/test/authorization.test.ts"
   },
   {
     name: "parts-of-two-messages-mix",

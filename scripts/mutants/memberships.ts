@@ -97,7 +97,7 @@ export const memberships: ReadonlyArray<Row> = [
   },
   {
     name: "witness-is-sent-commands",
-    file: "raft/sender.ts",
+    file: "raft/messageSender.ts",
     find: "isWitness(to) ? Entries.withhold(entries) : entries",
     replace: "entries",
     removes: "keeps commands from a witness",

@@ -46,28 +46,28 @@ export const replication: ReadonlyArray<Row> = [
   },
   {
     name: "acknowledged-before-it-is-written",
-    file: "raft/Following.ts",
+    file: "raft/FollowerAppend.ts",
     find: ", Durability.writeCovering(state.durability, match)",
     replace: "",
     removes: "acknowledges entries once they are on the disk"
   },
   {
     name: "entries-stand-on-nothing",
-    file: "raft/Following.ts",
+    file: "raft/FollowerAppend.ts",
     find: "Log.holds(following.log, message.previous)",
     replace: "message.previous.index <= following.log.last",
     removes: "compares the term of the entry before"
   },
   {
     name: "committed-entries-are-replaced",
-    file: "raft/Following.ts",
+    file: "raft/FollowerAppend.ts",
     find: "if (first <= state.commit)",
     replace: "if (false)",
     removes: "stops when a leader contradicts what is committed"
   },
   {
     name: "truncates-where-nothing-differs",
-    file: "raft/Following.ts",
+    file: "raft/FollowerAppend.ts",
     find: "Log.divergence(following.log, boundary.index, message.last, message.runs)",
     replace: "Math.max(message.previous.index, boundary.index) + 1",
     removes: "keeps entries that an overtaken message repeats"

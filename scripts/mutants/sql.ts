@@ -4,7 +4,7 @@ import type { Row } from "./Mutant.ts"
 export const sql: ReadonlyArray<Row> = [
   {
     name: "transaction-counts-whatever-it-saw",
-    file: "sql/Engine.ts",
+    file: "sql/executor.ts",
     find: "return isSame || digest(outcome) === step.saw",
     replace: "return isSame || step.saw !== undefined",
     removes: "compares what a transaction saw with what it would see at its place in the log",
@@ -12,7 +12,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "command-takes-others-back-with-it",
-    file: "sql/Engine.ts",
+    file: "sql/executor.ts",
     find: "if (this.#isTransaction && !this.#connection.hasChangedPlans) continue",
     replace: "if (!this.#connection.hasChangedPlans) continue",
     removes: "applies the other commands of a batch again after one of them has rolled back all of it",
@@ -20,7 +20,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "late-foreign-key-fails-other-commands",
-    file: "sql/Engine.ts",
+    file: "sql/executor.ts",
     find: "this.#defersWork || all",
     replace: "all",
     removes: "ends the transaction of SQLite after each command if a foreign key is checked only then",
@@ -28,7 +28,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "what-was-tried-counts-for-another-command",
-    file: "sql/Trial.ts",
+    file: "sql/openTransaction.ts",
     find: "one.sql === other.sql && ",
     replace: "",
     removes: "compares a command with what was tried, also if a program outside sends one seed twice",
@@ -36,23 +36,23 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "answer-is-foretold-for-another-place",
-    file: "sql/Forecasts.ts",
+    file: "sql/speculativeExecution.ts",
     find: "&& foretold.base === this.#after",
     replace: "",
     removes: "waits for the answer of the log if another command came first",
-    test: "packages/sql/test/memberAccess.test.ts"
+    test: "packages/sql/test/localBackend.test.ts"
   },
   {
     name: "answer-is-foretold-behind-a-gap",
-    file: "sql/Forecasts.ts",
+    file: "sql/speculativeExecution.ts",
     find: "pending.after === this.#indexes[place - 1]",
     replace: "pending.after !== undefined",
     removes: "waits for the answer of the log if another command stands between those of a group",
-    test: "packages/sql/test/memberAccess.test.ts"
+    test: "packages/sql/test/localBackend.test.ts"
   },
   {
     name: "rehearsal-counts-for-other-commands",
-    file: "sql/Engine.ts",
+    file: "sql/executor.ts",
     find: "sent.every(isNext)",
     replace: "sent.some(isNext)",
     removes: "commits what was rehearsed only if the log has all of these commands next",
@@ -60,7 +60,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "query-overtakes-commands",
-    file: "sql/inFile.ts",
+    file: "sql/openReplica.ts",
     find: "Effect.andThen(pipeline.settled, pool.read(request))",
     replace: "pool.read(request)",
     removes: "lets a query see the commands that the thread of the database still has to carry out",
@@ -68,7 +68,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "database-of-another-log-is-taken-over",
-    file: "sql/Database.ts",
+    file: "sql/database.ts",
     find: "place.log !== log && place.index > 0",
     replace: "false",
     removes: "replaces a database that belongs to another log",
@@ -76,7 +76,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "index-depends-on-the-time",
-    file: "sql/Connection.ts",
+    file: "sql/sqliteConnection.ts",
     find: "isSchema && keepsTime(sql)",
     replace: "false",
     removes: "refuses an index that depends on the time of a statement",
@@ -84,7 +84,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "plans-follow-from-what-is-gone",
-    file: "sql/Connection.ts",
+    file: "sql/sqliteConnection.ts",
     find: "this.database.exec(\"PRAGMA writable_schema = RESET\")",
     replace: "",
     removes: "plans by what the database contains, as a node does that has just started",
@@ -92,7 +92,7 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "doubtful-write-is-sent-again",
-    file: "sql/members.ts",
+    file: "sql/failover.ts",
     find: "head.error._tag === \"NotLeader\" || !isCommand ? 0 : undefined",
     replace: "0",
     removes: "leaves it to the program to repeat a write that may have happened",
@@ -100,11 +100,11 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "rows-are-lost-with-an-answer",
-    file: "sql/Queries.ts",
+    file: "sql/readConnections.ts",
     find: "if (number > known.number) {",
     replace: "{",
     removes: "gives the same rows again to a program that has not got them",
-    test: "packages/sql/test/readers.test.ts"
+    test: "packages/sql/test/readerPool.test.ts"
   },
   {
     name: "pages-run-sql-in-the-name-of-their-visitors",
@@ -116,26 +116,26 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "other-members-keep-a-wrong-database",
-    file: "sql/outvoted.ts",
+    file: "sql/discardDiverged.ts",
     find: "return differing.includes(id) && ",
     replace: "return ",
     removes: "keeps its database if another member is the one that differs",
-    test: "packages/sql/test/outvoted.test.ts"
+    test: "packages/sql/test/discardDiverged.test.ts"
   },
   {
     name: "changed-file-is-trusted-until-a-write",
     file: "sql/index.ts",
-    find: "if (isOld) yield* Effect.forkScoped(FreshSample.request(raft))",
+    find: "if (isOld) yield* Effect.forkScoped(StartupSample.request(raft))",
     replace: "",
     removes: "has its database compared after a start, also if nobody writes",
     test: "packages/sql/test/different.test.ts"
   },
   {
     name: "transaction-succeeds-before-its-late-checks",
-    file: "sql/Forecasts.ts",
+    file: "sql/speculativeExecution.ts",
     find: " && first.isFinal",
     replace: "",
     removes: "waits for the database if SQLite checks foreign keys at the end of a transaction",
-    test: "packages/sql/test/memberAccess.test.ts"
+    test: "packages/sql/test/localBackend.test.ts"
   }
 ]

@@ -1,6 +1,6 @@
 /**
  * Prints two pages from the figures in `docs/performance`: `docs/performance.md` for users, and
- * `docs/performance-goals.md` for contributors.
+ * `docs/internals/performance-goals.md` for contributors.
  */
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -88,7 +88,7 @@ export const print = (all: ReadonlyArray<Results>, chartsOf: (table: string) => 
       + "machine in less than a minute.",
     "The contestants take turns, because a shared machine can be twice as fast a minute later. So compare figures within a "
       + "table, and take each by itself for its order of magnitude. A figure is the median of all rounds, with the lowest and "
-      + "the highest in brackets. [Goals](./performance-goals.md) and [what costs time](./performance-notes.md) are for contributors.",
+      + "the highest in brackets. [Goals](./internals/performance-goals.md) and [what costs time](./internals/performance-notes.md) are for contributors.",
     ...all.map((results) => section(results, chartsOf(results.table)))
   )
 
@@ -97,7 +97,7 @@ export const printGoals = (all: ReadonlyArray<Results>): string =>
   page(
     notice,
     "# Performance goals",
-    "Ratios of effect-raft to others, from the figures in [performance](./performance.md). A ratio is taken within one turn "
+    "Ratios of effect-raft to others, from the figures in [performance](../performance.md). A ratio is taken within one turn "
       + "of all contestants, and the median of these is compared with the goal. For times less is better, for rates more.",
     ...all.filter(({ ratios }) => ratios.length > 0).flatMap((results) => [
       `## ${results.title}`,
@@ -133,5 +133,5 @@ export const record = (
     }
   }
   writeFileSync(join(docs, "performance.md"), print(all, chartsOf))
-  writeFileSync(join(docs, "performance-goals.md"), printGoals(all))
+  writeFileSync(join(docs, "internals/performance-goals.md"), printGoals(all))
 }

@@ -18,7 +18,7 @@ describe("the pages about performance", () => {
     const all = Page.records(join(docs, "performance"), names)
 
     assert.strictEqual(await readFile(join(docs, "performance.md"), "utf8"), Page.print(all, chartsOf))
-    assert.strictEqual(await readFile(join(docs, "performance-goals.md"), "utf8"), Page.printGoals(all))
+    assert.strictEqual(await readFile(join(docs, "internals/performance-goals.md"), "utf8"), Page.printGoals(all))
   })
 
   it("give the README its figures", async () => {

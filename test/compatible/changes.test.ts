@@ -2,8 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { HashMap, Option, type SchemaAST } from "effect"
 import { inspect } from "node:util"
-import type { Check } from "../../packages/raft/src/internal/service/partChecks.ts"
-import { make, noState } from "../../packages/raft/src/internal/service/stateCheck.ts"
+import type { Check } from "../../packages/raft/src/internal/service/determinism/incrementalCheck.ts"
+import { make, noState } from "../../packages/raft/src/internal/service/determinism/stateCheck.ts"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
 import { type Random, randomOf, schemaOf, valueOf } from "./RandomStates.ts"
 

@@ -17,7 +17,7 @@ import { KvCluster } from "../KvCluster.ts"
 const docs = join(import.meta.dirname, "../../docs")
 const alerts = readFileSync(join(docs, "monitoring/alerts.yml"), "utf8")
 const dashboard = readFileSync(join(docs, "monitoring/dashboard.json"), "utf8")
-const page = readFileSync(join(docs, "guide/metrics.md"), "utf8")
+const page = readFileSync(join(docs, "guide/monitoring.md"), "utf8")
 
 /** What the nodes of a cluster print that has everything a node can tell of. */
 const printed = Effect.gen(function*() {

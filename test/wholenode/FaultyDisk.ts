@@ -6,8 +6,8 @@
 import { Effect, Layer, type Scope } from "effect"
 import type { StorageError } from "effect-raft/Storage"
 import { basename } from "node:path"
-import { Disk, type Opening } from "../../packages/storage/src/internal/disk/Disk.ts"
-import { failed, type File } from "../../packages/storage/src/internal/disk/File.ts"
+import { Disk, type Opening } from "../../packages/storage/src/internal/disk/disk.ts"
+import { failed, type File } from "../../packages/storage/src/internal/disk/file.ts"
 import {
   type Content,
   powerLoss,

@@ -10,8 +10,8 @@ import * as Raft from "effect-raft/Raft"
 import { Fatal } from "effect-raft/RaftError"
 import { Storage, StorageError } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
-import * as DirectoryStorage from "../../packages/storage/src/internal/DirectoryStorage.ts"
-import { Arena, type Ground } from "../../packages/testing/src/internal/Arena.ts"
+import * as DirectoryStorage from "../../packages/storage/src/internal/directoryStorage.ts"
+import { type Ground, SimulatedCluster } from "../../packages/testing/src/internal/testCluster/simulatedCluster.ts"
 import { Dice } from "./Dice.ts"
 import { FaultyDisk } from "./FaultyDisk.ts"
 import { Ledger } from "./Ledger.ts"
@@ -48,7 +48,7 @@ export class Machines {
   readonly counts = { resets: 0, refusals: 0, mended: 0, restarts: 0, diskFailures: 0 }
   readonly #variant: Variant
   readonly #dice: Dice
-  readonly #arena: Arena<never>
+  readonly #arena: SimulatedCluster<never>
   readonly #machines = new Map<string, Machine>()
   /** The newest term in which each node has sent something. */
   readonly #terms = new Map<string, number>()
@@ -62,7 +62,7 @@ export class Machines {
     this.#variant = variant
     this.#dice = new Dice(seed ^ 0x5eed)
     const founders = Plan.founders(settings)
-    this.#arena = new Arena<never>({
+    this.#arena = new SimulatedCluster<never>({
       releases: [{ layer: (options) => this.#node(options) }],
       ids: founders,
       spares: Plan.spares(settings),

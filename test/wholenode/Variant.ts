@@ -4,7 +4,7 @@
 import type * as Raft from "effect-raft/Raft"
 import type { Storage } from "effect-raft/Storage"
 import type { Transport } from "effect-raft/Transport"
-import type { SkewedClock } from "../../packages/testing/src/internal/SkewedClock.ts"
+import type { SkewedClock } from "../../packages/testing/src/internal/simulation/skewedClock.ts"
 import type { FaultyDisk } from "./FaultyDisk.ts"
 import type { Watch } from "./Watch.ts"
 import type * as Wire from "./Wire.ts"

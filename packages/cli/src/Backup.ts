@@ -4,9 +4,9 @@
  * @since 0.1.0
  */
 import * as Command from "effect/cli/Command"
-import * as BackupCommand from "./internal/BackupCommand.ts"
+import * as Backup from "./internal/backup/backup.ts"
 
-const { ask, directory } = BackupCommand.parameters
+const { ask, directory } = Backup.parameters
 
 /**
  * @deprecated `Program.command` has a `backup` that also reads from a running cluster.
@@ -15,6 +15,6 @@ const { ask, directory } = BackupCommand.parameters
  */
 export const command = Command.make(
   "backup",
-  { directory, file: BackupCommand.file, ask },
-  ({ ask, directory, file }) => BackupCommand.ofDirectory(directory, ask, { pattern: file, keep: undefined })
+  { directory, file: Backup.file, ask },
+  ({ ask, directory, file }) => Backup.ofDirectory(directory, ask, { pattern: file, keep: undefined })
 )

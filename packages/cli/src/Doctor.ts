@@ -8,13 +8,13 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
-import * as Advice from "./internal/Advice.ts"
-import { Failure } from "./internal/Failure.ts"
-import * as Output from "./internal/Output.ts"
-import * as Paths from "./internal/Paths.ts"
-import * as Progress from "./internal/Progress.ts"
-import * as Quantity from "./internal/Quantity.ts"
-import * as Table from "./internal/Table.ts"
+import * as Paths from "./internal/flags/paths.ts"
+import * as CorruptionAdvice from "./internal/recovery/corruptionAdvice.ts"
+import { Failure } from "./internal/terminal/failure.ts"
+import * as FormatUnits from "./internal/terminal/formatUnits.ts"
+import * as Output from "./internal/terminal/output.ts"
+import * as Progress from "./internal/terminal/progress.ts"
+import * as Table from "./internal/terminal/table.ts"
 
 /**
  * @category commands
@@ -57,7 +57,7 @@ const isSound = ({ damage, isRestorationInterrupted }: Inspection.Report): boole
 const withAdvice = (report: Inspection.Report) => ({
   ...report,
   isSound: isSound(report),
-  advice: Advice.of(report)
+  advice: CorruptionAdvice.of(report)
 })
 
 /**
@@ -95,7 +95,7 @@ const facts = (report: Inspection.Report): ReadonlyArray<Row> => {
       "snapshot",
       snapshot === undefined
         ? "none"
-        : `up to entry ${snapshot.index} of term ${snapshot.term}, ${Quantity.bytes(snapshot.size)}`
+        : `up to entry ${snapshot.index} of term ${snapshot.term}, ${FormatUnits.bytes(snapshot.size)}`
     ],
     ["log", entries === undefined ? "no entries" : range(entries)],
     ...(members.length === 0 ? ["none known"] : members.map(memberRow))
@@ -105,14 +105,14 @@ const facts = (report: Inspection.Report): ReadonlyArray<Row> => {
 
 const range = (entries: Inspection.Range): string => {
   const { firstTerm, lastTerm } = entries
-  return `${Quantity.entries(entries)}, ${
+  return `${FormatUnits.entries(entries)}, ${
     firstTerm === lastTerm ? `term ${lastTerm}` : `terms ${firstTerm} to ${lastTerm}`
   }`
 }
 
 const fileRow = ({ bytes, entries, format, name }: Inspection.LogFile): Row => [
   name,
-  Quantity.bytes(bytes),
+  FormatUnits.bytes(bytes),
   `format ${format}`,
   entries === undefined ? "no entries that count" : range(entries)
 ]
@@ -122,7 +122,7 @@ const verdict = (report: Inspection.Report): ReadonlyArray<string> => {
   const unfinished = "The last write is incomplete. After a crash this is normal, and no data is lost; "
     + "without a crash, check the disk."
   const rest = isUnfinished ? [unfinished] : []
-  const advice = Advice.of(report)
+  const advice = CorruptionAdvice.of(report)
   if (report.isRestorationInterrupted) {
     return ["INCOMPLETE: the restoration of this node was interrupted. Run `effect-raft restore` again."]
   }

@@ -14,11 +14,11 @@ import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
-import { Failure, nothingChanged } from "./internal/Failure.ts"
-import * as Output from "./internal/Output.ts"
-import * as Paths from "./internal/Paths.ts"
-import * as Plan from "./internal/Plan.ts"
-import { commandLine } from "./internal/ShellText.ts"
+import * as Paths from "./internal/flags/paths.ts"
+import * as PrintPlan from "./internal/recovery/printPlan.ts"
+import { Failure, nothingChanged } from "./internal/terminal/failure.ts"
+import * as Output from "./internal/terminal/output.ts"
+import { commandLine } from "./internal/terminal/shellQuote.ts"
 
 /**
  * @category commands
@@ -54,7 +54,7 @@ export const command = Command.make(
     const summaries = [...here.map(({ summary }) => summary), ...elsewhere]
     const plan = LastResort.plan(summaries)
     if (typeof plan === "string") return yield* nothingChanged(plan)
-    yield* Output.say(Plan.print(plan))
+    yield* Output.say(PrintPlan.print(plan))
     const place = here.find(({ summary }) => summary.id === plan.leader)?.directory
     if (dryRun || !carryOut) {
       const tokens = here.map(({ summary }) => encode(summary))

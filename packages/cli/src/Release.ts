@@ -8,8 +8,8 @@ import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
 import { realpathSync } from "node:fs"
 import { relative } from "node:path"
-import * as Output from "./internal/Output.ts"
-import * as Copy from "./internal/release/Copy.ts"
+import * as CopyRelease from "./internal/release/copyRelease.ts"
+import * as Output from "./internal/terminal/output.ts"
 
 /**
  * @category commands
@@ -20,7 +20,7 @@ export const command = Command.make(
   { tag: Argument.String("tag").pipe(Argument.withDescription("The tag of the release that runs now, or a commit")) },
   Effect.fnUntraced(function*({ tag }) {
     const here = realpathSync(process.cwd())
-    const { built, folder, hash } = yield* Copy.make(tag, here)
+    const { built, folder, hash } = yield* CopyRelease.make(tag, here)
     yield* Output.say(`${relative(here, folder)} has the files of ${tag}, commit ${hash.slice(0, 10)}`)
     if (built.length === 0) return
     yield* Output.complain(`${built.join(", ")}: as built today, because git has only the sources of ${tag}`)

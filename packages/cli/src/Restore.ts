@@ -12,13 +12,13 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import { join } from "node:path"
-import { Failure } from "./internal/Failure.ts"
-import * as Members from "./internal/Members.ts"
-import * as Output from "./internal/Output.ts"
-import * as Paths from "./internal/Paths.ts"
-import * as Progress from "./internal/Progress.ts"
-import * as Quantity from "./internal/Quantity.ts"
-import { commandLine } from "./internal/ShellText.ts"
+import * as MemberList from "./internal/flags/memberList.ts"
+import * as Paths from "./internal/flags/paths.ts"
+import { Failure } from "./internal/terminal/failure.ts"
+import * as FormatUnits from "./internal/terminal/formatUnits.ts"
+import * as Output from "./internal/terminal/output.ts"
+import * as Progress from "./internal/terminal/progress.ts"
+import { commandLine } from "./internal/terminal/shellQuote.ts"
 
 const flags = {
   file: Paths.argument("file").pipe(Argument.withDescription("The backup")),
@@ -66,7 +66,7 @@ export const command = Command.make(
   "restore",
   flags,
   Effect.fnUntraced(function*({ directory, dryRun, file, ...rest }) {
-    const members = yield* Effect.fromResult(Members.parse(rest.members)).pipe(Effect.mapError(misused))
+    const members = yield* Effect.fromResult(MemberList.parse(rest.members)).pipe(Effect.mapError(misused))
     const only = Option.getOrUndefined(rest.only)
     if (Option.isSome(rest.restoration) && only === undefined) {
       return yield* misused("--restoration needs --only")
@@ -90,7 +90,7 @@ export const command = Command.make(
       const writing = Restoration.inDirectories(backup, places, rest.storage)
       yield* Progress.during(
         writing,
-        Effect.succeed(`writing ${Quantity.of(places.length, "directory", "directories")}`)
+        Effect.succeed(`writing ${FormatUnits.of(places.length, "directory", "directories")}`)
       )
     }
     yield* Output.say(print(backup.description, cluster, places, dryRun))
@@ -130,7 +130,7 @@ const print = (
 ): string =>
   [
     `${isDryRun ? "This would make" : "Made"} cluster ${name} from ${old} as of entry ${index} of term ${term}, ${
-      Quantity.bytes(size)
+      FormatUnits.bytes(size)
     }, backed up at ${madeAt}:`,
     ...places.map(({ directory, id }) => `  ${id}  ${directory}`)
   ].join("\n")
@@ -148,7 +148,7 @@ const forOthers = (
   { members, name, restoration }: Restoration.Cluster,
   done: string
 ) => {
-  const shared = ["--cluster", name, "--members", Members.format(members), "--storage", storage]
+  const shared = ["--cluster", name, "--members", MemberList.format(members), "--storage", storage]
   const commands = members.filter(({ id }) => id !== done).map(({ id }) =>
     commandLine("effect-raft", "restore", file, directory, ...shared, "--only", id, "--restoration", `${restoration}`)
   )

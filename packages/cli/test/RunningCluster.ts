@@ -6,7 +6,7 @@ import { Transport } from "effect-raft/Transport"
 import * as Stdio from "effect/Stdio"
 import { TestConsole, TestTerminal } from "effect/testing"
 import * as TestNodes from "../../raft/test/TestNodes.ts"
-import * as Access from "../src/internal/running/Access.ts"
+import * as Connect from "../src/internal/connection/connect.ts"
 
 /** The same elections at each run, without log lines between the output of the commands. */
 export const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
@@ -30,7 +30,7 @@ export const make = Effect.fnUntraced(function*(options: Options = {}) {
         Layer.merge(TestTerminal.layer(), Stdio.layerTest(stdio)),
         ConfigProvider.layer(environment)
       )),
-      Effect.provideService(Access.Network, Layer.succeed(Transport, Transport.of({ join: nodes.network.join })))
+      Effect.provideService(Connect.Network, Layer.succeed(Transport, Transport.of({ join: nodes.network.join })))
     )
 
   /** Runs a command, with a person at the terminal if `typed` is given. */
@@ -56,8 +56,8 @@ export const make = Effect.fnUntraced(function*(options: Options = {}) {
     Effect.forkScoped(provided(Program.run(args), stdio), { startImmediately: true })
 
   /** Does what a command does with its line to the nodes. */
-  const within = <A, E, R>(use: (cluster: Access.Cluster) => Effect.Effect<A, E, R>) =>
-    provided(Access.using({ nodes: Option.none(), cluster: Option.none(), settings: Option.none() }, use), {})
+  const within = <A, E, R>(use: (cluster: Connect.Cluster) => Effect.Effect<A, E, R>) =>
+    provided(Connect.using({ nodes: Option.none(), cluster: Option.none(), settings: Option.none() }, use), {})
 
   return { ...nodes, within, effectRaft: (...args: ReadonlyArray<string>) => run(args), type: run, begin }
 })

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Unknown, Unreachable } from "effect-raft/RaftError"
-import * as Alarms from "../src/internal/running/Alarms.ts"
+import * as Alarms from "../src/internal/diagnostics/alarms.ts"
 import * as FakeNode from "./FakeNode.ts"
 
 const alarms = [{ kind: "disk", about: "n1", message: "it is old", since: 0 }]

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { Unreachable } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
-import * as Recover from "../src/internal/running/Recover.ts"
+import * as Recover from "../src/internal/recovery/recover.ts"
 import * as FakeNode from "./FakeNode.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 

@@ -1,9 +1,9 @@
 /** What operators are told of a request that has failed, and which exit code programs get. */
 import { assert, it } from "@effect/vitest"
 import { Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "effect-raft/RaftError"
-import { Failure } from "../src/internal/Failure.ts"
-import { NoLeader } from "../src/internal/running/Leader.ts"
-import * as NodeError from "../src/internal/running/NodeError.ts"
+import { NoLeader } from "../src/internal/connection/findLeader.ts"
+import * as NodeError from "../src/internal/connection/nodeError.ts"
+import { Failure } from "../src/internal/terminal/failure.ts"
 
 const silent = new Unreachable({ node: "n1", reason: "Silent", detail: "it does not answer" })
 const noLeader = (isAnswered: boolean, leader?: Unreachable) => new NoLeader({ silent: [silent], isAnswered, leader })

@@ -4,7 +4,7 @@ import { Console, Effect, Fiber } from "effect"
 import { spawnSync } from "node:child_process"
 import { existsSync, openSync } from "node:fs"
 import { programOf } from "../../../test/programs.ts"
-import * as Output from "../src/internal/Output.ts"
+import * as Output from "../src/internal/terminal/output.ts"
 
 const main = programOf("effect-raft")
 

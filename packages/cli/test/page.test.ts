@@ -5,12 +5,12 @@ import { HttpRouter } from "effect/http"
 import { TestConsole } from "effect/testing"
 import { freePorts } from "../../../test/freePorts.ts"
 import * as TestNodes from "../../raft/test/TestNodes.ts"
-import * as Page from "../src/internal/page/Page.ts"
-import * as Timeline from "../src/internal/page/Timeline.ts"
-import * as Verdict from "../src/internal/page/Verdict.ts"
-import * as Events from "../src/internal/running/Events.ts"
-import * as PageServer from "../src/internal/running/PageServer.ts"
-import type { MemberReport, Report } from "../src/internal/running/Report.ts"
+import * as HealthSummary from "../src/internal/dashboard/healthSummary.ts"
+import * as Page from "../src/internal/dashboard/page.ts"
+import * as PageServer from "../src/internal/dashboard/pageServer.ts"
+import * as Timeline from "../src/internal/dashboard/timeline.ts"
+import * as Events from "../src/internal/diagnostics/events.ts"
+import type { MemberReport, StatusReport } from "../src/internal/diagnostics/statusReport.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
 const member = (id: string, more: Partial<MemberReport> = {}): MemberReport => ({
@@ -29,7 +29,7 @@ const member = (id: string, more: Partial<MemberReport> = {}): MemberReport => (
   ...more
 })
 
-const reportOf = (more: Partial<Report> = {}): Report => ({
+const reportOf = (more: Partial<StatusReport> = {}): StatusReport => ({
   cluster: "kv",
   leader: "n1",
   term: 1,
@@ -49,7 +49,7 @@ describe("the sentence of the page", () => {
   const [one, two] = [member("n1"), member("n2")]
 
   it("names what is worst", () => {
-    const cases: ReadonlyArray<readonly [Partial<Report>, string]> = [
+    const cases: ReadonlyArray<readonly [Partial<StatusReport>, string]> = [
       [{}, "good: All is well: n1 leads, and all 3 members answer."],
       [{ members: [one] }, "good: All is well: n1 leads."],
       [{ members: [one, member("n2", { lag: 20_000 })] }, "poor: n2 lags far behind."],
@@ -75,7 +75,7 @@ describe("the sentence of the page", () => {
       [{ leader: null, members: [silent] }, "bad: No node answers."]
     ]
     for (const [more, said] of cases) {
-      const { grade, sentence } = Verdict.of(reportOf(more))
+      const { grade, sentence } = HealthSummary.of(reportOf(more))
       assert.strictEqual(`${grade}: ${sentence}`, said)
     }
   })
@@ -120,7 +120,7 @@ describe("the axis of the page", () => {
 })
 
 describe("effect-raft page", () => {
-  const content = (report: Report): Page.Content => ({
+  const content = (report: StatusReport): Page.Content => ({
     report,
     past: {
       leaders: [{ leader: "n1", term: 1, since: 5, reason: "</style><b>" }],

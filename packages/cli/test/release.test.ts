@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { programOf } from "../../../test/programs.ts"
-import * as Copy from "../src/internal/release/Copy.ts"
+import * as CopyRelease from "../src/internal/release/copyRelease.ts"
 import { temporary } from "./Directory.ts"
 
 const author = { GIT_AUTHOR_NAME: "a", GIT_AUTHOR_EMAIL: "a@b", GIT_COMMITTER_NAME: "a", GIT_COMMITTER_EMAIL: "a@b" }
@@ -52,7 +52,7 @@ const install = (root: string, project: string, name: string, source?: string): 
 const run = (file: string): string => execFileSync(process.execPath, [file], { encoding: "utf8" }).trim()
 
 const refusal = (name: string, directory: string) =>
-  Effect.map(Effect.flip(Copy.make(name, directory)), ({ sentence }) => sentence ?? "")
+  Effect.map(Effect.flip(CopyRelease.make(name, directory)), ({ sentence }) => sentence ?? "")
 
 const shop = (says: string) => `import { rate } from "rates"\nconsole.log("${says}", rate)\n`
 
@@ -70,7 +70,7 @@ describe("effect-raft release", () => {
         "shop/v12"
       )
       install(root, "", "rates")
-      const { folder, hash } = yield* Copy.make("shop/v12", root)
+      const { folder, hash } = yield* CopyRelease.make("shop/v12", root)
       assert.strictEqual(folder, join(root, ".releases/shop/v12"))
       assert.strictEqual(run(join(folder, "src/Shop.ts")), "before 100")
       assert.deepStrictEqual(
@@ -81,11 +81,11 @@ describe("effect-raft release", () => {
 
       // A second time, by a commit, and after the tag was moved.
       write(folder, { "src/Shop.ts": "console.log(\"as it was\")" })
-      yield* Copy.make("shop/v12", root)
+      yield* CopyRelease.make("shop/v12", root)
       assert.strictEqual(run(join(folder, "src/Shop.ts")), "as it was")
-      assert.strictEqual(run(join((yield* Copy.make(hash, root)).folder, "src/Shop.ts")), "before 100")
+      assert.strictEqual(run(join((yield* CopyRelease.make(hash, root)).folder, "src/Shop.ts")), "before 100")
       git(root, "tag", "--force", "shop/v12")
-      yield* Copy.make("shop/v12", root)
+      yield* CopyRelease.make("shop/v12", root)
       assert.strictEqual(run(join(folder, "src/Shop.ts")), "after 100")
     }).pipe(Effect.scoped))
 
@@ -111,7 +111,7 @@ describe("effect-raft release", () => {
       install(root, "services/shop", "money", "packages/money")
       install(root, "services/shop", "built", "packages/built")
       const source = join(root, "services/shop/src")
-      const copied = yield* Copy.make("v12", source)
+      const copied = yield* CopyRelease.make("v12", source)
       assert.strictEqual(copied.folder, join(root, "services/shop/.releases/v12"))
       assert.deepStrictEqual(copied.built, ["built"])
       assert.strictEqual(run(join(copied.folder, "src/Shop.ts")), "euros 100 today")
@@ -132,7 +132,7 @@ describe("effect-raft release", () => {
         },
         { "src/money/Unit.ts": "export const unit = \"cents\"" }
       )
-      const { folder } = yield* Copy.make("v12", root)
+      const { folder } = yield* CopyRelease.make("v12", root)
       assert.strictEqual(run(join(folder, "src/Shop.ts")), "euros @/More.ts")
     }).pipe(Effect.scoped))
 
@@ -154,7 +154,7 @@ describe("effect-raft release", () => {
       const advice = yield* refusal("v12", shallow)
       assert.match(advice, /it is shallow, as those of CI are. Fetch it first: git fetch --depth 1 origin tag v12$/)
       git(shallow, ...advice.replace(/.*: git /, "").split(" "))
-      assert.strictEqual(readFileSync(join((yield* Copy.make("v12", shallow)).folder, "a.ts"), "utf8"), "1")
+      assert.strictEqual(readFileSync(join((yield* CopyRelease.make("v12", shallow)).folder, "a.ts"), "utf8"), "1")
 
       const alone = yield* temporary
       assert.match(yield* refusal("v12", alone), /git says: not a git repository/)

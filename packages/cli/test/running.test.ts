@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Schema } from "effect"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import { TestClock } from "effect/testing"
-import * as Access from "../src/internal/running/Access.ts"
+import * as Connect from "../src/internal/connection/connect.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
 const plain = (text: string): string => text.replaceAll(/ +/g, " ").replaceAll(/ $/gm, "")
@@ -425,6 +425,6 @@ describe("effect-raft recover", () => {
 })
 
 it("a node that names no members is asked at the address on which it listens", () => {
-  const addresses = ["0.0.0.0:7101", "[::]:7101", "10.0.0.4:7101", "unix:/run/n4.sock"].map(Access.ownAddress)
+  const addresses = ["0.0.0.0:7101", "[::]:7101", "10.0.0.4:7101", "unix:/run/n4.sock"].map(Connect.ownAddress)
   assert.deepStrictEqual(addresses, ["127.0.0.1:7101", "[::1]:7101", "10.0.0.4:7101", "unix:/run/n4.sock"])
 })

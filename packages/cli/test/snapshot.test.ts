@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import * as Snapshot from "../src/internal/running/Snapshot.ts"
+import * as Snapshot from "../src/internal/backup/snapshot.ts"
 import * as FakeNode from "./FakeNode.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 

@@ -3,9 +3,9 @@ import { Effect, Sink } from "effect"
 import type { Storage } from "effect-raft/Storage"
 import { TestClock, TestConsole } from "effect/testing"
 import { join } from "node:path"
-import { release } from "../../raft/src/internal/report/release.ts"
+import { release } from "../../raft/src/internal/observability/status/version.ts"
 import * as TestNodes from "../../raft/test/TestNodes.ts"
-import * as Report from "../src/internal/running/Report.ts"
+import * as StatusReport from "../src/internal/diagnostics/statusReport.ts"
 import { temporary } from "./Directory.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
@@ -102,8 +102,8 @@ it("the status has columns for what a member tells, empty for members of earlier
     backup: null,
     reasons: {}
   }
-  const print = (...told: ReadonlyArray<Partial<Report.MemberReport>>) =>
-    Report.print({
+  const print = (...told: ReadonlyArray<Partial<StatusReport.MemberReport>>) =>
+    StatusReport.print({
       ...report,
       members: told.map((each, place) => ({ ...member, ...silent, id: `n${place}`, ...each }))
     })
@@ -122,7 +122,7 @@ it.effect("the status shows what the nodes say of their programs and disks", () 
       id === "n2" ? { ...storage, size: () => 4096 } : storage
     const { effectRaft } = yield* RunningCluster.make({ storage })
     const { out } = yield* effectRaft("status", "--json")
-    const members: Report.Report["members"] = JSON.parse(out).members
+    const members: StatusReport.StatusReport["members"] = JSON.parse(out).members
     assert.deepStrictEqual(members.map(({ dataBytes }) => dataBytes), [null, 4096, null])
     assert.deepStrictEqual(members.map(({ release }) => release), [release, release, release])
   })))

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { TransferError } from "effect-raft/RaftError"
-import * as NodeError from "../src/internal/running/NodeError.ts"
+import * as NodeError from "../src/internal/connection/nodeError.ts"
 
 it("a transfer that failed has changed nothing only if the other node cannot lead by it any more", () => {
   const told = (reason: TransferError["reason"]) => {

@@ -18,7 +18,7 @@ import { PersistedQueue } from "effect/persistence"
 import { Rpc } from "effect/rpc"
 import { TestConsole } from "effect/testing"
 import { Activity, DurableDeferred, Workflow } from "effect/workflow"
-import * as Access from "../src/internal/running/Access.ts"
+import * as Connect from "../src/internal/connection/connect.ts"
 
 const Approval = DurableDeferred.make("Approval", { success: Schema.String })
 const Order = Workflow.make("Order", {
@@ -64,7 +64,7 @@ const effectRaft = Effect.fnUntraced(function*(...args: ReadonlyArray<string>) {
   const line = MemoryNetwork.layerTransport.pipe(Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, network)))
   const before = (yield* TestConsole.logLines).length
   const code = yield* Program.run(args).pipe(
-    Effect.provideService(Access.Network, line),
+    Effect.provideService(Connect.Network, line),
     Effect.provide([
       NodeServices.layer,
       ConfigProvider.layer(ConfigProvider.fromEnvRecord({ RAFT_members: "n1=n1:1" }))

@@ -11,9 +11,9 @@
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { Member } from "./engine/data/Member.ts"
-import type { Membership as Described } from "./engine/data/Membership.ts"
-import * as Text from "./Text.ts"
+import { Member } from "./engine/data/membership/Member.ts"
+import type { Membership as Described } from "./engine/data/membership/Membership.ts"
+import * as Text from "./shared/Text.ts"
 
 const Ids = Schema.Array(Schema.NonEmptyString)
 const Members = Schema.Array(Member)

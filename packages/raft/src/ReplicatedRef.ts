@@ -17,7 +17,7 @@ import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
 import type * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
-import * as Refs from "./internal/refs/refs.ts"
+import * as RefService from "./internal/coordination/refService.ts"
 import type { RequestError } from "./Replicated.ts"
 
 /**
@@ -26,7 +26,7 @@ import type { RequestError } from "./Replicated.ts"
  * @category models
  * @since 0.1.0
  */
-export type ReplicatedRef<A> = Refs.Ref<A>
+export type ReplicatedRef<A> = RefService.Ref<A>
 
 /**
  * The class of a ref: the key by which programs find it, and the layer of its nodes.
@@ -34,7 +34,7 @@ export type ReplicatedRef<A> = Refs.Ref<A>
  * @category models
  * @since 0.1.0
  */
-export type RefClass<Self, Id extends string, A> = Refs.RefClass<Self, Id, A>
+export type RefClass<Self, Id extends string, A> = RefService.RefClass<Self, Id, A>
 
 /**
  * Declares a ref with the schema of its value and the value that it has at first.
@@ -65,7 +65,7 @@ export type RefClass<Self, Id extends string, A> = Refs.RefClass<Self, Id, A>
 export const Service: <Self>() => <const Id extends string, A>(
   id: Id,
   options: { readonly schema: Schema.Codec<A, unknown>; readonly initial: NoInfer<A> }
-) => RefClass<Self, Id, A> = Refs.Service
+) => RefClass<Self, Id, A> = RefService.Service
 
 /**
  * Reads the value. It has every change that was finished before.
@@ -81,7 +81,7 @@ export const get = <A>(self: ReplicatedRef<A>): Effect.Effect<A, RequestError> =
  * @category getters
  * @since 0.1.0
  */
-export const changes = <A>(self: ReplicatedRef<A>): Stream.Stream<A, RequestError> => Refs.changes(self)
+export const changes = <A>(self: ReplicatedRef<A>): Stream.Stream<A, RequestError> => RefService.changes(self)
 
 /**
  * Replaces the value, whatever it was. It waits for nobody's turn.
@@ -92,7 +92,7 @@ export const changes = <A>(self: ReplicatedRef<A>): Stream.Stream<A, RequestErro
 export const set: {
   <A>(value: A): (self: ReplicatedRef<A>) => Effect.Effect<void, RequestError>
   <A>(self: ReplicatedRef<A>, value: A): Effect.Effect<void, RequestError>
-} = dual(2, <A>(self: ReplicatedRef<A>, value: A): Effect.Effect<void, RequestError> => Refs.set(self, value))
+} = dual(2, <A>(self: ReplicatedRef<A>, value: A): Effect.Effect<void, RequestError> => RefService.set(self, value))
 
 /**
  * Computes a reply and a new value from the value, by an effect. If the effect fails, nothing changes. If it returns
@@ -109,7 +109,7 @@ export const modifyEffect: {
     self: ReplicatedRef<A>,
     f: (value: A) => Effect.Effect<readonly [reply: B, value: A], E, R>
   ): Effect.Effect<B, E | RequestError, R>
-} = dual(2, Refs.modify)
+} = dual(2, RefService.modify)
 
 /**
  * Computes a reply and a new value from the value.
@@ -125,7 +125,7 @@ export const modify: {
 } = dual(
   2,
   <A, B>(self: ReplicatedRef<A>, f: (value: A) => readonly [reply: B, value: A]): Effect.Effect<B, RequestError> =>
-    Refs.modify(self, (value) => Effect.sync(() => f(value)))
+    RefService.modify(self, (value) => Effect.sync(() => f(value)))
 )
 
 /**

@@ -15,10 +15,10 @@
  */
 import { dual } from "effect/Function"
 import * as Option from "effect/Option"
-import type * as KeyOrder from "./internal/sorted/keyOrder.ts"
-import type { SortedMap } from "./internal/sorted/sortedMap.ts"
-import * as Sorted from "./internal/sorted/sortedMap.ts"
-import * as Tree from "./internal/sorted/tree.ts"
+import * as Btree from "./internal/sortedMap/btree.ts"
+import type * as KeyOrder from "./internal/sortedMap/keyOrder.ts"
+import type { SortedMap } from "./internal/sortedMap/sortedMap.ts"
+import * as Sorted from "./internal/sortedMap/sortedMap.ts"
 
 /**
  * A number, a text, a boolean, a `bigint`, or an array of these. Texts are compared by their UTF-16 code units, as `<`
@@ -38,7 +38,7 @@ export type {
    * @since 0.1.0
    */
   SortedMap
-} from "./internal/sorted/sortedMap.ts"
+} from "./internal/sortedMap/sortedMap.ts"
 
 /**
  * Which entries to visit: those from the key `from` on, up to but not including `to`. Both may be the beginning of an
@@ -104,9 +104,9 @@ export const get: {
   <K extends Key>(key: K): <V>(self: SortedMap<K, V>) => Option.Option<V>
   <K extends Key, V>(self: SortedMap<K, V>, key: K): Option.Option<V>
 } = dual(2, <K extends Key, V>({ root }: SortedMap<K, V>, key: K): Option.Option<V> => {
-  const { keys, values } = Tree.leafFor(root, key)
-  const place = Tree.countBefore(keys, key)
-  return Tree.isAt(keys, place, key) ? Option.some(values[place] as V) : Option.none()
+  const { keys, values } = Btree.leafFor(root, key)
+  const place = Btree.countBefore(keys, key)
+  return Btree.isAt(keys, place, key) ? Option.some(values[place] as V) : Option.none()
 })
 
 /**
@@ -164,7 +164,7 @@ export const range = <K extends Key, V>(self: SortedMap<K, V>, range: Range = {}
 export const countBefore: {
   (key: Key): <K extends Key, V>(self: SortedMap<K, V>) => number
   <K extends Key, V>(self: SortedMap<K, V>, key: Key): number
-} = dual(2, <K extends Key, V>({ root }: SortedMap<K, V>, key: Key): number => Tree.rankOf(root, key))
+} = dual(2, <K extends Key, V>({ root }: SortedMap<K, V>, key: Key): number => Btree.rankOf(root, key))
 
 /**
  * Adds an entry, or replaces the one with the same key.
@@ -178,7 +178,7 @@ export const set: {
 } = dual(
   3,
   <K extends Key, V>(self: SortedMap<K, V>, key: K, value: V): SortedMap<K, V> =>
-    withRoot(self, Tree.set(self.root, key, value))
+    withRoot(self, Btree.set(self.root, key, value))
 )
 
 /**
@@ -190,8 +190,8 @@ export const remove: {
   <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V>
 } = dual(
   2,
-  <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V> => withRoot(self, Tree.remove(self.root, key))
+  <K extends Key, V>(self: SortedMap<K, V>, key: K): SortedMap<K, V> => withRoot(self, Btree.remove(self.root, key))
 )
 
-const withRoot = <K extends Key, V>(self: SortedMap<K, V>, root: Tree.Node<K, V>): SortedMap<K, V> =>
+const withRoot = <K extends Key, V>(self: SortedMap<K, V>, root: Btree.Node<K, V>): SortedMap<K, V> =>
   root === self.root ? self : new Sorted.SortedMap(root)

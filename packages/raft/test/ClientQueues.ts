@@ -1,9 +1,9 @@
 /** The queues of a client, with functions that return effects. */
 import { Effect } from "effect"
-import type { Read } from "../src/internal/remote/callers.ts"
-import type { Call } from "../src/internal/remote/clientMessages.ts"
-import * as CommandQueue from "../src/internal/remote/commandQueue.ts"
-import * as QueryQueue from "../src/internal/remote/queryQueue.ts"
+import * as CommandQueue from "../src/internal/remote/client/commandQueue.ts"
+import type { Read } from "../src/internal/remote/client/pendingCalls.ts"
+import * as QueryQueue from "../src/internal/remote/client/queryQueue.ts"
+import type { Call } from "../src/internal/remote/protocol/clientMessages.ts"
 
 export const makeCommands = (options: CommandQueue.Options) =>
   Effect.map(

@@ -9,7 +9,7 @@ import * as History from "@effect-raft/testing/History"
 import type * as Models from "@effect-raft/testing/Models"
 import { Context, Effect, HashMap, Option, Random, References, Schedule, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
-import { Arena, type Running } from "../../testing/src/internal/Arena.ts"
+import { type Running, SimulatedCluster } from "../../testing/src/internal/testCluster/simulatedCluster.ts"
 
 /** The state machine: registers by name. */
 export class Registers extends Replicated.Service<Registers>()("test/Registers", {
@@ -55,7 +55,13 @@ export const make = Effect.fnUntraced(function*(others: ReadonlyArray<string> = 
     snapshotChunkBytes: yield* Random.nextIntBetween(50, 500),
     maxChunksInFlight: yield* Random.nextIntBetween(1, 4)
   }
-  const arena = new Arena({ releases: [{ layer: Registers.layer }], ids, traits: {}, config, ground: undefined }, seed)
+  const arena = new SimulatedCluster({
+    releases: [{ layer: Registers.layer }],
+    ids,
+    traits: {},
+    config,
+    ground: undefined
+  }, seed)
   arena.ids = [...ids, ...others]
   for (const id of arena.ids) arena.latency.set(id, slowest)
   yield* arena.network.change(noise)

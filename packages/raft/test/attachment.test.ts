@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import * as Attachment from "../src/internal/node/attachment.ts"
+import * as Attachment from "../src/internal/primitives/attachment.ts"
 
 describe("a value that is attached to an object", () => {
   const age = Attachment.make<number>("Age")

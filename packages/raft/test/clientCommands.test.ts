@@ -1,12 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
-import * as Exchange from "../src/internal/remote/exchange.ts"
+import * as Failover from "../src/internal/remote/client/failover.ts"
 import { makeCommands } from "./ClientQueues.ts"
 
 /** A client of members that say what became of a command. Returns the outcome, and who was asked. */
 const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string, object>>) {
   const asked: Array<string> = []
-  const exchange = Exchange.make({
+  const exchange = Failover.make({
     members: () => Object.keys(members),
     ask: (member, text) =>
       Effect.sync(() => {

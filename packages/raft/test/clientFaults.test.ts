@@ -2,8 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, type Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { type Outcome, readRequest, type RunCommands, write } from "../src/internal/remote/clientMessages.ts"
-import * as Exchange from "../src/internal/remote/exchange.ts"
+import * as Failover from "../src/internal/remote/client/failover.ts"
+import { type Outcome, readRequest, type RunCommands, write } from "../src/internal/remote/protocol/clientMessages.ts"
 import { Chance } from "./Chance.ts"
 import { makeCommands } from "./ClientQueues.ts"
 import * as Seeds from "./Seeds.ts"
@@ -46,10 +46,10 @@ class Ledger {
 }
 
 /** Members that can be reached only at times. */
-const endpointsOf = (ledger: Ledger, chance: Chance): Exchange.Endpoints => {
+const endpointsOf = (ledger: Ledger, chance: Chance): Failover.Endpoints => {
   const late: Array<RunCommands> = []
-  const lost = (isCertain: boolean) => Exchange.failureOf("n1", "Absent", "lost", isCertain)
-  const happen = (request: RunCommands): string | Exchange.Failure => {
+  const lost = (isCertain: boolean) => Failover.failureOf("n1", "Absent", "lost", isCertain)
+  const happen = (request: RunCommands): string | Failover.Failure => {
     switch (chance.between(0, 9)) {
       case 0:
         return lost(true)
@@ -82,7 +82,7 @@ const endpointsOf = (ledger: Ledger, chance: Chance): Exchange.Endpoints => {
       const request = readRequest(text)
       if (request === undefined || !("do" in request)) return assert.fail(text)
       const send = Effect.suspend(() => {
-        if (!mayLeave()) return Effect.succeed(Exchange.withdrawn("n1"))
+        if (!mayLeave()) return Effect.succeed(Failover.withdrawn("n1"))
         onLeave()
         return Effect.delay(Effect.sync(() => happen(request)), chance.between(1, 60))
       })
@@ -97,7 +97,7 @@ type Caller = Fiber.Fiber<unknown, unknown>
 const run = Effect.fnUntraced(function*(seed: number) {
   const chance = new Chance(seed)
   const ledger = new Ledger(chance)
-  const exchange = Exchange.make(endpointsOf(ledger, chance))
+  const exchange = Failover.make(endpointsOf(ledger, chance))
   const ask = yield* makeCommands({ exchange, requestTimeout: 300 })
   const callers: Array<Caller> = []
   for (let number = 0; number < 100; number++) {

@@ -2,7 +2,7 @@
  * What released clients and members write to each other. Do not change a text here: clusters are upgraded node by node.
  */
 import { assert, describe, it } from "@effect/vitest"
-import { readRequest, readResponse, write } from "../src/internal/remote/clientMessages.ts"
+import { readRequest, readResponse, write } from "../src/internal/remote/protocol/clientMessages.ts"
 
 const requests = [
   `{"do":[["app/Counter","Add",{"amount":3}]],"key":"4033c7c189a62e7a","first":1,"wait":1000}`,

@@ -3,12 +3,12 @@ import { Effect, Exit, Fiber, Schema, Scope } from "effect"
 import { Busy, NotLeader, Unknown } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import type { Question } from "../src/internal/node/reads.ts"
-import { readRequest, type RunQueries, write } from "../src/internal/remote/clientMessages.ts"
-import * as Deadlines from "../src/internal/remote/deadlines.ts"
-import * as Exchange from "../src/internal/remote/exchange.ts"
-import * as Operations from "../src/internal/remote/payloads.ts"
-import * as Queries from "../src/internal/remote/queries.ts"
+import type { Question } from "../src/internal/driver/requests/reads.ts"
+import * as Deadlines from "../src/internal/primitives/deadlines.ts"
+import * as Failover from "../src/internal/remote/client/failover.ts"
+import { readRequest, type RunQueries, write } from "../src/internal/remote/protocol/clientMessages.ts"
+import * as Operations from "../src/internal/remote/protocol/payloadCodecs.ts"
+import * as QueryHandler from "../src/internal/remote/server/queryHandler.ts"
 import * as Registry from "../src/internal/service/registry.ts"
 import { makeQueries } from "./ClientQueues.ts"
 import { settle } from "./VirtualTime.ts"
@@ -17,7 +17,7 @@ import { settle } from "./VirtualTime.ts"
 const start = Effect.fnUntraced(function*(atOnce: number) {
   const requests: Array<RunQueries> = []
   const underWay = { now: 0, most: 0 }
-  const endpoints: Exchange.Endpoints = {
+  const endpoints: Failover.Endpoints = {
     members: () => ["n1"],
     ask: (_, text) =>
       Effect.suspend(() => {
@@ -32,7 +32,7 @@ const start = Effect.fnUntraced(function*(atOnce: number) {
         }).pipe(Effect.delay(10))
       })
   }
-  const ask = yield* makeQueries({ exchange: Exchange.make(endpoints), requestTimeout: 5000 })
+  const ask = yield* makeQueries({ exchange: Failover.make(endpoints), requestTimeout: 5000 })
   const sizes = () => requests.splice(0).map(({ more = [] }) => 1 + more.length)
   return {
     ask: (payload: number, options = {}) => ask(["app/Counter", "Total", payload], options),
@@ -82,16 +82,16 @@ describe("queries of a client outside of the cluster", () => {
 
   it.effect("fail in time if no member answers", () =>
     Effect.gen(function*() {
-      const endpoints: Exchange.Endpoints = {
+      const endpoints: Failover.Endpoints = {
         members: () => ["n1"],
         ask: (member, _text, { limit, onLeave }) =>
           Effect.suspend(() => {
             onLeave()
-            const silent = { ...Exchange.failureOf(member, "Silent", "silent", false), isSilent: true }
+            const silent = { ...Failover.failureOf(member, "Silent", "silent", false), isSilent: true }
             return Effect.delay(Effect.succeed(silent), limit)
           })
       }
-      const ask = yield* makeQueries({ exchange: Exchange.make(endpoints), requestTimeout: 5000 })
+      const ask = yield* makeQueries({ exchange: Failover.make(endpoints), requestTimeout: 5000 })
       const asked = yield* Effect.forkChild(Effect.flip(ask(["app/Counter", "Total", 1], {})), {
         startImmediately: true
       })
@@ -175,7 +175,7 @@ class Doubler extends Replicated.Service<Doubler>()("app/Doubler", {
 const member = Effect.fnUntraced(function*(requests: ReadonlyArray<number>) {
   const questions: Array<Question> = []
   const described = Registry.find(Doubler)
-  const options: Queries.Options = {
+  const options: QueryHandler.Options = {
     deadlines: yield* Deadlines.make,
     reads: {
       ask: (question) => void questions.push(question),
@@ -186,7 +186,7 @@ const member = Effect.fnUntraced(function*(requests: ReadonlyArray<number>) {
   }
   const [see, ...more] = requests.map((of) => ["app/Doubler", "Twice", { of }] as const)
   const request = see === undefined ? assert.fail() : { see, more, seen: 1, wait: 1000, speaks: 2 }
-  const answer = yield* Effect.forkChild(Queries.answer(options, request, 1000), { startImmediately: true })
+  const answer = yield* Effect.forkChild(QueryHandler.answer(options, request, 1000), { startImmediately: true })
   return { answer: Fiber.join(answer), questions }
 })
 

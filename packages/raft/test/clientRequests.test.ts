@@ -6,9 +6,9 @@ import * as RaftConfig from "effect-raft/RaftConfig"
 import * as Replicated from "effect-raft/Replicated"
 import type { Notes } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import { Budget } from "../src/internal/remote/budget.ts"
-import * as NoteEndpoints from "../src/internal/remote/noteEndpoints.ts"
-import * as NoteRequests from "../src/internal/remote/noteRequests.ts"
+import * as TransportEndpoints from "../src/internal/remote/client/transportEndpoints.ts"
+import * as RequestFraming from "../src/internal/remote/protocol/requestFraming.ts"
+import { LoadShedding } from "../src/internal/remote/server/loadShedding.ts"
 import { collectGarbage } from "./collectGarbage.ts"
 import * as TypedCluster from "./TypedCluster.ts"
 
@@ -88,9 +88,9 @@ describe("requests over a transport", () => {
         },
         listen: (receive) => void (listeners[1 - other] = receive)
       })
-      yield* NoteRequests.serve(end(1), answer)
+      yield* RequestFraming.serve(end(1), answer)
       const connection = { send: () => true, setMembers: () => Effect.void, peers: Effect.succeed([]) }
-      const { ask } = yield* NoteEndpoints.make(connection, end(0), [{ id: "n1", address: "n1" }])
+      const { ask } = yield* TransportEndpoints.make(connection, end(0), [{ id: "n1", address: "n1" }])
       return (member: string, request: string, limit: number) =>
         ask(member, request, { connect: limit, limit, patience: limit, onLeave: () => {} })
     }
@@ -125,9 +125,9 @@ describe("requests over a transport", () => {
         working++
         return Effect.never
       })
-      const budget = new Budget(RaftConfig.defaults)
+      const budget = new LoadShedding(RaftConfig.defaults)
       const send = () => ++refused > 0
-      yield* NoteRequests.serve(
+      yield* RequestFraming.serve(
         { send, listen: (receive) => void (deliver = receive) },
         (text) => budget.within(text.length, answer, "full")
       )

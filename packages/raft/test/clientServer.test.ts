@@ -5,7 +5,7 @@ import * as Raft from "effect-raft/Raft"
 import type * as RaftConfig from "effect-raft/RaftConfig"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import * as NodeAccess from "../src/internal/run/nodeAccess.ts"
+import * as NodeAccess from "../src/internal/hosting/nodeAccess.ts"
 import * as TypedCluster from "./TypedCluster.ts"
 
 class Notes extends Replicated.Service<Notes>()("app/Notes", {

@@ -3,9 +3,15 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber } from "effect"
 import { Busy, NotLeader } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
-import { type Call, readRequest, type Request, type Response, write } from "../src/internal/remote/clientMessages.ts"
-import * as Exchange from "../src/internal/remote/exchange.ts"
-import * as Poll from "../src/internal/remote/poll.ts"
+import * as Failover from "../src/internal/remote/client/failover.ts"
+import * as LongPoll from "../src/internal/remote/client/longPoll.ts"
+import {
+  type Call,
+  readRequest,
+  type Request,
+  type Response,
+  write
+} from "../src/internal/remote/protocol/clientMessages.ts"
 import { makeCommands, makeQueries } from "./ClientQueues.ts"
 import { settle } from "./VirtualTime.ts"
 
@@ -20,12 +26,12 @@ type Answer = (
   calls: ReadonlyArray<Call>,
   text: string,
   now: number
-) => Partial<Response> | Exchange.Failure
+) => Partial<Response> | Failover.Failure
 
 /** A client of members that answer as the test says. */
 const make = Effect.fnUntraced(function*(answer: Answer) {
   const asked: Array<readonly [member: string, calls: number]> = []
-  const exchange = Exchange.make({
+  const exchange = Failover.make({
     members: () => ["n1", "n2"],
     // As over a network, all who ask together have asked before the first answer comes.
     ask: (member, text, { onLeave }) =>
@@ -44,7 +50,7 @@ const make = Effect.fnUntraced(function*(answer: Answer) {
   })
   const command = yield* makeCommands({ exchange, requestTimeout: 5000 })
   const query = yield* makeQueries({ exchange, requestTimeout: 5000 })
-  const poll = yield* Poll.make(exchange)
+  const poll = yield* LongPoll.make(exchange)
   const run = {
     command: (payload: unknown) => command(["s", "C", payload]),
     query: (payload: unknown) => query(["s", "Q", payload], {}),
@@ -57,7 +63,7 @@ const make = Effect.fnUntraced(function*(answer: Answer) {
 
 const echo = (calls: ReadonlyArray<Call>): Partial<Response> => ({ outcomes: calls.map(() => ({ ok: 1 })) })
 
-const tooLarge = { ...Exchange.failureOf("n1", "Refused", "HTTP status 413", true), isTooLarge: true }
+const tooLarge = { ...Failover.failureOf("n1", "Refused", "HTTP status 413", true), isTooLarge: true }
 
 const busyWith = (reason: string) => new Busy({ retryAfter: 1000, reason })
 
@@ -93,7 +99,7 @@ describe("what succeeds alone", () => {
   for (const kind of ["command", "query"] as const) {
     it.effect(`succeeds although the answers together do not arrive: each ${kind} is asked with fewer others`, () =>
       Effect.gen(function*() {
-        const silent = { ...Exchange.failureOf("n1", "Silent", "silent", false), isSilent: true }
+        const silent = { ...Failover.failureOf("n1", "Silent", "silent", false), isSilent: true }
         const payloads = Array.from({ length: 40 }, () => 1)
         let most = 10
         const { asked, together } = yield* make((_, calls) => calls.length > most ? silent : echo(calls))
@@ -119,7 +125,7 @@ describe("a client that waits", () => {
       Effect.gen(function*() {
         // The caller waits 5,000 ms, and an attempt needs 100.
         const { together } = yield* make((_member, _calls, _text, now) =>
-          Exchange.failureOf("n1", "Absent", "it is lost", now <= 4900)
+          Failover.failureOf("n1", "Absent", "it is lost", now <= 4900)
         )
         assert.include(String(yield* together(kind, [1])), "NotLeader")
       }))
@@ -127,7 +133,7 @@ describe("a client that waits", () => {
 })
 
 describe("a client that all members refuse", () => {
-  const denied = { ...Exchange.failureOf("n1", "Forbidden", "HTTP status 403", true), isDenied: true }
+  const denied = { ...Failover.failureOf("n1", "Forbidden", "HTTP status 403", true), isDenied: true }
 
   for (const kind of ["command", "query", "watch"] as const) {
     it.effect(`says so at once to who asks for a ${kind}`, () =>

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { ClusterTime } from "../src/internal/sessions/clusterTime.ts"
+import { ClusterTime } from "../src/internal/commands/time/clusterTime.ts"
 import * as SetClock from "./SetClock.ts"
 
 /** A node that has just applied an entry with the time 1000, half a second after its start. */

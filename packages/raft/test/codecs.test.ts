@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Schema, SchemaTransformation } from "effect"
-import * as Codecs from "../src/internal/service/codecs.ts"
+import * as Codecs from "../src/internal/service/codec/codecs.ts"
 
 const tags = ["Add", "a,b", `"`, "\\", "höher", "", "Add more", "__proto__"]
 const Args = Schema.Struct({ args: Schema.Any })

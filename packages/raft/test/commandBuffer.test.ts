@@ -1,12 +1,12 @@
 /** Tests that commands come into the log, and out of it, as they would one by one. */
 import { assert, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
-import * as Text from "effect-raft/Text"
-import { PackedCommands } from "../src/internal/node/packedCommands.ts"
-import { CommandBuffer } from "../src/internal/sessions/commandBuffer.ts"
-import * as CountedCommands from "../src/internal/sessions/countedCommands.ts"
-import { Ledger } from "../src/internal/sessions/ledger.ts"
-import { stamp } from "../src/internal/sessions/markedEntry.ts"
+import * as Text from "effect-raft/shared/Text"
+import { CommandBuffer } from "../src/internal/commands/commandBuffer.ts"
+import { stamp } from "../src/internal/commands/entryFormat.ts"
+import * as Deduplicate from "../src/internal/commands/sessions/deduplicate.ts"
+import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
+import { PackedCommands } from "../src/internal/driver/packedCommands.ts"
 import { Chance } from "./Chance.ts"
 
 const characters = ["a", "7", "\"", "\u0001", "\u007f", "é", "語", "🙂", "\ud800", "x".repeat(100)]
@@ -34,7 +34,7 @@ it("a batch has the entries that its commands would have one by one, and is read
     assert.deepStrictEqual({ bytes, ends }, { bytes: entries.bytes, ends: entries.ends })
 
     const stamped = chance.happens() ? stamp(entries, 9) : entries
-    const read = CountedCommands.read({ ...entries, ...stamped }, new Ledger(), false)
+    const read = Deduplicate.read({ ...entries, ...stamped }, new SessionTable(), false)
     const now = stamped === entries ? 0 : 9
     const expected = payloads.map((payload, place) => ({ position: { term: 2, index: 5 + place }, payload, now }))
     assert.deepStrictEqual(read.commands.toArray(), expected)

@@ -2,25 +2,25 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
+import type { Fate } from "../src/internal/commands/outcome.ts"
+import * as Failover from "../src/internal/remote/client/failover.ts"
 import {
   readRequest,
   type Request,
   type Response,
   type RunCommands,
   write
-} from "../src/internal/remote/clientMessages.ts"
-import * as Exchange from "../src/internal/remote/exchange.ts"
-import type { Fate } from "../src/internal/sessions/fate.ts"
+} from "../src/internal/remote/protocol/clientMessages.ts"
 import { makeCommands } from "./ClientQueues.ts"
 
 /** A client's commands, and the answers that it gets, one after the other. */
 const make = Effect.fnUntraced(function*(
-  answers: Array<Partial<Response> | Exchange.Failure | undefined>,
+  answers: Array<Partial<Response> | Failover.Failure | undefined>,
   restorations = 0,
   refusal: Fate = "DidNotHappen"
 ) {
   const asked: Array<RunCommands> = []
-  const exchange: Exchange.Exchange = {
+  const exchange: Failover.Failover = {
     ask: (request: Request, _patience, { onEnd, onLeave } = {}) => {
       // A member of an earlier release does not open a session before the first command.
       if (!("do" in request) || request.do.length === 0) {
@@ -30,7 +30,7 @@ const make = Effect.fnUntraced(function*(
         Effect.sync(() => {
           onLeave?.()
           asked.push(request)
-          const response = answers.shift() ?? Exchange.failureOf("n1", "Silent", "silent", false)
+          const response = answers.shift() ?? Failover.failureOf("n1", "Silent", "silent", false)
           if ("unreachable" in response) {
             onEnd?.(response.isCertain ? "DidNotHappen" : "MayHaveHappened")
             return response
@@ -130,7 +130,7 @@ it.effect("a proxy may have sent a command to another member than the one that d
     const refusal = { outcomes: [{ busy: 100, reason: "it has too much to do" }] }
     const withdrawn = { outcomes: [{ busy: 100, reason: "it has too much to do", isWithdrawn: true as const }] }
     const nothing = Array.from({ length: 200 }, () => ({ not: "now" as const }))
-    const refused = nothing.map(() => Exchange.failureOf("n1", "Refused", "refused", true))
+    const refused = nothing.map(() => Failover.failureOf("n1", "Refused", "refused", true))
     for (
       const [answers, fate, expected] of [
         [nothing, "DidNotHappen", /NotLeader/],
@@ -160,7 +160,7 @@ it.effect("a restoration before the first command leaves no doubt about any", ()
 it.effect("a client asks for a state that is no older than what it has seen at any member", () =>
   Effect.gen(function*() {
     const seen = [10, 5, 12]
-    const exchange = Exchange.make({
+    const exchange = Failover.make({
       members: () => ["n1", "n2"],
       ask: () => Effect.succeed(JSON.stringify({ seen: seen.shift() }))
     })
@@ -174,16 +174,16 @@ it.effect("a client asks for a state that is no older than what it has seen at a
 
 /** A client of members that answer as the test says. */
 const start = Effect.fnUntraced(function*(
-  answer: (request: RunCommands, member: string) => Partial<Response> | Exchange.Failure,
+  answer: (request: RunCommands, member: string) => Partial<Response> | Failover.Failure,
   { delay = 1, members = ["n1"], requestTimeout = 5000 } = {}
 ) {
   const asked: Array<string> = []
-  const exchange = Exchange.make({
+  const exchange = Failover.make({
     members: () => members,
     ask: (member, text, { mayLeave, onLeave }) =>
       Effect.gen(function*() {
         yield* Effect.sleep(delay)
-        if (mayLeave?.() === false) return Exchange.withdrawn(member)
+        if (mayLeave?.() === false) return Failover.withdrawn(member)
         onLeave()
         const request = readRequest(text)
         if (request === undefined || !("do" in request)) return assert.fail(text)
@@ -201,7 +201,7 @@ const accept = (request: RunCommands): Partial<Response> => ({
   session: 1
 })
 
-const refused = Exchange.failureOf("n1", "Refused", "refused", true)
+const refused = Failover.failureOf("n1", "Refused", "refused", true)
 
 /** Lets time pass in steps, because each message on the way takes one. */
 const pass = Effect.fnUntraced(function*(millis: number) {

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import * as Deadlines from "../src/internal/remote/deadlines.ts"
+import * as Deadlines from "../src/internal/primitives/deadlines.ts"
 
 /** Deadlines, and how often they have looked at the clock. */
 const make = Effect.gen(function*() {

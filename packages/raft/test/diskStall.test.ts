@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { DiskStall } from "../src/internal/node/diskStall.ts"
+import { DiskStall } from "../src/internal/driver/health/diskStall.ts"
 
 /** A disk that may take a second, and the verdict about it. */
 const watched = () => {

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import type { Clock } from "effect"
 import { Effect } from "effect"
-import { EngineClock } from "../src/internal/node/engineClock.ts"
+import { EngineClock } from "../src/internal/driver/engineClock.ts"
 
 /** The two clocks of a platform, each set by the test. */
 const platform = () => {

@@ -1,6 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
-import { type Commands, decode, encode, type ForwardingMessage } from "../src/internal/sessions/forwardingMessages.ts"
-import { join, rowOf } from "../src/internal/sessions/markedEntry.ts"
+import { join, rowOf } from "../src/internal/commands/entryFormat.ts"
+import {
+  type Commands,
+  decode,
+  encode,
+  type ForwardingMessage
+} from "../src/internal/commands/forwarding/forwardingMessages.ts"
 
 describe("forwarded commands", () => {
   const rows = [1, 2].map((number) => rowOf({ numbered: { session: 5, number }, command: Uint8Array.of(number) }))

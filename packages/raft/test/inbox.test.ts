@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
-import { Inbox } from "../src/internal/node/inbox.ts"
+import { Inbox } from "../src/internal/driver/inbox.ts"
 import { append } from "./Nodes.ts"
 
 const message = {

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, Metric, References } from "effect"
 import type { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
-import { release } from "../src/internal/report/release.ts"
+import { release } from "../src/internal/observability/status/version.ts"
 import * as TestNodes from "./TestNodes.ts"
 
 const { bytes, seeded } = TestNodes

@@ -3,9 +3,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Random } from "effect"
 import type { Notes } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import * as Operations from "../src/internal/remote/nodeFunctions.ts"
-import { encode } from "../src/internal/remote/noteRequests.ts"
-import { handle, serve } from "../src/internal/remote/operatorServer.ts"
+import { handle, serve } from "../src/internal/remote/operator/operatorServer.ts"
+import * as Operations from "../src/internal/remote/protocol/operatorApi.ts"
+import { encode } from "../src/internal/remote/protocol/requestFraming.ts"
 
 /** Starts a server whose snapshots end when the test says so, and returns a function that sends it a request. */
 const start = Effect.fnUntraced(function*(allowsChanges = true) {

@@ -3,11 +3,11 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Context, Effect, Result, Schema } from "effect"
 import * as Entries from "effect-raft/Entries"
 import * as Replicated from "effect-raft/Replicated"
+import * as Text from "effect-raft/shared/Text"
 import type { StateMachine } from "effect-raft/StateMachine"
-import * as Text from "effect-raft/Text"
-import { EngineClock } from "../src/internal/node/engineClock.ts"
-import { CountingMachine } from "../src/internal/sessions/countingMachine.ts"
-import { Ledger } from "../src/internal/sessions/ledger.ts"
+import { SessionStateMachine } from "../src/internal/commands/sessions/sessionStateMachine.ts"
+import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
+import { EngineClock } from "../src/internal/driver/engineClock.ts"
 import { Chance } from "./Chance.ts"
 
 class Pair extends Replicated.Service<Pair>()("test/Pair", {
@@ -50,9 +50,9 @@ const rare = ["[\"Add\",{\"by\":1,\"more\":2}]", "[\"Add\",{\"by\":1.5}]", "[\"R
 
 /** Applies entries in pieces of any size, and returns all that callers would hear, and the state. */
 const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entries: Entries.Entries, chance: Chance) {
-  const node = new CountingMachine({
+  const node = new SessionStateMachine({
     machine,
-    ledger: new Ledger(),
+    ledger: new SessionTable(),
     forwarding: { applied: () => {}, restored: () => {}, setDue: () => {}, timeAdvanced: () => {} },
     feed: undefined,
     queryTime: { advance: () => {}, now: 0, setDue: () => {} },

@@ -3,9 +3,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { Unreachable } from "effect-raft/RaftError"
 import { TestClock } from "effect/testing"
-import { type Endpoints, type Failure, failureOf } from "../src/internal/remote/exchange.ts"
-import * as Operations from "../src/internal/remote/nodeFunctions.ts"
-import { Remote } from "../src/internal/remote/operatorCalls.ts"
+import { type Endpoints, type Failure, failureOf } from "../src/internal/remote/client/failover.ts"
+import { Remote } from "../src/internal/remote/operator/operatorClient.ts"
+import * as Operations from "../src/internal/remote/protocol/operatorApi.ts"
 
 /** A node that answers each request after some milliseconds, with one response after the other. */
 const make = (delay: number, ...responses: ReadonlyArray<object>) => {

@@ -1,10 +1,10 @@
 /** Tests when a node asks the other members for their states, and that it does no work between. They never answer. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
-import * as Text from "effect-raft/Text"
+import * as Text from "effect-raft/shared/Text"
 import { TestClock } from "effect/testing"
-import { EngineClock } from "../src/internal/node/engineClock.ts"
-import { type Options, SameState } from "../src/internal/node/sameState.ts"
+import { EngineClock } from "../src/internal/driver/engineClock.ts"
+import { DivergenceCheck, type Options } from "../src/internal/driver/health/divergenceCheck.ts"
 import { membership } from "./Nodes.ts"
 
 const start = Effect.fnUntraced(function*(options: Partial<Options>) {
@@ -17,7 +17,7 @@ const start = Effect.fnUntraced(function*(options: Partial<Options>) {
   }
   let done = 0
   const reach = (index: number) => Effect.andThen(Effect.sync(() => sameState.reached(done = index)), Effect.yieldNow)
-  const sameState: SameState = new SameState({
+  const sameState: DivergenceCheck = new DivergenceCheck({
     id: "n1",
     clock: new EngineClock(clock),
     alarms: { has: () => false, raise: () => {} },

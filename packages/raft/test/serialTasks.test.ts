@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
-import { SerialTasks } from "../src/internal/node/serialTasks.ts"
+import { SerialTasks } from "../src/internal/primitives/serialTasks.ts"
 
 describe("tasks that run one after the other", () => {
   it.effect("let other code have its turn, however many there are", () =>

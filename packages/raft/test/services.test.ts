@@ -6,11 +6,11 @@ import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import { CommandFailed, type StateMachine } from "effect-raft/StateMachine"
 import { TestClock } from "effect/testing"
-import * as Machine from "../src/internal/service/machine.ts"
-import * as Questions from "../src/internal/service/questions.ts"
+import * as LocalQueries from "../src/internal/service/localQueries.ts"
+import { optionsOf } from "../src/internal/service/multiService.ts"
 import * as Registry from "../src/internal/service/registry.ts"
-import { optionsOf } from "../src/internal/service/services.ts"
-import * as StateVersions from "../src/internal/service/stateVersions.ts"
+import * as Machine from "../src/internal/service/stateMachine.ts"
+import * as StateMigrations from "../src/internal/service/upgrade/stateMigrations.ts"
 import * as TypedCluster from "./TypedCluster.ts"
 import { logged } from "./TypedNodes.ts"
 import { settle } from "./VirtualTime.ts"
@@ -162,7 +162,7 @@ describe("two services on one node", () => {
 
 const partOf = (service: object) => {
   const described = Registry.find(service)
-  const snapshots = StateVersions.make(described, [])
+  const snapshots = StateMigrations.make(described, [])
   return { described, snapshots, initial: empty, handlers: functions(5), due: undefined, onDue: undefined }
 }
 
@@ -195,9 +195,9 @@ describe("the state of several services", () => {
   it.effect("has news for those who watch the service that has changed, and for no others", () =>
     Effect.gen(function*() {
       const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [partOf(Likes)], retired: [] }))
-      const ask = Effect.fnUntraced(function*(tag: string, last = Questions.nothing) {
+      const ask = Effect.fnUntraced(function*(tag: string, last = LocalQueries.nothing) {
         let answered = last
-        yield* machine.read(new Questions.Review((again) => void (answered = again({ tag, payload: {} }, last))), 1)
+        yield* machine.read(new LocalQueries.Review((again) => void (answered = again({ tag, payload: {} }, last))), 1)
         return answered
       })
       const [votes, likes] = [yield* ask("Total"), yield* ask("app/Likes/Total")]

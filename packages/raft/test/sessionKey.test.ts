@@ -1,13 +1,13 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Random } from "effect"
 import { TestClock } from "effect/testing"
-import * as Identity from "../src/internal/node/identity.ts"
-import * as SessionKey from "../src/internal/sessions/sessionKey.ts"
-import { keyOfNode } from "../src/internal/sessions/sessions.ts"
+import * as SessionKey from "../src/internal/commands/sessions/sessionKey.ts"
+import { keyOfNode } from "../src/internal/commands/sessions/sessions.ts"
+import * as UniqueIds from "../src/internal/primitives/uniqueIds.ts"
 
 it.effect("the keys of sessions differ, although all programs draw the same random numbers", () =>
   Effect.gen(function*() {
-    const draw = (who: string) => Random.withSeed(Effect.map(Identity.drawer(who), (next) => [next(), next()]), "2026")
+    const draw = (who: string) => Random.withSeed(Effect.map(UniqueIds.drawer(who), (next) => [next(), next()]), "2026")
     const keys = [...yield* draw("n1"), ...yield* draw("n2")]
     yield* TestClock.adjust(1)
     keys.push(...yield* draw("n1"))
@@ -17,7 +17,7 @@ it.effect("the keys of sessions differ, although all programs draw the same rand
 
 it.effect("no disk and no cluster has the number of another one, although all draw the same random numbers", () =>
   Effect.gen(function*() {
-    const draw = (who: string) => Random.withSeed(Identity.drawNumber(who, 2), "2026")
+    const draw = (who: string) => Random.withSeed(UniqueIds.drawNumber(who, 2), "2026")
     const numbers = [yield* draw("n1"), yield* draw("n1"), yield* draw("n2")]
     assert.strictEqual(new Set(numbers).size, 3)
     assert.isTrue(numbers.every((number) => Number.isSafeInteger(number) && number >= 2))
@@ -32,7 +32,7 @@ it.effect("a run can be repeated from its seed, with all that was drawn", () =>
         currentTimeMillisUnsafe: () => Number(now),
         monotonicTimeNanosUnsafe: () => now
       }
-      const both = Effect.all([Identity.drawNumber("n1"), Identity.drawNumber("n1")])
+      const both = Effect.all([UniqueIds.drawNumber("n1"), UniqueIds.drawNumber("n1")])
       return yield* Random.withSeed(Effect.provideService(both, Clock.Clock, clock), "2026")
     })
     assert.deepStrictEqual(yield* run, yield* run)

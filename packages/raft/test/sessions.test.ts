@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Exit } from "effect"
-import type { ForwardingMessage } from "../src/internal/sessions/forwardingMessages.ts"
-import { Ledger, maxSessions } from "../src/internal/sessions/ledger.ts"
-import { type CommandRequest, type Outcome, Sessions } from "../src/internal/sessions/sessions.ts"
+import type { ForwardingMessage } from "../src/internal/commands/forwarding/forwardingMessages.ts"
+import { type CommandRequest, type Outcome, Sessions } from "../src/internal/commands/sessions/sessions.ts"
+import { maxSessions, SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { collectGarbage } from "./collectGarbage.ts"
 
 const key = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)
@@ -11,7 +11,7 @@ const command = Uint8Array.of(9)
 /** A member whose ledger has one session of a client. */
 const make = () => {
   const sent: Array<ForwardingMessage> = []
-  const ledger = new Ledger()
+  const ledger = new SessionTable()
   ledger.admit(1, { key })
   const sessions = new Sessions({
     ledger,
@@ -381,7 +381,7 @@ describe("a member", () => {
   })
 
   it("keeps a bounded number of replies of all clients together", () => {
-    const ledger = new Ledger()
+    const ledger = new SessionTable()
     const options = {
       ledger,
       drawKey: () => key,

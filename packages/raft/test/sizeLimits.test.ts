@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
-import { fit } from "../src/internal/node/sizeLimits.ts"
+import { fit } from "../src/internal/lifecycle/sizeLimits.ts"
 import { defaults } from "../src/RaftConfig.ts"
 
 it.effect("a node keeps to what its transport and its storage carry, and says whose limit is lower", () => {

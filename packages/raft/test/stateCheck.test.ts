@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { HashMap, HashSet, Option, Schema, SchemaTransformation } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
-import { make, noState } from "../src/internal/service/stateCheck.ts"
+import { make, noState } from "../src/internal/service/determinism/stateCheck.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 

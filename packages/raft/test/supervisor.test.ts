@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Scope } from "effect"
-import * as Supervisor from "../src/internal/node/supervisor.ts"
+import * as Supervisor from "../src/internal/lifecycle/supervisor.ts"
 import { Failed, StorageError } from "../src/Storage.ts"
 import { logged } from "./TypedNodes.ts"
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "../src/Entries.ts"
-import * as Text from "../src/Text.ts"
+import * as Text from "../src/shared/Text.ts"
 
 const texts = ["", "a", "ASCII only", "höher", "日本語", "🦀", "x".repeat(2000), "\uFEFFmarked"]
 

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Duration, Effect } from "effect"
-import { EngineClock } from "../src/internal/node/engineClock.ts"
-import * as Timer from "../src/internal/node/timer.ts"
+import { EngineClock } from "../src/internal/driver/engineClock.ts"
+import * as Timer from "../src/internal/driver/timer.ts"
 
 it.effect("a timer sleeps until a distant deadline in parts that the platform can measure", () =>
   Effect.gen(function*() {

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, HashMap, Random } from "effect"
+import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
-import * as Turns from "effect-raft/Turns"
 
 const joined = (names: ReadonlyArray<string>, now = 0) =>
   names.reduce((turns, ticket) => Turns.join(turns, "mail", ticket, now), Turns.empty)

@@ -1,13 +1,13 @@
 /** Compares the list of callers that wait with a plain one, for answers in any order. */
 import { assert, it } from "@effect/vitest"
 import { Exit } from "effect"
-import { type Caller, Callers } from "../src/internal/node/callers.ts"
+import { type Caller, PendingRequests } from "../src/internal/driver/requests/pendingRequests.ts"
 import { Chance } from "./Chance.ts"
 
 it("callers that wait are counted, expire and get their answers in whatever order they are answered", () => {
   for (let seed = 1; seed <= 50; seed++) {
     const chance = new Chance(seed)
-    const callers = new Callers<Caller>()
+    const callers = new PendingRequests<Caller>()
     const told: Array<Caller> = []
     let open: ReadonlyArray<Caller> = []
     let coming: Array<Caller> = []

@@ -8,9 +8,9 @@ import { Busy } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
-import { Review } from "../src/internal/service/questions.ts"
-import * as Watch from "../src/internal/service/watch.ts"
-import { Feed } from "../src/internal/sessions/feed.ts"
+import { ChangeNotifier } from "../src/internal/commands/changes/changeNotifier.ts"
+import { Review } from "../src/internal/service/localQueries.ts"
+import * as WatchStream from "../src/internal/service/watch/watchStream.ts"
 import { settle } from "./VirtualTime.ts"
 
 /** How often a query was run. */
@@ -169,13 +169,13 @@ describe("a query that is watched", () => {
 
   it.effect("is asked again if the state changes while it is asked", () =>
     Effect.gen(function*() {
-      const feed = new Feed()
+      const feed = new ChangeNotifier()
       const answers = [1, 2]
       const read = reader(() => {
         feed.restored({ term: 1, index: 1 }, [])
         return answers.shift() ?? assert.fail("it is asked too often")
       })
-      const watch = Watch.answers({ feed, read }, { tag: "Sum", payload: {}, options: undefined })
+      const watch = WatchStream.answers({ feed, read }, { tag: "Sum", payload: {}, options: undefined })
       assert.deepStrictEqual(yield* Stream.runCollect(Stream.take(watch, 2)), [1, 2])
     }))
 
@@ -185,7 +185,10 @@ describe("a query that is watched", () => {
         let looks = 0
         const told: Array<unknown> = []
         const read = reader(() => ++looks < 3 ? 1 : 2)
-        const watch = Watch.answers({ feed: new Feed(), read }, { tag: "Sum", payload: {}, options: { maxAge } })
+        const watch = WatchStream.answers(
+          { feed: new ChangeNotifier(), read },
+          { tag: "Sum", payload: {}, options: { maxAge } }
+        )
         const tell = (value: unknown) => Effect.sync(() => void told.push(value))
         yield* Effect.forkChild(Stream.runForEach(watch, tell), { startImmediately: true })
         yield* TestClock.adjust(1050)
@@ -196,12 +199,12 @@ describe("a query that is watched", () => {
   it.effect("is asked again when the node had too much to do", () =>
     Effect.gen(function*() {
       for (const options of [undefined, { maxAge: 1000 }]) {
-        const feed = new Feed()
+        const feed = new ChangeNotifier()
         let asked = 0
         const answer = reader(() => asked)
         const read = (query: unknown) =>
           Effect.suspend(() => ++asked === 2 ? Effect.fail(new Busy({ retryAfter: 100 })) : answer(query))
-        const watch = Watch.answers({ feed, read }, { tag: "Sum", payload: {}, options })
+        const watch = WatchStream.answers({ feed, read }, { tag: "Sum", payload: {}, options })
         const told = yield* Effect.forkChild(Stream.runCollect(Stream.take(watch, 2)), { startImmediately: true })
         feed.restored({ term: 1, index: 1 }, [])
         yield* TestClock.adjust(99)

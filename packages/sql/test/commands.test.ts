@@ -1,7 +1,7 @@
 /** Commands in which something goes wrong, between others in one batch. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Seeds from "../../raft/test/Seeds.ts"
-import { keepsTime } from "../src/internal/commands/keptTime.ts"
+import { keepsTime } from "../src/internal/parsing/timeDependentSchema.ts"
 import { command, OneDatabase, request, told } from "./OneDatabase.ts"
 
 const insert = (n: number) => `INSERT INTO t VALUES (${n})`

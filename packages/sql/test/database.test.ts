@@ -1,7 +1,7 @@
 /** To which log a database belongs. */
 import { assert, it } from "@effect/vitest"
 import type { DatabaseSync } from "node:sqlite"
-import { MemoryHome } from "../src/internal/engine/MemoryHome.ts"
+import { MemoryStore } from "../src/internal/database/memoryStore.ts"
 import { OneDatabase } from "./OneDatabase.ts"
 
 it("a database that is given up belongs to no log, whatever is being tried in it", () => {
@@ -18,7 +18,7 @@ it("a database that is given up belongs to no log, whatever is being tried in it
 
 it("a database of another log is closed before its file is deleted", () => {
   const opened: Array<DatabaseSync> = []
-  class Home extends MemoryHome {
+  class Home extends MemoryStore {
     override open(): DatabaseSync {
       opened.push(super.open())
       return opened.at(-1)!

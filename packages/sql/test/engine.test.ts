@@ -3,13 +3,13 @@
  */
 import { assert, describe, it } from "@effect/vitest"
 import type { DatabaseSync } from "node:sqlite"
-import type { Command, Request, Step } from "../src/internal/commands/Statement.ts"
-import { MemoryHome } from "../src/internal/engine/MemoryHome.ts"
+import { MemoryStore } from "../src/internal/database/memoryStore.ts"
+import type { Command, Request, Step } from "../src/internal/protocol/statement.ts"
 import { dumpOf } from "./dump.ts"
 import { command, OneDatabase, request, told } from "./OneDatabase.ts"
 
 /** Counts how often statements call the function `ran`. */
-class CountingHome extends MemoryHome {
+class CountingHome extends MemoryStore {
   ran = 0
   database: DatabaseSync | undefined
   override open(): DatabaseSync {

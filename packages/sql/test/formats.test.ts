@@ -1,10 +1,10 @@
 /** What stands in the log, and what members compare. Other releases have these very values. */
 import { assert, it } from "@effect/vitest"
-import { digest } from "../src/internal/commands/digest.ts"
-import { decode, encode, isKnown } from "../src/internal/commands/Format.ts"
-import type { Command } from "../src/internal/commands/Statement.ts"
-import { Database } from "../src/internal/engine/Database.ts"
-import { MemoryHome } from "../src/internal/engine/MemoryHome.ts"
+import { Database } from "../src/internal/database/database.ts"
+import { MemoryStore } from "../src/internal/database/memoryStore.ts"
+import { decode, encode, isKnown } from "../src/internal/protocol/commandCodec.ts"
+import { digest } from "../src/internal/protocol/resultDigest.ts"
+import type { Command } from "../src/internal/protocol/statement.ts"
 import { command, request } from "./OneDatabase.ts"
 
 const params = [null, 5, -1.5, 2n, "é", Uint8Array.of(9)]
@@ -36,7 +36,7 @@ it("the digest of what a program saw", () => {
 })
 
 it("the sample of a second", () => {
-  const database = new Database(new MemoryHome())
+  const database = new Database(new MemoryStore())
   const fill =
     "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000) SELECT i FROM n"
   const samples = ["CREATE TABLE t (n)", fill, "SELECT 1"].map((sql, place) => {

@@ -6,11 +6,11 @@ import type { ReadOptions } from "effect-raft/Raft"
 import { Reactivity } from "effect/reactivity"
 import { Migrator, SqlClient, type SqlError } from "effect/sql"
 import * as OneFault from "../../raft/test/OneFault.ts"
-import * as Client from "../src/internal/client/client.ts"
-import * as MemberAccess from "../src/internal/client/memberAccess.ts"
-import { decode } from "../src/internal/commands/Format.ts"
-import type { Database } from "../src/internal/engine/Database.ts"
-import { here, type NameIn } from "../src/internal/node/calls.ts"
+import * as LocalBackend from "../src/internal/client/localBackend.ts"
+import * as Client from "../src/internal/client/sqlClient.ts"
+import type { Database } from "../src/internal/database/database.ts"
+import { decode } from "../src/internal/protocol/commandCodec.ts"
+import { here, type NameIn } from "../src/internal/workers/calls.ts"
 import { OneDatabase } from "./OneDatabase.ts"
 
 /** A client whose first call of `tag`, a function of the node or of the database, meets a fault. */
@@ -36,11 +36,11 @@ const make = Effect.fnUntraced(function*(
       return Effect.die(new Error("the disk is full"))
     })
   const faulty: typeof call = (name, ...args) => once(name, call(name, ...args))
-  const readers: MemberAccess.Readers = {
+  const readers: LocalBackend.Readers = {
     read: (request) => once("query", Effect.sync(() => one.database.read(request))),
     view: once("query", Effect.die("unused"))
   }
-  const access = MemberAccess.make(raft, faulty, readers, { maxCommandBytes: 1000 })
+  const access = LocalBackend.make(raft, faulty, readers, { maxCommandBytes: 1000 })
   const sql = yield* Client.make(access, {})
   return { sql, count: () => one.value("SELECT count(*) FROM t"), isOver: () => left === undefined }
 })
@@ -132,8 +132,8 @@ it.live("an error that a program concludes from an old state does not count: the
         }),
       propose: (payload: Uint8Array | string) => Effect.sync(() => one.apply(decode(payload as Uint8Array)!)[0])
     }
-    const readers: MemberAccess.Readers = { read: () => Effect.die("unused"), view: Effect.die("unused") }
-    const access = MemberAccess.make(raft, here(one.database), readers, { maxCommandBytes: 1000 })
+    const readers: LocalBackend.Readers = { read: () => Effect.die("unused"), view: Effect.die("unused") }
+    const access = LocalBackend.make(raft, here(one.database), readers, { maxCommandBytes: 1000 })
     const sql = yield* Client.make(access, {})
     const fail = Effect.fail("as it wants")
     const work = sql.withTransaction(Effect.andThen(sql`SELECT * FROM t`, fail))
@@ -175,11 +175,11 @@ it.live.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
             return Effect.suspend(() => sent++ === faulty ? OneFault.ways[way](applied) : applied)
           }
         }
-        const readers: MemberAccess.Readers = {
+        const readers: LocalBackend.Readers = {
           read: (request) => Effect.sync(() => one.database.read(request)),
           view: Effect.die("unused")
         }
-        const access = MemberAccess.make(raft as never, here(one.database), readers, { maxCommandBytes: 10_000 })
+        const access = LocalBackend.make(raft as never, here(one.database), readers, { maxCommandBytes: 10_000 })
         const sql = yield* Client.make(access, {})
         const run = Effect.exit(Effect.provideService(migrate, SqlClient.SqlClient, sql))
         const first = yield* run

@@ -3,10 +3,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { largestRowId } from "../src/internal/engine/catalog.ts"
-import { FileHome } from "../src/internal/engine/FileHome.ts"
-import { Queries } from "../src/internal/engine/Queries.ts"
-import { refusalOf } from "../src/internal/engine/refusals.ts"
+import { largestRowId } from "../src/internal/database/catalog.ts"
+import { FileStore } from "../src/internal/database/fileStore.ts"
+import { ReadConnections } from "../src/internal/database/readConnections.ts"
+import { refusalOf } from "../src/internal/determinism/errorClassification.ts"
 import { OneDatabase, request, told } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
@@ -34,8 +34,8 @@ describe.each(modules)("a table of %s", (module, write, read) => {
   it.effect("can be read by a connection that has not seen it, also after the schema has changed", () =>
     Effect.gen(function*() {
       const file = join(yield* temporaryDirectory, "app.db")
-      const one = new OneDatabase(new FileHome(file))
-      const queries = new Queries(() => new DatabaseSync(file, { readOnly: true }))
+      const one = new OneDatabase(new FileStore(file))
+      const queries = new ReadConnections(() => new DatabaseSync(file, { readOnly: true }))
       for (const sql of [`${create}`, "CREATE TABLE t (n)", "ANALYZE"]) {
         one.run(sql, "DELETE FROM v", write)
         assert.deepStrictEqual(queries.read(request(read), 0), { rows: [{ n: 1 }] })
@@ -45,7 +45,7 @@ describe.each(modules)("a table of %s", (module, write, read) => {
       }
       queries.close()
       one.database.close()
-      const again = new OneDatabase(new FileHome(file))
+      const again = new OneDatabase(new FileStore(file))
       assert.deepStrictEqual(again.begin().next(read), { rows: [{ n: 1 }] })
       assert.include(again.value(write), "a query changes nothing")
       again.database.close()

@@ -4,10 +4,10 @@ import { Effect } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { encode } from "../src/internal/commands/Format.ts"
-import { Database } from "../src/internal/engine/Database.ts"
-import { FileHome } from "../src/internal/engine/FileHome.ts"
-import { MemoryHome } from "../src/internal/engine/MemoryHome.ts"
+import { Database } from "../src/internal/database/database.ts"
+import { FileStore } from "../src/internal/database/fileStore.ts"
+import { MemoryStore } from "../src/internal/database/memoryStore.ts"
+import { encode } from "../src/internal/protocol/commandCodec.ts"
 import { command, request } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
@@ -42,7 +42,7 @@ it.effect.each([
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const files = ["one.db", "two.db"].map((name) => join(directory, name))
-    const databases = files.map((file) => new Database(new FileHome(file)))
+    const databases = files.map((file) => new Database(new FileStore(file)))
     const all = (second: number, sql: string) => databases.map((database) => applyIn(database, second, sql))
     for (const [place, sql] of schema.entries()) {
       const [one, two] = all(place + 1, sql)
@@ -71,7 +71,7 @@ it.each([
     "INSERT INTO t VALUES ('now')"
   ]]
 ])("nodes go on, and agree, with %s", (_, statements) => {
-  const databases = [new Database(new MemoryHome()), new Database(new MemoryHome())] as const
+  const databases = [new Database(new MemoryStore()), new Database(new MemoryStore())] as const
   for (const database of databases) statements.forEach((sql, place) => applyIn(database, place + 1, sql))
   databases[0].read({ ...request("SELECT 1"), at: 0 })
   assert.strictEqual(applyIn(databases[0], 100, "SELECT 1"), applyIn(databases[1], 100, "SELECT 1"))
@@ -88,7 +88,7 @@ it.effect.each([
 ])("do not read the middle of a large table: %s", (columns) =>
   Effect.gen(function*() {
     const file = join(yield* temporaryDirectory, "app.db")
-    const before = new Database(new FileHome(file))
+    const before = new Database(new FileStore(file))
     applyIn(before, 1, `CREATE TABLE t ${columns}`)
     const numbers = "WITH RECURSIVE n(i) AS (SELECT 10000 UNION ALL SELECT i + 1 FROM n WHERE i < 30000)"
     applyIn(before, 2, `INSERT INTO t (id, text) ${numbers} SELECT i, 'row ' || i FROM n`)
@@ -97,7 +97,7 @@ it.effect.each([
     const page = Math.floor(whole.indexOf("row 20000") / 4096) * 4096
     const [one, two] = [whole, Buffer.from(whole).fill(0, page, page + 4096)].map((bytes) => {
       writeFileSync(file, bytes)
-      const database = new Database(new FileHome(file))
+      const database = new Database(new FileStore(file))
       const sample = applyIn(database, 3, "CREATE TABLE more (n)")
       database.close()
       return sample

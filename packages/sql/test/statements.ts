@@ -1,5 +1,5 @@
 /** Random statements on a small database, in which much goes wrong. */
-import type { Value } from "../src/internal/commands/Statement.ts"
+import type { Value } from "../src/internal/protocol/statement.ts"
 
 export const schema = [
   "CREATE TABLE a (id INTEGER PRIMARY KEY, n INTEGER CHECK (n > -50), at TEXT DEFAULT CURRENT_TIMESTAMP, r DEFAULT (random()))",

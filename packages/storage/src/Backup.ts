@@ -16,10 +16,10 @@ import * as Stream from "effect/Stream"
 import { dirname, resolve } from "node:path"
 import { crc32 } from "node:zlib"
 import { NotAStorage } from "./Inspection.ts"
-import { Disk } from "./internal/disk/Disk.ts"
-import { failed, writeAll } from "./internal/disk/File.ts"
-import * as BackupFile from "./internal/inspection/BackupFile.ts"
-import * as Survey from "./internal/inspection/Survey.ts"
+import * as BackupFormat from "./internal/backup/backupFormat.ts"
+import { Disk } from "./internal/disk/disk.ts"
+import { failed, writeAll } from "./internal/disk/file.ts"
+import * as Inspect from "./internal/inspection/inspect.ts"
 
 /**
  * Why a backup cannot be made or used. Nothing was left behind.
@@ -49,7 +49,7 @@ export class BackupError extends Schema.TaggedError<BackupError>()("BackupError"
  * @category models
  * @since 0.1.0
  */
-export type Description = typeof BackupFile.Description.Type
+export type Description = typeof BackupFormat.Description.Type
 
 /**
  * @category models
@@ -112,7 +112,7 @@ export interface Reading<E = StorageError> extends Made {
  */
 export const read = Effect.fnUntraced(function*({ atLeast = 0, directory }: Pick<Options, "atLeast" | "directory">) {
   const path = resolve(directory)
-  const { owner, recovered: { log, snapshot }, refusals, snapshots } = yield* Survey.inspect(path)
+  const { owner, recovered: { log, snapshot }, refusals, snapshots } = yield* Inspect.inspect(path)
   if (owner === undefined || snapshots === undefined) {
     return yield* refusals.at(-1) ?? new NotAStorage({ path, detail: "it is unknown which node it belongs to" })
   }
@@ -137,7 +137,7 @@ const withHead = Effect.fnUntraced(function*<E>(
 ) {
   if (snapshot.size === 0) return yield* refuse("NoState", path, "the node's snapshot contains no state")
   const description = yield* descriptionOf(owner, snapshot)
-  const head = BackupFile.encodeHead(description)
+  const head = BackupFormat.encodeHead(description)
   if (head === undefined) return yield* failed("read", path, new Error("the names of the members are too long"))
   return { description, bytes: Stream.concat(Stream.succeed(head), bytes) }
 })
@@ -261,7 +261,7 @@ export interface Backup {
 
 const openHead = Effect.fnUntraced(function*(path: string) {
   const file = yield* (yield* Disk).open(resolve(path), "read")
-  const head = yield* BackupFile.readHead(file)
+  const head = yield* BackupFormat.readHead(file)
   if (typeof head === "string") return yield* refuse("Damaged", file.path, head)
   return { file, ...head }
 })
@@ -287,7 +287,7 @@ export const open = Effect.fnUntraced(function*(path: string) {
   if (size !== description.size) {
     return yield* refuse("Damaged", file.path, `it contains ${size} bytes of state instead of ${description.size}`)
   }
-  const bytes = BackupFile.stream(file, start)
+  const bytes = BackupFormat.stream(file, start)
   const checksum = yield* Stream.runFold(bytes, () => 0, (sum, piece) => crc32(piece, sum))
   if (checksum !== description.checksum) return yield* refuse("Damaged", file.path, "its checksum is wrong")
   const backup: Backup = { description, bytes }

@@ -20,10 +20,10 @@ import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import { resolve } from "node:path"
 import { configuredPath } from "./internal/configuredPath.ts"
-import * as DirectoryStorage from "./internal/DirectoryStorage.ts"
-import { failed } from "./internal/disk/File.ts"
-import type * as SyncPolicy from "./internal/log/SyncPolicy.ts"
-import type * as Session from "./internal/Session.ts"
+import * as DirectoryStorage from "./internal/directoryStorage.ts"
+import { failed } from "./internal/disk/file.ts"
+import type * as FsyncPolicy from "./internal/wal/fsyncPolicy.ts"
+import type * as WriteAheadLog from "./internal/wal/writeAheadLog.ts"
 
 /**
  * @category models
@@ -81,7 +81,7 @@ export interface Options {
  * @category models
  * @since 0.1.0
  */
-export type SyncOn = SyncPolicy.SyncOn
+export type SyncOn = FsyncPolicy.SyncOn
 
 /**
  * @category models
@@ -108,7 +108,7 @@ const bounds = {
   snapshotsKept: [1, 1000]
 } as const
 
-const check = (options: Options): Effect.Effect<Session.Options, StorageError> => {
+const check = (options: Options): Effect.Effect<WriteAheadLog.Options, StorageError> => {
   const refuse = (detail: string) => Effect.fail(failed("configure", options.directory, new Error(detail)))
   if (options.directory === "") return refuse("directory is empty")
   const settings = {

@@ -16,11 +16,11 @@ import { Log, type Membership, type State } from "effect-raft/engine"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { resolve } from "node:path"
-import { type InspectionResult, isDamage, type NotAStorage } from "./internal/inspection/InspectionResult.ts"
-import * as InterruptedRestoration from "./internal/inspection/InterruptedRestoration.ts"
-import * as Survey from "./internal/inspection/Survey.ts"
+import * as InterruptedRestore from "./internal/backup/interruptedRestore.ts"
+import * as Inspect from "./internal/inspection/inspect.ts"
+import { type InspectionResult, isDamage, type NotAStorage } from "./internal/inspection/inspectionResult.ts"
 
-export { NotAStorage } from "./internal/inspection/InspectionResult.ts"
+export { NotAStorage } from "./internal/inspection/inspectionResult.ts"
 
 /**
  * Consecutive entries, both ends included, with the terms of the first and the last one.
@@ -122,7 +122,7 @@ export interface Report {
 export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | StorageError> =>
   Effect.scoped(Effect.gen(function*() {
     const path = resolve(directory)
-    const found = yield* Survey.inspect(path)
+    const found = yield* Inspect.inspect(path)
     const { files, hidden, isUnfinished, owner, recovered, snapshots } = found
     const { log, snapshot } = recovered
     const ofSnapshot = yield* snapshotDamage(found)
@@ -139,7 +139,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
       snapshot,
       isSnapshotWhole: snapshot !== undefined && snapshots !== undefined && ofSnapshot.length === 0,
       isUnfinished,
-      isRestorationInterrupted: InterruptedRestoration.isIn(recovered),
+      isRestorationInterrupted: InterruptedRestore.isIn(recovered),
       damage: [
         ...logDamage(found),
         ...ofSnapshot,

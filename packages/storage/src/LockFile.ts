@@ -5,7 +5,7 @@
  * @since 0.1.0
  */
 import type { DatabaseSync } from "node:sqlite"
-import * as LockFile from "./internal/disk/LockFile.ts"
+import * as LockFile from "./internal/disk/lockFile.ts"
 
 /**
  * Locks the file at `path` until the returned database is closed. Creates the file if it does not exist. Throws if it

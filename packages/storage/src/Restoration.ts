@@ -21,8 +21,8 @@ import { createHash } from "node:crypto"
 import { resolve } from "node:path"
 import type { Backup, Description } from "./Backup.ts"
 import * as FileStorage from "./FileStorage.ts"
-import * as InterruptedRestoration from "./internal/inspection/InterruptedRestoration.ts"
-import * as RestorationTarget from "./internal/RestorationTarget.ts"
+import * as InterruptedRestore from "./internal/backup/interruptedRestore.ts"
+import * as RestoreTarget from "./internal/backup/restoreTarget.ts"
 import * as SqliteStorage from "./SqliteStorage.ts"
 
 /**
@@ -137,7 +137,7 @@ const store = Effect.fnUntraced(function*({ bytes }: Backup, { cluster, incarnat
   }
   // With the format of the new cluster, so that the storage need not begin again in another version of its files.
   const { format } = snapshot.membership
-  const membership = { ...InterruptedRestoration.membership, ...(format !== undefined && { format }) }
+  const membership = { ...InterruptedRestore.membership, ...(format !== undefined && { format }) }
   yield* storage.write([{ ...nothing, boundary: { index: 0, term: 0, membership } }])
   yield* storage.takeSnapshot(snapshot.index, bytes)
 })
@@ -171,9 +171,9 @@ export const carryOut = (
  */
 export const assertEmpty = Effect.fnUntraced(function*(directory: string) {
   const path = resolve(directory)
-  const names = yield* RestorationTarget.namesIn(path)
-  const stray = RestorationTarget.strayAmong(names)
-  if (names.length === 0 || (stray === undefined && (yield* RestorationTarget.isInterrupted(path)))) return
+  const names = yield* RestoreTarget.namesIn(path)
+  const stray = RestoreTarget.strayAmong(names)
+  if (names.length === 0 || (stray === undefined && (yield* RestoreTarget.isInterrupted(path)))) return
   const found = stray ?? names[0]
   return yield* new RestorationError({ reason: "NotEmpty", detail: `${path} is not empty: it contains ${found}` })
 })
@@ -189,7 +189,7 @@ export type Kind = "file" | "sqlite"
 const layerIn = (directory: string, kind: Kind): Layer.Layer<Storage, StorageError> =>
   kind === "file"
     ? FileStorage.layer({ directory })
-    : SqliteStorage.layer({ file: RestorationTarget.databaseIn(directory) })
+    : SqliteStorage.layer({ file: RestoreTarget.databaseIn(directory) })
 
 /**
  * Writes the plan to a directory, which must be absent or empty. If this fails, the directory is as before.
@@ -217,7 +217,7 @@ export const inDirectories = Effect.fnUntraced(function*(
   kind: Kind = "file"
 ) {
   for (const { directory } of targets) yield* assertEmpty(directory)
-  const missing = targets.flatMap(({ directory }) => RestorationTarget.missing(resolve(directory)))
+  const missing = targets.flatMap(({ directory }) => RestoreTarget.missing(resolve(directory)))
   const begun: Array<string> = []
   const restoring = Effect.scoped(Effect.gen(function*() {
     // A power cut is unlikely during the last step, which takes no time. Before it, no member is usable.
@@ -226,7 +226,7 @@ export const inDirectories = Effect.fnUntraced(function*(
         // A node may have been started here while the state of another member was written.
         yield* assertEmpty(directory)
         begun.push(resolve(directory))
-        yield* RestorationTarget.clear(resolve(directory))
+        yield* RestoreTarget.clear(resolve(directory))
         const storage = Context.get(yield* Layer.build(Layer.fresh(layerIn(directory, kind))), Storage)
         yield* Effect.provideService(store(backup, plan), Storage, storage)
         return { plan, storage }
@@ -235,7 +235,7 @@ export const inDirectories = Effect.fnUntraced(function*(
   }))
   yield* Effect.onError(restoring, () =>
     Effect.andThen(
-      Effect.forEach(begun, (path) => RestorationTarget.clear(path, [kind]), { discard: true }),
-      RestorationTarget.removeEmpty(missing)
+      Effect.forEach(begun, (path) => RestoreTarget.clear(path, [kind]), { discard: true }),
+      RestoreTarget.removeEmpty(missing)
     ))
 })

@@ -21,7 +21,7 @@ import * as Layer from "effect/Layer"
 import { resolve } from "node:path"
 import * as FileStorage from "./FileStorage.ts"
 import { inspect, NotAStorage } from "./Inspection.ts"
-import * as Survey from "./internal/inspection/Survey.ts"
+import * as Inspect from "./internal/inspection/inspect.ts"
 import * as SqliteStorage from "./SqliteStorage.ts"
 
 /**
@@ -87,7 +87,7 @@ export const carryOut = (
     const path = resolve(directory)
     const { membership, owner } = yield* inspect(path)
     if (owner === undefined) return yield* new NotAStorage({ path, detail: "it is unknown which node it belongs to" })
-    const database = yield* Survey.databaseAt(path)
+    const database = yield* Inspect.databaseAt(path)
     const storage = database === undefined
       ? FileStorage.layer({ directory: path })
       : SqliteStorage.layer({ file: database })

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Reader, Writer } from "../src/internal/disk/Bytes.ts"
+import { Reader, Writer } from "../src/internal/disk/bytes.ts"
 
 describe("numbers as bytes", () => {
   it("have the same bytes as in Node, up to the largest, and are read back", () => {

@@ -6,8 +6,8 @@ import { type Identity, type StorageWrite } from "effect-raft/Storage"
 import { statSync } from "node:fs"
 import { crc32 } from "node:zlib"
 import * as Seeds from "../../raft/test/Seeds.ts"
-import * as FileHeader from "../src/internal/log/FileHeader.ts"
-import * as WalRecord from "../src/internal/log/WalRecord.ts"
+import * as SegmentHeader from "../src/internal/wal/segmentHeader.ts"
+import * as WalRecord from "../src/internal/wal/walRecord.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 import {
   commands,
@@ -25,7 +25,7 @@ import {
 } from "./workload.ts"
 
 const seedOf = (bytes: Buffer) => {
-  const decoded = FileHeader.decode(bytes)
+  const decoded = SegmentHeader.decode(bytes)
   return decoded._tag === "Header" ? decoded.header.seed : assert.fail("no header")
 }
 
@@ -321,12 +321,12 @@ describe("the header of a log", () => {
     Effect.gen(function*() {
       const sized = (length: number): Identity => ({ ...identity, cluster: "ü".repeat(length) })
       for (const length of [0, 1, 2000, 2048, 30_000]) {
-        const bytes = FileHeader.encode(sized(length))
-        const decoded = FileHeader.decode(Buffer.from(bytes ?? []))
+        const bytes = SegmentHeader.encode(sized(length))
+        const decoded = SegmentHeader.decode(Buffer.from(bytes ?? []))
         if (decoded._tag !== "Header") return assert.fail(`${length}: ${decoded._tag}`)
         assert.deepStrictEqual(decoded.header.identity, sized(length))
         assert.strictEqual(decoded.header.size, bytes?.length)
       }
-      assert.isUndefined(FileHeader.encode(sized(40_000)))
+      assert.isUndefined(SegmentHeader.encode(sized(40_000)))
     }))
 })

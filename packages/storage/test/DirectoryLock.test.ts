@@ -16,7 +16,7 @@ import {
   writeFileSync
 } from "node:fs"
 import { join } from "node:path"
-import { isLocked } from "../src/internal/disk/LockFile.ts"
+import { isLocked } from "../src/internal/disk/lockFile.ts"
 import { hear, kill, lastSaid, start } from "./HolderProcess.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { live, open, reason } from "./workload.ts"

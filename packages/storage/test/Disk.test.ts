@@ -4,8 +4,8 @@ import { Deferred, Effect, Fiber, Stream } from "effect"
 import { Failed, StorageError } from "effect-raft/Storage"
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { basename, join } from "node:path"
-import { Disk } from "../src/internal/disk/Disk.ts"
-import type { File, OnEventLoop } from "../src/internal/disk/File.ts"
+import { Disk } from "../src/internal/disk/disk.ts"
+import type { File, OnEventLoop } from "../src/internal/disk/file.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 import {
   commands,

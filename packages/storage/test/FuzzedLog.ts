@@ -8,11 +8,11 @@ import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
 import type { StorageWrite } from "effect-raft/Storage"
 import type { Chance } from "../../raft/test/Chance.ts"
-import { failed, type File } from "../src/internal/disk/File.ts"
-import * as FileHeader from "../src/internal/log/FileHeader.ts"
-import * as LogRecovery from "../src/internal/log/LogRecovery.ts"
-import type { Segment } from "../src/internal/log/Segment.ts"
-import * as WalRecord from "../src/internal/log/WalRecord.ts"
+import { failed, type File } from "../src/internal/disk/file.ts"
+import * as LogRecovery from "../src/internal/wal/logRecovery.ts"
+import type { Segment } from "../src/internal/wal/segment.ts"
+import * as SegmentHeader from "../src/internal/wal/segmentHeader.ts"
+import * as WalRecord from "../src/internal/wal/walRecord.ts"
 import { boundaryAt } from "./LongLife.ts"
 import { identity, write } from "./workload.ts"
 
@@ -37,8 +37,8 @@ export interface FuzzedLog {
   readonly states: ReadonlyArray<string>
 }
 
-const header = Buffer.from(FileHeader.encode(identity) ?? [])
-export const seed = FileHeader.seedOf(header)
+const header = Buffer.from(SegmentHeader.encode(identity) ?? [])
+export const seed = SegmentHeader.seedOf(header)
 
 /** Shows the parts of a state in which states can differ. */
 export const print = ({ hardState, log }: State.Recovered): string =>
@@ -134,7 +134,7 @@ export const readBack = (files: ReadonlyArray<{ readonly sequence: number; reado
   const refused = { found: undefined, isDamaged: true }
   const segments: Array<Segment> = []
   for (const { bytes, sequence } of files) {
-    const decoded = FileHeader.decode(bytes.subarray(0, FileHeader.maxSize))
+    const decoded = SegmentHeader.decode(bytes.subarray(0, SegmentHeader.maxSize))
     if (decoded._tag !== "Header") return refused
     const file = fileOf(bytes, Math.max(options.maxRecordBytes, 64 * 1024))
     segments.push({ sequence, file, header: decoded.header, scope, readers: 0, isRetired: false })

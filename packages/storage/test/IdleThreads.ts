@@ -3,7 +3,7 @@
  * longer than most of its cases.
  */
 import { Effect, Layer } from "effect"
-import { Databases, inThreads, Thread } from "../src/internal/sqlite/Database.ts"
+import { Databases, inThreads, Thread } from "../src/internal/sqlite/database.ts"
 
 const idle: Array<Thread> = []
 

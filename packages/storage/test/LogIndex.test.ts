@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { LogIndex, type Row } from "../src/internal/log/LogIndex.ts"
+import { LogIndex, type Row } from "../src/internal/wal/logIndex.ts"
 
 const row = (first: number, last: number): Row => ({ segment: 1, offset: first * 100, size: 50, first, last })
 

@@ -4,10 +4,10 @@
  */
 import { assert } from "@effect/vitest"
 import { Effect, Stream } from "effect"
-import { crc32 } from "effect-raft/Checksum"
 import { type Log, Membership, type State } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
+import { crc32 } from "effect-raft/shared/Checksum"
 import type { Storage, StorageError, StorageWrite } from "effect-raft/Storage"
 import { commands, write } from "./workload.ts"
 

@@ -1,7 +1,7 @@
 /** A lock in memory, for directories that are not on a disk. */
 import { Effect, Layer } from "effect"
 import { Locked, StorageError } from "effect-raft/Storage"
-import { DirectoryLock } from "../src/internal/disk/DirectoryLock.ts"
+import { DirectoryLock } from "../src/internal/disk/directoryLock.ts"
 
 export class MemoryLock {
   isHeld = false

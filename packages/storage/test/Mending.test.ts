@@ -2,8 +2,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Chance } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
-import * as FileHeader from "../src/internal/log/FileHeader.ts"
-import * as WalRecord from "../src/internal/log/WalRecord.ts"
+import * as SegmentHeader from "../src/internal/wal/segmentHeader.ts"
+import * as WalRecord from "../src/internal/wal/walRecord.ts"
 import { lifeOn } from "./afterlife.ts"
 import { boundaryAt, entries, textOf } from "./LongLife.ts"
 import { type Luck, powerLoss, replaced, SimulatedDisk, type State } from "./SimulatedDisk.ts"
@@ -33,7 +33,7 @@ const filled = Effect.gen(function*() {
   let count = 0
   for (const name of disk.names) {
     const bytes = disk.bytesOf(name)
-    const decoded = FileHeader.decode(bytes)
+    const decoded = SegmentHeader.decode(bytes)
     if (decoded._tag !== "Header") return assert.fail("no header")
     const { seed, size: start } = decoded.header
     for (let offset = start; offset < bytes.length;) {

@@ -3,9 +3,9 @@ import { Effect } from "effect"
 import * as Entries from "effect-raft/Entries"
 import type { Identity, StorageWrite } from "effect-raft/Storage"
 import { basename } from "node:path"
-import { Disk } from "../src/internal/disk/Disk.ts"
-import * as FileHeader from "../src/internal/log/FileHeader.ts"
-import * as WalRecord from "../src/internal/log/WalRecord.ts"
+import { Disk } from "../src/internal/disk/disk.ts"
+import * as SegmentHeader from "../src/internal/wal/segmentHeader.ts"
+import * as WalRecord from "../src/internal/wal/walRecord.ts"
 import { all, lifeOn } from "./afterlife.ts"
 import { boundaryAt, entries, isAllThere, perform, snapshotOf, stateOf, steps, textOf } from "./LongLife.ts"
 import { removed, replaced, SimulatedDisk, type State } from "./SimulatedDisk.ts"
@@ -70,7 +70,7 @@ const flipped = (bytes: Buffer, offset: number): Buffer => {
 
 /** The offsets of the records of a file, and the end of the last one. */
 const placesIn = (bytes: Buffer): ReadonlyArray<number> => {
-  const decoded = FileHeader.decode(bytes)
+  const decoded = SegmentHeader.decode(bytes)
   if (decoded._tag !== "Header") return assert.fail("no header")
   const places = [decoded.header.size]
   for (let at = decoded.header.size; at < bytes.length;) {
@@ -135,7 +135,7 @@ describe("damage to one file of a log", () => {
     Effect.gen(function*() {
       const { disk, second } = yield* diskAfter({ entries: entries(1, 1, 1) }, {})
       const header = disk.bytesOf(second).subarray(0, headerSize)
-      const record = WalRecord.encode(FileHeader.seedOf(header), 2, 0, write({}), { term: 0, last: 1, lastTerm: 1 })
+      const record = WalRecord.encode(SegmentHeader.seedOf(header), 2, 0, write({}), { term: 0, last: 1, lastTerm: 1 })
       const bytes = Buffer.concat([header, ...record.pieces])
 
       yield* isRefused("data", replaced(disk.state, second, bytes), second, headerSize, /begin with a checkpoint/)
@@ -144,8 +144,8 @@ describe("damage to one file of a log", () => {
   it.effect("is refused if a file of another disk of the same node is among them", () =>
     Effect.gen(function*() {
       const { directory, disk, second } = yield* filled
-      const there = FileHeader.encode({ ...identity, incarnation: 8 }) ?? assert.fail()
-      const seed = FileHeader.seedOf(there)
+      const there = SegmentHeader.encode({ ...identity, incarnation: 8 }) ?? assert.fail()
+      const seed = SegmentHeader.seedOf(there)
       const foreign = Buffer.concat([
         there,
         ...WalRecord.encode(seed, Number(second.slice(0, 16)), 0, write({}), { term: 9, last: 0, lastTerm: 0 }).pieces

@@ -10,8 +10,8 @@ import { Effect, Layer } from "effect"
 import { Chance } from "effect-raft/engine"
 import type { StorageError } from "effect-raft/Storage"
 import { basename } from "node:path"
-import { Disk, type Opening } from "../src/internal/disk/Disk.ts"
-import { failed, type File } from "../src/internal/disk/File.ts"
+import { Disk, type Opening } from "../src/internal/disk/disk.ts"
+import { failed, type File } from "../src/internal/disk/file.ts"
 import { MemoryLock } from "./MemoryLock.ts"
 
 /** A call that changes something. Files are numbered, because their names change. */

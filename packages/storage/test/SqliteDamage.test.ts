@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
-import { crc32 } from "effect-raft/Checksum"
 import { type Log, Membership } from "effect-raft/engine"
+import { crc32 } from "effect-raft/shared/Checksum"
 import { readFileSync, writeFileSync } from "node:fs"
 import { change, journalOf, live, newFile, open } from "./sqliteFile.ts"
 import { commands, identity, reason, write } from "./workload.ts"

@@ -3,11 +3,11 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readFileSync, statSync, writeFileSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
-import { isLocked } from "../src/internal/disk/LockFile.ts"
-import { Connection } from "../src/internal/sqlite/Connection.ts"
-import { lockOf } from "../src/internal/sqlite/DatabaseFiles.ts"
-import * as Journal from "../src/internal/sqlite/Journal.ts"
-import { View } from "../src/internal/sqlite/View.ts"
+import { isLocked } from "../src/internal/disk/lockFile.ts"
+import { Connection } from "../src/internal/sqlite/connection.ts"
+import { lockOf } from "../src/internal/sqlite/databaseFiles.ts"
+import { ReadOnlyView } from "../src/internal/sqlite/readOnlyView.ts"
+import * as WalCheck from "../src/internal/sqlite/walCheck.ts"
 import { patched } from "./PatchedSystem.ts"
 import { journalOf, newFile } from "./sqliteFile.ts"
 
@@ -84,7 +84,7 @@ it.effect("the journal is closed after it was examined", () =>
       }
     }))
 
-    assert.isTrue(Journal.examine(journalOf(file)).hasTransactions)
+    assert.isTrue(WalCheck.examine(journalOf(file)).hasTransactions)
 
     assert.strictEqual(open.size, 0)
   }))
@@ -101,7 +101,7 @@ it.effect("the journal may lack any page of the last transaction, but none of an
     const damageWithout = (offset: number) => {
       const bytes = readFileSync(journal).fill(7, offset + 24, offset + frame)
       writeFileSync(`${journal}-copy`, bytes)
-      return Journal.examine(`${journal}-copy`).damage
+      return WalCheck.examine(`${journal}-copy`).damage
     }
 
     for (let offset = begin; offset < end; offset += frame) assert.isUndefined(damageWithout(offset))
@@ -113,7 +113,7 @@ it.effect("a view shows a database as it was when the view was opened", () =>
   Effect.gen(function*() {
     const { connection, file } = yield* begun
     const view = yield* Effect.acquireRelease(
-      Effect.sync(() => new View(file)),
+      Effect.sync(() => new ReadOnlyView(file)),
       (each) => Effect.sync(() => each.close())
     )
 

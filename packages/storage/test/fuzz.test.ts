@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { crc32 } from "node:zlib"
 import { Chance } from "../../raft/test/Chance.ts"
 import * as Seeds from "../../raft/test/Seeds.ts"
-import * as WalRecord from "../src/internal/log/WalRecord.ts"
+import * as WalRecord from "../src/internal/wal/walRecord.ts"
 import { type FuzzedLog, type LogFile, make, readBack, seed as fileSeed } from "./FuzzedLog.ts"
 import { headerSize } from "./workload.ts"
 

@@ -2,14 +2,14 @@
 import { assert } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
-import * as FileHeader from "../src/internal/log/FileHeader.ts"
-import * as WalRecord from "../src/internal/log/WalRecord.ts"
+import * as SegmentHeader from "../src/internal/wal/segmentHeader.ts"
+import * as WalRecord from "../src/internal/wal/walRecord.ts"
 import type { SimulatedDisk } from "./SimulatedDisk.ts"
 import { written } from "./workload.ts"
 
 /** The contents of the records of a file of the log. */
 const bodiesIn = (bytes: Buffer): ReadonlyArray<WalRecord.Body> => {
-  const decoded = FileHeader.decode(bytes)
+  const decoded = SegmentHeader.decode(bytes)
   if (decoded._tag !== "Header") return assert.fail("no header")
   const { seed, size } = decoded.header
   const bodies: Array<WalRecord.Body> = []

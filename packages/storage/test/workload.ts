@@ -7,9 +7,9 @@ import * as Recovery from "effect-raft/Recovery"
 import { type Identity, type Loaded, type Storage, StorageError, type StorageWrite } from "effect-raft/Storage"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import * as DirectoryStorage from "../src/internal/DirectoryStorage.ts"
-import { Disk } from "../src/internal/disk/Disk.ts"
-import type { File } from "../src/internal/disk/File.ts"
+import * as DirectoryStorage from "../src/internal/directoryStorage.ts"
+import { Disk } from "../src/internal/disk/disk.ts"
+import type { File } from "../src/internal/disk/file.ts"
 
 export const identity: Identity = { cluster: "test", node: "n1", incarnation: 7 }
 export const headerSize = 4096

@@ -2,13 +2,13 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { MessageStorage, ShardId } from "effect/cluster"
-import { type Payload, queries } from "../src/mailboxes/contract.ts"
-import { file } from "../src/mailboxes/filing.ts"
-import * as Cluster from "../src/mailboxes/layer.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
-import { Places, schema } from "../src/mailboxes/places.ts"
-import * as Reading from "../src/mailboxes/reading.ts"
-import { initial, type Request } from "../src/mailboxes/state.ts"
+import * as Cluster from "../src/internal/cluster/layer.ts"
+import { file } from "../src/internal/cluster/service/indexes.ts"
+import { IndexSet, schema } from "../src/internal/cluster/service/indexSet.ts"
+import { type Payload, queries } from "../src/internal/cluster/service/mailboxesApi.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
+import { initial, type Request } from "../src/internal/cluster/service/mailboxesState.ts"
+import * as ReadHandlers from "../src/internal/cluster/service/readHandlers.ts"
 
 const address = { shardId: { group: "g", id: 1 }, entityType: "Mail", entityId: "ann" }
 const common = { type: "Mail", entity: "ann", tag: "Send", shard: "g:1", key: null, deliverAt: 0 }
@@ -45,9 +45,9 @@ const clusterWith = (count: number, length: number) => {
       })
   }
   const client = {
-    Unread: query("Unread", Reading.unread),
-    Letters: query("Letters", Reading.letters),
-    Requests: query("Requests", Reading.requests),
+    Unread: query("Unread", ReadHandlers.unread),
+    Letters: query("Letters", ReadHandlers.letters),
+    Requests: query("Requests", ReadHandlers.requests),
     Runners: () => Effect.never
   }
   return { cost, layer: Layer.succeed(Mailboxes, client as never) }
@@ -70,7 +70,7 @@ const read = Effect.fnUntraced(function*(count: number, limit: number | undefine
 
 it("a set of places has those that were added and not deleted, also after a journey", () => {
   const all = Array.from({ length: 300 }, (_, each) => 5 * each + 2 ** 33)
-  const places = Places.of(all)
+  const places = IndexSet.of(all)
   for (const place of all.slice(0, 290)) places.delete(place)
   const codec = Schema.toCodecJson(schema)
   const back = Schema.decodeSync(codec)(Schema.encodeSync(codec)(places))

@@ -5,8 +5,8 @@ import { Clock, Context, Effect, Exit, Layer, Schema } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { KeyValueStore, Persistable, Persistence } from "effect/persistence"
 import * as OneFault from "../../raft/test/OneFault.ts"
-import * as Caches from "../src/caches/backingPersistence.ts"
-import { Keys } from "../src/keys/Keys.ts"
+import * as Caches from "../src/internal/keyValue/backingPersistence.ts"
+import { Keys } from "../src/internal/keyValue/keysService.ts"
 import * as TestStores from "./TestStores.ts"
 
 class Report extends Persistable.Class<{ payload: { readonly id: string } }>()("Report", {

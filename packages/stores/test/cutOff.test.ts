@@ -4,7 +4,7 @@ import { Context, Effect, Fiber, Latch, Option, Schema } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { ClusterSchema, Entity, EntityAddress, EntityId, MessageStorage, Sharding } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import * as Letters from "../../testing/src/internal/Letters.ts"
+import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
 import * as TestRunners from "./TestRunners.ts"
 
 const Job = Entity.make("Job", [
@@ -39,7 +39,7 @@ describe("a leader that is cut off under its own runner", () => {
       assert.notStrictEqual(answer, `done by ${leaderId}`)
       assert.lengthOf(begun, 2)
 
-      const letters = yield* Letters.make
+      const letters = yield* Fixtures.make
       const messages = Context.get(leader, MessageStorage.MessageStorage)
       const address = EntityAddress.make({
         entityType: Job.type,

@@ -4,11 +4,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Message, MessageStorage } from "effect/cluster"
 import type { Rpc } from "effect/rpc"
-import * as Letters from "../../testing/src/internal/Letters.ts"
-import { Claims } from "../src/mailboxes/claims.ts"
+import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
+import { Claims } from "../src/internal/cluster/messages/claims.ts"
 import * as TestStores from "./TestStores.ts"
 
-const ann = Letters.address("User", "ann")
+const ann = Fixtures.address("User", "ann")
 
 const start = Effect.gen(function*() {
   const storage = yield* MessageStorage.MessageStorage
@@ -20,7 +20,7 @@ const start = Effect.gen(function*() {
       (found) => found.map(({ envelope }) => envelope._tag === "Request" ? "request" : envelope.id)
     )
   )
-  return { letters: yield* Letters.make, storage, waiting }
+  return { letters: yield* Fixtures.make, storage, waiting }
 })
 
 const alone = Effect.provide([TestStores.alone, RunningClock.layer])

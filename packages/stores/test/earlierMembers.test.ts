@@ -4,15 +4,15 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { RaftError } from "effect-raft"
 import { MessageStorage } from "effect/cluster"
-import * as Letters from "../../testing/src/internal/Letters.ts"
-import * as Cluster from "../src/mailboxes/layer.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
+import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
+import * as Cluster from "../src/internal/cluster/layer.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 import * as TestStores from "./TestStores.ts"
 
 it.effect("callers notice nothing of earlier members, which are seldom asked whether they know more", () =>
   Effect.gen(function*() {
     const mailboxes = Context.get(yield* TestStores.aloneWithServices, Mailboxes)
-    const letters = yield* Letters.make
+    const letters = yield* Fixtures.make
     let [isUpgraded, refused, stored] = [false, 0, 0]
     const SaveAll: typeof mailboxes.SaveAll = (payload) =>
       Effect.suspend(() => {
@@ -25,7 +25,7 @@ it.effect("callers notice nothing of earlier members, which are seldom asked whe
       yield* Layer.build(Layer.provide(Cluster.layer({}, false), client)),
       MessageStorage.MessageStorage
     )
-    const ann = Letters.address("User", "ann")
+    const ann = Fixtures.address("User", "ann")
     const saveFour = Effect.forEach([1, 2, 3, 4], () => messages.saveRequest(letters.plain(ann)), {
       concurrency: "unbounded"
     })

@@ -5,9 +5,9 @@ import { Effect, Random } from "effect"
 import type { TestContext } from "vitest"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import * as Tried from "../../testing/test/Tried.ts"
-import { Keys } from "../src/keys/Keys.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
-import { Queues } from "../src/queues/Queues.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
+import { Keys } from "../src/internal/keyValue/keysService.ts"
+import { Queues } from "../src/internal/queue/queuesService.ts"
 
 /** No lease ends during a run. */
 const lease = 3_600_000

@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { MessageStorage, Runner, RunnerAddress, RunnerStorage, ShardId } from "effect/cluster"
-import * as Letters from "../../testing/src/internal/Letters.ts"
+import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
 import * as TestStores from "./TestStores.ts"
 
 const shard = ShardId.make("default", 1)
@@ -23,8 +23,8 @@ describe("a reply", () => {
     Effect.gen(function*() {
       yield* TestStores.three
       const [old, next] = [yield* runner("old"), yield* runner("next")]
-      const letters = yield* Letters.make
-      const message = letters.plain(Letters.address("User", "ann"))
+      const letters = yield* Fixtures.make
+      const message = letters.plain(Fixtures.address("User", "ann"))
       const { requestId } = message.envelope
       yield* old.locks.acquire(old.address, [shard])
       yield* old.messages.saveRequest(message)
@@ -42,8 +42,8 @@ describe("a reply", () => {
   it.effect("is refused if the request has another one", () =>
     Effect.gen(function*() {
       const messages = yield* MessageStorage.MessageStorage
-      const letters = yield* Letters.make
-      const message = letters.plain(Letters.address("User", "ann"))
+      const letters = yield* Fixtures.make
+      const message = letters.plain(Fixtures.address("User", "ann"))
       yield* messages.saveRequest(message)
       yield* messages.saveReply(letters.exit(message.envelope.requestId, 1))
       const error = yield* Effect.flip(messages.saveReply(letters.exit(message.envelope.requestId, 2)))

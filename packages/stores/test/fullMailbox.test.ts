@@ -15,8 +15,8 @@ import {
   ShardingConfig
 } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import { Claims } from "../src/mailboxes/claims.ts"
-import { incoming } from "../src/mailboxes/incoming.ts"
+import { Claims } from "../src/internal/cluster/messages/claims.ts"
+import { incoming } from "../src/internal/cluster/messages/unprocessedMessages.ts"
 import * as TestStores from "./TestStores.ts"
 
 const Mail = Entity.make("Mail", [Rpc.make("Send", { payload: { number: Schema.Int } })])

@@ -4,10 +4,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { Message, MessageStorage, Reply } from "effect/cluster"
-import * as Letters from "../../testing/src/internal/Letters.ts"
+import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
 import * as TestStores from "./TestStores.ts"
 
-const ann = Letters.address("User", "ann")
+const ann = Fixtures.address("User", "ann")
 const inCluster = Effect.provide([MemoryNetwork.layer(), RunningClock.layer])
 
 /** Two programs outside of the cluster, each with its own stores. */
@@ -17,13 +17,13 @@ const programs = Effect.gen(function*() {
   const [one = assert.fail(), other = assert.fail()] = storages.map((services) =>
     Context.get(services, MessageStorage.MessageStorage)
   )
-  return { one, other, letters: yield* Letters.make }
+  return { one, other, letters: yield* Fixtures.make }
 })
 
 /** Asks an entity for a number, under an id that another request has. */
 const under = ({ envelope }: ReturnType<LettersOf["plain"]>, other: ReturnType<LettersOf["plain"]>) =>
   new Message.OutgoingRequest({ ...other, envelope: { ...other.envelope, requestId: envelope.requestId } })
-type LettersOf = Effect.Success<typeof Letters.make>
+type LettersOf = Effect.Success<typeof Fixtures.make>
 
 describe("two programs that make the same id", () => {
   for (const value of [1, 2]) {

@@ -6,8 +6,8 @@ import { Context, Effect, Exit, Layer } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { KeyValueStore } from "effect/persistence"
 import * as OneFault from "../../raft/test/OneFault.ts"
-import { Keys } from "../src/keys/Keys.ts"
-import * as KeyValues from "../src/keys/keyValueStore.ts"
+import { Keys } from "../src/internal/keyValue/keysService.ts"
+import * as KeyValues from "../src/internal/keyValue/keyValueStore.ts"
 import * as TestStores from "./TestStores.ts"
 
 KeyValueStoreTest.suite("Stores", TestStores.alone)

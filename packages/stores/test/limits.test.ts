@@ -6,8 +6,8 @@ import { Context, Duration, Effect, Layer, Random } from "effect"
 import { Raft } from "effect-raft"
 import { RateLimiter } from "effect/persistence"
 import * as OneFault from "../../raft/test/OneFault.ts"
-import { Limits } from "../src/limits/Limits.ts"
-import * as RateLimits from "../src/limits/rateLimiterStore.ts"
+import { Limits } from "../src/internal/rateLimiter/limitsService.ts"
+import * as RateLimits from "../src/internal/rateLimiter/rateLimiterStore.ts"
 import * as TestStores from "./TestStores.ts"
 
 RateLimiterStoreTest.suite("Stores", TestStores.alone)

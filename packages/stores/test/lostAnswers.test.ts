@@ -4,10 +4,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage, RaftError, Replicated } from "effect-raft"
 import { MessageStorage, Runner, RunnerAddress, RunnerStorage, ShardId } from "effect/cluster"
-import * as Letters from "../../testing/src/internal/Letters.ts"
+import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
 import * as Stores from "../src/index.ts"
-import { commands } from "../src/mailboxes/contract.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
+import { commands } from "../src/internal/cluster/service/mailboxesApi.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 
 const unknown = new RaftError.Unknown({ position: undefined })
 const faults = {
@@ -50,10 +50,10 @@ const layer = ({ how, tag }: Fault, happened: Set<string>) => {
 const use = Effect.gen(function*() {
   const runners = yield* RunnerStorage.RunnerStorage
   const messages = yield* MessageStorage.MessageStorage
-  const letters = yield* Letters.make
+  const letters = yield* Fixtures.make
   const address = RunnerAddress.make("ann", 1)
   const [shard, other] = [ShardId.make("default", 1), ShardId.make("default", 2)]
-  const user = Letters.address("User", "ann")
+  const user = Fixtures.address("User", "ann")
   const seen: Array<unknown> = []
   const look = Effect.fnUntraced(function*() {
     yield* messages.resetShards([shard])

@@ -1,7 +1,7 @@
 import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
-import type { Payload } from "../src/mailboxes/contract.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
-import { Places } from "../src/mailboxes/places.ts"
+import { IndexSet } from "../src/internal/cluster/service/indexSet.ts"
+import type { Payload } from "../src/internal/cluster/service/mailboxesApi.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 
 const ann = { shard: "default:1", type: "User", entity: "ann" }
 const order = { shard: "default:2", type: "Workflow/Order", entity: "o1" }
@@ -65,7 +65,10 @@ StateMachineTest.suite("Mailboxes", {
     { tag: "Replies", payload: { ids: ["1", "3", "5", "6"], isAll: true } },
     { tag: "WaitingById", payload: { ids: ["1", "3"], now: 0 } },
     { tag: "Waiting", payload: { shards: address.shards, now: 0, limit: null, addresses: null, claimed: new Set() } },
-    { tag: "Unread", payload: { shards: address.shards, now: 0, limit: 1, addresses: [ann], claimed: Places.of([6]) } },
+    {
+      tag: "Unread",
+      payload: { shards: address.shards, now: 0, limit: 1, addresses: [ann], claimed: IndexSet.of([6]) }
+    },
     { tag: "Letters", payload: { names: [["1", null], ["3", "13"]], now: 0 } },
     { tag: "Answers", payload: { ids: ["1", "3", "5", "6"], isAll: false, skip: 0 } },
     { tag: "Requests", payload: { type: "User", entity: "ann", tag: "run", after: "1" } },

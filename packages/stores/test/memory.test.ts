@@ -6,15 +6,15 @@ import { MemoryNetwork, MemoryStorage, Raft, Replicated, SortedMap } from "effec
 import { ClusterCron } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import * as Stores from "../src/index.ts"
-import { takeOfWindow } from "../src/limits/fixed.ts"
-import { Limits } from "../src/limits/Limits.ts"
-import * as LimitStates from "../src/limits/state.ts"
-import { file } from "../src/mailboxes/filing.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
-import { initial, type Request, State } from "../src/mailboxes/state.ts"
-import * as Elements from "../src/queues/elements.ts"
-import { Queues } from "../src/queues/Queues.ts"
-import * as QueueStates from "../src/queues/state.ts"
+import { file } from "../src/internal/cluster/service/indexes.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
+import { initial, MailboxesState, type Request } from "../src/internal/cluster/service/mailboxesState.ts"
+import * as QueueHandlers from "../src/internal/queue/queueHandlers.ts"
+import { Queues } from "../src/internal/queue/queuesService.ts"
+import * as QueueStates from "../src/internal/queue/queuesState.ts"
+import { Limits } from "../src/internal/rateLimiter/limitsService.ts"
+import * as LimitStates from "../src/internal/rateLimiter/limitsState.ts"
+import { takeOfWindow } from "../src/internal/rateLimiter/windowAndBucket.ts"
 import * as TestRunner from "./TestRunner.ts"
 
 const node = Replicated.node(Stores.services, { id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }).pipe(
@@ -63,7 +63,7 @@ describe("a request that is removed", () => {
     const done: Request = { ...common, key: "b", replies: [reply], keepUntil: 9 }
     const full = file(file(initial, "1", open), "2", done)
     const left = file(file(full, "1", undefined), "2", undefined)
-    assert.deepStrictEqual(Schema.encodeSync(State)(left), Schema.encodeSync(State)(initial))
+    assert.deepStrictEqual(Schema.encodeSync(MailboxesState)(left), Schema.encodeSync(MailboxesState)(initial))
   })
 })
 
@@ -132,16 +132,18 @@ describe("elements that have ended", () => {
     let state = QueueStates.initial
     for (const result of ["done", "failed"] as const) {
       const common = { queue: "q", lease: 9, maxAttempts: 1, delay: 0, isRenewable: false }
-      state = Elements.offer(state, { ...common, id: result, text: "long" }, 0)
-      state = Elements.take(state, { ...common, ticket: result }, 0)[0]
-      state = Elements.renew(state, { ticket: "another", lease: 9 }, 0)
-      state = Elements.settle(state, { ...common, ticket: result, result }, 0)
+      state = QueueHandlers.offer(state, { ...common, id: result, text: "long" }, 0)
+      state = QueueHandlers.take(state, { ...common, ticket: result }, 0)[0]
+      state = QueueHandlers.renew(state, { ticket: "another", lease: 9 }, 0)
+      state = QueueHandlers.settle(state, { ...common, ticket: result, result }, 0)
     }
     const textOf = (id: string) => QueueStates.find(state, "q", id)?.text
     assert.deepStrictEqual([textOf("done"), textOf("failed")], ["", "long"])
-    assert.strictEqual(Elements.forget(state, { status: "done", age: 0, limit: 0 }, 0)[1], 0)
-    for (const status of ["done", "failed"] as const) state = Elements.forget(state, { status, age: 0, limit: 9 }, 0)[0]
-    const encode = Schema.encodeSync(QueueStates.State)
+    assert.strictEqual(QueueHandlers.forget(state, { status: "done", age: 0, limit: 0 }, 0)[1], 0)
+    for (const status of ["done", "failed"] as const) {
+      state = QueueHandlers.forget(state, { status, age: 0, limit: 9 }, 0)[0]
+    }
+    const encode = Schema.encodeSync(QueueStates.QueuesState)
     assert.deepStrictEqual(encode({ ...state, nextPlace: 0 }), encode(QueueStates.initial))
   })
 
@@ -165,11 +167,11 @@ describe("what changes by itself", () => {
 
   it("does so in bites, between which other commands have their turn", () => {
     const resting = many.reduce(
-      (state, id) => Elements.offer(state, { queue: "q", id, text: "", delay: 5, isRenewable: false }, 0),
+      (state, id) => QueueHandlers.offer(state, { queue: "q", id, text: "", delay: 5, isRenewable: false }, 0),
       QueueStates.initial
     )
-    const some = Elements.onDue(resting, 5)
-    assert.deepStrictEqual([some, Elements.onDue(some, 5)].map(({ line }) => SortedMap.size(line)), [1000, 1500])
+    const some = QueueHandlers.onDue(resting, 5)
+    assert.deepStrictEqual([some, QueueHandlers.onDue(some, 5)].map(({ line }) => SortedMap.size(line)), [1000, 1500])
 
     const open = many.reduce(
       (state, key) => takeOfWindow(state, { key, tokens: 1, refill: 5, limit: 1 }, 0)[0],

@@ -5,7 +5,7 @@ import { Duration, Effect, Exit, Layer, Option, Schedule, Schema } from "effect"
 import { PersistedQueue, RateLimiter } from "effect/persistence"
 import { Workflow } from "effect/workflow"
 import * as Stores from "../src/index.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 import * as TestRunner from "./TestRunner.ts"
 import * as TestStores from "./TestStores.ts"
 

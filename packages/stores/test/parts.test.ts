@@ -4,14 +4,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { MessageStorage, Reply } from "effect/cluster"
-import * as Letters from "../../testing/src/internal/Letters.ts"
-import { file } from "../src/mailboxes/filing.ts"
-import { Places } from "../src/mailboxes/places.ts"
-import * as Reading from "../src/mailboxes/reading.ts"
-import { initial, type Request } from "../src/mailboxes/state.ts"
+import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
+import { file } from "../src/internal/cluster/service/indexes.ts"
+import { IndexSet } from "../src/internal/cluster/service/indexSet.ts"
+import { initial, type Request } from "../src/internal/cluster/service/mailboxesState.ts"
+import * as ReadHandlers from "../src/internal/cluster/service/readHandlers.ts"
 import * as TestStores from "./TestStores.ts"
 
-const ann = Letters.address("User", "ann")
+const ann = Fixtures.address("User", "ann")
 const inCluster = Effect.provide([MemoryNetwork.layer(), RunningClock.layer])
 
 /** A text of 200,000 characters, so that five of them fill an answer. */
@@ -23,7 +23,7 @@ describe("a program outside of the cluster", () => {
     Effect.gen(function*() {
       yield* TestStores.three
       const storage = Context.get(yield* TestStores.outside, MessageStorage.MessageStorage)
-      const letters = yield* Letters.make
+      const letters = yield* Fixtures.make
       const requests = Array.from({ length: count }, (_, place) => letters.keyed(ann, `${place} ${long}`))
       yield* Effect.forEach(requests, (request) => storage.saveRequest(request))
       const ids = requests.map(({ envelope }) => envelope.requestId)
@@ -70,17 +70,17 @@ describe("an answer", () => {
   const search = { shards: ["g:1"], now: 1, limit: null, addresses: null }
 
   it("has about a million characters, or one text that is longer", () => {
-    const { letters, rest } = Reading.unread(state, { ...search, claimed: new Places() })
+    const { letters, rest } = ReadHandlers.unread(state, { ...search, claimed: new IndexSet() })
     assert.deepStrictEqual(letters.map(({ place }) => place), [0, 1])
     assert.deepStrictEqual(rest[0], ["102", null])
-    assert.lengthOf(Reading.letters(state, { names: rest, now: 1 }), 2)
-    assert.lengthOf(Reading.waiting(state, { ...search, claimed: new Set(["100"]) }), 2)
-    const answers = Reading.answers(state, { ids: ["100", "101"], isAll: true, skip: 9 })
+    assert.lengthOf(ReadHandlers.letters(state, { names: rest, now: 1 }), 2)
+    assert.lengthOf(ReadHandlers.waiting(state, { ...search, claimed: new Set(["100"]) }), 2)
+    const answers = ReadHandlers.answers(state, { ids: ["100", "101"], isAll: true, skip: 9 })
     assert.deepStrictEqual({ ...answers, texts: answers.texts.length }, { texts: 5, done: 1, skip: 2 })
-    const requests = Reading.requests(state, { type: "User", entity: "ann", tag: "t", after: "101" })
+    const requests = ReadHandlers.requests(state, { type: "User", entity: "ann", tag: "t", after: "101" })
     assert.deepStrictEqual({ ...requests, texts: requests.texts.length }, { texts: 5, last: "106" })
 
     const huge = file(initial, "1", { ...request(0), text: long.repeat(9), replies: [] })
-    assert.lengthOf(Reading.unread(huge, { ...search, claimed: new Places() }).letters, 1)
+    assert.lengthOf(ReadHandlers.unread(huge, { ...search, claimed: new IndexSet() }).letters, 1)
   })
 })

@@ -6,9 +6,9 @@ import { MemoryNetwork } from "effect-raft"
 import { Busy } from "effect-raft/RaftError"
 import { PersistedQueue } from "effect/persistence"
 import * as OneFault from "../../raft/test/OneFault.ts"
+import * as PersistedQueues from "../src/internal/queue/persistedQueueStore.ts"
+import { Queues } from "../src/internal/queue/queuesService.ts"
 import * as Overview from "../src/Overview.ts"
-import * as PersistedQueues from "../src/queues/persistedQueueStore.ts"
-import { Queues } from "../src/queues/Queues.ts"
 import * as TestStores from "./TestStores.ts"
 
 const makeMails = PersistedQueue.make({ name: "mails", schema: Schema.String, maxAttempts: 3 })

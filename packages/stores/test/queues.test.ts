@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Schema } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
-import { Queues } from "../src/queues/Queues.ts"
+import { Queues } from "../src/internal/queue/queuesService.ts"
 import * as TestStores from "./TestStores.ts"
 
 PersistedQueueStoreTest.suite("Stores", TestStores.alone)

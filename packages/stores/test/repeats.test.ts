@@ -9,11 +9,11 @@ import { Unknown } from "effect-raft/RaftError"
 import { MessageStorage, Runner, RunnerAddress, RunnerStorage, ShardId } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import { inspect } from "node:util"
-import * as Letters from "../../testing/src/internal/Letters.ts"
-import * as Cluster from "../src/mailboxes/layer.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
-import * as PersistedQueues from "../src/queues/persistedQueueStore.ts"
-import { Queues } from "../src/queues/Queues.ts"
+import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
+import * as Cluster from "../src/internal/cluster/layer.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
+import * as PersistedQueues from "../src/internal/queue/persistedQueueStore.ts"
+import { Queues } from "../src/internal/queue/queuesService.ts"
 import * as TestStores from "./TestStores.ts"
 
 type Request = (...request: ReadonlyArray<never>) => Effect.Effect<unknown, unknown>
@@ -35,7 +35,7 @@ const loseAnswer = <Client extends object>(
   return { ...client, [tag]: faulty }
 }
 
-const ann = Letters.address("User", "ann")
+const ann = Fixtures.address("User", "ann")
 
 /** The mailboxes, the stores of this process, and those of one whose request `tag` loses its answer. */
 const start = Effect.gen(function*() {
@@ -46,7 +46,7 @@ const start = Effect.gen(function*() {
     context,
     mailboxes,
     messages,
-    letters: yield* Letters.make,
+    letters: yield* Fixtures.make,
     waiting: Effect.andThen(
       messages.resetShards([ann.shardId]),
       Effect.map(messages.unprocessedMessages([ann.shardId]), (found) => found.map(({ envelope }) => envelope._tag))
@@ -106,7 +106,7 @@ describe.each(Object.entries(deletions))("a request that is deleted %s", (_, rem
 it.effect("a workflow that was forgotten does not run again because an answer was lost", () =>
   Effect.gen(function*() {
     const { letters, mailboxes, unlucky, waiting } = yield* start
-    const order = Letters.address("Workflow/Order", "ann")
+    const order = Fixtures.address("Workflow/Order", "ann")
     const message = letters.plain(order)
     const ended = letters.exit(message.envelope.requestId)
     // The first runner of the cluster lets it remember what was deleted.

@@ -7,7 +7,7 @@ import { Clock, Context, Effect, Schema } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { ClusterSchema, Entity, EntityAddress, EntityId, EntityType, MessageStorage, Sharding } from "effect/cluster"
 import { Rpc } from "effect/rpc"
-import * as Letters from "../../testing/src/internal/Letters.ts"
+import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
 import * as TestRunners from "./TestRunners.ts"
 import * as TestStores from "./TestStores.ts"
 
@@ -16,8 +16,8 @@ describe("a program outside of the cluster", () => {
     Effect.gen(function*() {
       yield* TestStores.three
       const messages = Context.get(yield* TestStores.outside, MessageStorage.MessageStorage)
-      const letters = yield* Letters.make
-      const send = (key: string) => messages.saveRequest(letters.keyed(Letters.address("User", "ann"), key))
+      const letters = yield* Fixtures.make
+      const send = (key: string) => messages.saveRequest(letters.keyed(Fixtures.address("User", "ann"), key))
       yield* send("first")
       yield* Effect.sleep("1 second")
       const start = yield* Clock.currentTimeMillis

@@ -2,11 +2,11 @@
 import { assert, it } from "@effect/vitest"
 import { Result } from "effect"
 import { Chance } from "../../raft/test/Chance.ts"
-import * as Delivery from "../src/mailboxes/delivery.ts"
-import { Places } from "../src/mailboxes/places.ts"
-import * as Reading from "../src/mailboxes/reading.ts"
-import { initial, type State } from "../src/mailboxes/state.ts"
-import * as Spent from "../src/spent.ts"
+import { IndexSet } from "../src/internal/cluster/service/indexSet.ts"
+import { initial, type MailboxesState } from "../src/internal/cluster/service/mailboxesState.ts"
+import * as ReadHandlers from "../src/internal/cluster/service/readHandlers.ts"
+import * as WriteHandlers from "../src/internal/cluster/service/writeHandlers.ts"
+import * as Deduplication from "../src/internal/deduplication.ts"
 
 const shards = ["default:1", "default:2"]
 
@@ -33,35 +33,35 @@ const noteOf = (chance: Chance, turn: number) => ({
 })
 
 /** What runners get, in order. */
-const lettersOf = (state: State) => {
-  const request = { shards, now: 9, limit: null, addresses: null, claimed: new Places() }
-  return Reading.unread(state, request).letters
+const lettersOf = (state: MailboxesState) => {
+  const request = { shards, now: 9, limit: null, addresses: null, claimed: new IndexSet() }
+  return ReadHandlers.unread(state, request).letters
 }
 
 it.each([1, 2, 3, 4, 5])("with the same answers, and in the same order (%i)", (seed) => {
   const chance = new Chance(seed)
   // Names of what was deleted are kept from the first runner on.
-  let together: State = Spent.refresh(initial, 0, 1000)
+  let together: MailboxesState = Deduplication.refresh(initial, 0, 1000)
   let [apart, index, last, count] = [together, 0, 0, 0]
   for (let turn = 1; turn <= 60; turn++) {
     const requests = Array.from({ length: chance.between(1, 6) }, () => requestOf(chance, turn))
-    const [next, answers] = Delivery.saveAll(together, requests, ++index)
+    const [next, answers] = WriteHandlers.saveAll(together, requests, ++index)
     together = next
     const expected = requests.map((request) => {
-      const saved = Delivery.save(apart, request, ++last)
+      const saved = WriteHandlers.save(apart, request, ++last)
       if (Result.isResult(saved)) return Result.merge(saved)
       apart = saved[0]
       return saved[1]
     })
     assert.deepStrictEqual(answers, expected)
     const note = noteOf(chance, turn)
-    const [one, other] = [Delivery.note(together, note, ++index), Delivery.note(apart, note, ++last)]
+    const [one, other] = [WriteHandlers.note(together, note, ++index), WriteHandlers.note(apart, note, ++last)]
     if (!Result.isResult(one)) together = one[0]
     if (!Result.isResult(other)) apart = other[0]
     if (chance.between(0, 4) === 0) {
       const address = { type: "User", entity: chance.pick(["ann", "bob"]) }
-      together = Delivery.clearAddress(together, address, turn)
-      apart = Delivery.clearAddress(apart, address, turn)
+      together = WriteHandlers.clearAddress(together, address, turn)
+      apart = WriteHandlers.clearAddress(apart, address, turn)
     }
     const letters = lettersOf(together)
     count += letters.length

@@ -5,9 +5,9 @@ import { Clock, Context, Effect, Layer, Random } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { Runner, RunnerAddress, RunnerStorage, ShardId } from "effect/cluster"
 import * as SetClock from "../../raft/test/SetClock.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
-import * as Runners from "../src/mailboxes/runners.ts"
-import { initial } from "../src/mailboxes/state.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
+import { initial } from "../src/internal/cluster/service/mailboxesState.ts"
+import * as RunnerHandlers from "../src/internal/cluster/service/runnerHandlers.ts"
 import * as TestStores from "./TestStores.ts"
 
 const node = Mailboxes.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }).pipe(
@@ -64,12 +64,12 @@ describe("a runner", () => {
 it("a runner keeps the number of its machine, which no other one gets within a day", () => {
   const day = 86_400_000
   const register = (state: typeof initial, address: string, now: number) =>
-    Runners.register(state, { address, text: address, isHealthy: true, millis: 1000 }, now)
+    RunnerHandlers.register(state, { address, text: address, isHealthy: true, millis: 1000 }, now)
   const [one, first] = register(initial, "z", 0)
   const [two, second] = register(one, "a", 0)
   assert.deepStrictEqual([first, second, register(two, "b", day)[1], register(two, "b", day + 1000)[1]], [1, 2, 3, 1])
   assert.strictEqual(register(two, "a", 9 * day)[1], 2)
-  assert.deepStrictEqual(Runners.living(two, 999).map(({ text }) => text), ["z", "a"])
+  assert.deepStrictEqual(RunnerHandlers.living(two, 999).map(({ text }) => text), ["z", "a"])
 
   const full = Array.from({ length: 1023 }, (_, place) => String(place))
     .reduce((state, address) => register(state, address, 0)[0], initial)

@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Random, Schema } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
-import { Queues } from "../src/queues/Queues.ts"
+import { Queues } from "../src/internal/queue/queuesService.ts"
 import * as TestStores from "./TestStores.ts"
 
 const makeMails = PersistedQueue.make({ name: "mails", schema: Schema.String, maxAttempts: 1 })

@@ -10,7 +10,7 @@ import { ClusterCron, ClusterWorkflowEngine, RunnerHealth, Runners, Sharding, Sh
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import * as Stores from "../src/index.ts"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 
 const Approval = DurableDeferred.make("Approval", { success: Schema.String })
 const Holiday = Workflow.make("Holiday", {

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Layer, Schema, Stream } from "effect"
 import { Replicated } from "effect-raft"
 import { Activity, DurableClock, DurableDeferred, Workflow } from "effect/workflow"
-import { Mailboxes } from "../src/mailboxes/Mailboxes.ts"
+import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 import * as TestRunner from "./TestRunner.ts"
 
 const done: Array<string> = []

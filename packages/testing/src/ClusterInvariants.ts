@@ -8,10 +8,10 @@
  */
 import type { Input, Membership, Message, Output, State } from "effect-raft/engine"
 import { Log, LogPosition } from "effect-raft/engine"
-import { type Entry, isSame as same, type Stored, withheld } from "./internal/cluster/disk.ts"
+import { type Entry, isSame as same, type Stored, withheld } from "./internal/engineCluster/disk.ts"
+import { hold } from "./internal/invariants/assertInvariant.ts"
 import type { History } from "./internal/invariants/clusterHistory.ts"
 import * as MembershipInvariants from "./internal/invariants/membershipInvariants.ts"
-import { hold } from "./internal/invariants/sentence.ts"
 import * as SnapshotInvariants from "./internal/invariants/snapshotInvariants.ts"
 
 export { copy, type History, make } from "./internal/invariants/clusterHistory.ts"

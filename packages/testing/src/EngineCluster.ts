@@ -14,9 +14,9 @@ export {
   make,
   nodeOf,
   type Reduce
-} from "./internal/cluster/cluster.ts"
-export type { Birth, Flight, Node } from "./internal/cluster/engineNode.ts"
-export { add, crash, damage, restart, tear, wipe } from "./internal/cluster/lives.ts"
+} from "./internal/engineCluster/cluster.ts"
+export type { Birth, Flight, Node } from "./internal/engineCluster/engineNode.ts"
+export { add, crash, damage, restart, tear, wipe } from "./internal/engineCluster/nodeLifecycle.ts"
 export {
   applied,
   block,
@@ -29,4 +29,4 @@ export {
   taken,
   timer,
   untaken
-} from "./internal/cluster/steps.ts"
+} from "./internal/engineCluster/steps.ts"

@@ -17,7 +17,7 @@ import * as Exit from "effect/Exit"
 import * as Schema from "effect/Schema"
 import type { Operation, Outcome } from "./Operation.ts"
 
-export { draw as picture } from "./internal/Picture.ts"
+export { draw as picture } from "./internal/linearizability/timeline.ts"
 
 /**
  * @category models

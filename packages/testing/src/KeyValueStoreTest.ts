@@ -11,7 +11,7 @@
  * @since 0.1.0
  */
 import { assert, describe, it } from "@effect/vitest"
-import * as Text from "effect-raft/Text"
+import * as Text from "effect-raft/shared/Text"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import { KeyValueStore, prefix } from "effect/persistence/KeyValueStore"

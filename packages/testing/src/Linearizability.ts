@@ -8,8 +8,8 @@
  *
  * @since 0.1.0
  */
-import * as Picture from "./internal/Picture.ts"
-import { type Found, search } from "./internal/Search.ts"
+import { type Found, search } from "./internal/linearizability/search.ts"
+import * as Timeline from "./internal/linearizability/timeline.ts"
 import type { Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 
@@ -100,6 +100,6 @@ const evidence = <State, Action, Result>(
     .sort((left, right) => (left.returned ?? end) - (right.returned ?? end))
     .slice(-Math.max(0, maxPictured - 1))
   const marked = new Set([stuck])
-  const picture = Picture.draw([...recent, stuck], { label, marked })
+  const picture = Timeline.draw([...recent, stuck], { label, marked })
   return { _tag: "NotLinearizable", key, prefix, stuck, open, states, picture }
 }

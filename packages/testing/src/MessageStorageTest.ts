@@ -14,9 +14,9 @@ import { describe, it } from "@effect/vitest"
 import type { MessageStorage } from "effect/cluster/MessageStorage"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
-import { deliveryCases } from "./internal/MessageDelivery.ts"
-import { removalCases } from "./internal/MessageRemoval.ts"
-import { replyCases } from "./internal/MessageReplies.ts"
+import { deliveryCases } from "./internal/suites/messageStorage/delivery.ts"
+import { removalCases } from "./internal/suites/messageStorage/removal.ts"
+import { replyCases } from "./internal/suites/messageStorage/replies.ts"
 import * as RunningClock from "./RunningClock.ts"
 
 /** A promise, and the effect that dies if the storage breaks it. */

@@ -12,10 +12,10 @@
  * @since 0.1.0
  */
 import * as EngineCluster from "./EngineCluster.ts"
-import * as Healing from "./internal/cluster/healing.ts"
-import * as Canonical from "./internal/model/Canonical.ts"
-import * as Moves from "./internal/model/Moves.ts"
-import * as Naming from "./internal/model/Naming.ts"
+import * as Healing from "./internal/engineCluster/healing.ts"
+import * as StateHash from "./internal/modelCheck/stateHash.ts"
+import * as Symmetry from "./internal/modelCheck/symmetry.ts"
+import * as Transitions from "./internal/modelCheck/transitions.ts"
 import * as Script from "./Script.ts"
 
 /**
@@ -24,7 +24,7 @@ import * as Script from "./Script.ts"
  * @category models
  * @since 0.1.0
  */
-export interface Configuration extends Partial<Omit<Moves.Limits, "allowance">> {
+export interface Configuration extends Partial<Omit<Transitions.Limits, "allowance">> {
   readonly name: string
   /** A short description. */
   readonly about: string
@@ -33,7 +33,7 @@ export interface Configuration extends Partial<Omit<Moves.Limits, "allowance">> 
    */
   readonly setup: ReadonlyArray<string>
   /** How often each event may happen before a state is reached. The default is 0. */
-  readonly allowance: Partial<Moves.Allowance>
+  readonly allowance: Partial<Transitions.Allowance>
 }
 
 /**
@@ -104,12 +104,12 @@ interface Ways {
 
 /** A state whose moves have not been tried yet. */
 interface Open {
-  readonly world: Moves.World
+  readonly world: Transitions.World
   readonly place: number
 }
 
 interface Search {
-  readonly limits: Moves.Limits
+  readonly limits: Transitions.Limits
   readonly fixed: ReadonlySet<string>
   readonly bound: Bound
   readonly known: Set<number>
@@ -129,7 +129,7 @@ interface Fault {
   readonly move: number | undefined
 }
 
-const never: Moves.Allowance = {
+const never: Transitions.Allowance = {
   timeouts: 0,
   heartbeats: 0,
   losses: 0,
@@ -152,7 +152,7 @@ const limitsOf = (
     readers = "leaders",
     wishes = []
   }: Configuration
-): Moves.Limits => ({
+): Transitions.Limits => ({
   allowance: { ...never, ...allowance },
   isOrdered,
   keepsSpent,
@@ -197,12 +197,12 @@ const named = ({ setup, wishes = [] }: Configuration): ReadonlySet<string> =>
 /** Records a state. Returns its place if it is new. */
 const find = (
   { fixed, known, limits, ways }: Search,
-  world: Moves.World,
+  world: Transitions.World,
   from: number,
   move: number
 ): number | undefined => {
-  const flights = Moves.openFlights(world)
-  const number = Canonical.numberOf(Naming.make(world.cluster, fixed, flights), world.left, flights, limits.isOrdered)
+  const flights = Transitions.openFlights(world)
+  const number = StateHash.numberOf(Symmetry.make(world.cluster, fixed, flights), world.left, flights, limits.isOrdered)
   if (known.has(number)) return undefined
   known.add(number)
   ways.parents.push(from)
@@ -225,8 +225,8 @@ const recover = (search: Search, { world }: Open): unknown => {
 /** Tries all moves of a state. Adds new states to `next`. */
 const expand = (search: Search, open: Open, next: Array<Open>): Fault | undefined => {
   const { bound: { recoverFrom = 100, states }, limits } = search
-  const moves = Moves.movesOf(limits, open.world)
-  const isEnd = moves.length === 0 && !Moves.isBeyond(limits, open.world)
+  const moves = Transitions.movesOf(limits, open.world)
+  const isEnd = moves.length === 0 && !Transitions.isBeyond(limits, open.world)
   if (recoverFrom > 0 && (isEnd || open.place % recoverFrom === 0)) {
     const cause = recover(search, open)
     const fault = cause === undefined ? undefined : { sentence: messageOf(cause), from: open.place, move: undefined }
@@ -237,7 +237,7 @@ const expand = (search: Search, open: Open, next: Array<Open>): Fault | undefine
     search.steps++
     let world
     try {
-      world = Moves.after(limits, open.world, move)
+      world = Transitions.after(limits, open.world, move)
     } catch (cause) {
       return { sentence: messageOf(cause), from: open.place, move: place }
     }
@@ -259,12 +259,12 @@ const narrate = (search: Search, configuration: Configuration, fault: Fault): Co
   const { reduce } = search.bound
   const way = [...wayTo(search.ways, fault.from), ...fault.move === undefined ? [] : [fault.move]]
   const lines = [...linesOf(configuration)]
-  let world = Moves.begin(observed(setUp(configuration, reduce)), search.limits)
+  let world = Transitions.begin(observed(setUp(configuration, reduce)), search.limits)
   for (const [step, place] of way.entries()) {
-    const move = Moves.movesOf(search.limits, world)[place]
+    const move = Transitions.movesOf(search.limits, world)[place]
     if (move === undefined) throw new Error("the way to a state is not the same twice")
-    lines.push(...Moves.tell(world, move))
-    if (step < way.length - 1 || fault.move === undefined) world = Moves.after(search.limits, world, move)
+    lines.push(...Transitions.tell(world, move))
+    if (step < way.length - 1 || fault.move === undefined) world = Transitions.after(search.limits, world, move)
   }
   if (fault.move === undefined) lines.push("recover")
   const script = Script.run(`# ${configuration.name}: ${fault.sentence}\n${scriptOf(lines)}`, reduce)
@@ -301,7 +301,7 @@ export const check = (configuration: Configuration, bound: Bound): Report => {
     recoveries: 0,
     unrecovered: undefined
   }
-  const first = Moves.begin(observed(beginning), limits)
+  const first = Transitions.begin(observed(beginning), limits)
   find(search, first, 0, 0)
   const { fault, isExhausted } = look(search, { world: first, place: 0 })
   const counterexample = fault === undefined ? undefined : narrate(search, configuration, fault)

@@ -9,14 +9,14 @@
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Struct from "effect/Struct"
-import { aWhile, type Disks, type Fault, type Hands, oneOf } from "./internal/faults/Fault.ts"
-import { proxy, sleep, wrongClock } from "./internal/faults/OutsideFaults.ts"
-import { until } from "./internal/Waiting.ts"
+import { proxy, sleep, wrongClock } from "./internal/testCluster/clientFaults.ts"
+import { aWhile, type Disks, type Fault, type Hands, oneOf } from "./internal/testCluster/fault.ts"
+import { until } from "./internal/testCluster/waitUntil.ts"
 import type { Simulation } from "./Simulation.ts"
 
-export type { Disks, Fault, Hands } from "./internal/faults/Fault.ts"
-export { crowd, proxy, restoration, sleep, upgrade, wrongClock } from "./internal/faults/OutsideFaults.ts"
-export type { ProxyFaults } from "./internal/Web.ts"
+export { crowd, proxy, restoration, sleep, upgrade, wrongClock } from "./internal/testCluster/clientFaults.ts"
+export type { Disks, Fault, Hands } from "./internal/testCluster/fault.ts"
+export type { ProxyFaults } from "./internal/testCluster/simulatedHttp.ts"
 
 /** Chooses the leader half of the time, and otherwise any node. */
 const victim = Effect.fnUntraced(function*(hands: Hands) {

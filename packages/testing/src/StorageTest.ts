@@ -11,18 +11,18 @@
  * @since 0.1.0
  */
 import { describe } from "@effect/vitest"
-import { alarmCases } from "./internal/StorageAlarms.ts"
-import { currentCases, meanwhileCases, readingCases } from "./internal/StorageCurrentSnapshot.ts"
-import * as Damage from "./internal/StorageDamage.ts"
-import { deathCases } from "./internal/StorageDying.ts"
-import type * as Life from "./internal/StorageLife.ts"
-import { boundaryCases, growthCases, identityCases, truncationCases } from "./internal/StorageLogs.ts"
-import { foundCases, lostCases } from "./internal/StorageMemberships.ts"
-import { openCases } from "./internal/StorageOpening.ts"
-import { boundsCases, payloadCases } from "./internal/StorageReading.ts"
-import { chunkCases, endingCases, installCases, refusalCases } from "./internal/StorageReceiving.ts"
-import { growingCases, interruptedCases, stagingCases, takingCases } from "./internal/StorageSnapshots.ts"
-import { hardStateCases, orderCases } from "./internal/StorageWriting.ts"
+import { alarmCases } from "./internal/suites/storage/alarms.ts"
+import * as Damage from "./internal/suites/storage/corruption.ts"
+import { deathCases } from "./internal/suites/storage/crashes.ts"
+import { currentCases, meanwhileCases, readingCases } from "./internal/suites/storage/currentSnapshot.ts"
+import type * as Life from "./internal/suites/storage/fixtures.ts"
+import { chunkCases, endingCases, installCases, refusalCases } from "./internal/suites/storage/installSnapshot.ts"
+import { boundaryCases, growthCases, identityCases, truncationCases } from "./internal/suites/storage/log.ts"
+import { foundCases, lostCases } from "./internal/suites/storage/memberships.ts"
+import { openCases } from "./internal/suites/storage/open.ts"
+import { boundsCases, payloadCases } from "./internal/suites/storage/reads.ts"
+import { growingCases, interruptedCases, stagingCases, takingCases } from "./internal/suites/storage/takeSnapshot.ts"
+import { hardStateCases, orderCases } from "./internal/suites/storage/writes.ts"
 
 /**
  * Makes a new, empty disk and returns a layer that opens it. The suite builds the layer many times, sometimes twice at

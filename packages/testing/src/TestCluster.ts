@@ -34,20 +34,25 @@ import * as Fiber from "effect/Fiber"
 import * as Random from "effect/Random"
 import * as References from "effect/References"
 import * as History from "./History.ts"
-import { Arena, type Ground, type Traits } from "./internal/Arena.ts"
-import * as Outside from "./internal/Outside.ts"
-import * as Recovery from "./internal/Recovery.ts"
-import type { Release } from "./internal/Releases.ts"
-import * as Rollback from "./internal/Rollback.ts"
-import * as Web from "./internal/Web.ts"
+import type { Release } from "./internal/testCluster/nodeVersions.ts"
+import * as RecoveryCheck from "./internal/testCluster/recoveryCheck.ts"
+import * as RemoteClients from "./internal/testCluster/remoteClients.ts"
+import * as RestoreCheck from "./internal/testCluster/restoreCheck.ts"
+import { type Ground, SimulatedCluster, type Traits } from "./internal/testCluster/simulatedCluster.ts"
+import * as SimulatedHttp from "./internal/testCluster/simulatedHttp.ts"
 import * as Linearizability from "./Linearizability.ts"
 import type { Model } from "./Model.ts"
 import * as Nemesis from "./Nemesis.ts"
 import type { Operation } from "./Operation.ts"
 import * as Simulation from "./Simulation.ts"
 
-export type { Release } from "./internal/Releases.ts"
-export { scenario, type ScenarioCluster, type ScenarioNode, type ScenarioOptions } from "./internal/Scenario.ts"
+export type { Release } from "./internal/testCluster/nodeVersions.ts"
+export {
+  scenario,
+  type ScenarioCluster,
+  type ScenarioNode,
+  type ScenarioOptions
+} from "./internal/testCluster/scenario.ts"
 
 /**
  * The service that is tested, and what its clients do.
@@ -104,7 +109,7 @@ export interface Options {
    */
   readonly ground?: (
     id: string,
-    arena: Pick<Arena<unknown>, "network" | "latency">
+    arena: Pick<SimulatedCluster<unknown>, "network" | "latency">
   ) => Effect.Effect<Ground>
 }
 
@@ -140,7 +145,7 @@ interface Outcome<Action, Result> {
   readonly unsafe: string | undefined
   readonly stuck: string | undefined
   readonly operations: ReadonlyArray<Operation<Action, Result>>
-  readonly restorations: ReadonlyArray<Rollback.Restoration>
+  readonly restorations: ReadonlyArray<RestoreCheck.Restoration>
   readonly faults: Readonly<Record<string, number>>
 }
 
@@ -157,7 +162,7 @@ const isGone = Symbol("isGone")
  */
 const clientOf = <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result>,
-  arena: Arena<Self>,
+  arena: SimulatedCluster<Self>,
   history: History.Recorder<Action, Result>
 ) => {
   const classify = History.classify<Result, unknown, Result>({
@@ -199,7 +204,7 @@ const drive = <Self, Service, State, Action, Result>(
   Effect.gen(function*() {
     const { clients = 3, config = {}, faults = 10, ground, kinds = Nemesis.all, outside = 0 } = options
     const limits = { ...smallLimits, ...config }
-    const arena = new Arena({
+    const arena = new SimulatedCluster({
       releases: [...subject.releases ?? [], { layer: subject.layer }],
       key: subject.service,
       ids,
@@ -227,7 +232,7 @@ const drive = <Self, Service, State, Action, Result>(
     const names = Array.from({ length: clients }, (_, place) => `client ${place + 1}`)
     const working = yield* Effect.forEach(names, (name) => Effect.forkChild(Effect.forever(once(name))))
     if (pages > 0) yield* arena.web.open
-    const strangers = yield* Outside.start(arena, subject.service, { tcp: outside, http: pages, operators }, once)
+    const strangers = yield* RemoteClients.start(arena, subject.service, { tcp: outside, http: pages, operators }, once)
     const others = yield* Nemesis.selection(meanwhile)
     const storm = Effect.andThen(Effect.flatMap(Random.nextIntBetween(1, 500), Effect.sleep), strike(others))
     const storming = yield* Effect.forkChild(others.length === 0 ? Effect.void : Effect.forever(storm))
@@ -243,7 +248,7 @@ const drive = <Self, Service, State, Action, Result>(
     yield* Effect.forEach(arena.ids, arena.start)
     const answers = once("last client")
     const stuck = found.fault === undefined
-      ? (yield* Recovery.recover(arena, answers)) ?? (yield* Recovery.upgrade(arena, answers))
+      ? (yield* RecoveryCheck.recover(arena, answers)) ?? (yield* RecoveryCheck.upgrade(arena, answers))
         ?? (yield* strangers.finish)
       : undefined
     const unsafe = found.fault ?? (yield* arena.inspect())
@@ -267,7 +272,7 @@ const judge = <State, Action, Result>(
   if (unsafe !== undefined) return { verdict: "unsafe", why: unsafe }
   const found = restorations.length === 0
     ? Linearizability.check(operations, model)
-    : Rollback.check(operations, model, restorations)
+    : RestoreCheck.check(operations, model, restorations)
   if (found._tag === "NotLinearizable") return { verdict: "not linearizable", why: found.picture }
   if (stuck !== undefined) return { verdict: "stuck", why: stuck }
   return found._tag === "Undecided"
@@ -328,7 +333,7 @@ export const runPromise = async <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result>,
   { meanwhile = Nemesis.allOutside, operators = 1, pages = 2, ...options }: PageOptions
 ): Promise<Report<Action, Result>> => {
-  const ran = await Web.during(() =>
+  const ran = await SimulatedHttp.during(() =>
     Simulation.runPromise(
       drive(subject, options, founders(options), { meanwhile, operators, pages }),
       limitsOf(options)

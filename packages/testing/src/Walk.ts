@@ -7,9 +7,9 @@
  */
 import { Engine, Membership, type Output, Settings } from "effect-raft/engine"
 import * as EngineCluster from "./EngineCluster.ts"
-import * as Healing from "./internal/cluster/healing.ts"
-import * as Requests from "./internal/cluster/requests.ts"
-import * as WalkOperator from "./internal/cluster/walkOperator.ts"
+import * as Healing from "./internal/engineCluster/healing.ts"
+import * as RandomAdminRequests from "./internal/engineCluster/randomAdminRequests.ts"
+import * as Requests from "./internal/engineCluster/requests.ts"
 
 export interface Options {
   readonly seed: number
@@ -73,7 +73,7 @@ interface Weather {
   readonly wishes: number
 }
 
-interface Walker extends WalkOperator.Chooser {
+interface Walker extends RandomAdminRequests.Chooser {
   readonly cluster: EngineCluster.Cluster
   readonly members: ReadonlyArray<Membership.Member>
   nodes: ReadonlyArray<EngineCluster.Node>
@@ -85,10 +85,10 @@ interface Walker extends WalkOperator.Chooser {
   restored: number
 }
 
-const { chance, oneOf } = WalkOperator
+const { chance, oneOf } = RandomAdminRequests
 
 /** On most walks, nodes take snapshots after a few entries and send them in chunks of a few bytes. */
-const settingsOf = (walker: WalkOperator.Chooser): Settings.Settings => {
+const settingsOf = (walker: RandomAdminRequests.Chooser): Settings.Settings => {
   const bytes = chance(walker, 3) === 0 ? { maxBytesInFlight: 10 + chance(walker, 30), maxBytesOutstanding: 100 } : {}
   const common = { ...settings, ...bytes, commitDelay: chance(walker, 2) * chance(walker, 60) }
   if (chance(walker, 5) === 0) return common
@@ -224,7 +224,7 @@ const wantSnapshot = (walker: Walker): void => {
 const happen = (walker: Walker): void => {
   const { cluster, weather: { changes, deaths, wishes } } = walker
   if (wishes > 0 && chance(walker, 200) < wishes) {
-    return WalkOperator.wish(walker, walker.cluster, walker.nodes, walker.members)
+    return RandomAdminRequests.wish(walker, walker.cluster, walker.nodes, walker.members)
   }
   if (chance(walker, 60) === 0) return wantSnapshot(walker)
   if (chance(walker, 20) === 0 && mayWipe(walker)) return loseDisk(walker)
@@ -246,7 +246,11 @@ const happen = (walker: Walker): void => {
 }
 
 /** Chooses the members. Some have priorities, and one may be a witness or have priority 0. */
-const membersOf = (walker: WalkOperator.Chooser, count: number, founders: number): ReadonlyArray<Membership.Member> => {
+const membersOf = (
+  walker: RandomAdminRequests.Chooser,
+  count: number,
+  founders: number
+): ReadonlyArray<Membership.Member> => {
   const isRanked = chance(walker, 3) === 0
   const kind = founders < 3 ? 0 : chance(walker, 4)
   const special = chance(walker, founders)

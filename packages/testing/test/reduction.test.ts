@@ -7,15 +7,15 @@
 import * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import * as Script from "@effect-raft/testing/Script"
 import { assert, describe, it } from "@effect/vitest"
-import * as Canonical from "../src/internal/model/Canonical.ts"
-import * as Moves from "../src/internal/model/Moves.ts"
-import * as Naming from "../src/internal/model/Naming.ts"
+import * as StateHash from "../src/internal/modelCheck/stateHash.ts"
+import * as Symmetry from "../src/internal/modelCheck/symmetry.ts"
+import * as Transitions from "../src/internal/modelCheck/transitions.ts"
 
 interface Small {
   readonly setup: ReadonlyArray<string>
-  readonly allowance: Partial<Moves.Allowance>
+  readonly allowance: Partial<Transitions.Allowance>
   readonly wishes?: ReadonlyArray<string>
-  readonly readers?: Moves.Limits["readers"]
+  readonly readers?: Transitions.Limits["readers"]
 }
 
 const reign = ["node n1 n2 n3", "timeout n1", "deliver"]
@@ -68,7 +68,7 @@ const models: Readonly<Record<string, Small>> = {
   }
 }
 
-const limitsOf = ({ allowance, readers = "leaders", wishes = [] }: Small): Moves.Limits => {
+const limitsOf = ({ allowance, readers = "leaders", wishes = [] }: Small): Transitions.Limits => {
   const none = { timeouts: 0, heartbeats: 0, losses: 0, repetitions: 0, proposals: 0, reads: 0 }
   const others = { maxTerm: 9, maxFlights: 99, isOrdered: true, keepsSpent: false }
   return {
@@ -79,16 +79,16 @@ const limitsOf = ({ allowance, readers = "leaders", wishes = [] }: Small): Moves
   }
 }
 
-const numberOf = (world: Moves.World, fixed: ReadonlySet<string>): number => {
-  const flights = Moves.openFlights(world)
-  return Canonical.numberOf(Naming.make(world.cluster, fixed, flights), world.left, flights, true)
+const numberOf = (world: Transitions.World, fixed: ReadonlySet<string>): number => {
+  const flights = Transitions.openFlights(world)
+  return StateHash.numberOf(Symmetry.make(world.cluster, fixed, flights), world.left, flights, true)
 }
 
 /**
  * What is visible of a state, without names of nodes. It is written independently of the checker, so that both do not
  * miss the same.
  */
-const sketchOf = ({ cluster: { flights, history, nodes }, left, spent }: Moves.World): string => {
+const sketchOf = ({ cluster: { flights, history, nodes }, left, spent }: Transitions.World): string => {
   const seen = [...nodes.values()].map(({ disk, held, id, isUp, state, stored }) => {
     const { entries, hardState } = stored
     const kept = [hardState.term, hardState.votedFor === id, entries.map(({ term }) => term), stored.snapshot?.index]
@@ -118,13 +118,13 @@ const sketchOf = ({ cluster: { flights, history, nodes }, left, spent }: Moves.W
 const idle = ["seed", "tidings", "freshAt", "refused"]
 
 /** All parts of a state. */
-const textOf = (world: Moves.World): string => {
+const textOf = (world: Transitions.World): string => {
   const { cluster: { history, nodes, now }, left } = world
   const { accepted, committed, committedIn, outcomes, reads } = history
   const held = [...nodes.values()].map(({ contents, disk, held, isUp, state, stored }) =>
     isUp ? [stored, state, disk.waiting, held, contents.length] : [stored]
   )
-  const flights = Moves.openFlights(world).map(({ message, to }) => [to, message])
+  const flights = Transitions.openFlights(world).map(({ message, to }) => [to, message])
   const told = [committed, committedIn, [...outcomes], [...reads], [...accepted]]
   return JSON.stringify(
     [held, flights, left, now, told],
@@ -133,17 +133,20 @@ const textOf = (world: Moves.World): string => {
 }
 
 /** All reachable states. States with the same name count as one. */
-const search = (model: Small, nameOf: (world: Moves.World) => string | number): ReadonlyArray<Moves.World> => {
+const search = (
+  model: Small,
+  nameOf: (world: Transitions.World) => string | number
+): ReadonlyArray<Transitions.World> => {
   const limits = limitsOf(model)
   const lines = ["settings electionTimeout=1 heartbeatInterval=0.5", ...model.setup].map((line) => `> ${line}`)
   const { cluster, text } = Script.play(lines.join("\n"))
   assert.notMatch(text, /^✗/m)
-  const first = Moves.begin(EngineCluster.copy(cluster, undefined, () => {}), limits)
+  const first = Transitions.begin(EngineCluster.copy(cluster, undefined, () => {}), limits)
   const known = new Set([nameOf(first)])
   const found = [first]
   for (const world of found) {
-    for (const move of Moves.movesOf(limits, world)) {
-      const after = Moves.after(limits, world, move)
+    for (const move of Transitions.movesOf(limits, world)) {
+      const after = Transitions.after(limits, world, move)
       const name = nameOf(after)
       if (known.has(name)) continue
       known.add(name)
@@ -160,7 +163,7 @@ describe("the search of a model", () => {
       const all = search(model, textOf)
       const few = search(model, (world) => numberOf(world, fixed))
 
-      const sketches = (worlds: ReadonlyArray<Moves.World>) => [...new Set(worlds.map(sketchOf))].sort()
+      const sketches = (worlds: ReadonlyArray<Transitions.World>) => [...new Set(worlds.map(sketchOf))].sort()
       assert.deepStrictEqual(sketches(few), sketches(all))
       assert.isBelow(few.length, all.length)
     })

@@ -113,7 +113,7 @@ const passes = (before: Services, after: Services, options?: ReleaseTest.Options
 
 describe("the guide's table of changes", () => {
   it("has these rows", () => {
-    const page = readFileSync(new URL("../../../docs/guide/releases.md", import.meta.url), "utf8")
+    const page = readFileSync(new URL("../../../docs/guide/upgrading-services.md", import.meta.url), "utf8")
     const [, table = ""] = /^\| you want .*\n\| --- .*\n((?:\| .*\n)+)/m.exec(page) ?? []
     assert.deepStrictEqual([...table.matchAll(/^\| (.*?) \|/gm)].map(([, name]) => name), Object.keys(rows))
   })

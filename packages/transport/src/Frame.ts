@@ -15,7 +15,7 @@
  *
  * @since 0.1.0
  */
-import * as Checksum from "effect-raft/Checksum"
+import * as Checksum from "effect-raft/shared/Checksum"
 import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
 import { u32At } from "./internal/wire/byteReader.ts"

@@ -22,10 +22,10 @@ import type { Buffer } from "node:buffer"
 import { headerBytes, Kind, seal } from "./Frame.ts"
 import { type ByteReader, decodeWith } from "./internal/wire/byteReader.ts"
 import { ByteWriter, maxNameBytes, nameSize, textSize } from "./internal/wire/byteWriter.ts"
-import { type Refusal, refuse } from "./internal/wire/refusal.ts"
+import { type Refusal, refuse } from "./internal/wire/rejection.ts"
 import { content, type WireError } from "./internal/wire/wireError.ts"
 
-export { decodeRefusal, encodeRefusal, Refusal, refusalCodes, refuse } from "./internal/wire/refusal.ts"
+export { decodeRefusal, encodeRefusal, Refusal, refusalCodes, refuse } from "./internal/wire/rejection.ts"
 
 /**
  * A range of protocols: the formats of all frames after the handshake.

@@ -11,7 +11,7 @@ import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import { Buffer } from "node:buffer"
 import { protocols } from "./Handshake.ts"
-import type * as Credentials from "./internal/credentials.ts"
+import type * as Credentials from "./internal/tls/credentials.ts"
 
 /**
  * All times are milliseconds. `defaults` has the value of each option that is not given.

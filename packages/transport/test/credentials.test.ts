@@ -2,8 +2,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Redacted, Result } from "effect"
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto"
-import * as Credentials from "../src/internal/credentials.ts"
-import { certificatesIn, keyIn } from "../src/internal/pem.ts"
+import * as Credentials from "../src/internal/tls/credentials.ts"
+import { certificatesIn, keyIn } from "../src/internal/tls/pem.ts"
 import { Authority } from "./Certificates.ts"
 
 const authority = new Authority("test")

@@ -6,7 +6,7 @@ import { TestClock } from "effect/testing"
 import dns from "node:dns"
 import { isIP } from "node:net"
 import { setTimeout } from "node:timers/promises"
-import { beginsWithTls } from "../src/internal/connections/ending.ts"
+import { beginsWithTls } from "../src/internal/connections/closeReason.ts"
 import { freePort } from "./freePort.ts"
 import { alone } from "./loneNode.ts"
 

@@ -3,7 +3,7 @@ import * as TcpOptions from "@effect-raft/transport/TcpOptions"
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect, Exit, Layer, Logger, Redacted } from "effect"
-import * as Configuration from "../src/internal/configuration.ts"
+import * as EnvConfig from "../src/internal/envConfig.ts"
 
 const secret = Redacted.make("known to all the nodes")
 
@@ -67,7 +67,7 @@ describe("the environment", () => {
         tls_key: "m.key",
         tls_authority: "ca.pem",
         tls_isMutual: "no"
-      })(Configuration.options)
+      })(EnvConfig.options)
       const expected: Required<TcpOptions.TcpOptions> = {
         listen: "0.0.0.0:7000",
         secret: Redacted.make("the first secret"),
@@ -91,11 +91,11 @@ describe("the environment", () => {
 
   it.effect("leaves the defaults where it says nothing", () =>
     Effect.gen(function*() {
-      assert.deepStrictEqual(yield* withEnvironment({})(Configuration.options), {
+      assert.deepStrictEqual(yield* withEnvironment({})(EnvConfig.options), {
         ...TcpOptions.defaults,
         clientSecret: undefined
       })
-      const { tls } = yield* withEnvironment({ tls_key: "m.key" })(Configuration.options)
+      const { tls } = yield* withEnvironment({ tls_key: "m.key" })(EnvConfig.options)
       assert.deepStrictEqual(tls, { certificate: "", key: "m.key", authority: "", isMutual: true })
     }))
 
@@ -159,7 +159,7 @@ describe("the environment", () => {
         clientSecret: "'single quotes"
       }
       const read = (env: Record<string, string>) =>
-        Effect.provide(withEnvironment(env)(Configuration.options), Logger.layer([logger]))
+        Effect.provide(withEnvironment(env)(EnvConfig.options), Logger.layer([logger]))
       yield* read({ secret: "nothing 'around' it" })
       assert.lengthOf(lines, 0)
       const { otherSecret } = yield* read(secrets)

@@ -1,7 +1,7 @@
 /** Which connections a node keeps, without any network. */
 import type { Hello } from "@effect-raft/transport/Handshake"
 import { assert, describe, it } from "@effect/vitest"
-import { clientName, Connections } from "../src/internal/connections/connections.ts"
+import { clientName, Connections } from "../src/internal/connections/connectionPool.ts"
 import type { Conversation } from "../src/internal/connections/conversation.ts"
 import { conversationWith } from "./conversations.ts"
 import { someHello } from "./RawPeer.ts"

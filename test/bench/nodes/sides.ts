@@ -7,9 +7,9 @@
  */
 import { Console, Context, Effect, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, Replicated } from "effect-raft"
-import { readRequest, write } from "../../../packages/raft/src/internal/remote/clientMessages.ts"
-import type { Endpoints } from "../../../packages/raft/src/internal/remote/exchange.ts"
-import * as Client from "../../../packages/raft/src/internal/remote/remoteClient.ts"
+import type { Endpoints } from "../../../packages/raft/src/internal/remote/client/failover.ts"
+import * as Client from "../../../packages/raft/src/internal/remote/client/remoteClient.ts"
+import { readRequest, write } from "../../../packages/raft/src/internal/remote/protocol/clientMessages.ts"
 import * as Registry from "../../../packages/raft/src/internal/service/registry.ts"
 import { Ledger } from "./Ledger.ts"
 

@@ -3,7 +3,7 @@
  * answers, as every client should whose writes can be repeated.
  */
 import { Clock, Effect, Schedule } from "effect"
-import * as Monotonic from "effect-raft/Monotonic"
+import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Figures from "../page/Figures.ts"
 import { windowMillis } from "../page/Sample.ts"
 import type { ClientSecond, Pace } from "../page/Told.ts"

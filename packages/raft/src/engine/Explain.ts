@@ -6,18 +6,18 @@
  */
 import * as Log from "./data/Log.ts"
 import type { Index, LogPosition, NodeId } from "./data/LogPosition.ts"
-import * as Membership from "./data/Membership.ts"
+import * as Membership from "./data/membership/Membership.ts"
 import * as Progress from "./data/Progress.ts"
 import { isLeader, type Leader, type State } from "./data/State.ts"
 import * as Describe from "./Describe.ts"
-import * as Admission from "./rules/Admission.ts"
-import * as FormatGate from "./rules/FormatGate.ts"
-import * as Founding from "./rules/Founding.ts"
-import * as Heartbeat from "./rules/Heartbeat.ts"
-import * as Meeting from "./rules/Meeting.ts"
-import * as Repair from "./rules/Repair.ts"
-import * as Roles from "./rules/Roles.ts"
-import * as Succession from "./rules/Succession.ts"
+import * as Bootstrap from "./rules/cluster/Bootstrap.ts"
+import * as LogFormatUpgrade from "./rules/cluster/LogFormatUpgrade.ts"
+import * as MessageFilter from "./rules/cluster/MessageFilter.ts"
+import * as PeerHandshake from "./rules/cluster/PeerHandshake.ts"
+import * as Heartbeat from "./rules/election/Heartbeat.ts"
+import * as Roles from "./rules/election/Roles.ts"
+import * as Successor from "./rules/election/Successor.ts"
+import * as LogRepair from "./rules/replication/LogRepair.ts"
 
 /** What the leader knows of another member. */
 export interface MemberView {
@@ -81,20 +81,20 @@ const ofIdentity = (state: State): ReadonlyArray<string> => {
   const cluster = identity?.met === undefined
     ? "A cluster exists already"
     : `${identity.met.id} belongs to a cluster already`
-  const outside = Founding.belongsElsewhere(state) && leader === undefined
+  const outside = Bootstrap.belongsElsewhere(state) && leader === undefined
     ? [
       `${cluster}, and the log of ${id} is empty. Add ${id} there: \`addVoter({ id: "${id}", … })\`. If it was a member ` +
       "before, its disk is lost: remove it first, and add it under a new id."
     ]
     : []
-  return [...outside, ...Meeting.objectionsNow(state)]
+  return [...outside, ...PeerHandshake.objectionsNow(state)]
 }
 
 /** Why a leader does not write the newest format yet. */
 const ofFormat = (state: State<Leader>): ReadonlyArray<string> => {
   const { identity, log } = state
   const isOpen = identity === undefined || identity.drawn === 0 || Log.membership(log).format !== undefined
-  const old = isOpen ? [] : FormatGate.cannotReadFormat(state)
+  const old = isOpen ? [] : LogFormatUpgrade.cannotReadFormat(state)
   return old.length === 0
     ? []
     : [`the log keeps the format of older versions until ${old.join(", ")} can read the new one`]
@@ -110,7 +110,7 @@ const removal = ({ id, successors }: State): ReadonlyArray<string> =>
 const withoutLeader = (state: State): ReadonlyArray<string> => {
   const { electionDeadline, id, log, now, role } = state
   const membership = Log.membership(log)
-  if (Founding.belongsElsewhere(state)) return []
+  if (Bootstrap.belongsElsewhere(state)) return []
   const wait = `${id} waits for a leader for another ${Math.max(0, Math.round(electionDeadline - now))} ms`
   if (membership.members.length === 0) return [`${id} belongs to no cluster yet, and waits to be added`]
   if (Roles.isFenced(state)) {
@@ -132,7 +132,7 @@ const withoutLeader = (state: State): ReadonlyArray<string> => {
   }
   if (!Roles.mayStand(state)) return [`${id} is not a voter, so it does not stand for election`, wait]
   if (state.isStalled) return [`the disk of ${id} does not respond, so ${id} does not stand for election`]
-  if (Succession.leavesItToOthers(state)) {
+  if (Successor.leavesItToOthers(state)) {
     const why = state.isBlocked === true ? "its state machine waits for another release" : "it still applies its log"
     return [`${id} lets the others stand for election first, because ${why}`, wait]
   }
@@ -200,7 +200,7 @@ const asLeader = (state: State<Leader>, index: Index): ReadonlyArray<string> => 
  * or whose new disk is now the right one, need no advice.
  */
 const strangers = (state: State): ReadonlyArray<string> =>
-  state.strangers.filter(({ id, incarnation }) => Admission.hasOtherDisk(state, id, incarnation)).map((
+  state.strangers.filter(({ id, incarnation }) => MessageFilter.hasOtherDisk(state, id, incarnation)).map((
     { at, id, incarnation }
   ) =>
     `${id} came with another disk (${incarnation}) ${
@@ -211,7 +211,7 @@ const strangers = (state: State): ReadonlyArray<string> =>
 
 /** Members whose disks have lost entries. */
 const losses = (state: State): ReadonlyArray<string> =>
-  Repair.lossesOfMembers(state).map(({ at, id, index }) => {
+  LogRepair.lossesOfMembers(state).map(({ at, id, index }) => {
     const when = `${ago(state, at)} ms ago`
     return `${id} had acknowledged the entries up to ${index}. It had lost some of them ${when}. Check the disk of ${id}`
   })

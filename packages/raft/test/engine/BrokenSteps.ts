@@ -11,7 +11,7 @@ import {
   type Progress,
   type State
 } from "effect-raft/engine"
-import * as Readiness from "../../src/engine/data/Readiness.ts"
+import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
 import { accepted, flushed, granted, hear, leading, membership, node, standing } from "../Nodes.ts"
 
 export const follower = node({ terms: [1, 1, 1], commit: 1 })
@@ -266,7 +266,7 @@ export const brokenSteps: Readonly<Record<string, ReadonlyArray<Broken>>> = {
   ]],
   "a leader asks a successor to stand only when that one has the whole log, and no work to do before it can lead": [
     [leader, knowing({ match: 0 }), [granting(succeed)]],
-    [leader, knowing({ readiness: Readiness.make(0, "Work") }), [granting(succeed)]],
+    [leader, knowing({ readiness: FollowerStatus.make(0, "Work") }), [granting(succeed)]],
     [follower, follower, [granting(succeed)]]
   ],
   "a changed term or vote is written": [[

@@ -8,7 +8,7 @@
  * `last` includes entries that are still being written. `Durability` knows which ones are durable.
  */
 import type { Index, LogPosition, NodeId, Term } from "./LogPosition.ts"
-import { find, isRecorded, type Membership, none as noMembership } from "./Membership.ts"
+import { find, isRecorded, type Membership, none as noMembership } from "./membership/Membership.ts"
 import * as Sizes from "./Sizes.ts"
 
 /** The entries of one term: from `start` up to the next run, or to the end of the log. */

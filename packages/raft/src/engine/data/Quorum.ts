@@ -6,7 +6,7 @@
  */
 import { membership as membershipOf } from "./Log.ts"
 import type { NodeId } from "./LogPosition.ts"
-import type { Membership } from "./Membership.ts"
+import type { Membership } from "./membership/Membership.ts"
 import * as Progress from "./Progress.ts"
 import type { Leader, State } from "./State.ts"
 

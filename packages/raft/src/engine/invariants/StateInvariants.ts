@@ -1,8 +1,8 @@
 /** What must hold of every state. */
 import * as Log from "../data/Log.ts"
 import { isLeader, type State } from "../data/State.ts"
-import * as Repair from "../rules/Repair.ts"
-import * as Roles from "../rules/Roles.ts"
+import * as Roles from "../rules/election/Roles.ts"
+import * as LogRepair from "../rules/replication/LogRepair.ts"
 
 /** Sentences that must hold, each with the test of it. */
 export type Sentences<Subject> = Readonly<Record<string, (subject: Subject) => boolean>>
@@ -48,7 +48,7 @@ export const ofState: Sentences<State> = {
   "a node without an entry of the current epoch is no candidate": (state) =>
     state.role._tag === "Follower" || !Roles.isFenced(state),
   "a node under repair is no candidate": (state) =>
-    !Repair.isRepairing(state) || (state.role._tag !== "PreCandidate" && state.role._tag !== "Candidate"),
+    !LogRepair.isRepairing(state) || (state.role._tag !== "PreCandidate" && state.role._tag !== "Candidate"),
   "memberships are in the log, in order": ({ log }) =>
     log.memberships.every(({ index }, place) =>
       index > (log.memberships[place - 1]?.index ?? log.boundary.index) && index <= log.last

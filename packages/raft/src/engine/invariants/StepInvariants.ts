@@ -4,14 +4,14 @@ import type { Input } from "../data/Input.ts"
 import * as Log from "../data/Log.ts"
 import * as LogPosition from "../data/LogPosition.ts"
 import { epochOf } from "../data/LogPosition.ts"
-import * as Membership from "../data/Membership.ts"
+import * as Membership from "../data/membership/Membership.ts"
 import type { Output } from "../data/Output.ts"
 import * as Progress from "../data/Progress.ts"
 import * as Quorum from "../data/Quorum.ts"
 import { isLeader, type State, type Waiter } from "../data/State.ts"
-import * as Heartbeat from "../rules/Heartbeat.ts"
-import * as Repair from "../rules/Repair.ts"
-import * as Succession from "../rules/Succession.ts"
+import * as Heartbeat from "../rules/election/Heartbeat.ts"
+import * as Successor from "../rules/election/Successor.ts"
+import * as LogRepair from "../rules/replication/LogRepair.ts"
 import type { Sentences } from "./StateInvariants.ts"
 
 /** One step of the engine. */
@@ -129,7 +129,7 @@ const deserves = ({ before, inputs }: Step, candidate: string): boolean =>
   inputs.some((input) =>
     input._tag === "Receive" && input.message._tag === "RequestVote"
     && input.message.from === candidate &&
-    LogPosition.isUpToDate(input.message.last, Repair.requiredOfCandidates(before))
+    LogPosition.isUpToDate(input.message.last, LogRepair.requiredOfCandidates(before))
   )
 
 export const ofStep: Sentences<Step> = {
@@ -233,7 +233,7 @@ export const ofStep: Sentences<Step> = {
       ({ message, to }) => message._tag !== "VoteReply" || !message.granted || deserves(step, to)
     ),
   "a node under repair votes for nobody": (step) =>
-    !Repair.isRepairing(step.after) ||
+    !LogRepair.isRepairing(step.after) ||
     all(
       step,
       "Send",
@@ -269,7 +269,7 @@ export const ofStep: Sentences<Step> = {
       // A leader that was removed knows nothing of the others once it has stepped down, in the same step.
       if (!isLeader(after)) return !Membership.isVoter(Log.membership(after.log), after.id)
       const successor = Progress.find(after.role.progress, to)
-      return successor !== undefined && successor.match === after.log.last && !Succession.isBusy(successor)
+      return successor !== undefined && successor.match === after.log.last && !Successor.isBusy(successor)
     })
   },
   "every accepted proposal has one outcome, or waits for it": ({ after, before, outputs }) =>

@@ -6,9 +6,9 @@
  */
 import * as RaftError from "effect-raft/RaftError"
 import * as Schema from "effect/Schema"
-import { Reader, type Writer, written } from "../commands/Bytes.ts"
-import { readStep, writeStep } from "../commands/Format.ts"
-import type { Answer, Row, Step, Value } from "../commands/Statement.ts"
+import { readStep, writeStep } from "../protocol/commandCodec.ts"
+import type { Answer, Row, Step, Value } from "../protocol/statement.ts"
+import { Reader, type Writer, written } from "../protocol/valueCodec.ts"
 
 const { Boolean: Flag, Finite, Int, Literals, String: Text, Struct, TaggedStruct, Union, optional } = Schema
 

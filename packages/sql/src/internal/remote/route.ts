@@ -4,10 +4,10 @@ import * as Effect from "effect/Effect"
 import { HttpIncomingMessage, HttpRouter, HttpServerRequest, HttpServerResponse } from "effect/http"
 import * as Layer from "effect/Layer"
 import { SqlClient } from "effect/sql"
-import type { Access } from "../client/Access.ts"
+import type { Backend } from "../client/backend.ts"
 import { tooLarge } from "../client/errors.ts"
+import { type Allowed, refusalOf } from "./authorization.ts"
 import { answers, mostAnswered, mostAsked, questions } from "./messages.ts"
-import { type Allowed, refusalOf } from "./permission.ts"
 import * as Server from "./server.ts"
 
 export interface Options {
@@ -19,7 +19,7 @@ export interface Options {
 }
 
 /** How the clients of members reach their databases. */
-export const accesses = new WeakMap<object, Access>()
+export const accesses = new WeakMap<object, Backend>()
 
 const refuse = (status: number, text: string) => Effect.succeed(HttpServerResponse.text(text, { status }))
 

@@ -1,14 +1,14 @@
 /** Answers programs outside of the cluster, on a member. */
 import { Busy } from "effect-raft/RaftError"
-import * as Turns from "effect-raft/Turns"
+import * as Turns from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
 import * as RcMap from "effect/RcMap"
 import type { Scope } from "effect/Scope"
-import type { Access, Failure, Transaction, View } from "../client/Access.ts"
-import type { Answer, Outcome, Refusal, Request, Step } from "../commands/Statement.ts"
-import { Lost } from "../engine/Trial.ts"
-import { Conversations } from "./conversations.ts"
+import type { Backend, Failure, Transaction, View } from "../client/backend.ts"
+import { Lost } from "../database/openTransaction.ts"
+import type { Answer, Outcome, Refusal, Request, Step } from "../protocol/statement.ts"
 import type { Question, Told } from "./messages.ts"
+import { TransactionCache } from "./transactionCache.ts"
 
 /** A program that reads at one moment must ask again within this time. So many may do that at once. */
 const views = { idleTimeToLive: "1 minute", capacity: 100 } as const
@@ -44,7 +44,7 @@ export interface Server {
 }
 
 /** Goes on with the transactions of programs. */
-const converser = (access: Access, conversations: Conversations) => {
+const converser = (access: Backend, conversations: TransactionCache) => {
   const next = Effect.fnUntraced(function*(transaction: Transaction, request: Request) {
     const outcome = yield* access.next(transaction, request)
     const saw = transaction.steps.at(-1)?.saw ?? ""
@@ -75,8 +75,8 @@ const converser = (access: Access, conversations: Conversations) => {
   }
 }
 
-export const make = Effect.fnUntraced(function*(access: Access) {
-  const converse = converser(access, new Conversations(yield* Turns.drawTicket, access.forget))
+export const make = Effect.fnUntraced(function*(access: Backend) {
+  const converse = converser(access, new TransactionCache(yield* Turns.drawTicket, access.forget))
   const look = access.view({ consistency: "stale" })
   const kept = yield* RcMap.make<string, View, Failure, Scope>({ lookup: () => look, ...views })
 

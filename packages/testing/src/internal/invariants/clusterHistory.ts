@@ -2,7 +2,7 @@
  * The history of a cluster, as far as the invariants need it.
  */
 import type { LogPosition, Membership, Output, State } from "effect-raft/engine"
-import type { Entry } from "../cluster/disk.ts"
+import type { Entry } from "../engineCluster/disk.ts"
 import * as MembershipInvariants from "./membershipInvariants.ts"
 import * as SnapshotInvariants from "./snapshotInvariants.ts"
 

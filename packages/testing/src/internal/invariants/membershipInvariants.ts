@@ -5,8 +5,8 @@
  * counting is found.
  */
 import { type Input, Log, LogPosition, Membership, type Output, type State } from "effect-raft/engine"
-import * as Disk from "../cluster/disk.ts"
-import { hold } from "./sentence.ts"
+import * as Disk from "../engineCluster/disk.ts"
+import { hold } from "./assertInvariant.ts"
 
 /** A request of an operator, and the node that it was sent to. */
 export type Request = (Input.ChangeMembership | Input.TransferLeadership | Input.ForceMembership) & {

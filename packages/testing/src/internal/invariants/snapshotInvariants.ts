@@ -5,8 +5,8 @@
  * machines are compared with the committed entries. The membership of a snapshot is compared as well.
  */
 import { Log, type LogPosition, Membership, type Message, type Output, type State } from "effect-raft/engine"
-import * as Disk from "../cluster/disk.ts"
-import { hold } from "./sentence.ts"
+import * as Disk from "../engineCluster/disk.ts"
+import { hold } from "./assertInvariant.ts"
 
 /** What later steps are checked against. */
 export interface Snapshots {

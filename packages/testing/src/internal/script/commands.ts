@@ -29,14 +29,14 @@
  * encode the same state in other bytes. `wipe` restarts a node with an empty disk. `damage` and `tear` remove entries
  * from the disk of a node that is down; the node can detect `damage` only.
  */
+import type { Commands } from "./context.ts"
 import { network } from "./network.ts"
 import { nodes } from "./nodes.ts"
 import { requests } from "./requests.ts"
-import { speeds } from "./speeds.ts"
-import type { Commands } from "./stage.ts"
+import { speeds } from "./slowdowns.ts"
 import { time } from "./time.ts"
 
-export type { Stage } from "./stage.ts"
+export type { Stage } from "./context.ts"
 
 /** Every command by its name. */
 export const commands: Commands = { ...nodes, ...speeds, ...time, ...network, ...requests }

@@ -1,7 +1,7 @@
 /** Commands of a script for messages and links. */
 import * as EngineCluster from "../../EngineCluster.ts"
+import type { Command, Commands, Stage } from "./context.ts"
 import * as Notation from "./notation.ts"
-import type { Command, Commands, Stage } from "./stage.ts"
 
 /** How many rounds of messages, or timers, may follow one command. */
 export const maxRounds = 2000

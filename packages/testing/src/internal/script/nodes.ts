@@ -1,9 +1,9 @@
 /** Commands of a script for nodes, their disks and their state machines. */
 import { type LogPosition, type Membership, Settings } from "effect-raft/engine"
 import * as EngineCluster from "../../EngineCluster.ts"
-import * as Introductions from "../cluster/introductions.ts"
+import * as Handshakes from "../engineCluster/handshakes.ts"
+import { type Command, type Commands, liveNode, nodeNamed, type Stage } from "./context.ts"
 import * as Notation from "./notation.ts"
-import { type Command, type Commands, liveNode, nodeNamed, type Stage } from "./stage.ts"
 
 /** Adds nodes that found a cluster together. With `joins` they belong to no cluster yet. */
 const node: Command = (stage, { options, words }) => {
@@ -69,7 +69,7 @@ export const nodes: Commands = {
     cluster.disks = 0
   },
   origins: ({ cluster }) => {
-    cluster.introductions = Introductions.make()
+    cluster.introductions = Handshakes.make()
   },
   reads: (stage, { words: [id = "", , format] }) => {
     const { cluster } = stage
@@ -77,7 +77,7 @@ export const nodes: Commands = {
     cluster.introductions.formats.set(id, Notation.parseNumber(format))
     const node = cluster.nodes.get(id)
     if (node === undefined) return
-    node.state = Introductions.begin(cluster.introductions, node.state)
+    node.state = Handshakes.begin(cluster.introductions, node.state)
     EngineCluster.introduce(cluster, node)
   },
   node,

@@ -4,8 +4,8 @@
  * Throws an error that quotes the text if it cannot be parsed.
  */
 import { Describe, type Log, type LogPosition, Membership, type Message } from "effect-raft/engine"
-import { type Entry, memberships as membershipsOf, runs as runsOf } from "../cluster/disk.ts"
-import * as Machine from "../cluster/machine.ts"
+import { type Entry, memberships as membershipsOf, runs as runsOf } from "../engineCluster/disk.ts"
+import * as StateMachine from "../engineCluster/stateMachine.ts"
 
 /** The words of a command, and its options of the form `key=value`. */
 export interface Arguments {
@@ -180,7 +180,7 @@ const parseSnapshot = (
 ): Spoken => {
   const position = parsePosition(options.get("snapshot"))
   const covered = parseEntries(options.get("log") ?? `1-${position.index}@${position.term}`, 1, options.get("changes"))
-  const { bytes, checksum } = Machine.writeDown(covered, 0)
+  const { bytes, checksum } = StateMachine.writeDown(covered, 0)
   const size = parseNumber(words[words.indexOf("of") + 1])
   const [first = "0", last = first] = (options.get("bytes") ?? "").split("-")
   const offset = parseNumber(options.get("at") ?? first)

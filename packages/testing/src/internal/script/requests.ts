@@ -1,9 +1,9 @@
 /** Commands of a script that ask a node for something, as clients and operators do. */
 import { Describe } from "effect-raft/engine"
 import * as EngineCluster from "../../EngineCluster.ts"
-import * as Requests from "../cluster/requests.ts"
+import * as Requests from "../engineCluster/requests.ts"
+import { type Command, type Commands, liveNode, nodeNamed } from "./context.ts"
 import * as Notation from "./notation.ts"
-import { type Command, type Commands, liveNode, nodeNamed } from "./stage.ts"
 
 /** Prints how these survivors could go on without the other nodes, and what this may lose. */
 const plan: Command = (stage, { words }) => {

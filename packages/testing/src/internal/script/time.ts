@@ -1,10 +1,10 @@
 /** Commands of a script that let time pass. */
 import { Engine, Log, Membership } from "effect-raft/engine"
 import * as EngineCluster from "../../EngineCluster.ts"
-import * as Healing from "../cluster/healing.ts"
+import * as Healing from "../engineCluster/healing.ts"
+import { type Commands, liveNode, type Stage } from "./context.ts"
 import { deliverAll, maxRounds } from "./network.ts"
 import * as Notation from "./notation.ts"
-import { type Commands, liveNode, type Stage } from "./stage.ts"
 
 /** A cluster that needs more messages than this does not come to a joint membership. */
 const maxMessages = 10_000

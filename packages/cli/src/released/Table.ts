@@ -1,2 +1,0 @@
-/** @deprecated It is internal to this package. */
-export * from "../internal/Table.ts"

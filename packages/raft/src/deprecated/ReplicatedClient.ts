@@ -1,0 +1,2 @@
+/** @deprecated Use `Replicated`, which exports all of it. */
+export * from "../internal/hosting/clientLayers.ts"

@@ -1,0 +1,2 @@
+/** @deprecated Internal to the effect-raft packages. */
+export * from "../shared/Turns.ts"

@@ -1,0 +1,16 @@
+/** `Commit` of the engine, with the names that earlier releases gave to its parts. */
+export * from "../../engine/rules/replication/Commit.ts"
+export {
+  /** @deprecated Use `advanceCommit`. */
+  advanceCommit as advance,
+  /** @deprecated Use `committedByLeader`. */
+  committedByLeader as known,
+  /** @deprecated Use `committedByMajority`. */
+  committedByMajority as counted,
+  /** @deprecated Use `dispatchableUpTo`. */
+  dispatchableUpTo as ready,
+  /** @deprecated Use `dispatchCommitted`. */
+  dispatchCommitted as handOver,
+  /** @deprecated Use `learnCommit`. */
+  learnCommit as learn
+} from "../../engine/rules/replication/Commit.ts"

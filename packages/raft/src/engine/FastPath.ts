@@ -1,0 +1,188 @@
+/**
+ * A fast path for the steps that a healthy cluster takes all the time.
+ *
+ * To understand the protocol, read the rules instead: the fast path does the same with fewer copies of the state, and
+ * decides nothing by itself. It handles three cases: a leader gets commands, a follower gets entries that continue its
+ * log, and a leader hears that a follower has written them. For anything else it returns `undefined`, and `Step` runs
+ * the rules. A test compares both ways at more than 200,000 steps.
+ *
+ * It is here for speed. In ten paired turns, a build without it did 7 to 9 % fewer writes per second with 16 clients,
+ * and 1 % fewer with one client.
+ */
+import * as Durability from "./data/Durability.ts"
+import type { Input, Propose, Receive } from "./data/Input.ts"
+import * as Log from "./data/Log.ts"
+import { type AppendEntries, type AppendReply, isConsistent } from "./data/Message.ts"
+import { type Next, written } from "./data/Next.ts"
+import type { Append, Output } from "./data/Output.ts"
+import * as Progress from "./data/Progress.ts"
+import { isLeader, type Leader, type State } from "./data/State.ts"
+import * as ClusterId from "./rules/cluster/ClusterId.ts"
+import * as MessageFilter from "./rules/cluster/MessageFilter.ts"
+import * as Roles from "./rules/election/Roles.ts"
+import * as Successor from "./rules/election/Successor.ts"
+import * as Reconfiguration from "./rules/membership/Reconfiguration.ts"
+import * as StaleReads from "./rules/reads/StaleReads.ts"
+import * as Commit from "./rules/replication/Commit.ts"
+import * as FollowerAppend from "./rules/replication/FollowerAppend.ts"
+import * as Outcome from "./rules/replication/ProposalOutcomes.ts"
+import * as Proposing from "./rules/replication/Proposing.ts"
+import * as Replication from "./rules/replication/Replication.ts"
+import * as Compaction from "./rules/snapshots/Compaction.ts"
+
+/** A copy of the state that this file changes in place. Nobody else sees it before it is the next state. */
+type Mutable<A> = { -readonly [Key in keyof A]: A[Key] }
+type Leading = Mutable<State<Mutable<Leader>>>
+
+/** The result of the inputs; `undefined` if the rules must handle them. */
+export const step = (state: State, inputs: ReadonlyArray<Input>): Next | undefined => {
+  const { forwarded, lacks, lost, role, snapshotting, transfer } = state
+  const isBusy = transfer !== undefined || snapshotting !== undefined || lost !== undefined || lacks !== undefined
+    || forwarded.length > 0
+  if (isBusy || ClusterId.isConfirmationDue(state)) return undefined
+  if (isLeader(state)) return lead(state, inputs)
+  return role._tag === "Follower" ? follow(state, inputs) : undefined
+}
+
+/** Records that writes are durable or entries applied. `false`: the rules must handle the input. */
+const noteCompletion = (draft: Mutable<State>, input: Input): boolean => {
+  if (input.now > draft.now) draft.now = input.now
+  if (input._tag === "Persisted") {
+    const { issued, persisted } = draft.durability
+    if (input.write > issued || input.write < persisted) return false
+    draft.durability = Durability.persist(draft.durability, input.write)
+    return true
+  }
+  if (input._tag !== "Applied" || input.isBlocked !== undefined) return false
+  if (input.index > draft.handed || input.index < draft.applied) return false
+  draft.applied = input.index
+  return true
+}
+
+// ---- a follower ----
+
+const follow = (state: State, inputs: ReadonlyArray<Input>): Next | undefined => {
+  const draft: Mutable<State> = { ...state }
+  const outputs: Array<Output> = []
+  for (const input of inputs) {
+    const isDone = input._tag === "Receive"
+      ? input.message._tag === "AppendEntries" && continueLog(draft, input, input.message, outputs)
+      : noteCompletion(draft, input)
+    if (!isDone) return undefined
+  }
+  draft.waiters = Outcome.resolveCommitted(draft, outputs)
+  draft.freshAt = StaleReads.freshUntil(draft)
+  return conclude(draft, outputs)
+}
+
+/**
+ * Appends entries that continue the follower's log, or takes a heartbeat. `false`: the rules must handle the message.
+ */
+const continueLog = (
+  draft: Mutable<State>,
+  receive: Receive,
+  message: AppendEntries,
+  outputs: Array<Output>
+): boolean => {
+  const { from, last, memberships, previous, runs, term } = message
+  const isNext = previous.index === draft.log.last && previous.term === Log.lastTerm(draft.log)
+  if (!isNext || term !== draft.term || from !== draft.leader) return false
+  if (memberships.length > 0) return false
+  if (!isConsistent(message) || MessageFilter.isStranger(draft, receive) || ClusterId.isNews(draft, receive)) {
+    return false
+  }
+  if (receive.now > draft.now) draft.now = receive.now
+  draft.tidings = StaleReads.leaderCommitOf(draft, message)
+  draft.heardLeaderAt = draft.now
+  const [electionDeadline, seed] = Roles.drawElectionDeadline(draft)
+  draft.electionDeadline = electionDeadline
+  draft.seed = seed
+  if (last > previous.index) {
+    const { batch, bytes } = receive
+    draft.log = Log.append(draft.log, runs, last, memberships, bytes)
+    write(draft, { from: previous.index + 1, to: last, runs, batch, memberships }, outputs)
+  }
+  draft.commit = Commit.committedByLeader(draft, message.commit, last)
+  outputs.push(FollowerAppend.acknowledgement(draft, message, last))
+  return true
+}
+
+/** Issues the write of new entries. */
+const write = (draft: Mutable<State>, append: Append, outputs: Array<Output>): void => {
+  draft.durability = Durability.issue(draft.durability, {
+    last: append.to,
+    keeps: Durability.everything,
+    hardState: false
+  })
+  outputs.push(written(draft.durability.issued, { append }))
+}
+
+// ---- a leader ----
+
+const lead = (state: State<Leader>, inputs: ReadonlyArray<Input>): Next | undefined => {
+  const { role } = state
+  if (role.reads.length > 0 || role.rounds.length > 1 || !Reconfiguration.isIdle(state)) {
+    return undefined
+  }
+  const draft: Leading = { ...state, role: { ...role } }
+  const outputs: Array<Output> = []
+  for (const input of inputs) {
+    const isDone = input._tag === "Receive"
+      ? input.message._tag === "AppendReply" && noteAcceptance(draft, input, input.message)
+      : input._tag === "Propose"
+      ? appendCommands(draft, input, outputs)
+      : noteCompletion(draft, input)
+    if (!isDone) return undefined
+  }
+  draft.commit = Commit.committedByMajority(draft)
+  if (Outcome.isAwaitedElsewhere(draft)) draft.role.newsDeadline = draft.now
+  draft.waiters = Outcome.resolveCommitted(draft, outputs)
+  draft.freshAt = StaleReads.freshUntil(draft)
+  draft.tidings = StaleReads.ownCommit(draft)
+  if (Successor.heirOf(draft) !== undefined) return undefined
+  draft.role = Replication.sendUpdates(draft, outputs)
+  return conclude(draft, outputs)
+}
+
+/** Records that a member has written entries. `false`: the rules must handle the reply. */
+const noteAcceptance = (draft: Leading, receive: Receive, reply: AppendReply): boolean => {
+  const { log, role, term } = draft
+  const isTrue = reply.accepted && reply.term === term && reply.sequence <= role.sequence && reply.match <= log.last
+  const member = Progress.find(role.progress, reply.from)
+  if (!isTrue || member === undefined || MessageFilter.isStranger(draft, receive) || ClusterId.isNews(draft, receive)) {
+    return false
+  }
+  // The rules write down a disk that the leader has not seen before.
+  if (receive.incarnation !== undefined && receive.incarnation !== member.incarnation) return false
+  if (receive.now > draft.now) draft.now = receive.now
+  const heard = Replication.afterAcceptance(draft, member, reply)
+  role.progress = role.progress.map((each) => each === member ? heard : each)
+  return true
+}
+
+/** Appends commands to the leader's log. `false`: the limits are reached, and the rules refuse the commands. */
+const appendCommands = (draft: Leading, propose: Propose, outputs: Array<Output>): boolean => {
+  const { batch, bytes = 0, count, isAwaited, now } = propose
+  const { log, term, waiters } = draft
+  if (Proposing.isFull(draft, count, bytes)) return false
+  if (now > draft.now) draft.now = now
+  const from = log.last + 1
+  const to = log.last + count
+  const append = { from, to, runs: [{ start: from, term }], batch, memberships: Proposing.noMemberships }
+  draft.log = Log.append(log, append.runs, to, append.memberships, bytes)
+  const waiter = { batch, from, to, term, isAwaited }
+  draft.waiters = waiters.length === 0 ? [waiter] : [...waiters, waiter]
+  outputs.push({ _tag: "Accepted", batch, from, to, term })
+  write(draft, append, outputs)
+  return true
+}
+
+// ---- both ----
+
+/** Dispatches committed entries. Returns `undefined` if a snapshot is due, because the rules begin it. */
+const conclude = (draft: Mutable<State>, outputs: Array<Output>): Next | undefined => {
+  const to = Commit.dispatchableUpTo(draft)
+  if (to > draft.handed) outputs.push({ _tag: "Apply", from: draft.handed + 1, to })
+  draft.handed = to
+  return Compaction.isSnapshotDue(draft) ? undefined : [draft, outputs]
+}

@@ -1,0 +1,133 @@
+/**
+ * Sends the messages of the engine. A message leaves as soon as the write that it waits for is durable. The sender adds
+ * the entries that the message names, and splits large messages into parts.
+ *
+ * The sender takes entries from the end of the log in memory. For a follower that is further behind, it reads them from
+ * the disk, one piece at a time, and serves other members meanwhile. `chunkSender.ts` does the same with snapshots. A
+ * witness gets entries without their commands. The engine is told which entries could not be sent, and sends them
+ * again.
+ */
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import type { WriteId } from "../../engine/data/Durability.ts"
+import { type Run, sliceRuns } from "../../engine/data/Log.ts"
+import type { Index, NodeId } from "../../engine/data/LogPosition.ts"
+import type { AppendEntries, Message } from "../../engine/data/Message.ts"
+import type { Send } from "../../engine/data/Output.ts"
+import * as Entries from "../../Entries.ts"
+import type { Storage } from "../../Storage.ts"
+import type { Connection } from "../../Transport.ts"
+import type { LogCache } from "./logCache.ts"
+import type { ChunkSender } from "./snapshots/chunkSender.ts"
+
+export interface MessageSender {
+  readonly send: (output: Send) => void
+  /** Everything up to `write` is durable: the messages that waited for it leave. */
+  readonly release: (write: WriteId) => void
+}
+
+export interface Options {
+  readonly maxMessageBytes: number
+  readonly maxHeldMessages: number
+  readonly storage: Storage["Service"]
+  readonly tail: LogCache
+  readonly connection: Pick<Connection, "send">
+  readonly chunks: ChunkSender
+  readonly isWitness: (id: NodeId) => boolean
+  readonly unsent: (to: NodeId, from: Index) => void
+}
+
+const isSame = (left: ReadonlyArray<Run>, right: ReadonlyArray<Run>): boolean =>
+  left.length === right.length
+  && left.every((run, place) => run.start === right[place]?.start && run.term === right[place]?.term)
+
+/** The part of a message that these entries fill, or undefined if the message names other entries. */
+const partWith = (message: AppendEntries, entries: Entries.Entries): AppendEntries | undefined => {
+  const last = Entries.last(entries)
+  const isWhole = last === message.last && entries.first === message.previous.index + 1
+  if (isWhole && isSame(message.runs, entries.runs)) return message
+  if (!isSame(sliceRuns(message.runs, entries.first, last), entries.runs)) return undefined
+  return { ...message, last, runs: entries.runs, memberships: message.memberships.filter(({ index }) => index <= last) }
+}
+
+/** The rest of a message, after the entries up to `sent`. */
+const restAfter = (message: AppendEntries, sent: Index): AppendEntries => {
+  const term = message.runs.findLast((run) => run.start <= sent)?.term ?? message.previous.term
+  return {
+    ...message,
+    previous: { term, index: sent },
+    runs: sliceRuns(message.runs, sent + 1, message.last),
+    memberships: message.memberships.filter(({ index }) => index > sent)
+  }
+}
+
+export const make = Effect.fnUntraced(function*(options: Options) {
+  const { chunks, connection, isWitness, maxHeldMessages, maxMessageBytes, storage, tail, unsent } = options
+  const fork = yield* FiberSet.makeRuntime<never, void, never>()
+  const reading = new Set<NodeId>()
+  let held: Array<Send> = []
+  let persisted: WriteId = 0
+
+  /**
+   * Sends these entries as a part of the message. Returns the last one sent; undefined if the log has changed since.
+   */
+  const sendPart = (to: NodeId, message: AppendEntries, entries: Entries.Entries): Index | undefined => {
+    const sent = partWith(message, entries)
+    if (sent === undefined) return undefined
+    const carried = isWitness(to) ? Entries.withhold(entries) : entries
+    return connection.send(to, { message: sent, entries: carried }) ? sent.last : message.previous.index
+  }
+
+  /** Reads one piece from the disk and sends it. The engine asks for the next one. */
+  const sendFromDisk = (to: NodeId, message: AppendEntries): void => {
+    const from = message.previous.index + 1
+    if (reading.has(to)) return unsent(to, from)
+    reading.add(to)
+    fork(
+      storage.read(from, Math.min(message.last, tail.start - 1), maxMessageBytes).pipe(
+        Effect.tap((entries) => {
+          const sent = sendPart(to, message, entries)
+          if (sent !== undefined && sent < message.last) unsent(to, sent + 1)
+          return Effect.void
+        }),
+        // If the disk has failed, the next write fails too, and stops the node.
+        Effect.catch(() => Effect.sync(() => unsent(to, from))),
+        Effect.ensuring(Effect.sync(() => reading.delete(to))),
+        Effect.asVoid
+      )
+    )
+  }
+
+  const sendEntries = (to: NodeId, message: AppendEntries): void => {
+    let left = message
+    while (true) {
+      const entries = tail.read(left.previous.index + 1, message.last, maxMessageBytes)
+      if (entries === undefined) return sendFromDisk(to, left)
+      const sent = sendPart(to, left, entries)
+      if (sent === undefined || sent === message.last) return
+      if (sent === left.previous.index) return unsent(to, sent + 1)
+      left = restAfter(left, sent)
+    }
+  }
+
+  const transmit = (to: NodeId, message: Message): void => {
+    if (message._tag === "AppendEntries" && message.runs.length > 0) sendEntries(to, message)
+    else if (message._tag === "InstallSnapshot") chunks.send(to, message)
+    else connection.send(to, { message, entries: undefined })
+  }
+
+  const sender: MessageSender = {
+    send: (output) => {
+      if (output.after <= persisted) return transmit(output.to, output.message)
+      if (held.length >= maxHeldMessages) held.shift()
+      held.push(output)
+    },
+    release: (write) => {
+      persisted = write
+      const released = held
+      held = released.filter((output) => output.after > write)
+      for (const output of released) if (output.after <= write) transmit(output.to, output.message)
+    }
+  }
+  return sender
+})

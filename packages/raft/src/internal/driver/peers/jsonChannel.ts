@@ -1,0 +1,21 @@
+/** Notes of JSON between members. A later release may send others, so a note that does not fit is no mistake. */
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Text from "../../../shared/Text.ts"
+
+const textOf = Option.liftThrowable(Text.decode)
+
+export interface JsonChannel<Message> {
+  readonly write: (message: Message) => Uint8Array
+  readonly read: (note: Uint8Array) => Option.Option<Message>
+}
+
+export const make = <Message>(schema: Schema.Codec<Message, unknown>): JsonChannel<Message> => {
+  const json = Schema.fromJsonString(schema)
+  const encode = Schema.encodeSync(json)
+  const decode = Schema.decodeUnknownOption(json)
+  return {
+    write: (message) => Text.encode(encode(message)),
+    read: (note) => Option.flatMap(textOf(note), decode)
+  }
+}

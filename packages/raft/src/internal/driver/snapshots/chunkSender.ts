@@ -1,0 +1,59 @@
+/**
+ * Reads the chunks of snapshots from the disk, and sends them, one after the other for each member.
+ *
+ * Chunks leave in the engine's order. Empty ones, which ask the member how much it has, keep their place too: if one
+ * overtook others, the member would report a gap. If a chunk cannot be read or sent, the ones behind it are dropped,
+ * and the engine is told. The engine bounds how many wait.
+ */
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import type { NodeId } from "../../../engine/data/LogPosition.ts"
+import type { InstallSnapshot } from "../../../engine/data/Message.ts"
+import type { Storage, StorageError } from "../../../Storage.ts"
+import type { Connection } from "../../../Transport.ts"
+
+export interface ChunkSender {
+  readonly send: (to: NodeId, message: InstallSnapshot) => void
+}
+
+export interface Options {
+  readonly storage: Storage["Service"]
+  readonly connection: Pick<Connection, "send">
+  readonly unsent: (to: NodeId, offset: number) => void
+}
+
+export const make = Effect.fnUntraced(function*({ connection, storage, unsent }: Options) {
+  const fork = yield* FiberSet.makeRuntime<never, void, never>()
+  /** The chunks to read, by member. A member has an entry as long as a fiber reads for it. */
+  const waiting = new Map<NodeId, Array<InstallSnapshot>>()
+
+  const read = ({ length, offset, snapshot }: InstallSnapshot): Effect.Effect<Uint8Array | undefined, StorageError> =>
+    length === 0 ? Effect.succeed(undefined) : storage.readSnapshot(snapshot, offset, length)
+
+  /** Returns whether the chunk was sent. It cannot be read if a newer snapshot has replaced this one. */
+  const sendOne = (to: NodeId, message: InstallSnapshot): Effect.Effect<boolean> =>
+    read(message).pipe(
+      Effect.map((chunk) => connection.send(to, { message, entries: undefined, chunk })),
+      Effect.catch(() => Effect.succeed(false))
+    )
+
+  const sendAll = Effect.fnUntraced(function*(to: NodeId, queue: Array<InstallSnapshot>) {
+    for (let message = queue.shift(); message !== undefined; message = queue.shift()) {
+      if (yield* sendOne(to, message)) continue
+      queue.length = 0
+      if (message.length > 0) unsent(to, message.offset)
+    }
+  })
+
+  const chunks: ChunkSender = {
+    send: (to, message) => {
+      const queue = waiting.get(to)
+      if (queue !== undefined) return void queue.push(message)
+      if (message.length === 0) return void connection.send(to, { message, entries: undefined })
+      const begun = [message]
+      waiting.set(to, begun)
+      fork(Effect.ensuring(sendAll(to, begun), Effect.sync(() => waiting.delete(to))))
+    }
+  }
+  return chunks
+})

@@ -1,0 +1,75 @@
+/** Serves the functions of a node to operators. */
+import * as Effect from "effect/Effect"
+import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
+import type { Change } from "../../../engine/data/membership/Membership.ts"
+import type { Explanation } from "../../../engine/Explain.ts"
+import type { Summary } from "../../../engine/rules/membership/LastResort.ts"
+import type { Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "../../../RaftError.ts"
+import * as Text from "../../../shared/Text.ts"
+import type { Notes, Peer } from "../../../Transport.ts"
+import type { Alarm } from "../../driver/health/alarms.ts"
+import type { ChangeOptions } from "../../driver/requests/adminRequests.ts"
+import type { Piece, Wanted } from "../../driver/snapshots/snapshotExport.ts"
+import type { BackupMade } from "../../lifecycle/adminActions.ts"
+import type { HistoryEvent } from "../../observability/history/eventHistory.ts"
+import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
+import type { Diagnostics } from "../../observability/status/diagnostics.ts"
+import type { Status } from "../../observability/status/status.ts"
+import * as Operations from "../protocol/operatorApi.ts"
+import * as RequestServer from "./operatorServer.ts"
+
+type Changed = Effect.Effect<Index, NotLeader | MembershipError | Unknown | Fatal>
+
+/** The functions of a node that operators use. */
+export interface NodeFunctions {
+  readonly status: Effect.Effect<Status>
+  readonly peers: Effect.Effect<ReadonlyArray<Peer>>
+  readonly explain: (index: Index | undefined) => Effect.Effect<Explanation>
+  readonly summary: Effect.Effect<Summary>
+  readonly changeMembership: (change: Change, options: ChangeOptions, by: string) => Changed
+  readonly history: Effect.Effect<ReadonlyArray<HistoryEvent>>
+  readonly particulars: Effect.Effect<Diagnostics>
+  readonly backedUp: (backup: BackupMade, by: string) => Effect.Effect<void>
+  readonly leaders: Effect.Effect<ReadonlyArray<LeaderChange>>
+  readonly transfer: (to: NodeId, by: string) => Effect.Effect<NodeId, NotLeader | TransferError | Fatal>
+  readonly snapshot: Effect.Effect<Index, Unknown | Fatal>
+  readonly readSnapshot: (wanted: Wanted) => Effect.Effect<Piece, Unreachable>
+  readonly force: (plan: Operations.Forced, by: string) => Changed
+  readonly clearAlarms: (kind: string | undefined, by: string) => Effect.Effect<ReadonlyArray<Alarm>>
+}
+
+const maxNameLength = 100
+
+/** The name comes into the log of the node, where a line break would begin another line. */
+const nameOf = (by = "an operator"): string => by.slice(0, maxNameLength).replaceAll(/\p{Cc}/gu, "\ufffd")
+
+/**
+ * Answers operators until the scope closes. Without `allowsChanges` it refuses requests that change something. It also
+ * keeps the state to itself then, because clients may ask only what its queries tell.
+ */
+export const serve = (notes: Notes, node: NodeFunctions, allowsChanges: boolean) =>
+  RequestServer.serve(notes, [
+    RequestServer.handle(Operations.status, () => node.status),
+    RequestServer.handle(Operations.peers, () => node.peers),
+    RequestServer.handle(Operations.explain, ({ index }) => node.explain(index)),
+    RequestServer.handle(Operations.summary, () => node.summary),
+    RequestServer.handle(
+      Operations.changeMembership,
+      ({ by, change, ...options }) => node.changeMembership(change, options, nameOf(by))
+    ),
+    RequestServer.handle(Operations.leaders, () => node.leaders),
+    RequestServer.handle(Operations.history, () => node.history),
+    RequestServer.handle(Operations.particulars, () => node.particulars),
+    RequestServer.handle(Operations.backedUp, ({ by, ...backup }) => node.backedUp(backup, nameOf(by))),
+    RequestServer.handle(Operations.transfer, ({ by, to }) => node.transfer(to, nameOf(by))),
+    RequestServer.handle(Operations.snapshot, () => node.snapshot),
+    allowsChanges
+      ? RequestServer.handle(
+        Operations.readSnapshot,
+        (wanted) =>
+          Effect.map(node.readSnapshot(wanted), ({ bytes, snapshot }) => ({ snapshot, bytes: Text.toInstance(bytes) }))
+      )
+      : RequestServer.forbid(Operations.readSnapshot),
+    RequestServer.handle(Operations.forceMembership, ({ by, ...plan }) => node.force(plan, nameOf(by))),
+    RequestServer.handle(Operations.clearAlarms, ({ by, kind }) => node.clearAlarms(kind, nameOf(by)))
+  ], allowsChanges)

@@ -1,0 +1,112 @@
+/** Answers the requests of operators on a node. */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import type { Notes } from "../../../Transport.ts"
+import * as UniqueIds from "../../primitives/uniqueIds.ts"
+import type { Operation } from "../protocol/operatorApi.ts"
+import { maxRequestLength, Request, Response } from "../protocol/operatorMessages.ts"
+import * as RequestFraming from "../protocol/requestFraming.ts"
+import { LoadShedding } from "../server/loadShedding.ts"
+
+/** Runs an operation. It decodes the payload, and encodes the result for the response. */
+export interface Handler {
+  readonly name: string
+  readonly changes: boolean
+  readonly run: (payload: unknown) => Effect.Effect<Response>
+}
+
+const notUnderstood: Response = { not: "understood" }
+const full: Response = { not: "now" }
+
+export const handle = <P, A, E>(
+  { changes, error, name, payload, success }: Operation<P, A, E>,
+  run: (payload: P) => Effect.Effect<A, E>
+): Handler => {
+  const decode = Schema.decodeUnknownOption(payload)
+  const encodeSuccess = Schema.encodeSync(success)
+  const encodeError = Schema.encodeSync(error)
+  return {
+    name,
+    changes,
+    run: (given) =>
+      Option.match(decode(given), {
+        onNone: () => Effect.succeed(notUnderstood),
+        onSome: (value) =>
+          Effect.match(run(value), {
+            onSuccess: (result): Response => ({ ok: encodeSuccess(result) }),
+            onFailure: (failure): Response => ({ failed: encodeError(failure) })
+          })
+      })
+  }
+}
+
+/** Refuses an operation, because the options of the node forbid it. */
+export const forbid = <P, A, E>({ changes, name }: Operation<P, A, E>): Handler => ({
+  name,
+  changes,
+  run: () => Effect.succeed({ not: "allowed" })
+})
+
+/** The requests of operators that a node works on. Those of clients are counted apart, and take nothing from them. */
+const limits = { maxRequests: 256, maxRequestBytes: 4 * maxRequestLength }
+
+/** How many keys of changes a node remembers. Operators ask for few changes in a day. */
+const maxKeys = 64
+
+const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Request))
+const encode = Schema.encodeSync(Schema.fromJsonString(Response))
+
+/** Answers requests until the scope closes. Without `allowsChanges` it refuses requests that change something. */
+export const serve = Effect.fnUntraced(
+  function*(notes: Notes, handlers: ReadonlyArray<Handler>, allowsChanges: boolean) {
+    const run = yield* FiberSet.makeRuntime<never, void, never>()
+    const budget = new LoadShedding(limits)
+    /** The response to each change, by its key. Undefined as long as the change has not begun. */
+    const changes = new Map<number, Deferred.Deferred<Response> | undefined>()
+    const find = (name: string, isChange: boolean) =>
+      handlers.find((handler) => handler.name === name && handler.changes === isChange)
+
+    const open = Effect.fnUntraced(function*(name: string): Effect.fn.Return<Response> {
+      if (find(name, true) === undefined) return notUnderstood
+      if (!allowsChanges) return { not: "allowed" }
+      if (changes.size >= maxKeys) {
+        const idle = [...changes].find(([, outcome]) => outcome === undefined || Deferred.isDoneUnsafe(outcome))
+        if (idle === undefined) return { not: "now" }
+        changes.delete(idle[0])
+      }
+      const key = yield* UniqueIds.drawNumber(`the change ${name}`)
+      changes.set(key, undefined)
+      return { key }
+    })
+
+    const change = (request: Extract<Request, { readonly do: string }>): Effect.Effect<Response> => {
+      const handler = find(request.do, true)
+      if (handler === undefined) return Effect.succeed(notUnderstood)
+      if (!changes.has(request.key)) return Effect.succeed({ not: "known" })
+      const outcome = changes.get(request.key) ?? Deferred.makeUnsafe<Response>()
+      if (changes.get(request.key) === undefined) {
+        changes.set(request.key, outcome)
+        run(Effect.asVoid(Deferred.into(handler.run(request.payload), outcome)))
+      }
+      return Effect.map(
+        Effect.timeoutOption(Deferred.await(outcome), request.wait),
+        Option.getOrElse((): Response => ({ working: true }))
+      )
+    }
+
+    const respond = (request: Request): Effect.Effect<Response> => {
+      if ("open" in request) return open(request.open)
+      if ("do" in request) return change(request)
+      return find(request.ask, false)?.run(request.payload) ?? Effect.succeed(notUnderstood)
+    }
+
+    yield* RequestFraming.serve(notes, (text) => {
+      const request = text.length > maxRequestLength ? Option.none() : decode(text)
+      const response = Option.match(request, { onNone: () => Effect.succeed(notUnderstood), onSome: respond })
+      return Effect.map(budget.within(text.length, response, full), encode)
+    })
+  }
+)

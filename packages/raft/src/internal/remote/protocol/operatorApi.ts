@@ -1,0 +1,223 @@
+/**
+ * What operators ask of a node over the network. The functions of `Raft` have the same names, arguments and results.
+ */
+import * as Schema from "effect/Schema"
+import { Member } from "../../../engine/data/membership/Member.ts"
+import type { Change } from "../../../engine/data/membership/Membership.ts"
+import type { Explanation as Explained } from "../../../engine/Explain.ts"
+import type { Plan, Summary as Summarized } from "../../../engine/rules/membership/LastResort.ts"
+import { Membership } from "../../../MembershipCodec.ts"
+import { Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "../../../RaftError.ts"
+import type { Peer } from "../../../Transport.ts"
+import * as Alarms from "../../driver/health/alarms.ts"
+import type { Piece, Wanted } from "../../driver/snapshots/snapshotExport.ts"
+import * as EventHistory from "../../observability/history/eventHistory.ts"
+import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
+import * as Diagnostics from "../../observability/status/diagnostics.ts"
+import type { Status as NodeStatus } from "../../observability/status/status.ts"
+
+/** A function of a node: what it takes, its result and its errors. */
+export interface Operation<P, A, E> {
+  readonly name: string
+  /** Whether it changes the node or the cluster. */
+  readonly changes: boolean
+  readonly payload: Schema.Codec<P, unknown>
+  readonly success: Schema.Codec<A, unknown>
+  readonly error: Schema.Codec<E, unknown>
+}
+
+const Id = Schema.NonEmptyString
+const Position = Schema.Struct({ term: Schema.Natural, index: Schema.Natural })
+
+const Status: Schema.Codec<NodeStatus, unknown> = Schema.Struct({
+  id: Id,
+  role: Schema.Literals(["follower", "pre-candidate", "candidate", "leader"]),
+  term: Schema.Natural,
+  leader: Schema.UndefinedOr(Id),
+  commit: Schema.Natural,
+  applied: Schema.Natural,
+  last: Schema.Natural,
+  first: Schema.Natural,
+  snapshot: Schema.Natural,
+  members: Schema.Array(Schema.Struct({ ...Member.fields, role: Schema.Literals(["voter", "learner"]) })),
+  membershipIndex: Schema.Natural,
+  stopped: Schema.UndefinedOr(Fatal),
+  damage: Schema.optionalKey(Schema.String),
+  release: Schema.optionalKey(Schema.String),
+  dataBytes: Schema.optionalKey(Schema.Natural),
+  alarms: Schema.optionalKey(Schema.Array(Alarms.Json)),
+  events: Schema.optionalKey(Schema.Array(EventHistory.Json))
+})
+
+const Peers: Schema.Codec<ReadonlyArray<Peer>, unknown> = Schema.Array(Schema.Struct({
+  id: Id,
+  incarnation: Schema.Int,
+  attributes: Schema.Record(Schema.String, Schema.String),
+  past: Schema.optionalKey(Schema.Struct({ origin: Schema.Natural, founders: Schema.Natural }))
+}))
+
+const MemberView = Schema.Struct({
+  id: Id,
+  isVoter: Schema.Boolean,
+  match: Schema.Natural,
+  behind: Schema.Int,
+  mode: Schema.Literals(["probe", "replicate", "snapshot"]),
+  heardAgo: Schema.Finite,
+  refused: Schema.UndefinedOr(Schema.Struct({ index: Schema.Natural, ago: Schema.Finite })),
+  snapshot: Schema.UndefinedOr(Schema.Struct({ stored: Schema.Natural, size: Schema.Natural }))
+})
+
+const Explanation: Schema.Codec<Explained, unknown> = Schema.Struct({
+  state: Schema.String,
+  log: Schema.Struct({
+    snapshot: Schema.Natural,
+    first: Schema.Natural,
+    commit: Schema.Natural,
+    last: Schema.Natural
+  }),
+  reasons: Schema.Array(Schema.String),
+  members: Schema.Array(MemberView)
+})
+
+const Summary: Schema.Codec<Summarized, unknown> = Schema.Struct({
+  id: Id,
+  term: Schema.Natural,
+  last: Position,
+  commit: Schema.Natural,
+  membership: Membership,
+  lost: Schema.optionalKey(Position),
+  lacks: Schema.optionalKey(Position)
+})
+
+/** A member as an operator describes it. Any text and number passes here, because the node says what is wrong. */
+const MemberInput = Schema.Struct({
+  ...Member.fields,
+  id: Schema.String,
+  priority: Schema.optionalKey(Schema.Number),
+  incarnation: Schema.optionalKey(Schema.Number)
+})
+
+const ChangeInput: Schema.Codec<Change, unknown> = Schema.Union([
+  Schema.TaggedStruct("AddVoter", { member: MemberInput }),
+  Schema.TaggedStruct("AddLearner", { member: MemberInput }),
+  Schema.TaggedStruct("Promote", { id: Schema.String }),
+  Schema.TaggedStruct("Demote", { id: Schema.String }),
+  Schema.TaggedStruct("Remove", { id: Schema.String }),
+  Schema.TaggedStruct("Replace", { members: Schema.Array(MemberInput), voters: Schema.Array(Schema.String) })
+])
+
+/** The part of a plan of the last resort that the node needs. */
+export type Forced = Pick<Plan, "last" | "membership" | "term"> & { readonly by?: string }
+
+const ChangeError = Schema.Union([NotLeader, MembershipError, Unknown, Fatal])
+
+const operation = <P, A, E>(
+  name: string,
+  changes: boolean,
+  payload: Schema.Codec<P, unknown>,
+  success: Schema.Codec<A, unknown>,
+  error: Schema.Codec<E, unknown>
+): Operation<P, A, E> => ({
+  name,
+  changes,
+  payload: Schema.toCodecJson(payload),
+  success: Schema.toCodecJson(success),
+  error: Schema.toCodecJson(error)
+})
+
+const nothing = Schema.Struct({})
+
+/** The operator who asks. */
+const by = Schema.optionalKey(Schema.String)
+
+export const status = operation("status", false, nothing, Status, Schema.Never)
+
+export const peers = operation("peers", false, nothing, Peers, Schema.Never)
+
+export const explain = operation(
+  "explain",
+  false,
+  Schema.Struct({ index: Schema.UndefinedOr(Schema.Number) }),
+  Explanation,
+  Schema.Never
+)
+
+const Leaders: Schema.Codec<ReadonlyArray<LeaderChange>, unknown> = Schema.Array(Schema.Struct({
+  leader: Id,
+  term: Schema.Natural,
+  since: Schema.Finite,
+  reason: Schema.optionalKey(Schema.String)
+}))
+
+export const leaders = operation("leaders", false, nothing, Leaders, Schema.Never)
+
+export const history = operation("history", false, nothing, Schema.Array(EventHistory.Json), Schema.Never)
+
+export const particulars = operation("particulars", false, nothing, Diagnostics.Json, Schema.Never)
+
+/** An operator has made a backup, and it is where it is kept. */
+export const backedUp = operation(
+  "backedUp",
+  true,
+  Schema.Struct({ index: Schema.Natural, size: Schema.Natural, by }),
+  Schema.Void,
+  Schema.Never
+)
+
+export const summary = operation("summary", false, nothing, Summary, Schema.Never)
+
+export const changeMembership = operation(
+  "changeMembership",
+  true,
+  Schema.Struct({
+    change: ChangeInput,
+    expected: Schema.UndefinedOr(Schema.Number),
+    ignoresHealth: Schema.UndefinedOr(Schema.Boolean),
+    by
+  }),
+  Schema.Natural,
+  ChangeError
+)
+
+export const transfer = operation(
+  "transfer",
+  true,
+  Schema.Struct({ to: Schema.String, by }),
+  Id,
+  Schema.Union([NotLeader, TransferError, Fatal])
+)
+
+export const snapshot = operation("snapshot", true, nothing, Schema.Natural, Schema.Union([Unknown, Fatal]))
+
+export const clearAlarms = operation(
+  "clearAlarms",
+  true,
+  Schema.Struct({ kind: Schema.UndefinedOr(Schema.String), by }),
+  Schema.Array(Alarms.Json),
+  Schema.Never
+)
+
+/** Also names the snapshot, which may be another one for each piece. */
+export const readSnapshot = operation<Wanted, Piece, Unreachable>(
+  "readSnapshot",
+  false,
+  Schema.Struct({ offset: Schema.Natural, length: Schema.Natural }),
+  Schema.Struct({
+    snapshot: Schema.Struct({
+      ...Position.fields,
+      membership: Membership,
+      size: Schema.Natural,
+      checksum: Schema.Natural
+    }),
+    bytes: Schema.Uint8ArrayFromBase64
+  }),
+  Unreachable
+)
+
+export const forceMembership = operation<Forced, number, typeof ChangeError.Type>(
+  "forceMembership",
+  true,
+  Schema.Struct({ last: Position, membership: Membership, term: Schema.Natural, by }),
+  Schema.Natural,
+  ChangeError
+)

@@ -1,0 +1,37 @@
+/** Encodes the payloads, replies and errors of a service for clients outside of the cluster. */
+import * as Schema from "effect/Schema"
+import * as CompiledParsers from "../../service/codec/compiledParsers.ts"
+import type { Described } from "../../service/registry.ts"
+
+/** Both directions of one command or query. Each function throws if the value does not fit. */
+export interface Operation {
+  /** Its name in the log, which differs from its tag if a node runs several services. */
+  readonly name: string
+  readonly payload: Coder
+  readonly success: Coder
+  readonly error: Coder | undefined
+}
+
+interface Coder {
+  readonly encode: (value: unknown) => unknown
+  readonly decode: (json: unknown) => unknown
+}
+
+const coderOf = (schema: Schema.Codec<unknown, unknown>): Coder => {
+  const codec = Schema.toCodecJson(schema)
+  return { encode: CompiledParsers.encoder(codec), decode: CompiledParsers.decoder(codec) }
+}
+
+/** Returns the commands and the queries of a service, by name. */
+export const of = ({ commands, prefix = "", queries }: Described) => {
+  const all = (operations: Described["commands"]): ReadonlyMap<string, Operation> =>
+    new Map(
+      Object.entries(operations).map(([tag, { error, payload, success }]) => [tag, {
+        name: prefix + tag,
+        payload: coderOf(payload),
+        success: coderOf(success),
+        error: error === undefined ? undefined : coderOf(error)
+      }])
+    )
+  return { commands: all(commands), queries: all(queries) }
+}

@@ -1,0 +1,99 @@
+/** Tells quickly that a value has no field that its schema does not know. */
+import * as SchemaAST from "effect/SchemaAST"
+import { idOf } from "./schemaAst.ts"
+
+/** Returns `false` also if it cannot tell. */
+export type Test = (json: unknown) => boolean
+
+const isObject = (json: unknown): json is Readonly<Record<string, unknown>> => typeof json === "object" && json !== null
+
+/** A value without fields. */
+const isPlain: Test = (json) => !isObject(json)
+
+const always: Test = () => true
+const never: Test = () => false
+
+/** Makes the test for a schema of JSON, or of values that are JSON themselves. */
+export const make = (ast: SchemaAST.AST): Test => {
+  switch (ast._tag) {
+    case "String":
+    case "Number":
+    case "Boolean":
+    case "Null":
+    case "Undefined":
+    case "Literal":
+    case "Enum":
+    case "TemplateLiteral":
+      return isPlain
+    case "Any":
+      return always
+    case "Declaration":
+      return idOf(ast) === "effect/schema/Json" ? always : never
+    case "Objects":
+      return ast.indexSignatures.length === 0 ? ofStruct(ast) : ofRecord(ast)
+    case "Arrays":
+      return ofArray(ast)
+    case "Union":
+      return ofUnion(ast)
+    case "Suspend":
+      return ofSuspend(ast)
+    default:
+      return never
+  }
+}
+
+/** The tests of recursive schemas, by what they stand for. */
+const recursive = new WeakMap<SchemaAST.AST, Test>()
+
+const ofSuspend = ({ thunk }: SchemaAST.Suspend): Test => (json) => {
+  const ast = thunk()
+  const test = recursive.get(ast) ?? make(ast)
+  recursive.set(ast, test)
+  return test(json)
+}
+
+const ofStruct = ({ propertySignatures }: SchemaAST.Objects): Test => {
+  const fields = new Map<PropertyKey, Test>(propertySignatures.map(({ name, type }) => [name, make(type)]))
+  return (json) => {
+    if (!isObject(json)) return false
+    // `Reflect.get` would take longer than all the rest.
+    for (const name in json) if (fields.get(name)?.(json[name]) !== true) return false
+    return true
+  }
+}
+
+const ofRecord = ({ indexSignatures: [signature, ...others], propertySignatures }: SchemaAST.Objects): Test => {
+  const isOpen = signature?.parameter._tag === "String" && signature.parameter.checks === undefined
+  if (!isOpen || others.length + propertySignatures.length > 0) return never
+  const test = make(signature.type)
+  return (json) => isObject(json) && Object.values(json).every(test)
+}
+
+const ofArray = ({ elements, rest }: SchemaAST.Arrays): Test => {
+  const [first, ...others] = rest.map(make)
+  if (others.length > 0) return never
+  const own = elements.map(make)
+  return (json) => Array.isArray(json) && json.every((member, place) => (own[place] ?? first)?.(member) === true)
+}
+
+/** The schema takes one of the types that fit. So each of them must know the fields. */
+const ofUnion = ({ types }: SchemaAST.Union): Test => {
+  const all = types.map((type) => ({ canTake: canTake(type), test: make(type) }))
+  return (json) => {
+    if (!isObject(json)) return true
+    const possible = all.filter((each) => each.canTake(json))
+    return possible.length > 0 && possible.every(({ test }) => test(json))
+  }
+}
+
+/** Returns `false` only for objects that do not fit the type: a field is missing, or a literal is another one. */
+const canTake = (ast: SchemaAST.AST): (json: object) => boolean => {
+  if (ast._tag === "Arrays") return Array.isArray
+  if (ast._tag !== "Objects") return ["Any", "Declaration", "Suspend", "Union"].includes(ast._tag) ? always : never
+  const required = ast.propertySignatures.filter(({ type }) => !SchemaAST.isOptional(type))
+  return (json) =>
+    !Array.isArray(json) &&
+    required.every(({ name, type }) =>
+      Object.hasOwn(json, name) && (type._tag !== "Literal" || Reflect.get(json, name) === type.literal)
+    )
+}

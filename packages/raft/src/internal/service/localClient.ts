@@ -1,0 +1,94 @@
+/** The client of a typed service: it encodes commands for the log, and passes queries on as they are. */
+import * as Effect from "effect/Effect"
+import * as Text from "../../shared/Text.ts"
+import type { Event } from "../commands/changes/changeBuffer.ts"
+import type { Resume } from "../driver/requests/pendingRequests.ts"
+import type { RequestError } from "../driver/requests/requestErrors.ts"
+import * as CallSpans from "../observability/tracing/callSpans.ts"
+import type { Codecs } from "./codec/codecs.ts"
+import { isWithoutEffect, replyOf } from "./stateMachine.ts"
+import type { Change } from "./watch/changeStream.ts"
+
+export interface Propose {
+  /** Calls `applied` before the answer, unless the node is a mock. */
+  (command: string, applied?: CallSpans.Applied): Effect.Effect<unknown, RequestError>
+  /** Does the same for a function that waits. It belongs to the function above, so that a mock gets all commands. */
+  readonly submit?: (command: string, answer: Resume, applied?: CallSpans.Applied) => void
+}
+
+interface Node<Options> {
+  readonly propose: Propose
+  readonly read: (query: unknown, options?: Options) => Effect.Effect<unknown, RequestError>
+}
+
+interface Definition {
+  readonly commands: Readonly<Record<string, { readonly error?: unknown }>>
+  readonly queries: Readonly<Record<string, unknown>>
+}
+
+type Operate<Options> = (payload?: unknown, options?: Options) => Effect.Effect<unknown, unknown>
+
+/**
+ * Returns one function for each command and query. `prefix` stands before their names in the log. `callOf` describes
+ * their spans.
+ */
+export const make = <Options>(
+  { commands, queries }: Definition,
+  codecs: Codecs,
+  node: Node<Options>,
+  prefix: string,
+  callOf: (tag: string) => CallSpans.Call
+): Readonly<Record<string, Operate<Options>>> => {
+  const client: Record<string, Operate<Options>> = {}
+  for (const [tag, { error }] of Object.entries(commands)) {
+    const name = prefix + tag
+    const encode = (payload: unknown) => codecs.encodeCommand(name, payload)
+    client[tag] = commandOf(node.propose, callOf(tag), encode, error !== undefined)
+  }
+  for (const tag of Object.keys(queries)) {
+    const call = callOf(tag)
+    client[tag] = (payload = {}, options) =>
+      CallSpans.during(call, () => node.read({ tag: prefix + tag, payload }, options))
+  }
+  return client
+}
+
+const commandOf = (
+  propose: Propose,
+  call: CallSpans.Call,
+  encode: (payload: unknown) => string,
+  hasErrors: boolean
+): Operate<unknown> => {
+  const { submit } = propose
+  if (submit === undefined) {
+    return (payload = {}) =>
+      CallSpans.during(call, (applied) => {
+        const reply = propose(encode(payload), applied)
+        return hasErrors ? Effect.flatMap(reply, replyOf) : reply
+      })
+  }
+  return (payload = {}) =>
+    CallSpans.callback(
+      call,
+      (resume, applied) =>
+        submit(encode(payload), hasErrors ? (exit) => resume(Effect.flatMap(exit, replyOf)) : resume, applied)
+    )
+}
+
+/**
+ * Makes the change that a consumer gets of an event; undefined if the command has failed, or is one of another
+ * service. `tagOf` tells the name that a command has in its service.
+ */
+export const changeOf =
+  (id: string, codecs: Codecs, tagOf: (name: string) => string | undefined) => (event: Event): Change | undefined => {
+    const { at } = event
+    if (event._tag === "Due") {
+      const { now, parts = [id] } = event.due
+      return parts.includes(id) ? { _tag: "Due", at, now } : undefined
+    }
+    const { command, reply } = event
+    if (isWithoutEffect(reply)) return undefined
+    const [name, payload] = codecs.decodeCommand(Text.decode(command.payload))
+    const tag = tagOf(name)
+    return tag === undefined ? undefined : { _tag: "Applied", tag, payload, reply, at, now: command.now ?? 0 }
+  }

@@ -1,0 +1,225 @@
+/**
+ * Decodes a state from JSON that arrives piece by piece: a few members of a collection at a time, so that no step takes
+ * long and the text is never in memory as a whole.
+ */
+import * as HashMap from "effect/HashMap"
+import * as HashSet from "effect/HashSet"
+import * as SortedMap from "../../../SortedMap.ts"
+import type { Key } from "../../sortedMap/keyOrder.ts"
+import { UnknownField } from "../codec/strictDecoder.ts"
+import type { Codec } from "../codec/uncheckedCodec.ts"
+import type { Entries, Fields, Form, Kind, Members, Pair } from "./chunkPlan.ts"
+import type { JsonScanner, Reading } from "./jsonScanner.ts"
+
+/** Members are decoded together once their text has this many bytes. See `pieceLength` in `streamingEncoder.ts`. */
+const batchBytes = 8 * 1024
+
+/** So many members are added to a collection at once. To add one to a `HashSet` takes a kilobyte of new memory. */
+const mostAdded = 50
+
+/** A member is read part by part once this many bytes of it have arrived. */
+const largeBytes = 128 * 1024
+
+/** Reads one value of the form. */
+export function* read(form: Form, source: JsonScanner): Reading<unknown> {
+  switch (form._tag) {
+    case "Whole":
+      return yield* readWhole(form.codec, source)
+    case "Perhaps":
+      return (yield* source.peek()) === letterN
+        ? yield* readWhole(form.nothing, source)
+        : yield* read(form.value, source)
+    case "Pair":
+      return yield* readPair(form, source)
+    case "Members":
+      return yield* readMembers(form, source)
+    case "Entries":
+      return yield* readEntries(form, source)
+    case "Fields":
+      return yield* readFields(form, source)
+  }
+}
+
+/** The first letter of null. */
+const letterN = 0x6e
+
+function* readWhole(codec: Codec, source: JsonScanner): Reading<unknown> {
+  return codec.decode(JSON.parse(yield* source.value()))
+}
+
+function* readPair({ key, value }: Pair, source: JsonScanner): Reading<unknown> {
+  yield* source.expect("[")
+  const first = yield* readWhole(key, source)
+  yield* source.expect(",")
+  const second = yield* read(value, source)
+  yield* source.expect("]")
+  return [first, second]
+}
+
+function* readMembers({ codec, kind, member }: Members, source: JsonScanner): Reading<unknown> {
+  const collection = collect(kind)
+  yield* source.expect("[")
+  yield* inBatches(
+    source,
+    "]",
+    function*(text) {
+      const members = codec.decode(JSON.parse(`[${text}]`))
+      if (!Array.isArray(members)) return
+      for (let start = 0; start < members.length; start += mostAdded) {
+        if (start > 0) yield "pause"
+        collection.add(members.slice(start, start + mostAdded))
+      }
+    },
+    canBeCut(member)
+      ? function*() {
+        collection.add([yield* read(member, source)])
+      }
+      : undefined
+  )
+  return collection.end()
+}
+
+function* readEntries({ codec, value }: Entries, source: JsonScanner): Reading<unknown> {
+  const record = {}
+  yield* source.expect("{")
+  yield* inBatches(
+    source,
+    "}",
+    function*(text) {
+      for (const [name, member] of Object.entries(Object(codec.decode(JSON.parse(`{${text}}`))))) {
+        define(record, name, member)
+      }
+    },
+    canBeCut(value)
+      ? function*() {
+        const name = yield* readName(source)
+        define(record, name, yield* read(value, source))
+      }
+      : undefined
+  )
+  return record
+}
+
+const canBeCut = (form: Form): boolean =>
+  form._tag !== "Whole" && !(form._tag === "Pair" && form.value._tag === "Whole")
+
+/** An ordinary assignment to `__proto__` would change the prototype. */
+const define = (record: object, name: string, value: unknown): void => {
+  Object.defineProperty(record, name, { value, configurable: true, enumerable: true, writable: true })
+}
+
+function* readName(source: JsonScanner): Reading<string> {
+  const name: unknown = JSON.parse(yield* source.value())
+  yield* source.expect(":")
+  if (typeof name !== "string") throw new SyntaxError("the JSON of a snapshot is malformed: a name is not a text")
+  return name
+}
+
+/** Reads members up to the closing bracket: the text of many at a time, and each large one by `readOne`. */
+function* inBatches(
+  source: JsonScanner,
+  end: string,
+  add: (text: string) => Reading<void>,
+  readOne: (() => Reading<void>) | undefined
+): Reading<void> {
+  if (yield* isEmpty(source, end)) return
+  const most = readOne === undefined ? Number.POSITIVE_INFINITY : largeBytes
+  for (let next = ","; next !== end; next = yield* source.expect(",", end)) {
+    const text = yield* source.members(batchBytes, most)
+    if (text !== undefined) yield* add(text)
+    else if (readOne !== undefined) yield* readOne()
+    yield "pause"
+  }
+}
+
+/** Reads the closing bracket if it comes next. */
+function* isEmpty(source: JsonScanner, end: string): Reading<boolean> {
+  if (String.fromCharCode(yield* source.peek()) !== end) return false
+  yield* source.expect(end)
+  return true
+}
+
+function* readFields({ large, required, small }: Fields, source: JsonScanner): Reading<unknown> {
+  const others: Array<readonly [string, unknown]> = []
+  const found = new Map<string, unknown>()
+  yield* source.expect("{")
+  if (!(yield* isEmpty(source, "}"))) {
+    for (let next = ","; next === ","; next = yield* source.expect(",", "}")) {
+      const name = yield* readName(source)
+      const form = large.get(name)
+      if (form === undefined) others.push([name, JSON.parse(yield* source.value())])
+      else found.set(name, yield* within(name, read(form, source)))
+    }
+  }
+  const missing = required.find((name) => !found.has(name))
+  if (missing !== undefined) throw new Error(`the field ${missing} is missing`)
+  const value = Object(small.decode(Object.fromEntries(others)))
+  for (const [name, field] of found) define(value, name, field)
+  return value
+}
+
+/** Adds the name of the field to an error. */
+function* within<A>(name: string, reading: Reading<A>): Reading<A> {
+  try {
+    return yield* reading
+  } catch (cause) {
+    const what = `in the field ${name}: ${cause instanceof Error ? cause.message : String(cause)}`
+    throw cause instanceof UnknownField ? new UnknownField(what) : new Error(what, { cause })
+  }
+}
+
+interface Collection {
+  readonly add: (members: ReadonlyArray<unknown>) => void
+  readonly end: () => unknown
+}
+
+/** The codec of a map gives pairs. */
+type AnyPair = readonly [unknown, unknown]
+
+const collect = (kind: Kind): Collection => {
+  switch (kind) {
+    case "Array": {
+      const array: Array<unknown> = []
+      return { add: (members) => members.forEach((member) => array.push(member)), end: () => array }
+    }
+    case "HashMap": {
+      let map: HashMap.HashMap<unknown, unknown> | undefined
+      let isOpen = false
+      const add = (members: ReadonlyArray<unknown>) => {
+        if (map === undefined) {
+          map = HashMap.fromIterable(members as ReadonlyArray<AnyPair>)
+          return
+        }
+        // From the second portion on, members are added in place, which is quicker.
+        if (!isOpen) map = HashMap.beginMutation(map)
+        isOpen = true
+        for (const member of members) map = HashMap.set(map, ...(member as AnyPair))
+      }
+      return { add, end: () => map === undefined ? HashMap.empty() : isOpen ? HashMap.endMutation(map) : map }
+    }
+    case "SortedMap": {
+      let map = SortedMap.empty<Key, unknown>()
+      const add = (members: ReadonlyArray<unknown>) => {
+        for (const [key, value] of members as ReadonlyArray<readonly [Key, unknown]>) {
+          map = SortedMap.set(map, key, value)
+        }
+      }
+      return { add, end: () => map }
+    }
+    case "HashSet": {
+      let set = HashSet.empty<unknown>()
+      const add = (members: ReadonlyArray<unknown>) => {
+        for (const member of members) set = HashSet.add(set, member)
+      }
+      return { add, end: () => set }
+    }
+    case "ReadonlyMap": {
+      const map = new Map<unknown, unknown>()
+      return { add: (members) => members.forEach((member) => map.set(...(member as AnyPair))), end: () => map }
+    }
+    case "ReadonlySet": {
+      const set = new Set<unknown>()
+      return { add: (members) => members.forEach((member) => set.add(member)), end: () => set }
+    }
+  }
+}

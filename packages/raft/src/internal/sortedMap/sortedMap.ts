@@ -1,0 +1,124 @@
+/** The class behind `SortedMap`, and its schema. */
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Hash from "effect/Hash"
+import { type Inspectable, NodeInspectSymbol, toJson } from "effect/Inspectable"
+import { type Pipeable, pipeArguments } from "effect/Pipeable"
+import * as Schema from "effect/Schema"
+import * as SchemaIssue from "effect/SchemaIssue"
+import * as SchemaParser from "effect/SchemaParser"
+import * as SchemaTransformation from "effect/SchemaTransformation"
+import * as Btree from "./btree.ts"
+import { compare, type Key } from "./keyOrder.ts"
+
+export interface Range {
+  /** The first key that counts. */
+  readonly from?: Key | undefined
+  /** The first key that no longer counts. */
+  readonly to?: Key | undefined
+  readonly isBackwards?: boolean | undefined
+}
+
+export class SortedMap<K extends Key, out V> implements Iterable<[K, V]>, Equal.Equal, Pipeable, Inspectable {
+  /** @internal */
+  readonly root: Btree.Node<K, V>
+
+  constructor(root: Btree.Node<K, V>) {
+    this.root = root
+  }
+
+  get size(): number {
+    return this.root.size
+  }
+
+  [Symbol.iterator](): IterableIterator<[K, V]> {
+    return within(this, {})
+  }
+
+  [Equal.symbol](that: Equal.Equal): boolean {
+    if (!(that instanceof SortedMap) || that.size !== this.size) return false
+    const others: Iterator<readonly [Key, unknown]> = that[Symbol.iterator]()
+    for (const [key, value] of this) {
+      const { done, value: other } = others.next()
+      if (done === true || compare(key, other[0]) !== 0 || !Equal.equals(value, other[1])) return false
+    }
+    return true
+  }
+
+  [Hash.symbol](): number {
+    return Hash.optimize(this.root.hash)
+  }
+
+  [NodeInspectSymbol](): unknown {
+    return this.toJSON()
+  }
+
+  toString(): string {
+    return `SortedMap(${JSON.stringify(Array.from(this, toJson))})`
+  }
+
+  toJSON(): unknown {
+    return { _id: "SortedMap", values: Array.from(this, toJson) }
+  }
+
+  pipe() {
+    return pipeArguments(this, arguments)
+  }
+}
+
+export const empty = <K extends Key, V>(): SortedMap<K, V> => new SortedMap<K, V>(new Btree.Leaf<K, V>([], []))
+
+export const fromIterable = <K extends Key, V>(entries: Iterable<readonly [K, V]>): SortedMap<K, V> => {
+  let { root } = empty<K, V>()
+  for (const [key, value] of entries) root = Btree.set(root, key, value)
+  return new SortedMap(root)
+}
+
+/** The entries of a range, in order. */
+export function* within<K extends Key, V>(
+  { root }: SortedMap<K, V>,
+  { from, isBackwards = false, to }: Range
+): Generator<[K, V], void> {
+  for (const { keys, values } of Btree.leaves(root, isBackwards ? to : from, isBackwards)) {
+    const start = from === undefined ? 0 : Btree.countBefore(keys, from)
+    const end = to === undefined ? keys.length : Btree.countBefore(keys, to)
+    for (let each = start; each < end; each++) {
+      const place = isBackwards ? start + end - 1 - each : each
+      // Both arrays have this place.
+      yield [keys[place] as K, values[place] as V]
+    }
+    const isPast = isBackwards ? start > 0 : end < keys.length
+    if (isPast) return
+  }
+}
+
+/** The name of the schema. `chunkPlan.ts` recognizes it. */
+export const schemaId = "effect-raft/schema/SortedMap"
+
+type KeySchema = Schema.Codec<Key, Key>
+type Constraint = Schema.Codec<unknown, unknown>
+
+export const schema = <K extends KeySchema, V extends Constraint>(key: K, value: V) =>
+  Schema.declareConstructor<SortedMap<K["Type"], V["Type"]>, SortedMap<K["Encoded"], V["Encoded"]>>()(
+    [key, value],
+    ([key, value]) => {
+      const parse = SchemaParser.decodeUnknownEffect(Schema.Array(Schema.Tuple([key, value])))
+      return (input, ast, options) =>
+        input instanceof SortedMap
+          ? Effect.mapBothEager(parse(Array.from(input), options), {
+            onSuccess: fromIterable,
+            onFailure: (issue) =>
+              new SchemaIssue.Composite(ast, [new SchemaIssue.Pointer(["entries"], issue)], input, options)
+          })
+          : Effect.fail(new SchemaIssue.InvalidType(ast, input, options))
+    },
+    {
+      representation: { id: schemaId, payload: null },
+      expected: "SortedMap",
+      toCodec: ([key, value]) =>
+        Schema.link<SortedMap<K["Encoded"], V["Encoded"]>>()(
+          Schema.Array(Schema.Tuple([key, value])),
+          SchemaTransformation.transform({ decode: fromIterable, encode: (map) => Array.from(map) })
+        )
+    }
+  )

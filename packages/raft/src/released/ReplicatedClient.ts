@@ -1,2 +1,0 @@
-/** @deprecated Use `Replicated`, which exports all of it. */
-export * from "../internal/run/clients.ts"

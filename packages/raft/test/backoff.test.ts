@@ -1,0 +1,19 @@
+import { assert, it } from "@effect/vitest"
+import { Backoff } from "../src/internal/primitives/backoff.ts"
+
+it("a pause grows with each failure in a row, and is short again after a success or a calm time", () => {
+  const pause = new Backoff({ first: 100, longest: 500 })
+  let now = 0
+  const fail = () => {
+    const millis = pause.failed(now)
+    now += millis
+    return millis
+  }
+  assert.deepStrictEqual([1, 2, 3, 4, 5].map(fail), [100, 200, 400, 500, 500])
+  now += 499
+  assert.strictEqual(fail(), 500)
+  now += 500
+  assert.deepStrictEqual([1, 2].map(fail), [100, 200])
+  pause.succeeded()
+  assert.strictEqual(pause.millis, 100)
+})

@@ -1,0 +1,11 @@
+import { assert, it } from "@effect/vitest"
+import { BatchSize } from "../src/internal/remote/client/batchSize.ts"
+
+it("a request never becomes larger because a server has refused a single call", () => {
+  const batches = new BatchSize()
+  const calls = [{ size: 300_000 }, { size: 300_000 }]
+  assert.lengthOf(batches.first(calls), 1)
+  const [large] = [{ size: 20_000_000 }]
+  assert.strictEqual(batches.refused([large]), large)
+  assert.lengthOf(batches.first(calls), 1)
+})

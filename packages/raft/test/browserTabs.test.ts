@@ -1,0 +1,101 @@
+/** Tests how the tabs of a browser share its few connections. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Exit, Fiber, Scope } from "effect"
+import * as BrowserTabs from "../src/internal/remote/client/browserTabs.ts"
+
+/** The locks that all tabs of a browser share. */
+const makeLocks = () => {
+  const held = new Set<string>()
+  const request: NonNullable<BrowserTabs.Page["locks"]>["request"] = async (name, _, use) => {
+    if (held.has(name)) return use(null)
+    held.add(name)
+    await use({ name })
+    held.delete(name)
+  }
+  return { held, request }
+}
+
+/** A tab that can be hidden and closed. */
+const open = Effect.fnUntraced(function*(locks: BrowserTabs.Page["locks"]) {
+  const listeners = new Set<() => void>()
+  const document = {
+    visibilityState: "visible",
+    addEventListener: (_: string, listener: () => void) => void listeners.add(listener),
+    removeEventListener: (_: string, listener: () => void) => void listeners.delete(listener)
+  }
+  const scope = yield* Scope.make()
+  const tab = yield* Scope.provide(BrowserTabs.ofPage({ document, locks }), scope)
+  const show = (visibilityState: "visible" | "hidden") =>
+    Effect.sync(() => {
+      document.visibilityState = visibilityState
+      for (const listener of listeners) listener()
+    })
+  return { ...tab, show, close: Scope.close(scope, Exit.void), listeners }
+})
+
+describe("a tab", () => {
+  it.effect("keeps a request open if it is visible, and one of four", () =>
+    Effect.gen(function*() {
+      const locks = makeLocks()
+      const [a, b, c, ...others] = [
+        yield* open(locks),
+        yield* open(locks),
+        yield* open(locks),
+        yield* open(locks),
+        yield* open(locks),
+        yield* open(locks)
+      ]
+      const pausesOf = Effect.forEach(({ pause }: BrowserTabs.BrowserTabs) => pause)
+      assert.deepStrictEqual(yield* pausesOf([a, b, c, ...others]), [
+        undefined,
+        undefined,
+        undefined,
+        undefined,
+        2000,
+        2000
+      ])
+      yield* a.show("hidden")
+      assert.strictEqual(yield* a.pause, 15_000)
+      yield* b.close
+      yield* Effect.yieldNow
+      assert.deepStrictEqual(yield* pausesOf(others), [undefined, undefined, undefined])
+      yield* a.show("visible")
+      assert.strictEqual(yield* a.pause, 2000)
+      yield* c.leave
+      yield* Effect.yieldNow
+      assert.isUndefined(yield* a.pause)
+    }))
+
+  it.effect("without locks keeps a request open as long as it is visible", () =>
+    Effect.gen(function*() {
+      const tab = yield* open(undefined)
+      assert.isUndefined(yield* tab.pause)
+      const changed = yield* Effect.forkChild(tab.changed, { startImmediately: true })
+      yield* tab.show("hidden")
+      yield* Effect.yieldNow
+      assert.isDefined(changed.pollUnsafe())
+      yield* Fiber.interrupt(yield* Effect.forkChild(tab.changed, { startImmediately: true }))
+      assert.strictEqual(tab.listeners.size, 0)
+      assert.strictEqual(yield* tab.pause, 15_000)
+    }))
+
+  it.effect("leaves no place taken if it is closed while it takes one", () =>
+    Effect.gen(function*() {
+      const locks = makeLocks()
+      const request: typeof locks.request = async (...lock) => {
+        await Promise.resolve()
+        return locks.request(...lock)
+      }
+      const tab = yield* open({ request })
+      yield* Fiber.interrupt(yield* Effect.forkChild(tab.pause, { startImmediately: true }))
+      yield* tab.close
+      yield* Effect.yieldNow
+      assert.strictEqual(locks.held.size, 0)
+    }))
+
+  it.effect("keeps no request open if the browser refuses its page the locks", () =>
+    Effect.gen(function*() {
+      const tab = yield* open({ request: () => Promise.reject(new Error("SecurityError")) })
+      assert.strictEqual(yield* tab.pause, 2000)
+    }))
+})

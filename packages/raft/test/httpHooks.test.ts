@@ -1,0 +1,68 @@
+/** Tests what a node does with the requests of different HTTP servers. They stand for those of Node. */
+import { assert, describe, it } from "@effect/vitest"
+import { Context, Effect } from "effect"
+import * as HttpHooks from "../src/internal/remote/server/httpHooks.ts"
+
+const HttpServerRequest = Context.Service<unknown>("effect/http/HttpServerRequest")
+
+/** Answers a request, and returns the headers that the response got. */
+const answer = Effect.fnUntraced(function*(
+  { isClosing = false, ...req }: { readonly isClosing?: boolean; readonly [field: string]: unknown },
+  response: object = {}
+) {
+  const headers: Record<string, unknown> = {}
+  const server = { listening: true }
+  const given = {
+    req: { httpVersionMajor: 1, headers: {}, socket: { server }, ...req },
+    setHeader: (name: string, value: unknown) => void (headers[name] = value),
+    ...response
+  }
+  const work = HttpHooks.during((sees) => Effect.sync(() => {
+    assert.isFalse(sees())
+    if (isClosing) server.listening = false
+    return sees()
+  }))
+  const seen = yield* Effect.provideService(work, HttpServerRequest, { response: given })
+  return { seen, headers }
+})
+
+describe("a server that closes", () => {
+  it.effect("ends the connection after the response, so that no other request comes on it", () =>
+    Effect.gen(function*() {
+      assert.deepStrictEqual(yield* answer({ isClosing: true }), { seen: true, headers: { connection: "close" } })
+      assert.deepStrictEqual(yield* answer({}), { seen: false, headers: {} })
+      // HTTP/2 forbids this header.
+      assert.deepStrictEqual(yield* answer({ isClosing: true, httpVersionMajor: 2 }), { seen: true, headers: {} })
+    }))
+})
+
+describe("a page", () => {
+  it.effect("may read the response if it comes from the host that it asks, by any port", () =>
+    Effect.gen(function*() {
+      const cases = [
+        ["http://n1.example:8101", "n1.example:8102", true],
+        ["https://N1.example", "n1.EXAMPLE", true],
+        ["http://[::1]:1", "[::1]:2", true],
+        ["http://[::1]:1", "[::2]:2", false],
+        ["http://n1.example.evil", "n1.example", false],
+        ["null", "null", false]
+      ] as const
+      for (const [origin, host, isAllowed] of cases) {
+        const { headers } = yield* answer({ headers: { origin, host } })
+        assert.deepStrictEqual(headers, isAllowed ? { "access-control-allow-origin": origin } : {}, origin)
+      }
+    }))
+})
+
+describe("a server that is not Node's", () => {
+  it.effect("gets its answer without any header", () =>
+    Effect.gen(function*() {
+      const req = { headers: { origin: "http://n1", host: "n1" } }
+      assert.deepStrictEqual(yield* answer({ ...req, isClosing: true }, { setHeader: undefined }), {
+        seen: true,
+        headers: {}
+      })
+      assert.deepStrictEqual(yield* answer({ socket: null }), { seen: false, headers: {} })
+      assert.strictEqual(yield* HttpHooks.during(() => Effect.succeed("an answer")), "an answer")
+    }))
+})

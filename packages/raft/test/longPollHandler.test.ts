@@ -1,0 +1,215 @@
+/** Tests how a member holds the requests of clients that want to be told of news. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Fiber, Schema } from "effect"
+import { Fatal } from "effect-raft/RaftError"
+import * as Replicated from "effect-raft/Replicated"
+import { TestClock } from "effect/testing"
+import { ChangeNotifier } from "../src/internal/commands/changes/changeNotifier.ts"
+import * as Operations from "../src/internal/remote/protocol/payloadCodecs.ts"
+import * as LongPollHandler from "../src/internal/remote/server/longPollHandler.ts"
+import { SentResults } from "../src/internal/remote/server/sentResults.ts"
+import { type Again, Review } from "../src/internal/service/localQueries.ts"
+import * as Registry from "../src/internal/service/registry.ts"
+import { WatchScheduler } from "../src/internal/service/watch/watchScheduler.ts"
+
+class Counter extends Replicated.Service<Counter>()("app/Counter", {
+  state: Schema.Int,
+  commands: {},
+  queries: { Total: Replicated.query({ success: Schema.NullOr(Schema.Int) }) }
+}) {}
+
+/** A member that has applied five entries, and whose state is 7. */
+const make = (look: (feed: ChangeNotifier) => unknown = () => 7) => {
+  const described = Registry.find(Counter)
+  const feed = new ChangeNotifier()
+  const again: Again = (_question, last) => {
+    const revision = feed.version
+    return last.revision === revision ? last : { revision, answer: look(feed) }
+  }
+  const read = (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+  const options: LongPollHandler.Options = {
+    feed,
+    polls: new Map(),
+    told: new SentResults(),
+    applied: () => 5,
+    watches: new WatchScheduler({ feed, read }),
+    services: new Map([[described.id, {
+      described: { ...described, changes: { feed, read: () => undefined } },
+      ...Operations.of(described)
+    }]])
+  }
+  const watch = (fields: object) =>
+    LongPollHandler.another(options, { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000, ...fields }, 1000)
+  const poll = Effect.forkChild(
+    LongPollHandler.any(options, { any: [{ tell: "app/Counter", wait: 1000 }], poll: "p", wait: 1000 }, 1000),
+    { startImmediately: true }
+  )
+  return { options, poll, watch }
+}
+
+describe("a member that clients watch", () => {
+  it.effect("sends on those that have seen a newer state", () =>
+    Effect.gen(function*() {
+      const { watch } = make()
+      assert.deepInclude(yield* watch({ unlike: "", seen: 5, consistency: "stale" }), { outcomes: [{ ok: 7 }] })
+      assert.deepInclude(yield* watch({ unlike: "", seen: 6, consistency: "stale" }), { not: "now" })
+      // Another read waits until the state is fresh enough.
+      assert.deepInclude(yield* watch({ unlike: "", seen: 6 }), { outcomes: [{ ok: 7 }] })
+    }))
+
+  it.effect("says why there is no answer", () =>
+    Effect.gen(function*() {
+      const died = (text: string) => ({ outcomes: [{ died: text }] })
+      const { watch } = make(() => {
+        throw new Error("the query failed")
+      })
+      assert.deepStrictEqual(yield* watch({ unlike: "" }), died("the query failed"))
+      const later = yield* watch({ see: ["app/Counter", "Later", {}], unlike: "" })
+      assert.deepStrictEqual(later, died("this member has no query app/Counter.Later"))
+    }))
+
+  it.effect("tells each answer from any other, also if half of what it compares is the same", () =>
+    Effect.gen(function*() {
+      for (const [before, after] of [[1_562_789, 1_779_192], [1_306_998, 1_330_520], [7, null]]) {
+        const { hash } = yield* make(() => before).watch({ unlike: "" })
+        assert.deepInclude(yield* make(() => after).watch({ unlike: hash }), { outcomes: [{ ok: after }] })
+      }
+    }))
+
+  it.effect("says nothing of a query whose answer differs only because time passes", () =>
+    Effect.gen(function*() {
+      const { options } = make()
+      let now = 0
+      let revision = 1
+      const again: Again = (_question, last) => last.revision === revision ? last : { revision, answer: ++now }
+      const read = (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+      const watches = new WatchScheduler({ feed: options.feed, read })
+      const ask = (unlike: string) =>
+        LongPollHandler.another(
+          { ...options, watches },
+          { see: ["app/Counter", "Total", {}], seen: 0, wait: 9, unlike },
+          9
+        )
+      const others = (index: number) => options.feed.restored({ term: 1, index }, [])
+      const { hash = "" } = yield* ask("")
+      // Commands of other services are applied.
+      others(6)
+      const second = yield* ask("")
+      assert.notStrictEqual(second.hash, hash)
+      for (const known of [hash, second.hash ?? ""]) {
+        others(7)
+        const waiting = yield* Effect.forkChild(ask(known), { startImmediately: true })
+        yield* TestClock.adjust(10)
+        assert.deepStrictEqual(yield* Fiber.join(waiting), { outcomes: [{ open: true }] })
+      }
+      revision++
+      others(8)
+      assert.property(yield* ask(hash), "hash")
+    }))
+
+  it.effect("notices a change that comes while it looks", () =>
+    Effect.gen(function*() {
+      let total = 7
+      const { watch } = make((feed) => {
+        feed.restored({ term: 1, index: 6 }, [])
+        return total++
+      })
+      const { hash } = yield* watch({ unlike: "" })
+      total = 7
+      assert.deepInclude(yield* watch({ unlike: hash }), { outcomes: [{ ok: 8 }] })
+    }))
+
+  it.effect("runs a query once for all of them", () =>
+    Effect.gen(function*() {
+      let [runs, total] = [0, 7]
+      const { options, watch } = make(() => {
+        runs++
+        return total
+      })
+      const { hash } = yield* watch({ unlike: "" })
+      const all = Array.from({ length: 50 }, () => watch({ unlike: hash }))
+      const watching = yield* Effect.forkChild(Effect.all(all, { concurrency: "unbounded" }), {
+        startImmediately: true
+      })
+      yield* TestClock.adjust(1)
+      total = 8
+      options.feed.restored({ term: 1, index: 6 }, [])
+      yield* TestClock.adjust(1)
+      const told = yield* Fiber.join(watching)
+      assert.deepStrictEqual(new Set(told.map(({ outcomes }) => JSON.stringify(outcomes))), new Set(["[{\"ok\":8}]"]))
+      yield* Effect.all(Array.from({ length: 50 }, () => watch({ unlike: "" })), { concurrency: "unbounded" })
+      assert.strictEqual(runs, 2)
+    }))
+
+  it.effect("runs a query again once the cluster's time may have changed, also if the state has not", () =>
+    Effect.gen(function*() {
+      let now = 1
+      const feed = new ChangeNotifier()
+      const again: Again = (_question, last) => last.revision === 0 ? last : { revision: 0, answer: now }
+      const read = (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+      const watches = new WatchScheduler({ feed, read })
+      const ask = watches.first({ tag: "Time", payload: {} }, {})
+      assert.strictEqual((yield* ask).answer, 1)
+      now = 2
+      // An entry of the log brings the time.
+      feed.restored({ term: 1, index: 6 }, [])
+      assert.strictEqual((yield* ask).answer, 2)
+    }))
+
+  it.effect("does not keep large answers of many queries", () =>
+    Effect.gen(function*() {
+      let runs = 0
+      const feed = new ChangeNotifier()
+      const again: Again = (_question, last) =>
+        last.revision === 0 ? last : { revision: 0, answer: `${runs++}`.padEnd(2 ** 20) }
+      const read = (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+      const watches = new WatchScheduler({ feed, read })
+      const ask = (payload: number) => watches.first({ tag: "Page", payload }, {})
+      yield* Effect.all([ask(0), ask(0), ask(1), ask(0)])
+      assert.strictEqual(runs, 2)
+      for (let payload = 2; payload < 18; payload++) yield* ask(payload)
+      yield* ask(0)
+      assert.strictEqual(runs, 19)
+    }))
+
+  it.effect("sends its clients on when it stops, and those of a service that it does not run", () =>
+    Effect.gen(function*() {
+      const { options } = make()
+      const next = (tell: string) => LongPollHandler.changes(options, { tell, wait: 1000 }, 1000)
+      options.feed.stop(new Fatal({ reason: "Stopped", cause: undefined }))
+      assert.deepStrictEqual(yield* next("app/Counter"), { not: "now" })
+      assert.deepStrictEqual(yield* next("app/Later"), { not: "now", pause: 1000 })
+      const any = [{ tell: "app/Later", wait: 1000 }]
+      const told = yield* Effect.forkChild(LongPollHandler.any(options, { any, poll: "p", wait: 1000 }, 1000), {
+        startImmediately: true
+      })
+      yield* TestClock.adjust(1010)
+      assert.deepStrictEqual(yield* Fiber.join(told), { any: [], not: "now" })
+    }))
+
+  it.effect("holds the newest request of each client, and forgets it in the end", () =>
+    Effect.gen(function*() {
+      const { options, poll } = make()
+      const first = yield* poll
+      const second = yield* poll
+      yield* TestClock.adjust(1)
+      assert.isDefined(first.pollUnsafe())
+      assert.isUndefined(second.pollUnsafe())
+      const third = yield* poll
+      yield* TestClock.adjust(1)
+      assert.isDefined(second.pollUnsafe())
+      yield* Fiber.interrupt(third)
+      assert.strictEqual(options.polls.size, 0)
+    }))
+
+  it.effect("answers at once if a client does not want to wait, and tells only what is new", () =>
+    Effect.gen(function*() {
+      const { options, watch } = make()
+      const { hash = "" } = yield* watch({ unlike: "" })
+      const see = (unlike: string) => ({ see: ["app/Counter", "Total", {}] as const, seen: 0, wait: 500, unlike })
+      const any = [see(hash), see(""), { tell: "app/Counter", wait: 500 }]
+      assert.deepStrictEqual(yield* LongPollHandler.any(options, { any, poll: "p", wait: 500 }, 500), {
+        any: [[1, { outcomes: [{ ok: 7 }], hash }], [2, { changes: [], at: { origin: 0, term: 0, index: 0 } }]]
+      })
+    }))
+})

@@ -1,0 +1,105 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { Membership } from "effect-raft/engine"
+import type { Notes } from "effect-raft/Transport"
+import { Remote } from "../src/internal/remote/operator/operatorClient.ts"
+import * as OperatorHandlers from "../src/internal/remote/operator/operatorHandlers.ts"
+import * as Functions from "../src/internal/remote/protocol/operatorApi.ts"
+import { decode, encode } from "../src/internal/remote/protocol/requestFraming.ts"
+
+/** An operator that asks a node whose functions note what they were given. */
+const make = Effect.fnUntraced(function*(allowsChanges: boolean) {
+  const asked: Array<unknown> = []
+  const note = <A>(name: string, result: A) => (...given: ReadonlyArray<unknown>) =>
+    Effect.sync(() => {
+      asked.push([name, ...given])
+      return result
+    })
+  const log = { snapshot: 0, first: 1, commit: 1, last: 1 }
+  const last = { term: 1, index: 1 }
+  const snapshot = { ...last, membership: Membership.none, size: 1, checksum: 0 }
+  const functions: OperatorHandlers.NodeFunctions = {
+    status: Effect.never,
+    peers: note("peers", [])(),
+    explain: note("explain", { state: "", log, reasons: [], members: [] }),
+    summary: note("summary", { id: "n1", term: 1, last, commit: 1, membership: Membership.none })(),
+    changeMembership: note("changeMembership", 2),
+    leaders: note("leaders", [])(),
+    history: note("history", [])(),
+    particulars: note("particulars", { settings: { id: "n1" }, metrics: { term: 1 } })(),
+    backedUp: note("backedUp", undefined),
+    transfer: note("transfer", "n2"),
+    snapshot: note("snapshot", 3)(),
+    readSnapshot: note("readSnapshot", { snapshot, bytes: Uint8Array.of(7) }),
+    force: note("force", 4),
+    clearAlarms: note("clearAlarms", [])
+  }
+  let [ask, answer]: Array<Parameters<Notes["listen"]>[0]> = []
+  const own: Notes = {
+    send: (_, note) => answer?.(note, "n1", false) === undefined,
+    listen: (receive) => void (ask = receive)
+  }
+  yield* OperatorHandlers.serve(own, functions, allowsChanges)
+  const endpoints = {
+    ask: (_: string, request: string) =>
+      Effect.callback<string>((resume) => {
+        answer = (note) => resume(Effect.succeed(decode(note)?.[1] ?? ""))
+        ask?.(encode(1, request), "operator", true)
+      })
+  }
+  return { asked, remote: new Remote("n1", { endpoints, patience: 1000 }) }
+})
+
+it.effect("an operator reaches each function of a node with all that it has given", () =>
+  Effect.gen(function*() {
+    const { asked, remote } = yield* make(true)
+    const change = { _tag: "Remove", id: "n3" } as const
+    const options = { expected: 7, ignoresHealth: true }
+    const plan = { last: { term: 1, index: 1 }, membership: Membership.none, term: 5 }
+    yield* remote.ask(Functions.peers, {})
+    yield* remote.ask(Functions.explain, { index: 9 })
+    yield* remote.ask(Functions.summary, {})
+    yield* remote.ask(Functions.leaders, {})
+    yield* remote.ask(Functions.history, {})
+    assert.deepStrictEqual((yield* remote.ask(Functions.particulars, {})).metrics, { term: 1 })
+    assert.deepStrictEqual(
+      (yield* remote.ask(Functions.readSnapshot, { offset: 5, length: 6 })).bytes,
+      Uint8Array.of(7)
+    )
+    assert.strictEqual(yield* remote.run(Functions.changeMembership, { change, ...options }), 2)
+    assert.strictEqual(yield* remote.run(Functions.transfer, { to: "n2", by: `${"x".repeat(98)}\ny\nz` }), "n2")
+    yield* remote.run(Functions.transfer, { to: "n2" })
+    assert.strictEqual(yield* remote.run(Functions.snapshot, {}), 3)
+    assert.strictEqual(yield* remote.run(Functions.forceMembership, plan), 4)
+    yield* remote.run(Functions.clearAlarms, { kind: "disk", by: "ann" })
+    yield* remote.run(Functions.backedUp, { index: 5, size: 6 })
+    assert.deepStrictEqual(asked, [
+      ["peers"],
+      ["explain", 9],
+      ["summary"],
+      ["leaders"],
+      ["history"],
+      ["particulars"],
+      ["readSnapshot", { offset: 5, length: 6 }],
+      ["changeMembership", change, options, "an operator"],
+      // The name comes into the log, in one line of bounded length.
+      ["transfer", "n2", `${"x".repeat(98)}\ufffdy`],
+      ["transfer", "n2", "an operator"],
+      ["snapshot"],
+      ["force", plan, "an operator"],
+      ["clearAlarms", "disk", "ann"],
+      ["backedUp", { index: 5, size: 6 }, "an operator"]
+    ])
+  }))
+
+it.effect("an operator who may change nothing gets no copy of the state, either", () =>
+  Effect.gen(function*() {
+    const { asked, remote } = yield* make(false)
+    yield* remote.ask(Functions.peers, {})
+    const refused = [
+      yield* Effect.flip(remote.ask(Functions.readSnapshot, { offset: 0, length: 1 })),
+      yield* Effect.flip(remote.run(Functions.snapshot, {}))
+    ]
+    for (const error of refused) assert.deepInclude(error, { _tag: "Unreachable", reason: "Forbidden" })
+    assert.deepStrictEqual(asked, [["peers"]])
+  }))

@@ -1,0 +1,100 @@
+/** An operator copies the snapshot of a node, in virtual time. */
+import { assert, describe, it } from "@effect/vitest"
+import { Duration, Effect, Exit, Fiber, Schema, Stream } from "effect"
+import { Membership } from "effect-raft/engine"
+import * as Operator from "effect-raft/Operator"
+import { Transport } from "effect-raft/Transport"
+import { TestClock } from "effect/testing"
+import type { Remote } from "../src/internal/remote/operator/operatorClient.ts"
+import { begin } from "../src/internal/remote/operator/snapshotDownload.ts"
+import { readSnapshot } from "../src/internal/remote/protocol/operatorApi.ts"
+import * as TestNodes from "./TestNodes.ts"
+
+const result = <A, E>(asked: Effect.Effect<A, E>) => Effect.flatten(TestNodes.result(asked))
+
+/** One node whose snapshots have several pieces, and an operator. */
+const start = Effect.gen(function*() {
+  const nodes = yield* TestNodes.make({ ids: ["n1"] })
+  const { raft } = yield* nodes.awaitLeader
+  const transport = Transport.of({ join: nodes.network.join })
+  const operator = yield* Effect.provideService(
+    Operator.connect({ members: [{ id: "n1", address: "n1" }] }),
+    Transport,
+    transport
+  )
+  yield* result(raft.propose("large".repeat(400_000)))
+  yield* result(raft.snapshot)
+  return { node: operator.node("n1"), nodes, raft }
+})
+
+const text = (pieces: Iterable<Uint8Array>): string => Buffer.concat([...pieces]).toString()
+
+describe("an operator who copies a snapshot", () => {
+  it.effect("gets all of it, and a snapshot that is asked for meanwhile waits", () =>
+    TestNodes.seeded(Effect.gen(function*() {
+      const { node, nodes, raft } = yield* start
+      const before = text(nodes.get("n1").disk.snapshot)
+      const { bytes, cluster, node: id, snapshot } = yield* result(node.readSnapshot)
+      assert.deepStrictEqual([cluster, id, snapshot.size], ["raft", "n1", before.length])
+      const copying = yield* Effect.forkChild(
+        Stream.runCollect(Stream.tap(bytes, () => Effect.sleep("2 seconds"))),
+        { startImmediately: true }
+      )
+      yield* result(raft.propose("later"))
+
+      const taking = yield* Effect.forkChild(raft.snapshot, { startImmediately: true })
+      yield* TestClock.adjust("4 seconds")
+      assert.isUndefined(taking.pollUnsafe())
+
+      assert.isTrue(text(yield* result(Fiber.join(copying))) === before)
+      assert.isAbove(yield* result(Fiber.join(taking)), snapshot.index)
+    })))
+
+  it.effect("is forgotten when it asks for no more, and then told that the snapshot is gone", () =>
+    TestNodes.seeded(Effect.gen(function*() {
+      const { node, raft } = yield* start
+      const { bytes } = yield* result(node.readSnapshot)
+      yield* result(raft.propose("later"))
+      yield* TestClock.adjust("31 seconds")
+      yield* result(raft.snapshot)
+
+      const error = yield* Effect.flip(result(Stream.runDrain(bytes)))
+
+      assert.match(error.message, /a newer snapshot has replaced the one at entry/)
+    })))
+})
+
+describe("a copy of a snapshot", () => {
+  const snapshotOf = (size: number) => ({ index: 5, term: 1, membership: Membership.none, size, checksum: 0 })
+
+  /** A node that has a snapshot of `size` bytes, and sends `most` bytes of it at once, after 100 milliseconds. */
+  const copy = Effect.fnUntraced(function*(size: number, most: (offset: number) => number) {
+    const ask: Remote["ask"] = (operation, payload) => {
+      const { length, offset } = Schema.decodeUnknownSync(wanted)(payload)
+      const bytes = new Uint8Array(Math.min(length, size - offset, most(offset))).fill(offset)
+      const piece = Schema.encodeSync(readSnapshot.success)({ snapshot: snapshotOf(size), bytes })
+      return Effect.delay(Effect.orDie(Schema.decodeUnknownEffect(operation.success)(piece)), 100)
+    }
+    const copying = Effect.flatMap(begin({ ask }, "n1"), ({ bytes }) => Stream.runCollect(bytes))
+    const [time, exit] = yield* result(Effect.timed(Effect.exit(copying)))
+    return { time: Duration.toMillis(time), exit }
+  })
+  const wanted = Schema.Struct({ offset: Schema.Int, length: Schema.Int })
+
+  it.effect("asks for some pieces ahead, and gets them in order", () =>
+    Effect.gen(function*() {
+      const { exit, time } = yield* copy(85, () => 10)
+      const expected = [0, 10, 20, 30, 40, 50, 60, 70].map((offset) => new Uint8Array(10).fill(offset))
+      assert.deepStrictEqual(exit, Exit.succeed([...expected, new Uint8Array(5).fill(80)]))
+      assert.isBelow(time, 500)
+    }))
+
+  it.effect("is whole, or fails", () =>
+    Effect.gen(function*() {
+      assert.deepStrictEqual((yield* copy(0, () => 10)).exit, Exit.succeed([]))
+      assert.deepStrictEqual((yield* copy(10, () => 10)).exit, Exit.succeed([new Uint8Array(10)]))
+      for (const most of [(offset: number) => offset === 20 ? 9 : 10, () => 0]) {
+        assert.include(String((yield* copy(85, most)).exit), "it sent a part of its snapshot only")
+      }
+    }))
+})

@@ -1,0 +1,55 @@
+/**
+ * Reads a table without row ids from one of its ends.
+ *
+ * For a key like `(owner, time DESC)`, `ORDER BY owner, time` makes SQLite sort all rows of the first owner, who may
+ * have millions. So this module asks for one owner after the other, and SQLite finds the rows of each in its key.
+ */
+import { quote } from "../database/catalog.ts"
+import type { SqliteConnection } from "../database/sqliteConnection.ts"
+import type { Value } from "../protocol/statement.ts"
+
+type Rows = Iterable<Readonly<Record<string, Value>>>
+
+/** Whether JavaScript has another text than SQLite. It replaces invalid UTF-8, and Node 24.10 ends a text at a zero. */
+const isAltered = ({ bytes, value }: Readonly<Record<string, Value>>): boolean =>
+  typeof value === "string" && Buffer.from(value).toString("hex").toUpperCase() !== bytes
+
+/** Returns the first `count` rows, sorted by all columns of the key in one direction. */
+export function* firstRows(connection: SqliteConnection, name: string, direction: "ASC" | "DESC", count: number): Rows {
+  const key = Array.from(
+    connection.iterate(`SELECT name, "desc" FROM pragma_index_xinfo(?) WHERE key ORDER BY seqno`, name),
+    (column) => ({ name: quote(String(column["name"])), desc: column["desc"] })
+  )
+  const columns = key.map((column) => column.name)
+  /** All columns from this one on have the same direction. */
+  const uniformFrom = key.findLastIndex(({ desc }) => desc !== key.at(-1)?.desc) + 1
+  let left = count
+
+  /** The rows whose keys begin with these values. */
+  function* beginningWith(values: ReadonlyArray<Value>): Rows {
+    const [same, rest] = [columns.slice(0, values.length), columns.slice(values.length)]
+    const from = `FROM ${quote(name)} WHERE ${["1", ...same.map((column) => `${column} = ?`)].join(" AND ")}`
+    let last: ReadonlyArray<Value> = []
+    const afterLast = () => last.length === 0 ? from : `${from} AND ${rest[0]} ${direction === "ASC" ? ">" : "<"} ?`
+    // Each pass finds a row, so `count` passes are enough.
+    for (let pass = 0; values.length < uniformFrom && pass < count && left > 0; pass++) {
+      const search = `SELECT ${rest[0]} AS value, hex(${rest[0]}) AS bytes ${afterLast()}
+        ORDER BY 1 ${direction} LIMIT 1`
+      const [next] = connection.iterate(search, ...values, ...last)
+      if (next === undefined) return
+      // No parameter can name such a text, so SQLite must sort the remaining rows.
+      if (isAltered(next)) break
+      last = [next["value"] ?? null]
+      yield* beginningWith([...values, ...last])
+    }
+    if (left === 0) return
+    const order = rest.map((column) => `${column} ${direction}`).join()
+    const sorted = `SELECT * ${afterLast()} ORDER BY ${order} LIMIT ${left}`
+    for (const row of connection.iterate(sorted, ...values, ...last)) {
+      left--
+      yield row
+    }
+  }
+
+  yield* beginningWith([])
+}

@@ -1,0 +1,84 @@
+/** Opens the database of a member: in a file, or in memory. */
+import { Failed, StorageError } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
+import { availableParallelism } from "node:os"
+import { resolve } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { Database } from "../database/database.ts"
+import { MemoryStore } from "../database/memoryStore.ts"
+import { ReadConnections } from "../database/readConnections.ts"
+import type { Request } from "../protocol/statement.ts"
+import { ApplyPipeline } from "../workers/applyPipeline.ts"
+import { here } from "../workers/calls.ts"
+import * as ReaderPool from "../workers/readerPool.ts"
+import * as WorkerClient from "../workers/workerClient.ts"
+import type { Replica } from "./replica.ts"
+
+// A database in the memory of the main thread, for tests in virtual time.
+
+const openCopy = (bytes: Uint8Array) => (): DatabaseSync => {
+  const database = new DatabaseSync(":memory:")
+  database.deserialize(bytes)
+  return database
+}
+
+const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*() {
+  const call = here(
+    yield* Effect.acquireRelease(
+      Effect.sync(() => new Database(new MemoryStore())),
+      (database) => Effect.sync(() => database.close())
+    )
+  )
+  const view = Effect.gen(function*() {
+    const { pin } = yield* call("pin")
+    const copy = yield* call("copy", pin)
+    yield* call("unpin", pin)
+    const queries = yield* Effect.acquireRelease(
+      Effect.sync(() => new ReadConnections(openCopy("bytes" in copy ? copy.bytes : new Uint8Array()))),
+      (queries) => Effect.sync(() => queries.close())
+    )
+    yield* Effect.sync(() => queries.keep(0))
+    return {
+      read: (request: Request) => Effect.sync(() => queries.readKept(0, request)),
+      piece: (request: Request, number?: number) => Effect.sync(() => queries.piece(0, request, number))
+    }
+  })
+  return { call, readers: { read: (request) => call("read", request), view }, onReplaced: () => {} }
+})
+
+// A database in a file. One thread writes to it, and others answer queries.
+
+/** One slow query must leave a thread for the others. */
+const threads = Math.min(4, Math.max(2, availableParallelism()))
+
+const openInFile = Effect.fnUntraced(function*(path: string): Effect.fn.Return<Replica, StorageError, Scope> {
+  const file = resolve(path)
+  const thread = yield* WorkerClient.open({ file, writes: true })
+  const call = WorkerClient.callsOf<Database>(thread)
+  yield* Effect.addFinalizer(() => call("close"))
+  const pool = yield* ReaderPool.open(() => new WorkerClient.WorkerClient({ file, writes: false }), threads)
+  const pipeline = new ApplyPipeline(thread)
+  yield* Effect.forkScoped(pipeline.run)
+  // A query must see the commands that the node takes for applied.
+  const readers = {
+    getReady: () => thread.post(),
+    read: (request: Request) => Effect.andThen(pipeline.settled, pool.read(request)),
+    view: Effect.andThen(pipeline.settled, pool.view)
+  }
+  return { call, readers, pipeline, onReplaced: () => void pool.generation++ }
+})
+
+const refuse = (path: string, message: string) =>
+  Effect.fail(new StorageError({ reason: new Failed({ operation: "open", path, cause: new Error(message) }) }))
+
+export const open = (file: string): Effect.Effect<Replica, StorageError, Scope> => {
+  if (!("setAuthorizer" in DatabaseSync.prototype)) {
+    return refuse(
+      file,
+      `@effect-raft/sql needs Node 24.10 or later: this one, ${process.version}, has no DatabaseSync.setAuthorizer`
+    )
+  }
+  if (file === ":memory:") return openInMemory
+  return file === "" ? refuse(file, "the option `file` is empty") : openInFile(file)
+}

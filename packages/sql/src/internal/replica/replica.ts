@@ -1,0 +1,14 @@
+/** The database of a member, wherever it runs. */
+import type { Readers } from "../client/localBackend.ts"
+import type { Database } from "../database/database.ts"
+import type { ApplyPipeline } from "../workers/applyPipeline.ts"
+import type { Call } from "../workers/calls.ts"
+
+export interface Replica {
+  readonly call: Call<Database>
+  readonly readers: Readers
+  /** Absent if the database is in this thread. */
+  readonly pipeline?: ApplyPipeline
+  /** Must be called after another database has taken the place of the one before. */
+  readonly onReplaced: () => void
+}

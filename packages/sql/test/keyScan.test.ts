@@ -1,0 +1,43 @@
+/** Members of an earlier release read the ends of a table by `ORDER BY`, and all members must find the same rows. */
+import { assert, it } from "@effect/vitest"
+import { DatabaseSync } from "node:sqlite"
+import { Chance } from "../../raft/test/Chance.ts"
+import * as Seeds from "../../raft/test/Seeds.ts"
+import { SqliteConnection } from "../src/internal/database/sqliteConnection.ts"
+import { firstRows } from "../src/internal/divergence/keyScan.ts"
+
+const values = ["1", "2.5", "-3", "'a'", "'A'", "'b'", "'7'", "''", "x'00'", "x''", "9007199254740993", "'ä'"]
+const types = ["", "INTEGER", "TEXT", "REAL", "TEXT COLLATE NOCASE", "NUMERIC"]
+const columns = ["value", "\"b ?\"", "\"1\""]
+
+it("finds the rows that ORDER BY finds, whatever the key is", () => {
+  const chance = new Chance(Seeds.first)
+  for (let round = 0; round < 300; round++) {
+    const connection = new SqliteConnection(new DatabaseSync(":memory:"))
+    const key = columns.toReversed().slice(chance.between(0, 3))
+    const table = `CREATE TABLE "t'" (${columns.map((name) => `${name} ${chance.pick(types)}`)},
+      PRIMARY KEY (${key.map((name) => `${name} ${chance.pick(["ASC", "DESC"])}`)})) WITHOUT ROWID`
+    connection.control(table)
+    const some = values.slice(chance.between(0, values.length))
+    for (let left = chance.between(0, 100); left > 0; left--) {
+      connection.control(`INSERT OR IGNORE INTO "t'" VALUES (${columns.map(() => chance.pick(some))})`)
+    }
+    for (const direction of ["ASC", "DESC"] as const) {
+      const sorted = `SELECT * FROM "t'" ORDER BY ${key.map((name) => `${name} ${direction}`)} LIMIT 16`
+      const found = [...firstRows(connection, "t'", direction, 16)]
+      assert.deepStrictEqual(found, [...connection.iterate(sorted)], table)
+    }
+  }
+})
+
+it("finds the same rows if a key has bytes that are no text", () => {
+  const connection = new SqliteConnection(new DatabaseSync(":memory:"))
+  connection.control("CREATE TABLE t (a, b, PRIMARY KEY (a, b DESC)) WITHOUT ROWID")
+  connection.control("INSERT INTO t VALUES ('a', 1), (CAST(x'ff' AS TEXT), 2)")
+  assert.strictEqual([...firstRows(connection, "t", "ASC", 16)][0]?.["a"], "a")
+  connection.control("INSERT INTO t VALUES (CAST(x'80' AS TEXT), 3), ('é', 4), (char(65533), 5), ('a' || char(0), 6)")
+  for (const direction of ["ASC", "DESC"] as const) {
+    const sorted = connection.iterate(`SELECT * FROM t ORDER BY a ${direction}, b ${direction}`)
+    assert.deepStrictEqual([...firstRows(connection, "t", direction, 16)], [...sorted])
+  }
+})

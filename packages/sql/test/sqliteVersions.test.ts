@@ -1,0 +1,55 @@
+/** Members with several versions of SQLite, while Node is upgraded on one machine after the other. */
+import * as Sql from "@effect-raft/sql"
+import { TestCluster } from "@effect-raft/testing"
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger } from "effect"
+import { Raft } from "effect-raft"
+import * as SqliteVersions from "../src/internal/determinism/sqliteVersions.ts"
+import { command, request } from "./OneDatabase.ts"
+
+/** Sends the statements from a node beside one with this version of SQLite. Returns the warnings. */
+const warningsOf = Effect.fnUntraced(function*(version: string | undefined, statements: ReadonlyArray<string>) {
+  const lines: Array<string> = []
+  const logger = Logger.make(({ logLevel, message }) => void lines.push(`${logLevel} ${message}`))
+  const attributes: Readonly<Record<string, string>> = version === undefined
+    ? {}
+    : { [SqliteVersions.attribute]: version }
+  const warn = SqliteVersions.make({ peers: Effect.succeed([{ id: "n2", incarnation: 1, attributes }]) })
+  const sending = Effect.forEach(statements, (sql) => warn(command(request(sql))), { discard: true })
+  yield* Effect.provide(sending, Logger.layer([logger]))
+  return lines
+})
+
+const unordered = "INSERT INTO t SELECT n FROM s LIMIT 3"
+
+it.effect("a write that depends on the order of rows is named once while versions differ", () =>
+  Effect.gen(function*() {
+    const warnings = yield* warningsOf("3.50.4", [unordered, unordered, "CREATE TABLE u AS SELECT n FROM s"])
+    assert.lengthOf(warnings, 2)
+    const [older, newer] = ["3.50.4", SqliteVersions.version].sort()
+    assert.include(warnings[0], `Warn members have SQLite ${older} and ${newer}`)
+    assert.include(warnings[0], `Add ORDER BY to: ${unordered}`)
+    assert.include(warnings[1], "CREATE TABLE u")
+  }))
+
+it.effect.each<[string, string | undefined, string]>([
+  ["all members have the same version", SqliteVersions.version, unordered],
+  ["the others do not tell theirs", undefined, unordered],
+  ["the order is given", "3.50.4", "INSERT INTO t SELECT n FROM s ORDER BY n LIMIT 3"],
+  ["no order matters", "3.50.4", "UPDATE t SET n = (SELECT max(n) FROM s)"],
+  ["nothing is written", "3.50.4", "SELECT n FROM s LIMIT 3"]
+])(
+  "no write is named if %s",
+  ([, version, sql]) => Effect.map(warningsOf(version, [sql]), (warnings) => assert.deepStrictEqual(warnings, []))
+)
+
+it.effect("members tell each other their version", () =>
+  TestCluster.scenario(
+    (options: Raft.Options) => Sql.layer({ ...options, file: ":memory:", attributes: { zone: "a" } }),
+    (cluster) =>
+      Effect.gen(function*() {
+        const peers = yield* cluster.leader.run(Effect.flatMap(Raft.Raft, ({ peers }) => peers))
+        const attributes = { zone: "a", [SqliteVersions.attribute]: SqliteVersions.version }
+        assert.deepStrictEqual(peers.map((peer) => peer.attributes), [attributes, attributes])
+      })
+  ))

@@ -1,0 +1,164 @@
+/** The contract of a state machine, for the one that runs a database. */
+import { RunningClock } from "@effect-raft/testing"
+import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
+import { assert, it } from "@effect/vitest"
+import { Clock, Effect, Fiber, Stream } from "effect"
+import { StateMachine } from "effect-raft"
+import * as Text from "effect-raft/shared/Text"
+import { Database } from "../src/internal/database/database.ts"
+import { MemoryStore } from "../src/internal/database/memoryStore.ts"
+import { encode } from "../src/internal/protocol/commandCodec.ts"
+import * as Machine from "../src/internal/replica/stateMachine.ts"
+import { ApplyPipeline, Pending } from "../src/internal/workers/applyPipeline.ts"
+import * as Calls from "../src/internal/workers/calls.ts"
+import { command, request } from "./OneDatabase.ts"
+
+StateMachineTest.suite("a database", {
+  machine: Effect.sync(() => {
+    const call = Calls.here(new Database(new MemoryStore()))
+    const machine = Machine.make({ call, onReplaced: () => {} }, () => {})
+    return StateMachine.StateMachine.of({ ...machine, read: (query) => call("read", request(String(query))) })
+  }),
+  commands: [
+    "CREATE TABLE t (id INTEGER PRIMARY KEY, text DEFAULT (hex(randomblob(4))), at DEFAULT CURRENT_TIMESTAMP)",
+    "INSERT INTO t DEFAULT VALUES",
+    "INSERT INTO t (text) VALUES ('two') RETURNING *",
+    "INSERT INTO t (id) VALUES (1)",
+    "INSERT OR ROLLBACK INTO t (id) VALUES (3), (1)",
+    "DELETE FROM t WHERE id = 1",
+    "SELECT nothing",
+    "CREATE TABLE o (t REFERENCES t(id) DEFERRABLE INITIALLY DEFERRED)",
+    "INSERT INTO o VALUES (9)"
+  ].map((sql) => encode(command(request(sql)))),
+  queries: ["SELECT * FROM t", "SELECT count(*) FROM o"]
+})
+
+it.effect("a snapshot gives signs of life while a large database is copied", () =>
+  Effect.gen(function*() {
+    const here = Calls.here(new Database(new MemoryStore()))
+    const call: typeof here = (name, ...args) =>
+      name === "copy" ? Effect.delay(here(name, ...args), "1 minute") : here(name, ...args)
+    const machine = Machine.make({ call, onReplaced: () => {} }, () => {})
+    const whole = yield* Stream.runCollect(yield* Machine.make({ call: here, onReplaced: () => {} }, () => {}).snapshot)
+    const taken = Effect.flatMap(
+      machine.snapshot,
+      (bytes) =>
+        Stream.runCollect(
+          Stream.mapEffect(bytes, (piece) => Effect.map(Clock.currentTimeMillis, (at) => ({ at, piece })))
+        )
+    )
+    const pieces = yield* Effect.provide(taken, RunningClock.layer)
+    const pauses = pieces.map(({ at }, place) => at - (pieces[place - 1]?.at ?? at))
+    assert.isAtMost(Math.max(...pauses), 2000)
+    assert.deepStrictEqual(Buffer.concat(pieces.map(({ piece }) => piece)), Buffer.concat(whole))
+  }))
+
+it.effect("a node goes on with its log while its database works, and its state is that of the others", () =>
+  Effect.gen(function*() {
+    const machineOf = (call: Calls.Call<Database>, pipeline?: ApplyPipeline) =>
+      Machine.make({ call, onReplaced: () => {}, ...pipeline && { pipeline } }, () => {})
+    const other = machineOf(Calls.here(new Database(new MemoryStore())))
+    const database = new Database(new MemoryStore())
+    let late: Array<() => void> = []
+    const finish = Effect.sync(() => {
+      for (const work of late) work()
+      late = []
+    })
+    const here = Calls.here(database)
+    const call: typeof here = (name, ...args) => Effect.andThen(finish, here(name, ...args))
+    const pipeline = new ApplyPipeline({
+      hurry: () => {},
+      put: (_, [batch], resume) =>
+        void late.push(() => resume({ id: 0, value: database.apply(batch as never) } as never))
+    })
+    const machine = machineOf(call, pipeline)
+
+    const stateOf = ({ keep }: typeof machine) => [...keep?.()?.bytes() ?? []].map(Text.decode)
+    const waits: Array<boolean> = []
+    for (const [place, now] of [5000, 5300, 5999, 6000, 6001, 8500].entries()) {
+      const payload = encode(command(request(`CREATE TABLE t${place} (n)`)))
+      const commands = [{ position: { term: 1, index: place + 1 }, payload, now }]
+      for (const each of [other, machine]) yield* each.apply(commands)
+      assert.deepStrictEqual(stateOf(machine), stateOf(other))
+      waits.push(late.length === 0)
+    }
+    // The first command of a second finds another sample.
+    assert.deepStrictEqual(waits, [true, false, false, true, false, true])
+  }))
+
+it.effect("a node hears at once of commands that it cannot apply, and compares nothing right after a snapshot", () =>
+  Effect.gen(function*() {
+    const call = Calls.here(new Database(new MemoryStore()))
+    const pipeline = new ApplyPipeline({ hurry: () => {}, put: () => assert.fail("the node would not hear of it") })
+    const replaced: Array<string> = []
+    const machine = Machine.make(
+      { call, pipeline, onReplaced: () => void replaced.push("database") },
+      (tables) => void replaced.push(...tables)
+    )
+    const apply = (index: number, payload: Uint8Array) =>
+      machine.apply([{ position: { term: 1, index }, payload, now: 1000 }])
+    yield* apply(1, encode(command(request("CREATE TABLE t (n)"))))
+    assert.lengthOf([...machine.keep?.()?.bytes() ?? []], 1)
+    assert.instanceOf((yield* apply(2, Text.encode("of another program")))[0], StateMachine.CommandFailed)
+    assert.instanceOf((yield* apply(3, Uint8Array.of(0xdb, 2)))[0], StateMachine.CommandUnsupported)
+
+    const snapshot = Buffer.concat(yield* Stream.runCollect(yield* machine.snapshot))
+    yield* machine.restore(Stream.succeed(snapshot))
+    assert.isUndefined(machine.keep?.())
+    assert.deepStrictEqual(replaced, ["database", "effect_raft", "t"])
+  }))
+
+it.effect("each command knows which one came before it, but not after a snapshot", () =>
+  Effect.gen(function*() {
+    const database = new Database(new MemoryStore())
+    const call = Calls.here(database)
+    const pipeline = new ApplyPipeline({
+      hurry: () => {},
+      put: (_, [batch], resume) => resume({ id: 0, value: database.apply(batch as never) } as never)
+    })
+    const machine = Machine.make({ call, pipeline, onReplaced: () => {} }, () => {})
+    const apply = (...indexes: ReadonlyArray<number>) =>
+      Effect.map(
+        machine.apply(indexes.map((index) => ({
+          position: { term: 1, index },
+          payload: encode(command(request("SELECT 1"))),
+          now: 1000
+        }))),
+        (replies) => replies.map((reply) => reply instanceof Pending ? `${reply.index} after ${reply.after}` : "known")
+      )
+    assert.deepStrictEqual(yield* apply(2), ["known"])
+    assert.deepStrictEqual(yield* apply(3, 5), ["3 after 2", "5 after 3"])
+    assert.deepStrictEqual(yield* apply(8), ["8 after 5"])
+    const snapshot = Buffer.concat(yield* Stream.runCollect(yield* machine.snapshot))
+    yield* machine.restore(Stream.succeed(snapshot))
+    assert.deepStrictEqual(yield* apply(9), ["known"])
+    assert.deepStrictEqual(yield* apply(10), ["10 after 9"])
+  }))
+
+it.effect("a node waits for a database that has too much to do, and stops with one that has failed", () =>
+  Effect.gen(function*() {
+    const database = new Database(new MemoryStore())
+    const late: Array<() => void> = []
+    const pipeline = new ApplyPipeline({
+      hurry: () => {},
+      put: (_, [batch], resume) =>
+        void late.push(() => resume({ id: 0, value: database.apply(batch as never) } as never))
+    })
+    const machine = Machine.make({ call: Calls.here(database), pipeline, onReplaced: () => {} }, () => {})
+    let index = 0
+    const apply = Effect.suspend(() =>
+      machine.apply([{
+        position: { term: 1, index: ++index },
+        payload: encode(command(request("SELECT 1"))),
+        now: 1000
+      }])
+    )
+    yield* Effect.repeat(apply, { times: 64 })
+    const waiting = yield* Effect.forkChild(apply, { startImmediately: true })
+    yield* Effect.yieldNow
+    assert.isUndefined(waiting.pollUnsafe())
+    for (const work of late.splice(0)) work()
+    yield* Fiber.join(waiting)
+    pipeline.failure = "the disk is full"
+    assert.include(String(yield* Effect.exit(apply)), "the disk is full")
+  }))

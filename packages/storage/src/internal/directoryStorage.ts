@@ -1,0 +1,65 @@
+/** `Storage` in a directory that one process at a time has locked. */
+import type { Identity, Storage } from "effect-raft/Storage"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
+import { join } from "node:path"
+import { DirectoryLock } from "./disk/directoryLock.ts"
+import { Disk, makeDirectory } from "./disk/disk.ts"
+import * as FileStats from "./disk/fileStats.ts"
+import * as SmallFile from "./disk/smallFile.ts"
+import * as Lifecycle from "./lifecycle.ts"
+import { nameOf } from "./snapshots/snapshotNames.ts"
+import * as WriteAheadLog from "./wal/writeAheadLog.ts"
+
+/** What a record holds beside the bytes of its entries is smaller: where each entry ends, their terms, a membership. */
+const maxOverheadBytes = 64 * 1024
+
+const ageOfSnapshot = (
+  { options: { directory }, recovered: { snapshot } }: WriteAheadLog.WriteAheadLog,
+  now: number
+) => {
+  const snapshotAge = snapshot && FileStats.ageOf(join(directory, nameOf(snapshot.index, snapshot)), now)
+  return snapshotAge === undefined ? {} : { snapshotAge }
+}
+
+/** Releases that do not know this file pass over it. */
+const alarmFile = "alarms.json"
+
+/** The node goes on without its alarms, so a file that cannot be read is reported as an empty text. */
+const readAlarms = (directory: string) =>
+  Effect.orElseSucceed(
+    Effect.map(SmallFile.read(join(directory, alarmFile)), (bytes) => bytes?.toString("utf8")),
+    () => ""
+  )
+
+export const make: (
+  options: WriteAheadLog.Options
+) => Effect.Effect<Storage["Service"], never, Scope> = Effect.fnUntraced(function*(options) {
+  const { directory, maxRecordBytes } = options
+  const disk = yield* Disk
+  const lock = yield* DirectoryLock
+  const open = Effect.fnUntraced(function*(identity: Identity) {
+    yield* makeDirectory(directory)
+    yield* lock.acquire(directory)
+    const session = yield* WriteAheadLog.open(options, identity)
+    const alarms = yield* readAlarms(directory)
+    const opened: Lifecycle.Session = {
+      loaded: {
+        ...WriteAheadLog.loaded(session),
+        ...ageOfSnapshot(session, yield* Clock.currentTimeMillis),
+        ...(alarms !== undefined && { alarms })
+      },
+      write: (writes, writeOptions) => WriteAheadLog.append(session, writes, writeOptions),
+      file: () => session.segments.at(-1)?.file,
+      read: (from, to, maxBytes) => WriteAheadLog.read(session, from, to, maxBytes),
+      takeSnapshot: session.snapshots.take,
+      readSnapshot: session.snapshots.readSnapshot,
+      keepAlarms: (text) =>
+        Effect.provideService(SmallFile.replace(directory, alarmFile, Buffer.from(text)), Disk, disk)
+    }
+    return opened
+  }, Effect.provideService(Disk, disk))
+  const maxEntryBytes = Math.floor(Math.max(maxRecordBytes / 2, maxRecordBytes - maxOverheadBytes))
+  return yield* Lifecycle.make(directory, maxEntryBytes, () => FileStats.bytesIn(directory), open)
+})

@@ -1,0 +1,66 @@
+/**
+ * A snapshot that another node sends, as far as its pieces have arrived.
+ */
+import { Log } from "effect-raft/engine"
+import type { SnapshotChunk, SnapshotTaken, StorageError } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import type { Disk } from "../disk/disk.ts"
+import { corrupt } from "../wal/logScan.ts"
+import { SnapshotWriter } from "./snapshotFile.ts"
+
+export class ReceivedSnapshot {
+  readonly snapshot: Log.Snapshot
+  readonly #path: string
+  readonly #writer: SnapshotWriter
+  readonly #scope: Scope.Closeable
+
+  private constructor(snapshot: Log.Snapshot, path: string, writer: SnapshotWriter, scope: Scope.Closeable) {
+    this.snapshot = snapshot
+    this.#path = path
+    this.#writer = writer
+    this.#scope = scope
+  }
+
+  /** Begins a new file at `path`, which is closed with `outer` at the latest. */
+  static begin(
+    disk: Disk,
+    path: string,
+    options: { readonly seed: number; readonly syncBytes: number },
+    snapshot: Log.Snapshot,
+    outer: Scope.Scope
+  ): Effect.Effect<ReceivedSnapshot, StorageError> {
+    return Effect.gen(function*() {
+      const scope = yield* Scope.fork(outer)
+      const file = yield* Scope.provide(disk.open(path, "empty"), scope)
+      return new ReceivedSnapshot(snapshot, path, new SnapshotWriter(file, options.seed, options.syncBytes), scope)
+    })
+  }
+
+  /** Whether the piece continues this snapshot where the last one ended. */
+  isNext({ offset, snapshot }: SnapshotChunk): boolean {
+    return Log.isSameSnapshot(this.snapshot, snapshot) && this.#writer.taken.size === offset
+  }
+
+  write(bytes: Uint8Array): Effect.Effect<void, StorageError> {
+    return this.#writer.write(bytes)
+  }
+
+  /** Makes the file durable, closes it, and checks that it contains the whole snapshot. */
+  complete(): Effect.Effect<SnapshotTaken, StorageError> {
+    return Effect.gen({ self: this }, function*() {
+      const { snapshot } = this
+      const taken = yield* this.#writer.complete(snapshot.index)
+      yield* this.close()
+      if (taken.size !== snapshot.size || taken.checksum !== snapshot.checksum) {
+        return yield* corrupt(this.#path, 0, `the received bytes are not the snapshot at ${snapshot.index}`)
+      }
+      return taken
+    })
+  }
+
+  close(): Effect.Effect<void> {
+    return Scope.close(this.#scope, Exit.void)
+  }
+}

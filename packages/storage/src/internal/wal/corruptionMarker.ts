@@ -1,0 +1,67 @@
+/**
+ * A note of damage to the log, in a file of its own. It says how far the node had come.
+ *
+ *     magic 8 │ size of the rest 4 │ term 8 │ last 8 │ its term 8 │ path │ offset 8 │ detail │ checksum of all 4
+ *
+ * The note is durable before any damaged part of the log is removed. It is deleted when a write declares the damage
+ * repaired.
+ */
+import { Corrupt, type Damaged } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import { join } from "node:path"
+import { crc32 } from "node:zlib"
+import { Reader, textSize, Writer } from "../disk/bytes.ts"
+import { Disk } from "../disk/disk.ts"
+import * as SmallFile from "../disk/smallFile.ts"
+import { corrupt } from "./logScan.ts"
+
+const magic = Buffer.from([0x89, 0x44, 0x6d, 0x67, 0x65, 0x0d, 0x0a, 0x1a])
+const name = "damage"
+
+/** Reads the note in the directory. Undefined if there is none. A damaged note is refused. */
+export const read = Effect.fnUntraced(function*(directory: string, seed: number) {
+  const path = join(directory, name)
+  const bytes = yield* SmallFile.read(path)
+  if (bytes === undefined) return undefined
+  return decode(seed, bytes) ?? (yield* corrupt(path, 0, "the note about damage to the log is damaged itself"))
+})
+
+/**
+ * Writes the note, in place of an older one. It is durable when this succeeds. After a crash the log is still damaged,
+ * so the next session writes the note again, and replaces an incomplete draft.
+ */
+export const write = (directory: string, seed: number, damaged: Damaged) =>
+  SmallFile.replace(directory, name, encode(seed, damaged))
+
+/** Deletes the note. If a crash brings it back, the node is repaired once more, which does no harm. */
+export const remove = Effect.fnUntraced(function*(directory: string) {
+  const disk = yield* Disk
+  yield* disk.remove(join(directory, name))
+  yield* disk.syncDirectory(directory)
+})
+
+const encode = (seed: number, { found, last, lastTerm, term }: Damaged): Uint8Array => {
+  const size = 24 + textSize(found.path) + 8 + textSize(found.detail)
+  const writer = new Writer(magic.length + 4 + size + 4)
+  writer.raw(magic)
+  writer.uint32(size)
+  for (const each of [term, last, lastTerm]) writer.integer(each)
+  writer.text(found.path)
+  writer.integer(found.offset)
+  writer.text(found.detail)
+  writer.uint32(crc32(writer.bytes.subarray(0, -4), seed))
+  return writer.bytes
+}
+
+const decode = (seed: number, bytes: Buffer): Damaged | undefined => {
+  const start = magic.length + 4
+  if (bytes.length < start + 4 || !bytes.subarray(0, magic.length).equals(magic)) return undefined
+  if (bytes.readUInt32LE(magic.length) !== bytes.length - start - 4) return undefined
+  if (crc32(bytes.subarray(0, -4), seed) !== bytes.readUInt32LE(bytes.length - 4)) return undefined
+  const reader = new Reader(bytes.subarray(start, -4))
+  const [term, last, lastTerm] = [reader.integer(), reader.integer(), reader.integer()]
+  const path = reader.text()
+  const offset = reader.integer()
+  const detail = reader.text()
+  return reader.damaged ? undefined : { term, last, lastTerm, found: new Corrupt({ path, offset, detail }) }
+}

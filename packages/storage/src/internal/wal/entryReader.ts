@@ -1,0 +1,86 @@
+/** Reads entries from the log files. Each record is checked again, because the disk may have damaged it since. */
+import type { LogPosition } from "effect-raft/engine"
+import * as Entries from "effect-raft/Entries"
+import * as Effect from "effect/Effect"
+import { failed, readAll } from "../disk/file.ts"
+import type { LogIndex, Row } from "./logIndex.ts"
+import * as LogScan from "./logScan.ts"
+import * as Segment from "./segment.ts"
+import * as WalRecord from "./walRecord.ts"
+
+type Index = LogPosition.Index
+
+export interface Source {
+  readonly index: LogIndex
+  readonly segments: ReadonlyArray<Segment.Segment>
+}
+
+/** Returns the entries from `from` to `to`, which must exist, or as many of the first ones as fit into `maxBytes`. */
+export const read = Effect.fnUntraced(function*(
+  { index, segments }: Source,
+  directory: string,
+  from: Index,
+  to: Index,
+  maxBytes: number
+) {
+  // The files are looked up before the first wait, and stay open until the last read.
+  const found = neighbours(index.between(from, to, maxBytes))
+  const groups = found.flatMap((rows) => {
+    const segment = segments.find(({ sequence }) => sequence === rows[0]?.segment)
+    return segment === undefined ? [] : [{ rows, segment }]
+  })
+  const pieces = yield* Segment.keepOpenWhile(
+    groups.map(({ segment }) => segment),
+    Effect.forEach(groups, ({ rows, segment }) => readRows(segment, rows))
+  )
+  const [head, ...rest] = pieces.flat().map((piece) =>
+    Entries.slice(piece, Math.max(from, piece.first), Math.min(to, Entries.last(piece)))
+  )
+  if (head === undefined || groups.length < found.length) {
+    return yield* failed("read", directory, new Error(`some of the entries from ${from} on are not in the index`))
+  }
+  return Entries.within(Entries.concat([head, ...rest]), maxBytes)
+})
+
+/** Groups records that follow each other in one file, so that one call reads them. */
+const neighbours = (rows: ReadonlyArray<Row>): ReadonlyArray<ReadonlyArray<Row>> => {
+  const groups: Array<Array<Row>> = []
+  let end = -1
+  let segment = -1
+  for (const row of rows) {
+    if (row.segment === segment && row.offset === end) groups[groups.length - 1]?.push(row)
+    else groups.push([row])
+    end = row.offset + row.size
+    segment = row.segment
+  }
+  return groups
+}
+
+const readRows = Effect.fnUntraced(function*(segment: Segment.Segment, rows: ReadonlyArray<Row>) {
+  const { file } = segment
+  const start = rows[0]?.offset ?? 0
+  const bytes = Buffer.allocUnsafe(rows.reduce((sum, row) => sum + row.size, 0))
+  const there = bytes.subarray(0, yield* readAll(file, bytes, start))
+  const pieces: Array<Entries.Entries> = []
+  for (const row of rows) {
+    const record = there.subarray(row.offset - start, row.offset - start + row.size)
+    const entries = entriesIn(segment, row, record)
+    if (entries === undefined) {
+      const detail = `entries ${row.first} to ${row.last} are damaged`
+      return yield* LogScan.corrupt(file.path, row.offset, detail)
+    }
+    pieces.push(entries)
+  }
+  return pieces
+})
+
+/** Decodes a record and returns those of its entries that belong to the log. */
+const entriesIn = ({ header: { seed } }: Segment.Segment, row: Row, bytes: Buffer) => {
+  const head = WalRecord.decodeHead(seed, bytes)
+  const body = bytes.subarray(WalRecord.headSize)
+  if (head === undefined || !WalRecord.isIntact(seed, head, body)) return undefined
+  const decoded = WalRecord.decodeBody(body)
+  const entries = decoded?._tag === "Write" ? decoded.write.entries : undefined
+  if (entries === undefined || entries.first !== row.first || Entries.last(entries) < row.last) return undefined
+  return Entries.slice(entries, row.first, row.last)
+}

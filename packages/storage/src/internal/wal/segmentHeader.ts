@@ -1,0 +1,105 @@
+/**
+ * The header of each log file: the node that it belongs to, and the version of the format.
+ *
+ *     magic 8 │ version 4 │ checksum of these 4 │ size of the rest 4 │ incarnation 8 │ cluster │ node │ checksum 4
+ *
+ * The first 16 bytes have the same meaning in every version, so that an old program recognises a newer file. The header
+ * fills whole blocks, so that later records never share a sector with it.
+ */
+import type { Identity } from "effect-raft/Storage"
+import { crc32 } from "node:zlib"
+import { Reader, textSize, Writer } from "../disk/bytes.ts"
+
+/** A byte with a high bit, a name, and line ends that a transfer in text mode would change. */
+const magic = Buffer.from([0x89, 0x52, 0x61, 0x66, 0x74, 0x0d, 0x0a, 0x1a])
+
+/**
+ * The versions of the format. A file has version 5 if it may contain memberships with a format, which the programs
+ * that know only version 4 cannot read. Everything else is the same.
+ */
+export const versions = { plain: 4, withFormat: 5 } as const
+const block = 4096
+const preambleSize = 16
+
+/** The position of the identity. */
+export const identityOffset = preambleSize + 4
+
+/** The maximum size of a header. */
+export const maxSize = 16 * block
+
+export interface SegmentHeader {
+  readonly version: number
+  readonly identity: Identity
+  /**
+   * The initial value of all checksums in the file. It differs between nodes, so that records of another node are not
+   * accepted.
+   */
+  readonly seed: number
+  /** The size of the header. The records begin there. */
+  readonly size: number
+}
+
+export type Decoded =
+  | { readonly _tag: "Header"; readonly header: SegmentHeader }
+  | { readonly _tag: "Unsupported"; readonly offset: number; readonly version: number }
+  | { readonly _tag: "Damaged"; readonly offset: number; readonly detail: string }
+
+/** Encodes the header of a new file. Returns undefined if the names in `identity` are too long. */
+export const encode = (identity: Identity, version: number = versions.plain): Uint8Array | undefined => {
+  const size = 8 + textSize(identity.cluster) + textSize(identity.node)
+  const padded = Math.ceil((preambleSize + 4 + size + 4) / block) * block
+  if (padded > maxSize) return undefined
+  const writer = new Writer(padded)
+  writer.bytes.fill(0)
+  writer.raw(magic)
+  writer.uint32(version)
+  writer.uint32(crc32(writer.bytes.subarray(0, preambleSize - 4)))
+  writer.uint32(size)
+  writer.integer(identity.incarnation)
+  writer.text(identity.cluster)
+  writer.text(identity.node)
+  writer.uint32(checksum(writer.bytes, size))
+  return writer.bytes
+}
+
+/**
+ * Returns the seed of a file with this header. It depends only on the identity: the version and its checksum together
+ * have the same CRC-32 for every version. So snapshots stay valid when the version changes.
+ */
+export const seedOf = (header: Uint8Array): number => {
+  const bytes = Buffer.from(header.buffer, header.byteOffset, header.length)
+  return bytes.readUInt32LE(preambleSize + 4 + bytes.readUInt32LE(preambleSize))
+}
+
+const checksum = (bytes: Buffer, size: number): number => crc32(bytes.subarray(0, preambleSize + 4 + size))
+
+/** Decodes a header. `bytes` are the first `maxSize` bytes of the file, or all of it. */
+export const decode = (bytes: Buffer): Decoded => {
+  if (bytes.length < preambleSize + 4) return damaged(bytes.length, "the file ends within its header")
+  if (!bytes.subarray(0, magic.length).equals(magic)) return damaged(0, "this is no log of effect-raft")
+  if (crc32(bytes.subarray(0, preambleSize - 4)) !== bytes.readUInt32LE(preambleSize - 4)) {
+    return damaged(0, "the checksum of the format's version is wrong")
+  }
+  const found = bytes.readUInt32LE(magic.length)
+  if (found !== versions.plain && found !== versions.withFormat) {
+    return { _tag: "Unsupported", offset: magic.length, version: found }
+  }
+  return decodeIdentity(bytes, found)
+}
+
+const decodeIdentity = (bytes: Buffer, version: number): Decoded => {
+  const start = identityOffset
+  const size = bytes.readUInt32LE(preambleSize)
+  const padded = Math.ceil((start + size + 4) / block) * block
+  if (padded > bytes.length) return damaged(preambleSize, "the file ends within its header")
+  const seed = bytes.readUInt32LE(start + size)
+  if (checksum(bytes, size) !== seed) return damaged(preambleSize, "the header's checksum is wrong")
+  const reader = new Reader(bytes.subarray(start, start + size))
+  const incarnation = reader.integer()
+  const cluster = reader.text()
+  const node = reader.text()
+  if (reader.damaged) return damaged(start, "the header's parts do not fit together")
+  return { _tag: "Header", header: { version, identity: { cluster, node, incarnation }, seed, size: padded } }
+}
+
+const damaged = (offset: number, detail: string): Decoded => ({ _tag: "Damaged", offset, detail })

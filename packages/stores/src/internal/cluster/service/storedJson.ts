@@ -1,0 +1,30 @@
+/** Reads what the mailboxes keep as texts, which `JSON.stringify` has made of the same types. */
+import type { EntityAddress } from "effect/cluster/EntityAddress"
+import type * as Envelope from "effect/cluster/Envelope"
+import type * as Reply from "effect/cluster/Reply"
+import * as Option from "effect/Option"
+import { shardOf } from "../messages/encodeEnvelopes.ts"
+import type { Letter } from "./readHandlers.ts"
+
+export const readReply = (text: string): Reply.Encoded => JSON.parse(text)
+
+export const readRequest = (text: string): Envelope.PartialRequestEncoded => {
+  // See `toSave`.
+  const { sender: _, ...envelope } = JSON.parse(text)
+  return envelope
+}
+
+const readEnvelope = (text: string): Envelope.Encoded => JSON.parse(text)
+
+export const readLetters = (letters: ReadonlyArray<Letter>) =>
+  letters.map(({ last, place, text }) => ({
+    place,
+    envelope: readEnvelope(text),
+    lastSentReply: Option.map(Option.fromNullOr(last), readReply)
+  }))
+
+export const addressOf = ({ entityId, entityType, shardId }: EntityAddress | Envelope.Encoded["address"]) => ({
+  shard: shardOf(shardId),
+  type: entityType,
+  entity: entityId
+})

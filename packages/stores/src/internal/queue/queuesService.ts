@@ -1,0 +1,73 @@
+/** The replicated service under `PersistedQueueStore`. */
+import * as Replicated from "effect-raft/Replicated"
+import * as Turns from "effect-raft/shared/Turns"
+import * as SortedMap from "effect-raft/SortedMap"
+import * as QueueHandlers from "./queueHandlers.ts"
+import { commands, queries } from "./queuesApi.ts"
+import { type Element, find, initial, QueuesState } from "./queuesState.ts"
+
+// What operators see of the queues. Each answer is a part that is quickly made, and small enough for every client.
+
+type Query<T extends keyof typeof queries> = (typeof queries)[T]["payload"]["Type"]
+type Answer<T extends keyof typeof queries> = (typeof queries)[T]["success"]["Type"]
+
+/** So many elements are looked at for one answer. */
+const bite = 1000
+
+/** So many failures are in one answer, each with so many characters of its element. */
+const most = { failures: 100, text: 1000 }
+
+const count = ({ elements }: QueuesState, { after }: Query<"Count">): Answer<"Count"> => {
+  const counts = new Map<string, Answer<"Count">["counts"][number]>()
+  let left = bite
+  for (const [[queue, id], { status }] of SortedMap.range(elements, after === null ? {} : { from: after })) {
+    if (left-- === 0) return { counts: [...counts.values()], next: [queue, id] }
+    const name = JSON.stringify([queue, status])
+    counts.set(name, { queue, status, count: (counts.get(name)?.count ?? 0) + 1 })
+  }
+  return { counts: [...counts.values()], next: null }
+}
+
+/** A worker that has died says nothing. */
+const silent = "nothing was heard of its worker"
+
+const describe = ({ attempts, failure = silent, id, queue, text, time }: Element, now: number) => (
+  { queue, id, attempts, age: now - time, failure, text: text.slice(0, most.text) }
+)
+
+const failures = (state: QueuesState, query: Query<"Failures">, now: number): Answer<"Failures"> => {
+  const { after, queue: wanted } = query
+  const found: Array<Answer<"Failures">["failures"][number]> = []
+  let left = bite
+  const from = after === null ? ["failed"] : ["failed", ...after]
+  for (const [[, time, queue, id]] of SortedMap.range(state.ended, { from, to: ["failed\u0000"] })) {
+    if (left-- === 0 || found.length === most.failures) return { failures: found, next: [time, queue, id] }
+    const element = wanted === null || wanted === queue ? find(state, queue, id) : undefined
+    if (element !== undefined) found.push(describe(element, now))
+  }
+  return { failures: found, next: null }
+}
+
+export class Queues
+  extends Replicated.Service<Queues>()("effect-raft/stores/Queues", { state: QueuesState, commands, queries })
+{
+  static readonly layer = Queues.toLayer(
+    initial,
+    {
+      Offer: (state, element, _, now) => [QueueHandlers.offer(state, element, now), undefined],
+      Add: (state, element, _, now) => QueueHandlers.add(state, element, now),
+      Take: (state, request, _, now) => QueueHandlers.take(state, request, now),
+      Next: (state, request, _, now) => QueueHandlers.next(state, request, now),
+      Leave: (state, request, _, now) => [QueueHandlers.leave(state, request, now), undefined],
+      Renew: (state, request, _, now) => [QueueHandlers.renew(state, request, now), undefined],
+      Settle: (state, request, _, now) => [QueueHandlers.settle(state, request, now), undefined],
+      Forget: (state, request, _, now) => QueueHandlers.forget(state, request, now),
+      Retry: (state, request, _, now) => QueueHandlers.retry(state, request, now),
+      IsReady: (state, { queue }) => QueueHandlers.isReady(state, queue),
+      MustAsk: ({ turns = Turns.empty }, { queue, ticket }) => Turns.mustAsk(turns, queue, ticket),
+      Count: count,
+      Failures: (state, query, _, now) => failures(state, query, now)
+    },
+    { due: QueueHandlers.due, onDue: QueueHandlers.onDue }
+  )
+}

@@ -1,0 +1,87 @@
+/**
+ * Limits that a server tells by refusing: first callers wait as long as it says. Then they count what it allows until
+ * it refuses again. From then on they keep to that.
+ */
+import type { Payload } from "./limitsApi.ts"
+import { type EntryOf, find, keep, type LimitsState } from "./limitsState.ts"
+
+type Adaptive = EntryOf<"Adaptive">
+
+/** How long an entry is kept when it is no longer needed, in milliseconds. */
+const grace = 60_000
+
+const cooldown = (epoch: number, busyUntil: number): Adaptive => ({
+  _tag: "Adaptive",
+  phase: "cooldown",
+  epoch,
+  busyUntil,
+  startedAt: 0,
+  taken: 0,
+  limit: 0,
+  window: 0,
+  until: busyUntil + grace
+})
+
+/** Spreads the tokens over the windows that the server has shown. Returns how long this caller waits. */
+const takeAsLearned = (before: Adaptive, tokens: number, now: number): readonly [Adaptive, number] => {
+  const refill = before.window / before.limit
+  const isIdle = before.busyUntil <= now
+  const taken = (isIdle ? 0 : before.taken) + tokens
+  const busyUntil = (isIdle ? now : before.busyUntil) + refill * tokens
+  const passed = taken * refill - (busyUntil - now)
+  const delay = Math.floor((taken - 1) / before.limit) * before.window - passed
+  return [{ ...before, taken, busyUntil }, Math.max(0, delay)]
+}
+
+const takeAfter = (
+  before: Adaptive,
+  { fallbackWindow, tokens }: Payload<"TakeAdaptively">,
+  now: number
+): readonly [Adaptive, number] => {
+  if (before.phase === "learned") return takeAsLearned(before, tokens, now)
+  if (before.phase === "learning") return [{ ...before, taken: before.taken + tokens }, 0]
+  if (before.busyUntil > now) return [before, before.busyUntil - now]
+  const until = now + fallbackWindow + grace
+  return [{ ...before, phase: "learning", epoch: before.epoch + 1, startedAt: now, taken: tokens, until }, 0]
+}
+
+export const take = (state: LimitsState, request: Payload<"TakeAdaptively">, now: number) => {
+  const before = find(state, "Adaptive", request.key, now)
+  if (before === undefined) return [state, { delay: 0, epoch: 0, phase: "inactive" }] as const
+  const [after, delay] = takeAfter(before, request, now)
+  return [after === before ? state : keep(state, request.key, after), {
+    delay,
+    epoch: after.epoch,
+    phase: after.phase
+  }] as const
+}
+
+const learn = (before: Adaptive, limit: number, window: number, now: number): Adaptive => ({
+  ...before,
+  phase: "learned",
+  epoch: before.epoch + 1,
+  busyUntil: before.startedAt + window,
+  taken: limit,
+  limit,
+  window,
+  until: now + window + grace
+})
+
+/** The server has refused, and says when it will allow more. */
+export const refuse = (
+  state: LimitsState,
+  { epoch, key, retryAfter, tokens }: Payload<"Refused">,
+  now: number
+): LimitsState => {
+  const before = find(state, "Adaptive", key, now)
+  const busyUntil = now + retryAfter
+  if (epoch !== (before?.epoch ?? 0)) return state
+  if (before === undefined) return keep(state, key, cooldown(0, busyUntil))
+  if (before.phase === "cooldown") return keep(state, key, cooldown(epoch, Math.max(busyUntil, before.busyUntil)))
+  const allowed = before.taken - tokens
+  if (before.phase === "learned" || allowed <= 0) return keep(state, key, cooldown(epoch, busyUntil))
+  return keep(state, key, learn(before, allowed, clampWindow(busyUntil - before.startedAt), now))
+}
+
+/** Returns a time in milliseconds as Effect's own stores use it: positive, and an hour at most. */
+export const clampWindow = (millis: number): number => millis > 0 ? Math.min(millis, 3_600_000) : 1

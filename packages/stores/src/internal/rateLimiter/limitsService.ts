@@ -1,0 +1,26 @@
+/** The replicated service under `RateLimiterStore`. Its time is that of the cluster. */
+import * as Replicated from "effect-raft/Replicated"
+import * as HashMap from "effect/HashMap"
+import * as Schema from "effect/Schema"
+import * as Adaptive from "./adaptive.ts"
+import { commands } from "./limitsApi.ts"
+import { due, initial, LimitsState, sweep } from "./limitsState.ts"
+import * as WindowAndBucket from "./windowAndBucket.ts"
+
+export class Limits extends Replicated.Service<Limits>()("effect-raft/stores/Limits", {
+  state: LimitsState,
+  commands,
+  queries: { Size: Replicated.query({ success: Schema.Int }) }
+}) {
+  static readonly layer = Limits.toLayer(
+    initial,
+    {
+      TakeOfWindow: (state, request, _, now) => WindowAndBucket.takeOfWindow(state, request, now),
+      TakeOfBucket: (state, request, _, now) => WindowAndBucket.takeOfBucket(state, request, now),
+      TakeAdaptively: (state, request, _, now) => Adaptive.take(state, request, now),
+      Refused: (state, request, _, now) => [Adaptive.refuse(state, request, now), undefined],
+      Size: ({ entries }) => HashMap.size(entries)
+    },
+    { due, onDue: sweep }
+  )
+}

@@ -1,0 +1,2 @@
+/** @deprecated It is internal to this package. */
+export * from "../internal/engineCluster/healing.ts"

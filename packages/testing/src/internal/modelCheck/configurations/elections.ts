@@ -1,0 +1,114 @@
+/** Configurations of the model checker for elections. */
+import type { Configuration } from "../../../ModelCheck.ts"
+import { slowDisks, three } from "./setups.ts"
+
+/**
+ * Three nodes stand for election up to term 3.
+ *
+ * @category configurations
+ * @since 0.1.0
+ */
+export const election: Configuration = {
+  name: "election",
+  about: "three nodes stand for election up to term 3",
+  setup: three,
+  allowance: { timeouts: 3, losses: 1 },
+  isOrdered: true,
+  maxTerm: 3
+}
+
+/**
+ * n1 is a candidate in term 2, while a vote of term 1 is still on its way to it.
+ *
+ * @category configurations
+ * @since 0.1.0
+ */
+export const candidates: Configuration = {
+  name: "candidates",
+  about: "two candidates in one term, and a late vote of an earlier term",
+  setup: [
+    ...three,
+    "timeout n1",
+    "deliver n1→n2 RequestPreVote",
+    "deliver n2→n1 PreVoteReply",
+    "drop n1→n3 RequestPreVote",
+    "deliver RequestVote",
+    "drop n3→n1 VoteReply",
+    "timeout n1",
+    "deliver n1→n3 RequestPreVote",
+    "drop n1→n2 RequestPreVote",
+    "deliver n3→n1 PreVoteReply"
+  ],
+  allowance: { timeouts: 1 },
+  maxTerm: 3,
+  maxFlights: 8,
+  keepsSpent: true
+}
+
+/**
+ * @category configurations
+ * @since 0.1.0
+ */
+export const electionWithCrashes: Configuration = {
+  name: "election-crashes",
+  about: "nodes crash and come back while they elect a leader",
+  setup: three,
+  allowance: { timeouts: 2, crashes: 1 },
+  isOrdered: true
+}
+
+/**
+ * @category configurations
+ * @since 0.1.0
+ */
+export const electionInDisorder: Configuration = {
+  name: "election-disorder",
+  about: "messages of an election are reordered, and one is repeated",
+  setup: three,
+  allowance: { timeouts: 2, repetitions: 1 },
+  maxFlights: 5
+}
+
+/**
+ * @category configurations
+ * @since 0.1.0
+ */
+export const electionOnSlowDisks: Configuration = {
+  name: "election-slow-disks",
+  about: "votes reach the disk slowly, and crashes lose unfinished writes",
+  setup: [...three, ...slowDisks],
+  allowance: { timeouts: 2, crashes: 1 },
+  isOrdered: true,
+  maxTerm: 2
+}
+
+/**
+ * @category configurations
+ * @since 0.1.0
+ */
+export const witness: Configuration = {
+  name: "witness",
+  about: "one of three nodes is a witness, and leaders change while a command is replicated",
+  setup: ["node n1 n2 n3*", "timeout n1", "deliver"],
+  allowance: { timeouts: 2, proposals: 1 },
+  isOrdered: true,
+  maxTerm: 3
+}
+
+/**
+ * n1 has the highest priority, and lacks a committed entry.
+ *
+ * @category configurations
+ * @since 0.1.0
+ */
+export const priorities: Configuration = {
+  name: "priorities",
+  about: "the node with the highest priority lacks a committed entry, and one with priority 0 never stands",
+  setup: [
+    "node n1^2 voters=n1^2,n2,n3^0 term=1 log=1@1",
+    "node n2 n3^0 voters=n1^2,n2,n3^0 term=1 log=1-2@1 commit=2"
+  ],
+  allowance: { timeouts: 3, losses: 1 },
+  isOrdered: true,
+  maxTerm: 3
+}

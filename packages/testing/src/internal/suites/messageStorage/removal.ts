@@ -1,0 +1,100 @@
+/** How requests are forgotten. */
+import { assert } from "@effect/vitest"
+import * as Clock from "effect/Clock"
+import { MessageStorage } from "effect/cluster/MessageStorage"
+import * as Effect from "effect/Effect"
+import * as Fixtures from "./fixtures.ts"
+
+const ann = Fixtures.address("User", "ann")
+const bob = Fixtures.address("User", "bob")
+
+export const removalCases = [
+  [
+    "finds the requests to an address by their tag, on every shard, and clears them",
+    Effect.gen(function*() {
+      const storage = yield* MessageStorage
+      const letters = yield* Fixtures.make
+      const moved = Fixtures.address("User", "ann", 9)
+      const [plain, keyed] = [letters.plain(ann), letters.keyed(moved, "a")]
+      // A type that begins with the same letters is another one.
+      const others = [letters.plain(bob), letters.plain(Fixtures.address("Users", "ann"))]
+      yield* Effect.all([storage.saveRequest(plain), storage.saveRequest(keyed)])
+      yield* Effect.forEach(others, (message) => storage.saveRequest(message))
+      yield* storage.saveEnvelope(letters.interrupt(ann, plain.envelope.requestId))
+      const find = (tag: string) =>
+        Effect.map(
+          storage.requestsForAddress({ address: ann, tag }),
+          (found) => found.map(({ requestId }) => requestId)
+        )
+      assert.deepStrictEqual(yield* find("WithKey"), [String(keyed.envelope.requestId)])
+
+      yield* storage.clearAddress(ann)
+      assert.deepStrictEqual([...(yield* find("WithKey")), ...(yield* find("Plain"))], [])
+      const left = yield* storage.unprocessedMessages([ann.shardId, moved.shardId])
+      assert.deepStrictEqual(
+        left.map(({ envelope }) => envelope.requestId),
+        others.map(({ envelope }) => envelope.requestId)
+      )
+      assert.strictEqual((yield* storage.saveRequest(letters.keyed(ann, "a")))._tag, "Success")
+    })
+  ],
+  [
+    "deletes the finished requests of a type, and keeps open ones and those that run again",
+    Effect.gen(function*() {
+      const storage = yield* MessageStorage
+      const letters = yield* Fixtures.make
+      const sent = ["done", "open", "again"].map((key) => letters.keyed(ann, key))
+      yield* Effect.forEach(sent, (message) => storage.saveRequest(message))
+      const [done = assert.fail(), , again = assert.fail()] = sent.map(({ envelope }) => envelope.requestId)
+      yield* Effect.forEach([done, again], (id) => storage.saveReply(letters.exit(id)))
+      yield* storage.clearReplies(again)
+      yield* Effect.sleep(1000)
+
+      const completedBefore = yield* Clock.currentTimeMillis
+      const remove = (entityType: string) => storage.deleteProcessed({ entityType, completedBefore, limit: 10 })
+      assert.strictEqual(yield* remove("Other"), 0)
+      assert.strictEqual(yield* remove("User"), 1)
+      const saved = yield* Effect.forEach(
+        ["done", "open", "again"],
+        (key) => storage.saveRequest(letters.keyed(ann, key))
+      )
+      assert.deepStrictEqual(saved.map(({ _tag }) => _tag), ["Success", "Duplicate", "Duplicate"])
+    })
+  ],
+  [
+    "deletes no more than it was asked to, and no request that was finished later",
+    Effect.gen(function*() {
+      const storage = yield* MessageStorage
+      const letters = yield* Fixtures.make
+      const finish = Effect.fnUntraced(function*(count: number) {
+        for (let each = 0; each < count; each++) {
+          const message = letters.plain(ann)
+          yield* storage.saveRequest(message)
+          yield* storage.saveReply(letters.exit(message.envelope.requestId))
+        }
+      })
+      yield* finish(250)
+      yield* Effect.sleep(1000)
+      const completedBefore = yield* Clock.currentTimeMillis
+      yield* Effect.sleep(1000)
+      yield* finish(1)
+      const remove = storage.deleteProcessed({ entityType: "User", completedBefore, limit: 230 })
+      assert.deepStrictEqual([yield* remove, yield* remove, yield* remove], [230, 20, 0])
+    })
+  ],
+  [
+    "drops what comes for a deleted request",
+    Effect.gen(function*() {
+      const storage = yield* MessageStorage
+      const letters = yield* Fixtures.make
+      const message = letters.plain(ann)
+      const { requestId } = message.envelope
+      yield* storage.saveRequest(message)
+      yield* storage.clearAddress(ann)
+      yield* storage.saveReply(letters.exit(requestId))
+      yield* storage.saveEnvelope(letters.interrupt(ann, requestId))
+      assert.deepStrictEqual(yield* storage.repliesFor([message]), [])
+      assert.deepStrictEqual(yield* storage.unprocessedMessages([ann.shardId]), [])
+    })
+  ]
+] as const

@@ -1,0 +1,44 @@
+/** Cases of `TransportTest` for clients that dial. A transport without `dial` passes. */
+import { assert } from "@effect/vitest"
+import type { Contact } from "effect-raft/Transport"
+import * as Effect from "effect/Effect"
+import { eventually } from "../../../Stage.ts"
+import type { Declare } from "./declareCase.ts"
+
+export const dialling = (on: Declare): void => {
+  on(
+    "finds a node by its address, and learns its id",
+    Effect.fnUntraced(function*(stage) {
+      const heard: Array<string> = []
+      const a = yield* stage.join("a")
+      a.notes?.listen((_, from, isClient) => void (isClient && heard.push(from)))
+      const client = yield* stage.join("client", { isClient: true })
+      const { dial, notes } = client
+      if (dial === undefined || notes === undefined) return
+      const { address } = yield* stage.member("a")
+
+      for (const contact of [{ address }, { id: "a", address }]) {
+        assert.strictEqual(yield* Effect.orDie(dial(contact)), "a")
+        assert.isTrue(notes.send("a", new Uint8Array(1)))
+      }
+      yield* eventually("a note arrives", () => heard.length > 0)
+    })
+  )
+
+  on(
+    "is told why it gets no connection",
+    Effect.fnUntraced(function*(stage) {
+      yield* stage.join("a", { cluster: "another" })
+      yield* stage.join("b")
+      const { dial } = yield* stage.join("client", { isClient: true })
+      if (dial === undefined) return
+      const [a, b, nobody] = [yield* stage.member("a"), yield* stage.member("b"), yield* stage.member("nobody")]
+
+      const outcome = (contact: Contact) =>
+        Effect.match(dial(contact), { onSuccess: () => "connected", onFailure: ({ reason }) => reason })
+      assert.strictEqual(yield* outcome(a), "Cluster")
+      assert.strictEqual(yield* outcome(nobody), "Absent")
+      assert.include(["Name", "Absent"], yield* outcome({ ...b, id: "c" }))
+    })
+  )
+}

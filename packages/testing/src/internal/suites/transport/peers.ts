@@ -1,0 +1,151 @@
+/** Cases of `TransportTest` for peers: what they tell of themselves, and how they join, leave and are found. */
+import { assert } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import { carry, eventually } from "../../../Stage.ts"
+import type { Declare } from "./declareCase.ts"
+import { large, vote } from "./fixtures.ts"
+
+export const introductions = (on: Declare): void => {
+  on(
+    "brings what each says of itself, and outlasts a connection",
+    Effect.fnUntraced(function*(stage) {
+      const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
+      const a = yield* stage.join("a", { incarnation: 7, attributes: { http: "http://a:80", "": "ü" } })
+      const b = yield* stage.join("b", { incarnation: large })
+      assert.deepStrictEqual(yield* a.peers, [])
+      for (const actor of [a, b]) yield* actor.setMembers(members)
+
+      yield* carry(a, b, vote("a"))
+      yield* carry(b, a, vote("b"))
+
+      const ofA = { id: "a", incarnation: 7, attributes: { http: "http://a:80", "": "ü" } }
+      const ofB = { id: "b", incarnation: large, attributes: {} }
+      assert.deepStrictEqual(yield* b.peers, [ofA])
+      assert.deepStrictEqual(yield* a.peers, [ofB])
+      yield* b.leave
+      assert.deepStrictEqual(yield* a.peers, [ofB])
+    })
+  )
+
+  on(
+    "tells with each message which disk its sender runs on, also when it comes back with another",
+    Effect.fnUntraced(function*(stage) {
+      const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
+      const told: Array<readonly [life: number, incarnation: number]> = []
+      const b = yield* stage.join("b", { incarnation: 5 }, ({ message }, incarnation) => {
+        told.push([message.term, incarnation])
+      })
+      yield* b.setMembers(members)
+
+      const incarnations = [0, large, 7]
+      for (const [place, incarnation] of incarnations.entries()) {
+        const a = yield* stage.join("a", { incarnation })
+        yield* a.setMembers(members)
+        yield* carry(a, b, vote("a", place))
+        yield* a.leave
+      }
+
+      assert.deepStrictEqual(told.filter(([life, incarnation]) => incarnations[life] !== incarnation), [])
+      assert.deepStrictEqual([...new Set(told.map(([life]) => life))], [0, 1, 2])
+    })
+  )
+
+  on(
+    "is renewed when a node comes back with another disk",
+    Effect.fnUntraced(function*(stage) {
+      const [a, b] = yield* stage.company("a", "b")
+      yield* carry(a, b, vote("a"))
+      yield* b.leave
+
+      const again = yield* stage.join("b", { incarnation: 2 })
+      yield* again.setMembers([yield* stage.member("a")])
+
+      yield* carry(a, again, vote("a"))
+      assert.deepStrictEqual((yield* a.peers).map(({ incarnation }) => incarnation), [2])
+    })
+  )
+}
+
+export const restarts = (on: Declare): void => {
+  on(
+    "a node that comes back is heard and reached again, over and over",
+    Effect.fnUntraced(function*(stage) {
+      const [a, first] = yield* stage.company("a", "b")
+      let b = first
+      for (let round = 1; round <= 3; round++) {
+        yield* carry(a, b, vote("a", round))
+        yield* carry(b, a, vote("b", round))
+        yield* b.leave
+        b = yield* stage.join("b")
+        yield* b.setMembers([yield* stage.member("a")])
+      }
+      yield* carry(a, b, vote("a", 9))
+    })
+  )
+
+  on(
+    "a name is taken once at a time, and free after its node has left",
+    Effect.fnUntraced(function*(stage) {
+      const a = yield* stage.join("a")
+
+      const { reason } = yield* Effect.orDie(Effect.flip(stage.join("a")))
+      assert.strictEqual(reason._tag, "AddressInUse")
+
+      yield* a.leave
+      yield* stage.join("a")
+    })
+  )
+
+  on(
+    "a node that has left neither hears nor sends",
+    Effect.fnUntraced(function*(stage) {
+      const [a, b] = yield* stage.company("a", "b")
+      yield* carry(a, b, vote("a"))
+
+      for (let count = 0; count < 100; count++) a.send("b", vote("a", 2))
+      yield* b.leave
+      const heard = b.heard.length
+      const again = yield* stage.join("b")
+      yield* carry(a, again, vote("a", 3))
+
+      assert.strictEqual(b.heard.length, heard)
+      assert.isFalse(b.send("a", vote("b")))
+    })
+  )
+}
+
+export const addresses = (on: Declare): void => {
+  on(
+    "a node that lists nobody is found by who lists it, and can answer",
+    Effect.fnUntraced(function*(stage) {
+      // Neither the order of names nor that of coming may matter.
+      for (
+        const [first, second, lists] of [["a", "b", "a"], ["c", "d", "d"], ["f", "e", "f"], ["h", "g", "g"]] as const
+      ) {
+        const [earlier, later] = [yield* stage.join(first), yield* stage.join(second)]
+        const [lister, listed] = lists === first ? [earlier, later] : [later, earlier]
+        yield* lister.setMembers([yield* stage.member(listed.id)])
+
+        yield* carry(lister, listed, vote(lister.id))
+        yield* carry(listed, lister, vote(listed.id))
+      }
+    })
+  )
+
+  on(
+    "a member is added, and another removed, at run time",
+    Effect.fnUntraced(function*(stage) {
+      const [a, b, c] = yield* stage.company("a", "b", "c")
+      for (const to of [b, c]) yield* carry(a, to, vote("a"))
+      const d = yield* stage.join("d")
+      const members = yield* Effect.forEach(["a", "b", "d"], (id) => stage.member(id))
+
+      for (const actor of [a, b, d]) yield* actor.setMembers(members)
+      yield* c.setMembers([])
+
+      yield* carry(a, d, vote("a"))
+      yield* carry(a, b, vote("a", 2))
+      yield* eventually("sending to c is refused", () => !a.send("c", vote("a")) && !c.send("a", vote("c")))
+    })
+  )
+}

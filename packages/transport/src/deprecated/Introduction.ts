@@ -1,0 +1,8 @@
+/** @deprecated It is internal to this package. */
+export * from "../internal/connections/handshakeExchange.ts"
+export type {
+  /** @deprecated Use `HandshakeResult`. */
+  HandshakeResult as Acquaintance,
+  /** @deprecated Use `LocalIdentity`. */
+  LocalIdentity as Card
+} from "../internal/connections/handshakeExchange.ts"

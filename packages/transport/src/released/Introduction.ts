@@ -1,8 +1,0 @@
-/** @deprecated It is internal to this package. */
-export * from "../internal/connections/introduction.ts"
-export type {
-  /** @deprecated Use `HandshakeResult`. */
-  HandshakeResult as Acquaintance,
-  /** @deprecated Use `LocalIdentity`. */
-  LocalIdentity as Card
-} from "../internal/connections/introduction.ts"
