@@ -148,7 +148,7 @@ const anchorsOf = (markdown: string): ReadonlyArray<string> =>
 describe("the pages", () => {
   const pages = globSync(["*.md", "docs/**/*.md", "{packages,examples}/**/*.md"], {
     cwd: fileURLToPath(root),
-    exclude: ["**/node_modules/**", "**/dist/**", "**/results/**"]
+    exclude: ["**/node_modules/**", "**/dist/**", "**/results/**", "docs/api/**"]
   })
 
   it.each(pages)("%s leads to pages and files that exist", (page) => {

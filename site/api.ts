@@ -1,0 +1,45 @@
+/** Generates the API reference as Markdown in `docs/api`. Fails if a public export has no description. */
+import { globSync } from "node:fs"
+import { Application, type TypeDocOptions } from "typedoc"
+import type { PluginOptions } from "typedoc-plugin-markdown"
+import * as EffectConventions from "./effectConventions.ts"
+
+const options: TypeDocOptions & PluginOptions = {
+  name: "API reference",
+  entryPoints: globSync([
+    "../packages/*/src/[A-Z]*.ts",
+    "../packages/{sql,stores}/src/index.ts",
+    "../packages/raft/src/engine/index.ts"
+  ]),
+  tsconfig: "tsconfig.api.json",
+  plugin: ["typedoc-plugin-markdown"],
+  out: "../docs/api",
+  router: "module",
+  entryFileName: "index",
+  readme: "none",
+  // The workspace checks types with TypeScript 7, which has no API for TypeDoc.
+  skipErrorChecking: true,
+  excludeExternals: true,
+  excludeInternal: true,
+  disableSources: true,
+  excludeTags: ["@since"],
+  categoryOrder: ["services", "layers", "constructors", "*", "models"],
+  useCodeBlocks: true,
+  hideBreadcrumbs: true,
+  hidePageHeader: true,
+  sanitizeComments: true,
+  parametersFormat: "table",
+  interfacePropertiesFormat: "table",
+  tableColumnSettings: { hideInherited: true },
+  validation: { notExported: false }
+}
+
+const application = await Application.bootstrapWithPlugins(options)
+EffectConventions.install(application)
+const project = await application.convert()
+if (project === undefined) throw new Error("TypeDoc could not read the packages")
+await application.generateOutputs(project)
+
+const undocumented = EffectConventions.undocumented(project)
+for (const name of undocumented) console.error(`${name} has no description`)
+if (undocumented.length > 0) process.exitCode = 1
