@@ -17,16 +17,18 @@ export interface Fault {
 const patterns = [
   "*.ts",
   "*.md",
+  ".changeset/*.md",
   "{packages,examples}/*/package.json",
   "{packages,examples}/*/*.{ts,md}",
   "{packages,examples}/*/{src,test}/**/*.ts",
   "{scripts,test}/**/*.ts",
+  "site/{.vitepress/,}*.ts",
   "docs/**/*.md"
 ]
 
 export const readSources = (root: string): Sources =>
   new Map(
-    globSync(patterns, { cwd: root, exclude: ["**/node_modules/**", "**/dist/**"] })
+    globSync(patterns, { cwd: root, exclude: ["**/node_modules/**", "**/dist/**", "docs/api/**"] })
       .map((file) => file.split(sep).join("/"))
       .toSorted()
       .map((file) => [file, readFileSync(join(root, file), "utf8")])

@@ -20,14 +20,28 @@ describe("tidy", () => {
   it("finds files, functions and READMEs that are too long", () => {
     assert.deepStrictEqual(
       faults({
-        "packages/storage/src/FileStorage.ts": lines(401),
+        "packages/storage/src/FileStorage.ts": lines(601),
         [log]: `// §3.5\nexport const long = () => {${lines(70)}}\nexport const short = () => {${lines(69)}}`,
         "README.md": lines(151)
       }),
       [
-        "packages/storage/src/FileStorage.ts:1: 401 lines, and a file has at most 400",
+        "packages/storage/src/FileStorage.ts:1: 601 lines, and a file has at most 600",
         `${log}:2: a function of 71 lines, and a function has at most 70`,
         "README.md:151: 151 lines, and a README has at most 150"
+      ]
+    )
+  })
+
+  it("rejects retired words in comments and Markdown, except in code and link targets", () => {
+    assert.deepStrictEqual(
+      faults({
+        [log]: "/**\n * Lost for\n * good at the Door, unlike `fate`.\n */\nexport const heir = \"patience\" // outdoors",
+        "docs/guide/locks.md": "[A link](./door.md)\n```ts\nconst fate = 1\n```\nEach command counts once."
+      }),
+      [
+        `${log}:3: "Door": write admission check`,
+        `${log}:2: "for good": write permanently`,
+        "docs/guide/locks.md:5: \"counts once\": write is applied exactly once"
       ]
     )
   })

@@ -10,9 +10,10 @@ import { engine, engineFile } from "./layers.ts"
 import { sections } from "./sections.ts"
 import { type Fault, readSources, report, type Sources } from "./sources.ts"
 import { type Module, parseAll } from "./syntax.ts"
+import { findRetiredWords } from "./vocabulary.ts"
 import * as Wrap from "./wrap.ts"
 
-const maxFileLines = 400
+const maxFileLines = 600
 const maxFunctionLines = 70
 const maxReadmeLines = 150
 
@@ -44,7 +45,7 @@ export const tidy = (sources: Sources): ReadonlyArray<Fault> => {
       .flatMap(({ find }) => find(module))
       .map(([line, sentence]) => ({ file: module.file, line, sentence }))
   )
-  return [...counted, ...unnamedRules(sources), ...longReadmes(sources)]
+  return [...counted, ...unnamedRules(sources), ...longReadmes(sources), ...retiredWordsInMarkdown(sources)]
 }
 
 const fileLength = ({ text }: Module): ReadonlyArray<Line> => {
@@ -95,6 +96,9 @@ const openWork = ({ comments }: Module): ReadonlyArray<Line> =>
     const word = /\b(?:TODO|FIXME|XXX)\b/.exec(text)?.[0]
     return word === undefined ? [] : [[line, `${word}: do it, or write it where work is planned`] as const]
   })
+
+const retiredWords = ({ comments }: Module): ReadonlyArray<Line> =>
+  comments.flatMap(({ line, text }) => findRetiredWords(text).map(([offset, message]): Line => [line + offset, message]))
 
 /** Finds lines in comments that are too long. */
 const longComments = (module: Module): ReadonlyArray<Line> =>
@@ -182,6 +186,7 @@ const rules: ReadonlyArray<Rule> = [
   { about: everything, find: hiddenDoubts },
   { about: everything, find: openWork },
   { about: everything, find: longComments },
+  { about: everything, find: retiredWords },
   { about: tests, find: switchedOff },
   { about: packageSources, find: wildTime },
   { about: engineFiles, find: impure },
@@ -206,6 +211,11 @@ const longReadmes = (sources: Sources): ReadonlyArray<Fault> =>
       line: maxReadmeLines + 1,
       sentence: `${countLines(text)} lines, and a README has at most ${maxReadmeLines}`
     }))
+
+const retiredWordsInMarkdown = (sources: Sources): ReadonlyArray<Fault> =>
+  [...sources]
+    .filter(([file]) => file.endsWith(".md"))
+    .flatMap(([file, text]) => findRetiredWords(text).map(([offset, sentence]) => ({ file, line: offset + 1, sentence })))
 
 const visit = ({ program }: Module, visitor: VisitorObject): void => new Visitor(visitor).visit(program)
 
