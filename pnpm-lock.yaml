@@ -69,6 +69,9 @@ importers:
       effect:
         specifier: 4.2.1
         version: 4.2.1
+      get-tsconfig:
+        specifier: ^4.14.8
+        version: 4.14.8
       node:
         specifier: ^24.21.0
         version: 24.21.0

@@ -7,9 +7,9 @@
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFile } from "node:child_process"
-import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { delimiter, join, relative } from "node:path"
+import { delimiter, join } from "node:path"
 import { promisify } from "node:util"
 import { folders } from "../../scripts/packages.ts"
 import { freePorts } from "../freePorts.ts"
@@ -86,6 +86,19 @@ const work = Effect.fnUntraced(function*(directory: string, packages: ReadonlyAr
   }
 })
 
+/** A repository with one commit: the working tree without ignored files, which is what a clone would contain. */
+const repositoryOfWorkingTree = Effect.gen(function*() {
+  const repository = yield* project
+  const files = yield* run(root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
+  for (const file of files.split("\0")) {
+    if (file !== "" && existsSync(join(root, file))) cpSync(join(root, file), join(repository, file))
+  }
+  yield* run(repository, "git", "init", "--quiet")
+  yield* run(repository, "git", "add", "--all")
+  yield* run(repository, "git", "-c", "user.name=t", "-c", "user.email=t@t", "commit", "--quiet", "-m", "sources")
+  return repository
+})
+
 const tarballs = () => globSync(join(root, "dist/*.tgz"))
 
 describe("an empty project", () => {
@@ -93,32 +106,22 @@ describe("an empty project", () => {
 
   it.live("installs the packages from git with npm", () =>
     Effect.gen(function*() {
-      // A clone without the tools for the build, as npm makes it.
-      const repository = yield* project
-      const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
-      writeFileSync(join(repository, "package.json"), JSON.stringify({ ...manifest, scripts: {} }))
-      // npm packs such a repository file by file. The tarballs have the sources and the maps.
-      const isNeeded = (file: string) =>
-        !/\.(?:tgz|map)$|^dist\/\w+\/src$/.test(relative(root, file).replaceAll("\\", "/"))
-      cpSync(join(root, "dist"), join(repository, "dist"), { recursive: true, filter: isNeeded })
-      yield* run(repository, "git", "init", "--quiet")
-      yield* run(repository, "git", "add", "--force", "--all")
-      yield* run(repository, "git", "-c", "user.name=t", "-c", "user.email=t@t", "commit", "--quiet", "-m", "built")
+      const repository = yield* repositoryOfWorkingTree
       const directory = yield* project
       yield* npm(12, directory, "install", "--allow-git=root", `git+file://${repository}`, ...tools)
       yield* npm(12, directory, "ls")
       yield* work(directory, [newer])
     }), patience)
 
-  // The other two tests run what is installed. Here npm only decides what that would be, and refuses what does not fit.
   it.live(
-    "would install them from tarballs with the npm of Node, and then the tools that users need",
+    "installs them from tarballs with npm, and then the usual development tools",
     () =>
       Effect.gen(function*() {
         const directory = yield* project
-        yield* npm(11, directory, "install", "--package-lock-only", "effect", ...tarballs())
-        yield* npm(11, directory, "install", "--package-lock-only", ...tools)
-        yield* npm(11, directory, "ls", "--package-lock-only")
+        yield* npm(11, directory, "install", "effect", "@effect/platform-node", ...tarballs())
+        yield* npm(11, directory, "install", ...tools)
+        yield* npm(11, directory, "ls")
+        yield* work(directory, [])
       }),
     patience
   )
