@@ -1,4 +1,4 @@
-/** Money moves between accounts while nodes crash, networks part and disks are slow. None is lost, and none doubled. */
+/** Bank transfers under crashes, network partitions and slow disks. Money is never lost or duplicated. */
 import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
@@ -9,7 +9,7 @@ import { SqlClient, type SqlError } from "effect/sql"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import * as Tried from "../../testing/test/Tried.ts"
 
-/** Moves money, or only looks. */
+/** A transfer, or a read if the amount is 0. */
 interface Move {
   readonly from: number
   readonly to: number
@@ -29,8 +29,8 @@ const transfer = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, { amount,
   return balances
 }, (effect, sql) => sql.withTransaction(effect))
 
-/** The error of Raft behind one of SQL. A transaction that has lost too often has not happened. */
-const behind = ({ reason }: SqlError.SqlError): NotLeader | Busy | Unknown => {
+/** Extracts the Raft error from a `SqlError`. A transaction that ran out of retries did not happen. */
+const raftErrorOf = ({ reason }: SqlError.SqlError): NotLeader | Busy | Unknown => {
   if (reason._tag === "SerializationError") return new Busy({ retryAfter: 0 })
   return reason.cause as NotLeader
 }
@@ -38,7 +38,7 @@ const behind = ({ reason }: SqlError.SqlError): NotLeader | Busy | Unknown => {
 const accounts: TestCluster.Subject<SqlClient.SqlClient, SqlClient.SqlClient, Balances, Move, Balances> = {
   service: SqlClient.SqlClient,
   layer: Object.assign((options: Raft.Options) => Sql.layer({ ...options, file: ":memory:" }), {
-    machine: Effect.die(new Error("the nodes make it themselves"))
+    machine: Effect.die(new Error("Sql.layer builds its own state machine"))
   }),
   model: {
     initial: [50, 50, 50],
@@ -56,10 +56,10 @@ const accounts: TestCluster.Subject<SqlClient.SqlClient, SqlClient.SqlClient, Ba
     to: Random.nextIntBetween(0, 2),
     amount: Effect.map(Random.nextIntBetween(-10, 40), (amount) => Math.max(0, amount))
   }),
-  perform: (sql, move) => Effect.mapError(transfer(sql, move), behind)
+  perform: (sql, move) => Effect.mapError(transfer(sql, move), raftErrorOf)
 }
 
-it("moves money as if one transfer came after the other", ({ task }) => {
+it("concurrent transfers are linearizable under faults", ({ task }) => {
   let operations = 0
   for (const seed of Seeds.several(3, 6)) {
     const report = TestCluster.run(accounts, { seed, clients: Seeds.amount(2, 3), faults: Seeds.amount(2, 4) })

@@ -1,4 +1,4 @@
-/** Commands on their way to the thread of a database. */
+/** Buffering and backpressure in the apply pipeline. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
@@ -14,57 +14,57 @@ const batchOf = (size: number): Batch => ({
 })
 const applied: Applied = { results: [], tables: [], sampled: undefined }
 
-/** A thread that carries out what waits each time it is told to hurry. */
-const make = (answer: { value: Applied } | { thrown: string } = { value: applied }) => {
+/** A fake worker that runs its buffered calls on each flush. */
+const make = (response: { value: Applied } | { thrown: string } = { value: applied }) => {
   let waiting: Array<() => void> = []
-  const counts = { done: 0, hurried: 0 }
-  const heard: Array<Applied> = []
+  const counts = { done: 0, flushes: 0 }
+  const received: Array<Applied> = []
   const pipeline = new ApplyPipeline({
-    put: (_name, _args, resume) => void waiting.push(() => resume({ id: 0, ...answer } as never)),
-    hurry: () => {
-      counts.hurried++
+    enqueue: (_name, _args, resume) => void waiting.push(() => resume({ id: 0, ...response } as never)),
+    scheduleFlush: () => {
+      counts.flushes++
       counts.done += waiting.length
-      for (const answer of waiting) answer()
+      for (const response of waiting) response()
       waiting = []
     }
   })
-  const send = (size = 1) => pipeline.send(batchOf(size), (applied) => void heard.push(applied))
-  return { counts, heard, pipeline, send }
+  const send = (size = 1) => pipeline.send(batchOf(size), (applied) => void received.push(applied))
+  return { counts, received, pipeline, send }
 }
 
-it.effect("commands gather while nothing asks for their effects, and not for long", () =>
+it.effect("commands that no caller waits for are buffered for 20 ms", () =>
   Effect.gen(function*() {
     const { counts, pipeline, send } = make()
     yield* Effect.forkChild(pipeline.run)
     for (const round of [1, 2]) {
       assert.lengthOf([1, 2, 3].map(() => send()), 3)
       yield* TestClock.adjust(10)
-      assert.strictEqual(counts.hurried, round - 1)
+      assert.strictEqual(counts.flushes, round - 1)
       yield* TestClock.adjust(10)
-      // Without further commands there is nothing to do.
+      // Without new commands there is no further flush.
       yield* TestClock.adjust(100)
-      assert.deepStrictEqual(counts, { done: 3 * round, hurried: round })
+      assert.deepStrictEqual(counts, { done: 3 * round, flushes: round })
     }
   }))
 
-it.effect("commands do not wait for the time if a caller or a query waits for them", () =>
+it.effect("commands are flushed immediately if a caller or a query waits for them", () =>
   Effect.gen(function*() {
-    const { counts, heard, pipeline, send } = make()
-    yield* pipeline.settled
+    const { counts, received, pipeline, send } = make()
+    yield* pipeline.drained
     const [, second] = [send(), send()]
     yield* second
     assert.strictEqual(counts.done, 2)
     const third = send()
-    yield* pipeline.settled
+    yield* pipeline.drained
     assert.strictEqual(counts.done, 3)
     assert.strictEqual(yield* third, applied)
-    assert.lengthOf(heard, 3)
+    assert.lengthOf(received, 3)
   }))
 
 it.effect.each<[string, number, number]>([
   ["bytes", 5, 1024 * 1024],
   ["batches", 65, 1]
-])("a node waits when the thread has too many %s to do", ([, count, size]) =>
+])("the pipeline is full when too many %s are in flight", ([, count, size]) =>
   Effect.gen(function*() {
     const { pipeline, send } = make()
     for (const round of [1, 2]) {
@@ -73,15 +73,15 @@ it.effect.each<[string, number, number]>([
         assert.isDefined(send(size))
       }
       assert.isTrue(pipeline.isFull)
-      yield* pipeline.settled
+      yield* pipeline.drained
     }
   }))
 
-it.effect("queries fail once a command has failed on this machine", () =>
+it.effect("queries fail after a command has hit a node-local error", () =>
   Effect.gen(function*() {
-    const { heard, pipeline, send } = make({ thrown: "the disk is full" })
+    const { received, pipeline, send } = make({ thrown: "the disk is full" })
     assert.include(String(yield* Effect.exit(send())), "the disk is full")
     assert.strictEqual(pipeline.failure, "the disk is full")
-    assert.isTrue(Exit.isFailure(yield* Effect.exit(pipeline.settled)))
-    assert.deepStrictEqual(heard, [])
+    assert.isTrue(Exit.isFailure(yield* Effect.exit(pipeline.drained)))
+    assert.deepStrictEqual(received, [])
   }))

@@ -1,17 +1,19 @@
-/** Commands in which something goes wrong, between others in one batch. */
+/** Command execution: failures within a batch, determinism, and size limits. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Seeds from "../../raft/test/Seeds.ts"
-import { keepsTime } from "../src/internal/parsing/timeDependentSchema.ts"
-import { command, OneDatabase, request, told } from "./OneDatabase.ts"
+import { dependsOnTime } from "../src/internal/parsing/timeDependentSchema.ts"
+import { command, OneDatabase, request, summarize } from "./OneDatabase.ts"
 
 const insert = (n: number) => `INSERT INTO t VALUES (${n})`
 
-/** The same commands in one batch and one by one. */
+/** Applies the same commands in one batch and one by one, and asserts that the results match. */
 const both = (schema: ReadonlyArray<string>, ...statements: ReadonlyArray<string>) => {
   const [together, alone] = [new OneDatabase(), new OneDatabase()]
-  for (const each of [together, alone]) for (const sql of schema) assert.deepStrictEqual(told(each.run(sql)[0]), [[]])
-  const results = together.run(...statements).map(told)
-  assert.deepStrictEqual(statements.map((sql) => told(alone.run(sql)[0])), results)
+  for (const each of [together, alone]) {
+    for (const sql of schema) assert.deepStrictEqual(summarize(each.run(sql)[0]), [[]])
+  }
+  const results = together.run(...statements).map(summarize)
+  assert.deepStrictEqual(statements.map((sql) => summarize(alone.run(sql)[0])), results)
   const rows = "SELECT json_group_array(n) FROM (SELECT n FROM t ORDER BY n)"
   assert.strictEqual(alone.value(rows), together.value(rows))
   return { results, rows: JSON.parse(String(together.value(rows))) }
@@ -20,13 +22,13 @@ const both = (schema: ReadonlyArray<string>, ...statements: ReadonlyArray<string
 describe("the third of five commands in a batch", () => {
   const table = "CREATE TABLE t (n INTEGER PRIMARY KEY)"
 
-  it("may roll back by INSERT OR ROLLBACK: the others count", () => {
+  it("rolls back through INSERT OR ROLLBACK, and the others are applied", () => {
     const found = both([table], insert(1), insert(2), "INSERT OR ROLLBACK INTO t VALUES (3), (1)", insert(4), insert(5))
     assert.deepStrictEqual(found.rows, [1, 2, 4, 5])
     assert.strictEqual(found.results[2], "UNIQUE constraint failed: t.n")
   })
 
-  it("may roll back in a trigger: the others count", () => {
+  it("rolls back in a trigger, and the others are applied", () => {
     const trigger = "CREATE TRIGGER no BEFORE INSERT ON t WHEN new.n = 3 BEGIN SELECT RAISE(ROLLBACK, 'no three'); END"
     const found = both([table, trigger], ...[1, 2, 3, 4, 5].map(insert))
     assert.deepStrictEqual(found.rows, [1, 2, 4, 5])
@@ -34,7 +36,7 @@ describe("the third of five commands in a batch", () => {
   })
 
   it.each([" ", "\n  ", "/* later */"])(
-    "may break a foreign key that is checked at the end: the others count",
+    "violates a deferred foreign key, and the others are applied",
     (gap) => {
       const deferred = `CREATE TABLE t (n INTEGER PRIMARY KEY, p REFERENCES t(n) DEFERRABLE INITIALLY${gap}deferred)`
       const row = (n: number, p: number) => `INSERT INTO t VALUES (${n}, ${p})`
@@ -44,48 +46,48 @@ describe("the third of five commands in a batch", () => {
     }
   )
 
-  it("may bring such a key itself", () => {
+  it("creates a deferred foreign key, which is enforced for the next command", () => {
     const made = "CREATE TABLE o (p REFERENCES t(n) DEFERRABLE INITIALLY DEFERRED)"
     const found = both([table], insert(1), insert(2), made, "INSERT INTO o VALUES (7)", insert(5))
     assert.deepStrictEqual(found.rows, [1, 2, 5])
     assert.strictEqual(found.results[3], "FOREIGN KEY constraint failed")
   })
 
-  it("may fail in a function: the others count", () => {
+  it("fails in a function, and the others are applied", () => {
     const trigger = "CREATE TRIGGER no BEFORE INSERT ON t WHEN new.n = 3 BEGIN SELECT datetime('now', 'localtime'); END"
     const found = both([table, trigger], ...[1, 2, 3, 4, 5].map(insert))
     assert.deepStrictEqual(found.rows, [1, 2, 4, 5])
     assert.include(String(found.results[2]), "time zones")
   })
 
-  it("may begin a savepoint, which needs a transaction", () => {
+  it("is a savepoint outside a transaction, and the others are applied", () => {
     const found = both([table], insert(1), insert(2), "SAVEPOINT s", "ROLLBACK TO s", insert(5))
     assert.deepStrictEqual(found.rows, [1, 2, 5])
   })
 })
 
-describe("what SQLite cannot give back", () => {
-  it("does not happen: the caller gets an error", () => {
+describe("a write whose result JavaScript cannot represent", () => {
+  it("fails and is rolled back", () => {
     const one = new OneDatabase()
     one.run("CREATE TABLE t (n)")
     const [result] = one.run("INSERT INTO t VALUES (9007199254740993) RETURNING n")
-    assert.include(String(told(result)), "too large")
+    assert.include(String(summarize(result)), "too large")
     assert.strictEqual(one.value("SELECT count(*) FROM t"), 0)
   })
 
-  it("does not happen in a transaction either", () => {
+  it("is also rolled back inside a transaction", () => {
     const one = new OneDatabase()
     one.run("CREATE TABLE t (n)")
-    const { command, next } = one.begin()
-    assert.property(next("INSERT INTO t VALUES (9007199254740993) RETURNING n"), "refusal")
-    next("INSERT INTO t VALUES (1)")
-    assert.deepStrictEqual(told(one.apply(command())[0]), [])
+    const { command, execute } = one.begin()
+    assert.property(execute("INSERT INTO t VALUES (9007199254740993) RETURNING n"), "rejection")
+    execute("INSERT INTO t VALUES (1)")
+    assert.deepStrictEqual(summarize(one.apply(command())[0]), [])
     assert.strictEqual(one.value("SELECT count(*) FROM t"), 1)
   })
 })
 
-describe("time and chance", () => {
-  it("are those of the statement, in defaults, triggers, generated columns and indexes", () => {
+describe("time and randomness", () => {
+  it("are deterministic in defaults, triggers, generated columns and indexes", () => {
     const databases = [new OneDatabase(), new OneDatabase()]
     const commands = [
       "CREATE TABLE t (at DEFAULT CURRENT_TIMESTAMP, r DEFAULT (hex(randomblob(8))), day AS (date(at)) STORED)",
@@ -119,7 +121,7 @@ describe("time and chance", () => {
     ["timediff('now', 'subsec')", "+0000-00-00 00:00:00.000"],
     ["date(CAST('now' AS BLOB))", "2026-01-01"],
     ["date('now' || char(0) || 'and more')", "2026-01-01"]
-  ])("are those of the statement however it asks: %s", (expression, value) => {
+  ])("use the statement's timestamp in %s", (expression, value) => {
     const sent = { ...request(`SELECT ${expression} AS value`), at: Date.UTC(2026, 0, 1, 12, 0, 0, 250) }
     assert.deepStrictEqual(new OneDatabase().database.read(sent), { rows: [{ value }] })
   })
@@ -132,10 +134,10 @@ describe("time and chance", () => {
     "CREATE INDEX i ON s (datetime('now'))",
     "CREATE INDEX i ON s (n) WHERE n < date('now')",
     "ALTER TABLE s ADD COLUMN at AS (date())"
-  ])("are not possible where SQLite keeps a value: %s", (sql) => {
+  ])("are rejected in indexes, generated columns and checks: %s", (sql) => {
     const one = new OneDatabase()
     one.run("CREATE TABLE s (n)")
-    assert.include(String(told(one.run(sql)[0])), "may not depend on the time")
+    assert.include(String(summarize(one.run(sql)[0])), "may not depend on the time")
   })
 })
 
@@ -144,15 +146,15 @@ it.each([
   "CREATE TABLE t (n NUMERIC(5), at DEFAULT (datetime('now')))",
   "CREATE TABLE t AS WITH d AS (SELECT date('now')) SELECT * FROM d",
   "CREATE VIEW v AS WITH d AS (VALUES (date('now'))) SELECT * FROM d"
-])("a schema may take the time where SQLite keeps no value: %s", (sql) => {
-  assert.deepStrictEqual(told(new OneDatabase().run(sql)[0]), [[]])
+])("a schema may use the current time in defaults, views and queries: %s", (sql) => {
+  assert.deepStrictEqual(summarize(new OneDatabase().run(sql)[0]), [[]])
 })
 
-it("a megabyte of constraints is looked through at once", () => {
-  assert.isTrue(keepsTime(`CREATE TABLE t (n ${"CHECK (n) ".repeat(100_000)} CHECK ((n) < date()))`))
+it("a megabyte of constraints is scanned without timing out", () => {
+  assert.isTrue(dependsOnTime(`CREATE TABLE t (n ${"CHECK (n) ".repeat(100_000)} CHECK ((n) < date()))`))
 })
 
-describe("what could differ between nodes is refused by name", () => {
+describe("a nondeterministic statement is rejected with the cause in the message", () => {
   it.each([
     ["ATTACH ':memory:' AS other", "attach"],
     ["CREATE TEMP TABLE t (n)", "temporary"],
@@ -181,28 +183,28 @@ describe("what could differ between nodes is refused by name", () => {
   ])("%s", (sql, name) => {
     const one = new OneDatabase()
     one.run("CREATE TABLE s (n)")
-    assert.include(String(told(one.run(sql)[0])), name)
+    assert.include(String(summarize(one.run(sql)[0])), name)
     assert.strictEqual(one.value("SELECT count(*) FROM s"), 0)
   })
 })
 
-it("a column may have the name of a table that is refused", () => {
+it("a column may have the name of a forbidden table", () => {
   const results = new OneDatabase().run("CREATE TABLE t (dbstat)", "UPDATE t SET dbstat = 1")
-  assert.deepStrictEqual(results.map(told), [[[]], [[]]])
+  assert.deepStrictEqual(results.map(summarize), [[[]], [[]]])
 })
 
-it("no query learns an address in the memory of a node", () => {
+it("a query cannot read a memory address through fts3_tokenizer", () => {
   assert.include(new OneDatabase().value("SELECT fts3_tokenizer('simple')"), "fts3_tokenizer")
 })
 
 it.each(["", " ; ", "-- only a comment", "\0SELECT 1"])(
-  "a text without a statement fails, and the node goes on: %j",
+  "SQL without a statement fails without stopping the node: %j",
   (sql) => {
-    assert.include(String(told(new OneDatabase().run(sql)[0])), "has no statement")
+    assert.include(String(summarize(new OneDatabase().run(sql)[0])), "has no statement")
   }
 )
 
-describe("what a transaction writes counts, however it is written", () => {
+describe("a transaction's write is applied even if it resembles a read", () => {
   it.each([
     ["WITH explain AS (SELECT 7 AS n) INSERT INTO t SELECT n FROM explain", "SELECT n FROM t"],
     ["WITH a AS (SELECT 1), \"values\" (n) AS (SELECT 7) INSERT INTO t SELECT n FROM \"values\"", "SELECT n FROM t"],
@@ -211,14 +213,14 @@ describe("what a transaction writes counts, however it is written", () => {
   ])("%s", (write, read) => {
     const one = new OneDatabase()
     one.run("CREATE TABLE t (n)")
-    const { command, next } = one.begin()
-    assert.deepStrictEqual(next(write), { rows: [] })
+    const { command, execute } = one.begin()
+    assert.deepStrictEqual(execute(write), { rows: [] })
     one.apply(command())
     assert.strictEqual(one.value(read), 7)
   })
 })
 
-it("ANALYZE changes no plans if its transaction is given up", () => {
+it("ANALYZE in an abandoned transaction does not change query plans", () => {
   const one = new OneDatabase()
   one.run(
     "CREATE TABLE t (a, b)",
@@ -230,14 +232,14 @@ it("ANALYZE changes no plans if its transaction is given up", () => {
   )
   const plan = () => JSON.stringify(one.read("EXPLAIN QUERY PLAN SELECT * FROM t WHERE a = 1 AND b = 1"))
   assert.include(plan(), "bad")
-  one.begin().next("ANALYZE")
+  one.begin().execute("ANALYZE")
   assert.include(plan(), "bad")
   one.run("ANALYZE")
   assert.include(plan(), "good")
 })
 
 describe("large statements", () => {
-  it("have parameters of 4 MiB, 32,766 parameters, and texts of 1 MB", () => {
+  it("support a 4 MiB parameter, 32,766 parameters, and 1 MB of SQL", () => {
     const one = new OneDatabase()
     one.run("CREATE TABLE t (n)")
     const many = Array.from({ length: 32_766 }, (_, n) => n)
@@ -246,20 +248,20 @@ describe("large statements", () => {
       command(request(`INSERT INTO t VALUES ${many.map(() => "(?)").join()}`, ...many)),
       command(request(`INSERT INTO t VALUES ('${"x".repeat(1_000_000)}')`))
     )
-    assert.deepStrictEqual(results.map(told), [[[]], [[]], [[]]])
+    assert.deepStrictEqual(results.map(summarize), [[[]], [[]], [[]]])
     assert.strictEqual(one.value("SELECT count(*) FROM t"), 32_768)
   })
 })
 
-it("a transaction may read very many rows", () => {
+it("a conflict is detected in a very large result", () => {
   const one = new OneDatabase()
-  const most = Seeds.amount(100_000, 1_000_000)
-  const count = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${most}) SELECT i FROM n`
+  const rowCount = Seeds.amount(100_000, 1_000_000)
+  const count = `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${rowCount}) SELECT i FROM n`
   one.run("CREATE TABLE t (n)", `INSERT INTO t ${count}`)
-  const { command, next } = one.begin()
-  const seen = next("SELECT n FROM t")
-  assert.strictEqual("rows" in seen && seen.rows.length, most)
-  next("INSERT INTO t VALUES (0)")
+  const { command, execute } = one.begin()
+  const seen = execute("SELECT n FROM t")
+  assert.strictEqual("rows" in seen && seen.rows.length, rowCount)
+  execute("INSERT INTO t VALUES (0)")
   one.run("UPDATE t SET n = -1 WHERE n = 50000")
-  assert.strictEqual(told(one.apply(command())[0]), "lost")
+  assert.strictEqual(summarize(one.apply(command())[0]), "conflict")
 })

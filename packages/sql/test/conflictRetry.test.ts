@@ -1,21 +1,21 @@
-/** When a transaction that has lost runs again. */
+/** Retry timing after serialization conflicts. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Random } from "effect"
 import { TestClock } from "effect/testing"
 import { Transaction } from "../src/internal/client/backend.ts"
-import { Lost } from "../src/internal/database/openTransaction.ts"
+import { Conflict } from "../src/internal/database/openTransaction.ts"
 import * as ConflictRetry from "../src/internal/transactions/conflictRetry.ts"
 
-const loses = Effect.flatMap(ConflictRetry.CurrentAttempt, (attempt) => {
-  attempt!.transaction = Object.assign(new Transaction(false), { end: new Lost("SELECT 1") })
-  return Effect.fail("lost")
+const conflicts = Effect.flatMap(ConflictRetry.CurrentAttempt, (attempt) => {
+  attempt!.transaction = Object.assign(new Transaction(false), { end: new Conflict("SELECT 1") })
+  return Effect.fail("conflict")
 })
 
-it.effect("a transaction runs again at once, and after its second loss it pauses", () =>
+it.effect("the first retry is immediate, and the second backs off", () =>
   Effect.gen(function*() {
     let runs = 0
-    const losesTwice = Effect.suspend(() => ++runs > 2 ? Effect.void : loses)
-    const fiber = yield* Effect.forkChild(Random.withSeed(ConflictRetry.make(5)(losesTwice), "pauses"))
+    const conflictsTwice = Effect.suspend(() => ++runs > 2 ? Effect.void : conflicts)
+    const fiber = yield* Effect.forkChild(Random.withSeed(ConflictRetry.make(5)(conflictsTwice), "pauses"))
     yield* TestClock.adjust(0)
     assert.strictEqual(runs, 2)
     yield* TestClock.adjust(2)
@@ -23,9 +23,9 @@ it.effect("a transaction runs again at once, and after its second loss it pauses
     assert.strictEqual(runs, 3)
   }))
 
-it.effect("no pause is longer than half a second", () =>
+it.effect("the backoff never exceeds 500 ms", () =>
   Effect.gen(function*() {
-    const fiber = yield* Effect.forkChild(ConflictRetry.make(20)(loses))
+    const fiber = yield* Effect.forkChild(ConflictRetry.make(20)(conflicts))
     yield* TestClock.adjust(20 * 500)
     assert.isDefined(fiber.pollUnsafe())
   }))

@@ -1,4 +1,4 @@
-/** Three nodes with files. Another program changes one of the databases. */
+/** Divergence detection on three file-backed nodes when another process modifies one database. */
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
@@ -9,11 +9,11 @@ import { members, start } from "./nodes.ts"
 import { clientOf, serve } from "./route.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
-/** Whether a status has the alarm that the state of this member differs. */
+/** Whether a status has a divergence alarm for this member. */
 const differs = (id: string) => ({ alarms = [] }: Raft.RaftStatus) =>
   alarms.some(({ about, kind }) => kind === "state" && about === id)
 
-it.live("a node whose database was changed answers no more, and makes it anew when it starts again", () =>
+it.live("a node whose database was modified rejects queries, and rebuilds the database on restart", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
@@ -27,20 +27,20 @@ it.live("a node whose database was changed answers no more, and makes it anew wh
     other.exec("UPDATE t SET n = 3 WHERE id = 2")
     other.close()
 
-    const look = Effect.andThen(sql`INSERT INTO t (n) VALUES (0)`, third.raft.status)
-    yield* Effect.repeat(Effect.delay(look, 200), { until: differs("n3") })
+    const poll = Effect.andThen(sql`INSERT INTO t (n) VALUES (0)`, third.raft.status)
+    yield* Effect.repeat(Effect.delay(poll, 200), { until: differs("n3") })
     const exit = yield* Effect.exit(third.sql`SELECT * FROM t`)
-    assert.include(String(exit), "not that of the others")
+    assert.include(String(exit), "state has diverged from the majority")
     yield* third.stop
 
-    const again = yield* start(directory, network, "n3")
-    assert.deepStrictEqual(yield* again.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
+    const restarted = yield* start(directory, network, "n3")
+    assert.deepStrictEqual(yield* restarted.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
   }).pipe(Effect.scoped))
 
 it.live.each(
   ["files", "SQLite"] as const
 )(
-  "a database that was changed while its node was down is noticed, although nobody writes: log in %s",
+  "a modification made while the node was down is detected without any writes: log in %s",
   (log) =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
@@ -57,21 +57,21 @@ it.live.each(
       other.exec("UPDATE t SET n = 3 WHERE id = 2")
       other.close()
 
-      const again = yield* start(directory, network, follower.id, log)
-      yield* Effect.repeat(Effect.delay(again.raft.status, 100), { until: differs(follower.id) }).pipe(
+      const restarted = yield* start(directory, network, follower.id, log)
+      yield* Effect.repeat(Effect.delay(restarted.raft.status, 100), { until: differs(follower.id) }).pipe(
         Effect.timeout("1 minute")
       )
-      assert.include(String(yield* Effect.exit(again.sql`SELECT * FROM t`)), "not that of the others")
+      assert.include(String(yield* Effect.exit(restarted.sql`SELECT * FROM t`)), "state has diverged from the majority")
 
-      const well = nodes.find(({ id }) => id !== follower.id)!
-      const urls = [yield* serve(again.sql), yield* serve(well.sql)]
-      const outside = yield* clientOf({ urls })
-      const read = outside`SELECT n FROM t WHERE id = 2`
+      const healthy = nodes.find(({ id }) => id !== follower.id)!
+      const urls = [yield* serve(restarted.sql), yield* serve(healthy.sql)]
+      const remote = yield* clientOf({ urls })
+      const read = remote`SELECT n FROM t WHERE id = 2`
       const stale = Effect.provideService(read, Sql.Consistency, { consistency: "stale" })
-      for (const way of [stale, read, outside.withTransaction(read)]) assert.deepStrictEqual(yield* way, [{ n: 2 }])
+      for (const way of [stale, read, remote.withTransaction(read)]) assert.deepStrictEqual(yield* way, [{ n: 2 }])
 
-      yield* again.stop
-      const anew = yield* start(directory, network, follower.id, log)
-      assert.deepStrictEqual(yield* anew.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
+      yield* restarted.stop
+      const rebuilt = yield* start(directory, network, follower.id, log)
+      assert.deepStrictEqual(yield* rebuilt.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
     }).pipe(Effect.scoped)
 )

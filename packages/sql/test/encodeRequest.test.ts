@@ -1,9 +1,10 @@
+/** Building requests: seeds, parameter conversion, and the warning for multiple statements. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger, Random } from "effect"
 import * as EncodeRequest from "../src/internal/client/encodeRequest.ts"
 import { hasSecondStatement } from "../src/internal/parsing/tokenizer.ts"
 
-it.effect("no two clients send the same seed, also if programs use the same random numbers", () =>
+it.effect("clients generate distinct seeds, even with the same Random seed", () =>
   Effect.gen(function*() {
     const client = Random.withSeed(EncodeRequest.make, "same")
     const clients = yield* Effect.replicateEffect(client, 20)
@@ -22,7 +23,7 @@ it.effect.each<[string, number]>([
   ["; DELETE FROM t; ; -- and nothing; else", 0],
   ["SELECT ';', \"a;b\", [c;d] /* ; e */", 0]
 ])(
-  "a text with a second statement is named once, because SQLite leaves that out: %s",
+  "SQL with a second statement, which SQLite ignores, logs one warning: %s",
   ([sql, warnings]) =>
     Effect.gen(function*() {
       assert.strictEqual(hasSecondStatement(sql), warnings === 1)
@@ -41,13 +42,13 @@ it.effect.each([
   [undefined, "[object Undefined]"],
   [Symbol("s"), "[object Symbol]"],
   [2n ** 63n, "bigint 9223372036854775808"]
-])("a parameter that SQLite cannot store is named: %#", ([param, name]) =>
+])("the error identifies a parameter that SQLite cannot store: %#", ([param, name]) =>
   Effect.gen(function*() {
     const make = yield* EncodeRequest.make
     const { message } = yield* Effect.flip(make("SELECT ?, ?", [1, param], "rows"))
     assert.strictEqual(message, `SQLite cannot store parameter 2: ${String(name)}`)
   }))
 
-it("a trigger of a megabyte is looked through at once", () => {
+it("a one-megabyte trigger is scanned without timing out", () => {
   assert.isFalse(hasSecondStatement(`CREATE TRIGGER c AFTER INSERT ON t BEGIN ${"SELECT 1; ".repeat(100_000)} END;`))
 })

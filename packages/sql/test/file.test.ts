@@ -1,4 +1,4 @@
-/** One node with its database in a file, its log on a disk, and all its threads. */
+/** A single node with a file database, an on-disk log and real worker threads. */
 import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
 import { assert, it } from "@effect/vitest"
@@ -14,7 +14,7 @@ import { temporaryDirectory } from "./temporaryDirectory.ts"
 const sql = <A, E, R>(use: (sql: SqlClient.SqlClient) => Effect.Effect<A, E, R>) =>
   Effect.flatMap(SqlClient.SqlClient, use)
 
-/** Starts the node, runs a program on it, and stops it. `onRead` hears how much of a snapshot is read. */
+/** Starts the node, runs an effect on it, and stops it. `onRead` receives the size of each snapshot read. */
 const run = <A, E>(
   directory: string,
   program: Effect.Effect<A, E, SqlClient.SqlClient | Raft.Raft>,
@@ -42,11 +42,11 @@ const run = <A, E>(
 
 const insert = (text: string) => sql((sql) => sql`INSERT INTO notes (text) VALUES (${text})`)
 
-const texts = sql((sql) =>
+const allNotes = sql((sql) =>
   Effect.map(sql<{ text: string }>`SELECT text FROM notes`, (rows) => rows.map(({ text }) => text))
 )
 
-/** Runs a program on a new node with an empty table. */
+/** Runs an effect on a new node with an empty table. */
 const withNotes = <A, E>(program: Effect.Effect<A, E, SqlClient.SqlClient | Raft.Raft>) =>
   Effect.flatMap(
     temporaryDirectory,
@@ -55,7 +55,7 @@ const withNotes = <A, E>(program: Effect.Effect<A, E, SqlClient.SqlClient | Raft
 
 const snapshot = Effect.flatMap(Raft.Raft, ({ snapshot }) => snapshot)
 
-it.live("keeps its data when its database is lost, or an older copy is put in its place", () =>
+it.live("recovers its data when the database file is deleted or replaced with an older copy", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const file = join(directory, "data/app.db")
@@ -64,9 +64,9 @@ it.live("keeps its data when its database is lost, or an older copy is put in it
     copyFileSync(file, join(directory, "older.db"))
     yield* run(directory, Effect.andThen(insert("two"), Effect.andThen(snapshot, insert("three"))))
     rmSync(file)
-    assert.deepStrictEqual(yield* run(directory, texts), ["one", "two", "three"])
+    assert.deepStrictEqual(yield* run(directory, allNotes), ["one", "two", "three"])
     copyFileSync(join(directory, "older.db"), file)
-    assert.deepStrictEqual(yield* run(directory, Effect.andThen(insert("four"), texts)), [
+    assert.deepStrictEqual(yield* run(directory, Effect.andThen(insert("four"), allNotes)), [
       "one",
       "two",
       "three",
@@ -74,7 +74,7 @@ it.live("keeps its data when its database is lost, or an older copy is put in it
     ])
   }))
 
-it.live("reads nothing of a large snapshot that its database contains", () =>
+it.live("skips a large snapshot that its database already contains", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const fill = sql((sql) =>
@@ -88,56 +88,56 @@ it.live("reads nothing of a large snapshot that its database contains", () =>
     let read = 0
     const count = sql((sql) => sql`SELECT count(*) AS n FROM notes`)
     assert.deepStrictEqual(yield* run(directory, count, (bytes) => void (read += bytes)), [{ n: 2001 }])
-    // 20 MB lie in the snapshot.
+    // The snapshot is 20 MB.
     assert.isAtMost(read, 1024 * 1024)
   }))
 
-/** Counts for some seconds. */
+/** A query that takes several seconds. */
 const slow = sql((sql) =>
   sql`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 8000000) SELECT count(*) AS n FROM n`
 )
 
-it.live("writes and answers while a query takes long", () =>
+it.live("serves writes and queries during a slow query", () =>
   withNotes(Effect.gen(function*() {
     const raft = yield* Raft.Raft
     const before = yield* raft.status
     const slowly = yield* Effect.forkChild(slow)
     for (let n = 0; n < 50; n++) yield* insert("quick")
-    assert.strictEqual((yield* texts).length, 50)
+    assert.strictEqual((yield* allNotes).length, 50)
     assert.isUndefined(slowly.pollUnsafe())
     assert.deepStrictEqual(yield* Fiber.join(slowly), [{ n: 8_000_000 }])
     assert.strictEqual((yield* raft.status).term, before.term)
   })))
 
-it.live("shows each write to the next query and the next report", () =>
+it.live("makes each write visible to the next query and the next read-only transaction", () =>
   withNotes(Effect.gen(function*() {
     for (let n = 1; n <= 30; n++) {
       yield* insert("one more")
-      assert.lengthOf(yield* n % 2 === 0 ? texts : Sql.readOnly(texts), n)
+      assert.lengthOf(yield* n % 2 === 0 ? allNotes : Sql.readOnly(allNotes), n)
     }
   })))
 
-it.live("shows a report one moment, while others write", () =>
+it.live("gives a read-only transaction a stable view during concurrent writes", () =>
   withNotes(Effect.gen(function*() {
     yield* insert("before")
     const written = Latch.makeUnsafe()
     const writing = yield* Effect.forkChild(Effect.forever(Effect.andThen(insert("meanwhile"), written.release)))
     const seen = yield* Sql.readOnly(Effect.gen(function*() {
-      const first = yield* texts
-      // The first of these writes may have begun before the report.
+      const first = yield* allNotes
+      // The first of these writes may have started before the transaction.
       yield* Effect.andThen(written.await, written.await)
-      const nested = yield* sql((sql) => sql.withTransaction(texts))
-      return [first, nested, yield* texts]
+      const nested = yield* sql((sql) => sql.withTransaction(allNotes))
+      return [first, nested, yield* allNotes]
     }))
     assert.deepStrictEqual(seen[1], seen[0])
     assert.deepStrictEqual(seen[2], seen[0])
     yield* Fiber.interrupt(writing)
-    assert.isAbove((yield* texts).length, seen[0]!.length)
+    assert.isAbove((yield* allNotes).length, seen[0]!.length)
     const exit = yield* Effect.exit(Sql.readOnly(insert("never")))
-    assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", "a query changes nothing")
+    assert.include(Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "", "cannot write in a read-only query")
   })))
 
-it.live("stops when SQLite cannot go on, and has lost nothing when it starts again", () =>
+it.live("stops on a node-local SQLite error, and has lost nothing after a restart", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const reasons = yield* run(
@@ -157,10 +157,10 @@ it.live("stops when SQLite cannot go on, and has lost nothing when it starts aga
       })
     )
     assert.deepStrictEqual(reasons, [["ConnectionError", false], ["ConnectionError", false]])
-    assert.include(yield* run(directory, texts), "one")
+    assert.include(yield* run(directory, allNotes), "one")
   }))
 
-it.live("says that a file belongs to another node", () =>
+it.live("fails to start if another node is using the file", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const second = Sql.layer({ id: "n2", file: join(directory, "data/app.db") }).pipe(

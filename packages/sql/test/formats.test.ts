@@ -1,14 +1,14 @@
-/** What stands in the log, and what members compare. Other releases have these very values. */
+/** Golden values for log commands, digests and samples. Other versions depend on these exact bytes. */
 import { assert, it } from "@effect/vitest"
 import { Database } from "../src/internal/database/database.ts"
 import { MemoryStore } from "../src/internal/database/memoryStore.ts"
-import { decode, encode, isKnown } from "../src/internal/protocol/commandCodec.ts"
+import { decode, encode, isSupported } from "../src/internal/protocol/commandCodec.ts"
 import { digest } from "../src/internal/protocol/resultDigest.ts"
 import type { Command } from "../src/internal/protocol/statement.ts"
 import { command, request } from "./OneDatabase.ts"
 
 const params = [null, 5, -1.5, 2n, "é", Uint8Array.of(9)]
-const step = { sql: "SELECT ?", params, form: "values", bigints: true, at: 1000, seed: "s", saw: "d" } as const
+const step = { sql: "SELECT ?", params, form: "values", bigints: true, at: 1000, seed: "s", resultDigest: "d" } as const
 const sent: Command = { base: 300, ignoresForeignKeys: true, steps: [step] }
 const stored = Buffer.from(
   "db0101ac02010d0853454c454354203f0600010502bff80000000000000300000000000000020402c3a9050109e80701730164",
@@ -20,27 +20,27 @@ it("a command", () => {
   assert.deepStrictEqual(decode(stored), sent)
 })
 
-it("a command that is cut off is none", () => {
+it("decoding a truncated command throws", () => {
   for (let end = 0; end < stored.length; end++) assert.throws(() => decode(stored.subarray(0, end)), RangeError)
 })
 
-it("each of the first three bytes tells of another release", () => {
-  assert.isTrue(isKnown(stored))
-  for (const place of [0, 1, 2]) assert.isFalse(isKnown(stored.with(place, 2)))
+it("a change to any of the first three bytes marks a command as unsupported", () => {
+  assert.isTrue(isSupported(stored))
+  for (const offset of [0, 1, 2]) assert.isFalse(isSupported(stored.with(offset, 2)))
 })
 
-it("the digest of what a program saw", () => {
+it("result digests match the golden values", () => {
   assert.strictEqual(digest({ rows: [{ a: 1, b: "é" }, { a: null, b: Uint8Array.of(1) }] }), "7cAhHWvrHa_mtaqvjeixJ0")
   assert.strictEqual(digest({ rows: [[1.5, 2n]] }), "J4ddsp_tmSS_9l9SiAusFm")
   assert.strictEqual(digest({ rows: [], written: { changes: 1, lastInsertRowid: 7 } }), "ICS03CX3y9lN0QlXz6DGW6")
 })
 
-it("the sample of a second", () => {
+it("a content sample matches the golden value", () => {
   const database = new Database(new MemoryStore())
   const fill =
     "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000) SELECT i FROM n"
-  const samples = ["CREATE TABLE t (n)", fill, "SELECT 1"].map((sql, place) => {
-    const [bytes, index] = [encode(command(request(sql))), place + 1]
+  const samples = ["CREATE TABLE t (n)", fill, "SELECT 1"].map((sql, offset) => {
+    const [bytes, index] = [encode(command(request(sql))), offset + 1]
     return database.apply({ terms: [1], indexes: [index], times: [1000 * index], ends: [bytes.length], bytes }).sampled
   })
   assert.deepStrictEqual(samples.at(-1), { second: 3, hash: "YlMkAIf7bNKn5-znDbvQ6E" })

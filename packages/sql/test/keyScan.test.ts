@@ -1,4 +1,4 @@
-/** Members of an earlier release read the ends of a table by `ORDER BY`, and all members must find the same rows. */
+/** Older versions sample the ends of a table with `ORDER BY`, so the key scan must return the same rows. */
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
 import { Chance } from "../../raft/test/Chance.ts"
@@ -10,17 +10,17 @@ const values = ["1", "2.5", "-3", "'a'", "'A'", "'b'", "'7'", "''", "x'00'", "x'
 const types = ["", "INTEGER", "TEXT", "REAL", "TEXT COLLATE NOCASE", "NUMERIC"]
 const columns = ["value", "\"b ?\"", "\"1\""]
 
-it("finds the rows that ORDER BY finds, whatever the key is", () => {
-  const chance = new Chance(Seeds.first)
+it("returns the same rows as ORDER BY for any key", () => {
+  const random = new Chance(Seeds.first)
   for (let round = 0; round < 300; round++) {
     const connection = new SqliteConnection(new DatabaseSync(":memory:"))
-    const key = columns.toReversed().slice(chance.between(0, 3))
-    const table = `CREATE TABLE "t'" (${columns.map((name) => `${name} ${chance.pick(types)}`)},
-      PRIMARY KEY (${key.map((name) => `${name} ${chance.pick(["ASC", "DESC"])}`)})) WITHOUT ROWID`
+    const key = columns.toReversed().slice(random.between(0, 3))
+    const table = `CREATE TABLE "t'" (${columns.map((name) => `${name} ${random.pick(types)}`)},
+      PRIMARY KEY (${key.map((name) => `${name} ${random.pick(["ASC", "DESC"])}`)})) WITHOUT ROWID`
     connection.control(table)
-    const some = values.slice(chance.between(0, values.length))
-    for (let left = chance.between(0, 100); left > 0; left--) {
-      connection.control(`INSERT OR IGNORE INTO "t'" VALUES (${columns.map(() => chance.pick(some))})`)
+    const some = values.slice(random.between(0, values.length))
+    for (let left = random.between(0, 100); left > 0; left--) {
+      connection.control(`INSERT OR IGNORE INTO "t'" VALUES (${columns.map(() => random.pick(some))})`)
     }
     for (const direction of ["ASC", "DESC"] as const) {
       const sorted = `SELECT * FROM "t'" ORDER BY ${key.map((name) => `${name} ${direction}`)} LIMIT 16`
@@ -30,7 +30,7 @@ it("finds the rows that ORDER BY finds, whatever the key is", () => {
   }
 })
 
-it("finds the same rows if a key has bytes that are no text", () => {
+it("returns the same rows as ORDER BY if a key contains invalid UTF-8", () => {
   const connection = new SqliteConnection(new DatabaseSync(":memory:"))
   connection.control("CREATE TABLE t (a, b, PRIMARY KEY (a, b DESC)) WITHOUT ROWID")
   connection.control("INSERT INTO t VALUES ('a', 1), (CAST(x'ff' AS TEXT), 2)")

@@ -1,4 +1,4 @@
-/** One request between the client of a member, its node and the thread of its database fails, or its answer is lost. */
+/** Injects one fault between a member's client, its node and its database thread. */
 import * as Sql from "@effect-raft/sql"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Stream } from "effect"
@@ -10,10 +10,10 @@ import * as LocalBackend from "../src/internal/client/localBackend.ts"
 import * as Client from "../src/internal/client/sqlClient.ts"
 import type { Database } from "../src/internal/database/database.ts"
 import { decode } from "../src/internal/protocol/commandCodec.ts"
-import { here, type NameIn } from "../src/internal/workers/calls.ts"
+import { inThread, type NameIn } from "../src/internal/workers/calls.ts"
 import { OneDatabase } from "./OneDatabase.ts"
 
-/** A client whose first call of `tag`, a function of the node or of the database, meets a fault. */
+/** A client with a fault injected into the first call of a node method (`tag`) or a database method (`broken`). */
 const make = Effect.fnUntraced(function*(
   tag: "propose" | "read" | undefined,
   way: OneFault.Way,
@@ -27,7 +27,7 @@ const make = Effect.fnUntraced(function*(
     propose: (payload: Uint8Array | string) => Effect.sync(() => one.apply(decode(payload as Uint8Array)!)[0])
   }
   const raft = tag === undefined ? node : OneFault.make(node, tag, way)[0]
-  const call = here(one.database)
+  const call = inThread(one.database)
   let left = broken
   const once = <A, E>(name: string, work: Effect.Effect<A, E>) =>
     Effect.suspend(() => {
@@ -40,42 +40,42 @@ const make = Effect.fnUntraced(function*(
     read: (request) => once("query", Effect.sync(() => one.database.read(request))),
     view: once("query", Effect.die("unused"))
   }
-  const access = LocalBackend.make(raft, faulty, readers, { maxCommandBytes: 1000 })
-  const sql = yield* Client.make(access, {})
-  return { sql, count: () => one.value("SELECT count(*) FROM t"), isOver: () => left === undefined }
+  const backend = LocalBackend.make(raft, faulty, readers, { maxCommandBytes: 1000 })
+  const sql = yield* Client.make(backend, {})
+  return { sql, count: () => one.value("SELECT count(*) FROM t"), hasFaulted: () => left === undefined }
 })
 
 const insert = (sql: SqlClient.SqlClient) => sql`INSERT INTO t VALUES (1)`
 
-const look = (sql: SqlClient.SqlClient) => sql.withTransaction(sql`SELECT count(*) AS n FROM t`)
+const readInTransaction = (sql: SqlClient.SqlClient) => sql.withTransaction(sql`SELECT count(*) AS n FROM t`)
 
 const works = {
   write: insert,
   transaction: (sql: SqlClient.SqlClient) => sql.withTransaction(Effect.andThen(sql`SELECT * FROM t`, insert(sql))),
   read: (sql: SqlClient.SqlClient) => sql`SELECT * FROM t`,
-  look
+  readInTransaction
 }
 
-type Told = Exit.Exit<string, ReadonlyArray<string | boolean>>
+type Observed = Exit.Exit<string, ReadonlyArray<string | boolean>>
 
-const told = (work: Effect.Effect<unknown, SqlError.SqlError>): Effect.Effect<Told> =>
+const observe = (work: Effect.Effect<unknown, SqlError.SqlError>): Effect.Effect<Observed> =>
   Effect.exit(Effect.mapBoth(work, {
     onFailure: ({ isRetryable, reason }) => [reason._tag, isRetryable],
     onSuccess: () => "done"
   }))
 
-const nothing: Told = Exit.fail(["LockTimeoutError", true])
-const unknown: Told = Exit.fail(["ConnectionError", false])
+const didNotHappen: Observed = Exit.fail(["LockTimeoutError", true])
+const unknown: Observed = Exit.fail(["ConnectionError", false])
 
 describe.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)("one request to the node that %s", (way) => {
   it.effect.each(["write", "transaction"] as const)(
-    "says whether it may have happened: %s",
+    "reports whether it may have happened: %s",
     (work) =>
       Effect.gen(function*() {
         const { count, sql } = yield* make("propose", way)
-        const isRefused = way.startsWith("is refused")
-        assert.deepStrictEqual(yield* told(works[work](sql)), isRefused ? nothing : unknown)
-        // What the database has tried is in no other command.
+        const isRejected = way.startsWith("is refused")
+        assert.deepStrictEqual(yield* observe(works[work](sql)), isRejected ? didNotHappen : unknown)
+        // Work executed ahead of the log must not leak into another command.
         const before = way === "loses its answer" ? 1 : 0
         yield* insert(sql)
         assert.strictEqual(count(), before + 1)
@@ -84,48 +84,53 @@ describe.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)("one re
       }).pipe(Effect.provide(Reactivity.layer))
   )
 
-  it.effect.each(["transaction", "read", "look"] as const)(
-    "fails before anything has happened: %s",
+  it.effect.each(["transaction", "read", "readInTransaction"] as const)(
+    "fails without any effect: %s",
     (work) =>
       Effect.gen(function*() {
         const { count, sql } = yield* make("read", way)
-        assert.deepStrictEqual(yield* told(works[work](sql)), nothing)
+        assert.deepStrictEqual(yield* observe(works[work](sql)), didNotHappen)
         assert.strictEqual(count(), 0)
-        assert.deepStrictEqual(yield* told(works[work](sql)), Exit.succeed("done"))
+        assert.deepStrictEqual(yield* observe(works[work](sql)), Exit.succeed("done"))
       }).pipe(Effect.provide(Reactivity.layer))
   )
 })
 
 it.effect.each(
-  [["next", "transaction"], ["next", "look"], ["check", "look"], ["query", "read"]] as const
-)("a database that fails once, at %s, has done nothing, and goes on", ([name, work]) =>
+  [
+    ["execute", "transaction"],
+    ["execute", "readInTransaction"],
+    ["check", "readInTransaction"],
+    ["query", "read"]
+  ] as const
+)("a database error in %s has no effect, and the next attempt succeeds", ([name, work]) =>
   Effect.gen(function*() {
-    const { count, isOver, sql } = yield* make(undefined, "is lost", name)
-    assert.deepStrictEqual(yield* told(works[work](sql)), nothing)
-    assert.isTrue(isOver())
+    const { count, hasFaulted, sql } = yield* make(undefined, "is lost", name)
+    assert.deepStrictEqual(yield* observe(works[work](sql)), didNotHappen)
+    assert.isTrue(hasFaulted())
     assert.strictEqual(count(), 0)
-    assert.deepStrictEqual(yield* told(works[work](sql)), Exit.succeed("done"))
+    assert.deepStrictEqual(yield* observe(works[work](sql)), Exit.succeed("done"))
     assert.strictEqual(count(), work === "transaction" ? 1 : 0)
   }).pipe(Effect.provide(Reactivity.layer)))
 
-it.effect("a write happens although the database could not rehearse it", () =>
+it.effect("a write succeeds even if its speculation fails", () =>
   Effect.gen(function*() {
-    const { count, isOver, sql } = yield* make(undefined, "is lost", "rehearse")
+    const { count, hasFaulted, sql } = yield* make(undefined, "is lost", "speculate")
     yield* insert(sql)
-    assert.isTrue(isOver())
+    assert.isTrue(hasFaulted())
     assert.strictEqual(count(), 1)
   }).pipe(Effect.provide(Reactivity.layer)))
 
-it.live("an error that a program concludes from an old state does not count: the transaction runs again", () =>
+it.live("a transaction that fails on stale reads is retried", () =>
   Effect.gen(function*() {
     const one = new OneDatabase()
-    const asked: Array<string> = []
+    const reads: Array<string> = []
     const raft = {
       peers: Effect.succeed([]),
-      // By lease, this node does not hear that another one leads and has made the table.
+      // A lease read misses that a new leader has created the table.
       read: (_: unknown, { consistency = "linearizable" }: ReadOptions = {}) =>
         Effect.sync(() => {
-          asked.push(consistency)
+          reads.push(consistency)
           if (consistency === "linearizable" && one.value("SELECT 1 FROM t") !== undefined) {
             one.run("CREATE TABLE t (n)")
           }
@@ -133,23 +138,23 @@ it.live("an error that a program concludes from an old state does not count: the
       propose: (payload: Uint8Array | string) => Effect.sync(() => one.apply(decode(payload as Uint8Array)!)[0])
     }
     const readers: LocalBackend.Readers = { read: () => Effect.die("unused"), view: Effect.die("unused") }
-    const access = LocalBackend.make(raft, here(one.database), readers, { maxCommandBytes: 1000 })
-    const sql = yield* Client.make(access, {})
-    const fail = Effect.fail("as it wants")
+    const backend = LocalBackend.make(raft, inThread(one.database), readers, { maxCommandBytes: 1000 })
+    const sql = yield* Client.make(backend, {})
+    const fail = Effect.fail("application error")
     const work = sql.withTransaction(Effect.andThen(sql`SELECT * FROM t`, fail))
     const stale = Effect.provideService(Effect.flip(work), Sql.Consistency, { consistency: "stale" })
-    assert.notStrictEqual(yield* stale, "as it wants")
-    assert.deepStrictEqual(asked.splice(0), ["stale"])
-    assert.strictEqual(yield* Effect.flip(work), "as it wants")
-    assert.deepStrictEqual(asked.splice(0), ["lease", "linearizable", "lease", "linearizable"])
-    // Nothing was seen, or the caller does not wait.
+    assert.notStrictEqual(yield* stale, "application error")
+    assert.deepStrictEqual(reads.splice(0), ["stale"])
+    assert.strictEqual(yield* Effect.flip(work), "application error")
+    assert.deepStrictEqual(reads.splice(0), ["lease", "linearizable", "lease", "linearizable"])
+    // No validation if nothing was read, or if the caller was interrupted.
     yield* Effect.flip(sql.withTransaction(fail))
     yield* Effect.exit(sql.withTransaction(Effect.andThen(sql`SELECT * FROM t`, Effect.interrupt)))
     yield* sql.withTransaction(insert(sql))
-    assert.deepStrictEqual(asked.splice(0), ["lease", "lease", "lease"])
+    assert.deepStrictEqual(reads.splice(0), ["lease", "lease", "lease"])
     one.run("CREATE TABLE u (n UNIQUE)", "INSERT INTO u VALUES (1)")
     yield* Effect.flip(sql.withTransaction(sql`INSERT OR ROLLBACK INTO u VALUES (1)`))
-    assert.deepStrictEqual(asked, ["lease", "linearizable"])
+    assert.deepStrictEqual(reads, ["lease", "linearizable"])
   }).pipe(Effect.provide(Reactivity.layer)))
 
 const migrate = Migrator.make({})({
@@ -160,7 +165,7 @@ const migrate = Migrator.make({})({
 })
 
 it.live.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
-  "migrations run once, although any one request to the node %s",
+  "migrations run exactly once if any one request to the node %s",
   (way) =>
     Effect.gen(function*() {
       let requests = 1
@@ -179,8 +184,8 @@ it.live.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
           read: (request) => Effect.sync(() => one.database.read(request)),
           view: Effect.die("unused")
         }
-        const access = LocalBackend.make(raft as never, here(one.database), readers, { maxCommandBytes: 10_000 })
-        const sql = yield* Client.make(access, {})
+        const backend = LocalBackend.make(raft as never, inThread(one.database), readers, { maxCommandBytes: 10_000 })
+        const sql = yield* Client.make(backend, {})
         const run = Effect.exit(Effect.provideService(migrate, SqlClient.SqlClient, sql))
         const first = yield* run
         requests = sent
@@ -192,10 +197,10 @@ it.live.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
     }).pipe(Effect.provide(Reactivity.layer))
 )
 
-it.effect("a reactive query tells its error, and can be asked again", () =>
+it.effect("a reactive query reports its error and can be run again", () =>
   Effect.gen(function*() {
     const { sql } = yield* make(undefined, "is lost", "query")
     const first = Stream.runHead(sql.reactive(["t"], works.read(sql)))
-    assert.deepStrictEqual(yield* told(first), nothing)
-    assert.deepStrictEqual(yield* told(first), Exit.succeed("done"))
+    assert.deepStrictEqual(yield* observe(first), didNotHappen)
+    assert.deepStrictEqual(yield* observe(first), Exit.succeed("done"))
   }).pipe(Effect.provide(Reactivity.layer)))

@@ -1,4 +1,4 @@
-/** Nodes of a cluster, each with its files. */
+/** File-backed cluster nodes for tests. */
 import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
@@ -26,7 +26,7 @@ export const start = Effect.fnUntraced(
       Layer.provide(logs[log](join(directory, id))),
       Layer.provide(MemoryNetwork.layerTransport),
       Layer.provide(network),
-      // A machine that is busy may need long for what these tests do.
+      // These tests can be slow on a busy machine.
       Layer.provide(RaftConfig.layer({ requestTimeout: 60_000 }))
     )
     const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)

@@ -1,11 +1,11 @@
-/** One request of a program outside fails, or its answer is lost. */
+/** Injects one fault into the requests of a remote client. */
 import * as Sql from "@effect-raft/sql"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { SqlClient, type SqlError } from "effect/sql"
 import { createServer } from "node:http"
-import { questions } from "../src/internal/remote/messages.ts"
+import { requestCodec } from "../src/internal/remote/messages.ts"
 import { serve, urlOf } from "./route.ts"
 
 const member = Effect.gen(function*() {
@@ -16,40 +16,40 @@ const member = Effect.gen(function*() {
   return { url: yield* serve(sql), sql }
 })
 
-const ways = ["is lost", "is refused", "loses its answer"] as const
+const ways = ["is lost", "is rejected", "loses its response"] as const
 
-/** Passes requests on to a member. The first one with this name meets the fault. */
+/** A proxy to a member that injects the fault into the first request with this tag. */
 const faulty = Effect.fnUntraced(function*(target: string, name: string, way: typeof ways[number]) {
-  const asked: Array<string> = []
+  const received: Array<string> = []
   const server = createServer(async (request, response) => {
-    const pieces: Array<Buffer> = []
-    for await (const piece of request) pieces.push(piece)
-    const body = Buffer.concat(pieces)
-    const { _tag } = questions.decode(body).head
-    const isFirst = _tag === name && !asked.includes(name)
-    asked.push(_tag)
+    const chunks: Array<Buffer> = []
+    for await (const chunk of request) chunks.push(chunk)
+    const body = Buffer.concat(chunks)
+    const { _tag } = requestCodec.decode(body).head
+    const isFirst = _tag === name && !received.includes(name)
+    received.push(_tag)
     if (isFirst && way === "is lost") return void response.destroy()
-    if (isFirst && way === "is refused") return void response.writeHead(404).end()
-    const answer = await fetch(target, {
+    if (isFirst && way === "is rejected") return void response.writeHead(404).end()
+    const upstream = await fetch(target, {
       method: "POST",
       headers: { "content-type": "application/octet-stream" },
       body
     })
-    const bytes = new Uint8Array(await answer.arrayBuffer())
+    const bytes = new Uint8Array(await upstream.arrayBuffer())
     if (isFirst) return void response.destroy()
-    response.writeHead(answer.status).end(bytes)
+    response.writeHead(upstream.status).end(bytes)
   })
   yield* Effect.acquireRelease(
     Effect.callback<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
     () => Effect.sync(() => server.close().closeAllConnections())
   )
-  return { url: urlOf(server), asked }
+  return { url: urlOf(server), received }
 })
 
 const many = 100_000
 
-/** What a program does. Each part says what it got. */
-const parts = (sql: SqlClient.SqlClient) => {
+/** The client operations under test. Each returns what it observed. */
+const operations = (sql: SqlClient.SqlClient) => {
   const count = sql<{ n: number }>`SELECT count(*) AS n FROM t`.pipe(Effect.map(([row]) => row?.n))
   return {
     reads: count,
@@ -69,7 +69,7 @@ const parts = (sql: SqlClient.SqlClient) => {
   }
 }
 
-describe.each(ways)("one request of a program outside that %s", (way) => {
+describe.each(ways)("a remote client's request that %s", (way) => {
   it.live.each(
     [
       ["CatchUp", "transfers"],
@@ -82,35 +82,35 @@ describe.each(ways)("one request of a program outside that %s", (way) => {
       ["Keep", "streams"],
       ["NextPiece", "streams"]
     ] as const
-  )("is sent again, and changes nothing: %s when it %s", ([name, part]) =>
+  )("is retried without side effects: %s when it %s", ([name, operation]) =>
     Effect.gen(function*() {
       const { sql: own, url } = yield* member
       yield* own`CREATE TABLE t (what)`
-      const { asked, url: broken } = yield* faulty(url, name, way)
+      const { received, url: broken } = yield* faulty(url, name, way)
       const services = yield* Layer.build(Layer.fresh(Sql.layerHttp({ urls: [broken] })))
-      const got = yield* parts(Context.get(services, SqlClient.SqlClient))[part]
+      const got = yield* operations(Context.get(services, SqlClient.SqlClient))[operation]
       const expected = { reads: 0, transfers: [0, 1], looks: [0, 0], reports: [0, 0], streams: many * (many + 1) / 2 }
-      assert.deepStrictEqual(got, expected[part])
-      assert.isAtLeast(asked.filter((each) => each === name).length, 2)
-      assert.deepStrictEqual(yield* parts(own).reads, part === "transfers" ? 1 : 0)
+      assert.deepStrictEqual(got, expected[operation])
+      assert.isAtLeast(received.filter((each) => each === name).length, 2)
+      assert.deepStrictEqual(yield* operations(own).reads, operation === "transfers" ? 1 : 0)
     }).pipe(Effect.scoped))
 
   it.live.each(["writes", "transfers"] as const)(
-    "is sent again only if it has certainly not written: %s",
-    (part) =>
+    "is retried only if the write certainly did not happen: %s",
+    (operation) =>
       Effect.gen(function*() {
         const { sql: own, url } = yield* member
         yield* own`CREATE TABLE t (what)`
-        const { asked, url: broken } = yield* faulty(url, "Commit", way)
+        const { received, url: broken } = yield* faulty(url, "Commit", way)
         const services = yield* Layer.build(Layer.fresh(Sql.layerHttp({ urls: [broken] })))
         const sql = Context.get(services, SqlClient.SqlClient)
-        const work: Effect.Effect<unknown, SqlError.SqlError> = part === "writes"
+        const work: Effect.Effect<unknown, SqlError.SqlError> = operation === "writes"
           ? sql`INSERT INTO t VALUES (1)`
-          : parts(sql).transfers
+          : operations(sql).transfers
         const exit = yield* Effect.exit(Effect.mapError(work, ({ isRetryable, reason }) => [reason._tag, isRetryable]))
-        const count = yield* parts(own).reads
-        const commits = asked.filter((each) => each === "Commit").length
-        if (way === "is refused") {
+        const count = yield* operations(own).reads
+        const commits = received.filter((each) => each === "Commit").length
+        if (way === "is rejected") {
           assert.isTrue(Exit.isSuccess(exit))
           assert.deepStrictEqual([count, commits], [1, 2])
         } else {

@@ -1,4 +1,4 @@
-/** A program without a disk uses the databases of members, by their routes. */
+/** A remote client that uses the members' databases through their HTTP routes. */
 import * as Sql from "@effect-raft/sql"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Logger, Scope, Stream } from "effect"
@@ -10,15 +10,15 @@ import { clientOf, serve } from "./route.ts"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
-/** A member with its route. */
+/** Starts a member and serves its route. */
 const start = Effect.fnUntraced(function*(
   network: Layer.Layer<MemoryNetwork.MemoryNetwork>,
-  founders: typeof members,
+  initialMembers: typeof members,
   id: string,
   options?: Sql.RouteOptions
 ) {
   const scope = yield* Scope.make()
-  const node = Sql.layer({ id, bootstrap: { members: founders }, file: ":memory:" }).pipe(
+  const node = Sql.layer({ id, bootstrap: { members: initialMembers }, file: ":memory:" }).pipe(
     Layer.provide(MemoryStorage.layer),
     Layer.provide(MemoryNetwork.layerTransport),
     Layer.provide(network)
@@ -35,8 +35,8 @@ const lone = (options?: Sql.RouteOptions) => start(MemoryNetwork.layer(), member
 
 const messageOf = <A, E>(exit: Exit.Exit<A, E>): string => Exit.isFailure(exit) ? String(exit.cause) : "success"
 
-describe("a program outside", () => {
-  it.live("reads, writes, streams, and gets all kinds of values", () =>
+describe("a remote client", () => {
+  it.live("reads, writes and streams, and round-trips every value type", () =>
     Effect.gen(function*() {
       const { url } = yield* lone()
       const sql = yield* clientOf({ urls: [url] })
@@ -58,10 +58,10 @@ describe("a program outside", () => {
         Effect.provideService(SqlClient.SqlClient, sql),
         Effect.exit
       )
-      assert.include(messageOf(seen), "a query changes nothing")
+      assert.include(messageOf(seen), "cannot write in a read-only query")
     }).pipe(Effect.scoped))
 
-  it.live("is refused and warned as a program on a member is, however it sends a statement", () =>
+  it.live("gets the same rejections and warnings as a local client, however it sends a statement", () =>
     Effect.gen(function*() {
       const member = yield* lone()
       yield* member.sql`CREATE TABLE t (n)`
@@ -76,8 +76,8 @@ describe("a program outside", () => {
               .pipe(Effect.provideService(SqlClient.SqlClient, sql))
         ]
         for (const send of ways) {
-          const refused = yield* Effect.exit<unknown, unknown, never>(send("CREATE VIRTUAL TABLE pages USING dbstat"))
-          assert.include(messageOf(refused), "dbstat is different on each node")
+          const rejected = yield* Effect.exit<unknown, unknown, never>(send("CREATE VIRTUAL TABLE pages USING dbstat"))
+          assert.include(messageOf(rejected), "a dbstat table is different on each node")
           const lines: Array<string> = []
           const text = `INSERT INTO t VALUES (${++count}); DELETE FROM t`
           const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
@@ -88,7 +88,7 @@ describe("a program outside", () => {
       assert.lengthOf(yield* member.sql`SELECT n FROM t`, 8)
     }).pipe(Effect.scoped))
 
-  it.live("goes on with a transaction at another member when its own one dies, and the leader with it", () =>
+  it.live("continues a transaction on another member when its member, the leader, stops", () =>
     Effect.gen(function*() {
       const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
       const nodes = yield* Effect.forEach(members, ({ id }) => start(network, members, id), { concurrency: 3 })
@@ -114,7 +114,7 @@ describe("a program outside", () => {
       assert.deepStrictEqual(yield* others[0]!.sql`SELECT n FROM t`, [{ n: 3 }])
     }).pipe(Effect.scoped))
 
-  it.live("loses a transaction when another one was first, and runs it again", () =>
+  it.live("retries a transaction after a conflict", () =>
     Effect.gen(function*() {
       const { sql: own, url } = yield* lone()
       const sql = yield* clientOf({ urls: [url] })
@@ -130,7 +130,7 @@ describe("a program outside", () => {
 })
 
 describe("the route", () => {
-  it.live("lets each program do what it may, and no page anything", () =>
+  it.live("enforces each client's permissions and rejects browsers", () =>
     Effect.gen(function*() {
       const allows = HttpServerRequest.HttpServerRequest.use(({ headers }) =>
         Effect.succeed<Sql.Allowed>(headers["authorization"] === "ann" ? ["read", "change", "schema"] : ["read"])
@@ -144,26 +144,26 @@ describe("the route", () => {
       for (const work of [bob`INSERT INTO t VALUES (1)`, bob.withTransaction(bob`DROP TABLE t`), withoutKeys]) {
         assert.include(messageOf(yield* Effect.exit(work)), "the route does not allow")
       }
-      const ask = (headers: Record<string, string>) =>
+      const post = (headers: Record<string, string>) =>
         Effect.promise(() => fetch(url, { method: "POST", headers, body: "x" }).then(({ status }) => status))
       const type = { "content-type": "application/octet-stream" }
       assert.deepStrictEqual(
-        [yield* ask({ ...type, origin: "http://127.0.0.1" }), yield* ask({}), yield* ask(type)],
+        [yield* post({ ...type, origin: "http://127.0.0.1" }), yield* post({}), yield* post(type)],
         [403, 415, 400]
       )
     }).pipe(Effect.scoped))
 
-  it.live("loses an answer: a write may have happened, and a query is asked again", () =>
+  it.live("loses a response: a write may have happened, and a query is retried", () =>
     Effect.gen(function*() {
       const { url } = yield* lone()
-      /** Passes each request on, and ends the connection in the place of an answer. */
+      /** Forwards each request, then closes the connection instead of responding. */
       const proxy = createServer(async (request, response) => {
-        const pieces: Array<Buffer> = []
-        for await (const piece of request) pieces.push(piece)
+        const chunks: Array<Buffer> = []
+        for await (const chunk of request) chunks.push(chunk)
         await fetch(url, {
           method: "POST",
           headers: { "content-type": "application/octet-stream" },
-          body: Buffer.concat(pieces)
+          body: Buffer.concat(chunks)
         })
         response.destroy()
       })
@@ -183,11 +183,11 @@ describe("the route", () => {
       assert.deepStrictEqual(yield* again`SELECT n FROM t`, [{ n: 1 }])
     }).pipe(Effect.scoped))
 
-  it.live("that nothing serves: nothing was written", () =>
+  it.live("is unreachable: the write did not happen", () =>
     Effect.gen(function*() {
       const { stop, url } = yield* lone()
       yield* stop
-      // Browsers and Node never connect to the second one.
+      // Browsers and Node block the port of the second URL.
       for (const closed of [url, "http://127.0.0.1:7/sql"]) {
         const sql = yield* clientOf({ urls: [closed], requestTimeout: 300 })
         const error = yield* Effect.flip(sql`INSERT INTO t VALUES (1)`)

@@ -1,24 +1,28 @@
-/** Threads and connections that answer queries. */
+/** The reader thread pool and the read connections. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { DatabaseSync } from "node:sqlite"
 import { ReadConnections } from "../src/internal/database/readConnections.ts"
 import * as ReaderPool from "../src/internal/workers/readerPool.ts"
-import type { Answer } from "../src/internal/workers/worker.ts"
+import type { CallResponse } from "../src/internal/workers/worker.ts"
 import { request } from "./OneDatabase.ts"
 
-it.effect("another thread takes the place of one that has ended", () =>
+it.effect("a thread that has exited is replaced", () =>
   Effect.gen(function*() {
     let started = 0
-    /** Ends at the first query. */
+    /** The first thread exits on its first query. */
     const start = () => {
       const thread = {
         hasEnded: false,
         load: 0,
         end: Effect.void,
-        send: (_name: string, [requests]: [ReadonlyArray<unknown>], resume: (answer: Answer<unknown>) => void) => {
+        send: (
+          _name: string,
+          [requests]: [ReadonlyArray<unknown>],
+          resume: (respond: CallResponse<unknown>) => void
+        ) => {
           thread.hasEnded = number === 1
-          const value = requests.map(() => ({ outcome: { rows: [] }, isQuick: true }))
+          const value = requests.map(() => ({ outcome: { rows: [] }, isFast: true }))
           resume(thread.hasEnded ? { id: 1, thrown: "out of memory" } : { id: 1, value })
         }
       }
@@ -34,37 +38,37 @@ it.effect("another thread takes the place of one that has ended", () =>
     assert.strictEqual(started, 2)
   }).pipe(Effect.scoped))
 
-it("a piece of an answer can be asked for again, until the next one is", () => {
+it("a chunk can be requested again until the next chunk is requested", () => {
   const queries = new ReadConnections(() => new DatabaseSync(":memory:"))
-  queries.keep(1)
+  queries.openView(1)
   const numbers = () =>
     request("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 80000) SELECT i FROM n")
   const [one, other] = [numbers(), numbers()]
-  const first = queries.piece(1, one, 0)
-  assert.strictEqual(queries.piece(1, one, 0), first)
-  assert.strictEqual(queries.piece(1, other, 0).isLast, false)
-  const second = queries.piece(1, one, 1)
+  const first = queries.chunk(1, one, 0)
+  assert.strictEqual(queries.chunk(1, one, 0), first)
+  assert.strictEqual(queries.chunk(1, other, 0).isLast, false)
+  const second = queries.chunk(1, one, 1)
   assert.notDeepEqual(second.outcome, first.outcome)
-  const last = queries.piece(1, one, 2)
+  const last = queries.chunk(1, one, 2)
   assert.deepStrictEqual([first, second, last].map(({ isLast }) => isLast), [false, false, true])
-  assert.strictEqual(queries.piece(1, one, 2), last)
+  assert.strictEqual(queries.chunk(1, one, 2), last)
   const earlier = numbers()
-  const inTurn = [1, 2, 3].map(() => queries.piece(1, earlier))
-  assert.deepStrictEqual(inTurn, [first, second, last], "earlier releases do not number the pieces")
-  const refused = [queries.piece(1, one, 1), queries.piece(1, one, 4), queries.piece(1, numbers(), 1)]
-  // The next query takes the place of those that have ended, and of no other.
-  queries.piece(1, numbers(), 0)
-  assert.isFalse(queries.piece(1, other, 1).isLast)
-  for (const piece of [...refused, queries.piece(1, one, 2)]) {
-    assert.deepStrictEqual(piece, {
-      outcome: { refusal: { errcode: 1, message: "the rows of this query have already been read" } },
+  const unnumbered = [1, 2, 3].map(() => queries.chunk(1, earlier))
+  assert.deepStrictEqual(unnumbered, [first, second, last], "older versions do not number the chunks")
+  const rejected = [queries.chunk(1, one, 1), queries.chunk(1, one, 4), queries.chunk(1, numbers(), 1)]
+  // A new query evicts only finished queries.
+  queries.chunk(1, numbers(), 0)
+  assert.isFalse(queries.chunk(1, other, 1).isLast)
+  for (const chunk of [...rejected, queries.chunk(1, one, 2)]) {
+    assert.deepStrictEqual(chunk, {
+      outcome: { rejection: { errcode: 1, message: "the rows of this query have already been read" } },
       isLast: true
     })
   }
   queries.close()
 })
 
-it("queries read the database that has taken the place of the one before", () => {
+it("queries reopen the database after a restore", () => {
   let opened = 0
   const queries = new ReadConnections(() => {
     const database = new DatabaseSync(":memory:")
@@ -72,30 +76,30 @@ it("queries read the database that has taken the place of the one before", () =>
     return database
   })
   for (const generation of [0, 0, 1, 1]) {
-    const [answered] = queries.readAll([request("SELECT n FROM t")], generation)
-    assert.deepStrictEqual(answered?.outcome, { rows: [{ n: generation }] })
+    const [result] = queries.readAll([request("SELECT n FROM t")], generation)
+    assert.deepStrictEqual(result?.outcome, { rows: [{ n: generation }] })
   }
   queries.close()
 })
 
-it.effect("a query whose caller gives up takes no turn, and a report goes to the thread with the least to do", () =>
+it.effect("an interrupted query is dequeued, and a view goes to the least loaded thread", () =>
   Effect.gen(function*() {
-    const said: Array<readonly [thread: number, name: string, what: unknown]> = []
-    const threads: Array<{ load: number; hasEnded: boolean; end: Effect.Effect<void>; answer: () => void }> = []
+    const calls: Array<readonly [thread: number, name: string, what: unknown]> = []
+    const threads: Array<{ load: number; hasEnded: boolean; end: Effect.Effect<void>; respond: () => void }> = []
     const start = () => {
       const number = threads.length
       const thread = {
         hasEnded: false,
         load: 0,
         end: Effect.void,
-        answer: () => {},
-        send: (name: string, args: ReadonlyArray<unknown>, resume: (answer: Answer<unknown>) => void) => {
-          said.push([number, name, Array.isArray(args[0]) ? args[0].map(({ sql }) => sql) : args[0]])
+        respond: () => {},
+        send: (name: string, args: ReadonlyArray<unknown>, resume: (respond: CallResponse<unknown>) => void) => {
+          calls.push([number, name, Array.isArray(args[0]) ? args[0].map(({ sql }) => sql) : args[0]])
           if (name !== "readAll") return resume({ id: 1, value: undefined })
           thread.load++
-          thread.answer = () => {
+          thread.respond = () => {
             thread.load = 0
-            resume({ id: 1, value: [{ outcome: { rows: [] }, isQuick: false }] })
+            resume({ id: 1, value: [{ outcome: { rows: [] }, isFast: false }] })
           }
         }
       }
@@ -105,14 +109,14 @@ it.effect("a query whose caller gives up takes no turn, and a report goes to the
     const pool = yield* ReaderPool.open(start, 2)
     const begin = (sql: string) => Effect.forkChild(pool.read(request(sql)), { startImmediately: true })
     yield* Effect.forEach(["one", "two"], begin)
-    const [given] = [yield* begin("three"), yield* begin("four")]
+    const [interrupted] = [yield* begin("three"), yield* begin("four")]
     yield* Effect.yieldNow
-    yield* Fiber.interrupt(given)
+    yield* Fiber.interrupt(interrupted)
     threads[0]!.load = 3
     yield* Effect.scoped(pool.view)
-    threads[0]!.answer()
-    const reports = [[1, "keep", 1], [1, "release", 1]]
-    assert.deepStrictEqual<unknown>(said, [
+    threads[0]!.respond()
+    const reports = [[1, "openView", 1], [1, "release", 1]]
+    assert.deepStrictEqual<unknown>(calls, [
       [0, "readAll", ["one"]],
       [1, "readAll", ["two"]],
       ...reports,

@@ -1,4 +1,4 @@
-/** The route of a member, on a port of this machine. */
+/** Helpers that serve a member's route on a loopback port. */
 import * as Sql from "@effect-raft/sql"
 import { NodeHttpServer } from "@effect/platform-node"
 import { Context, Effect, Layer } from "effect"
@@ -22,6 +22,6 @@ export const serve = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, optio
   return urlOf(server)
 })
 
-/** The client of a program outside. */
+/** Creates a remote client. */
 export const clientOf = (options: Sql.HttpOptions) =>
   Effect.map(Layer.build(Layer.fresh(Sql.layerHttp(options))), (services) => Context.get(services, SqlClient.SqlClient))

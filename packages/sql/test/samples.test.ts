@@ -1,4 +1,4 @@
-/** Nodes compare samples of their databases. */
+/** Sampled content hashes for the divergence check. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readFileSync, writeFileSync } from "node:fs"
@@ -11,7 +11,7 @@ import { encode } from "../src/internal/protocol/commandCodec.ts"
 import { command, request } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
-/** Applies a statement in a second of the cluster, and returns the sample that other nodes would compare. */
+/** Applies a statement in the given second of cluster time and returns the sample. */
 const applyIn = (database: Database, second: number, sql: string): string => {
   const bytes = encode(command({ ...request(sql), seed: `${second}` }))
   const times = [second * 1000]
@@ -38,14 +38,14 @@ it.effect.each([
   "INSERT INTO plain VALUES (2)",
   "UPDATE keys SET n = 3 WHERE key = 'b'",
   "CREATE TABLE more (n)"
-])("show what another program has done to one database: %s", (sql) =>
+])("samples detect a change by another process: %s", (sql) =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const files = ["one.db", "two.db"].map((name) => join(directory, name))
     const databases = files.map((file) => new Database(new FileStore(file)))
     const all = (second: number, sql: string) => databases.map((database) => applyIn(database, second, sql))
-    for (const [place, sql] of schema.entries()) {
-      const [one, two] = all(place + 1, sql)
+    for (const [offset, sql] of schema.entries()) {
+      const [one, two] = all(offset + 1, sql)
       assert.strictEqual(two, one)
     }
     const other = new DatabaseSync(files[1]!)
@@ -57,27 +57,27 @@ it.effect.each([
   }))
 
 it.each([
-  ["row ids that JavaScript has no numbers for", [
+  ["row ids beyond the safe integer range", [
     "CREATE TABLE t (id INTEGER PRIMARY KEY)",
     "INSERT INTO t VALUES (-9007199254740993), (1320000000000000001)"
   ]],
-  ["a column with the name rowid that fails", [
+  ["a failing generated column named rowid", [
     "CREATE TABLE t (text)",
     "INSERT INTO t VALUES ('no json')",
     "ALTER TABLE t ADD COLUMN rowid AS (json(text))"
   ]],
-  ["a column that is computed from the time", [
+  ["a generated column that depends on the time", [
     "CREATE TABLE t (at, day AS (date(at)))",
     "INSERT INTO t VALUES ('now')"
   ]]
-])("nodes go on, and agree, with %s", (_, statements) => {
+])("sampling succeeds and is deterministic with %s", (_, statements) => {
   const databases = [new Database(new MemoryStore()), new Database(new MemoryStore())] as const
-  for (const database of databases) statements.forEach((sql, place) => applyIn(database, place + 1, sql))
+  for (const database of databases) statements.forEach((sql, offset) => applyIn(database, offset + 1, sql))
   databases[0].read({ ...request("SELECT 1"), at: 0 })
   assert.strictEqual(applyIn(databases[0], 100, "SELECT 1"), applyIn(databases[1], 100, "SELECT 1"))
 })
 
-// SQLite fails if it comes to a page of zeros. So such a page shows whether a sample goes through the whole table.
+// SQLite fails on a zeroed page, which reveals whether a sample scans the whole table.
 it.effect.each([
   "(id INTEGER PRIMARY KEY, text)",
   "(id, text)",
@@ -85,7 +85,7 @@ it.effect.each([
   "(id PRIMARY KEY DESC, text) WITHOUT ROWID",
   "(id, text, PRIMARY KEY (text, id)) WITHOUT ROWID",
   "(id, text, owner DEFAULT 1, PRIMARY KEY (owner, id DESC)) WITHOUT ROWID"
-])("do not read the middle of a large table: %s", (columns) =>
+])("samples do not read the middle of a large table: %s", (columns) =>
   Effect.gen(function*() {
     const file = join(yield* temporaryDirectory, "app.db")
     const before = new Database(new FileStore(file))

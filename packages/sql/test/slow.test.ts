@@ -1,4 +1,4 @@
-/** Three nodes with files. What takes long in SQLite, or is large, holds up nothing else. */
+/** Slow or large SQLite operations must not block anything else. Runs on three file-backed nodes. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Stream } from "effect"
 import { MemoryNetwork } from "effect-raft"
@@ -14,7 +14,7 @@ const cluster = Effect.gen(function*() {
   return leader!
 })
 
-it.live("a slow query and a slow write cost no leadership", () =>
+it.live("a slow query and a slow write do not cause a leader election", () =>
   Effect.gen(function*() {
     const { raft, sql } = yield* cluster
     yield* sql`CREATE TABLE t (n)`
@@ -27,7 +27,7 @@ it.live("a slow query and a slow write cost no leadership", () =>
     assert.deepStrictEqual([after.leader, after.term], [before.leader, before.term])
   }).pipe(Effect.scoped))
 
-it.live("a snapshot holds up no writes", () =>
+it.live("a snapshot does not block writes", () =>
   Effect.gen(function*() {
     const { raft, sql } = yield* cluster
     yield* sql`CREATE TABLE t (n)`
@@ -40,11 +40,11 @@ it.live("a snapshot holds up no writes", () =>
       writes++
     }
     yield* Fiber.join(copying)
-    // 50 MB are copied and synced meanwhile.
+    // 50 MB are copied and fsynced meanwhile.
     assert.isAbove(writes, 5)
   }).pipe(Effect.scoped))
 
-it.live("a reader that streams sees one moment, whatever becomes of the table", () =>
+it.live("a streaming query keeps its view while the table is altered and emptied", () =>
   Effect.gen(function*() {
     const { sql } = yield* cluster
     yield* sql`CREATE TABLE t (n)`

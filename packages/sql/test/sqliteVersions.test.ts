@@ -1,4 +1,4 @@
-/** Members with several versions of SQLite, while Node is upgraded on one machine after the other. */
+/** Members with different SQLite versions, as during a rolling upgrade of Node. */
 import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
@@ -7,7 +7,7 @@ import { Raft } from "effect-raft"
 import * as SqliteVersions from "../src/internal/determinism/sqliteVersions.ts"
 import { command, request } from "./OneDatabase.ts"
 
-/** Sends the statements from a node beside one with this version of SQLite. Returns the warnings. */
+/** Sends statements from a node whose peer runs this SQLite version, and returns the warnings. */
 const warningsOf = Effect.fnUntraced(function*(version: string | undefined, statements: ReadonlyArray<string>) {
   const lines: Array<string> = []
   const logger = Logger.make(({ logLevel, message }) => void lines.push(`${logLevel} ${message}`))
@@ -22,28 +22,28 @@ const warningsOf = Effect.fnUntraced(function*(version: string | undefined, stat
 
 const unordered = "INSERT INTO t SELECT n FROM s LIMIT 3"
 
-it.effect("a write that depends on the order of rows is named once while versions differ", () =>
+it.effect("an order-dependent write logs one warning while versions differ", () =>
   Effect.gen(function*() {
     const warnings = yield* warningsOf("3.50.4", [unordered, unordered, "CREATE TABLE u AS SELECT n FROM s"])
     assert.lengthOf(warnings, 2)
     const [older, newer] = ["3.50.4", SqliteVersions.version].sort()
-    assert.include(warnings[0], `Warn members have SQLite ${older} and ${newer}`)
+    assert.include(warnings[0], `Warn members run SQLite ${older} and ${newer}`)
     assert.include(warnings[0], `Add ORDER BY to: ${unordered}`)
     assert.include(warnings[1], "CREATE TABLE u")
   }))
 
 it.effect.each<[string, string | undefined, string]>([
   ["all members have the same version", SqliteVersions.version, unordered],
-  ["the others do not tell theirs", undefined, unordered],
-  ["the order is given", "3.50.4", "INSERT INTO t SELECT n FROM s ORDER BY n LIMIT 3"],
-  ["no order matters", "3.50.4", "UPDATE t SET n = (SELECT max(n) FROM s)"],
-  ["nothing is written", "3.50.4", "SELECT n FROM s LIMIT 3"]
+  ["the peers report no version", undefined, unordered],
+  ["the statement has ORDER BY", "3.50.4", "INSERT INTO t SELECT n FROM s ORDER BY n LIMIT 3"],
+  ["the order is irrelevant", "3.50.4", "UPDATE t SET n = (SELECT max(n) FROM s)"],
+  ["the statement is a read", "3.50.4", "SELECT n FROM s LIMIT 3"]
 ])(
-  "no write is named if %s",
+  "there is no warning if %s",
   ([, version, sql]) => Effect.map(warningsOf(version, [sql]), (warnings) => assert.deepStrictEqual(warnings, []))
 )
 
-it.effect("members tell each other their version", () =>
+it.effect("members exchange their SQLite versions", () =>
   TestCluster.scenario(
     (options: Raft.Options) => Sql.layer({ ...options, file: ":memory:", attributes: { zone: "a" } }),
     (cluster) =>

@@ -1,4 +1,4 @@
-/** The command that a node sends after a start. `different.test.ts` shows what it is for. */
+/** The no-op command that a node proposes at startup. `different.test.ts` covers its effect. */
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { NotLeader } from "effect-raft/RaftError"
@@ -6,7 +6,7 @@ import { TestClock } from "effect/testing"
 import * as StartupSample from "../src/internal/divergence/startupSample.ts"
 import { decode } from "../src/internal/protocol/commandCodec.ts"
 
-it.effect("a node sends a command without statements after a second, and again until the cluster has taken it", () =>
+it.effect("a node proposes an empty command after one second, and retries until it commits", () =>
   Effect.gen(function*() {
     const times: Array<number> = []
     const propose = Effect.fnUntraced(function*(bytes: Uint8Array | string) {

@@ -1,4 +1,4 @@
-/** The contract of a state machine, for the one that runs a database. */
+/** The `StateMachine` contract and the pipelining of the SQL state machine. */
 import { RunningClock } from "@effect-raft/testing"
 import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import { assert, it } from "@effect/vitest"
@@ -15,7 +15,7 @@ import { command, request } from "./OneDatabase.ts"
 
 StateMachineTest.suite("a database", {
   machine: Effect.sync(() => {
-    const call = Calls.here(new Database(new MemoryStore()))
+    const call = Calls.inThread(new Database(new MemoryStore()))
     const machine = Machine.make({ call, onReplaced: () => {} }, () => {})
     return StateMachine.StateMachine.of({ ...machine, read: (query) => call("read", request(String(query))) })
   }),
@@ -33,63 +33,68 @@ StateMachineTest.suite("a database", {
   queries: ["SELECT * FROM t", "SELECT count(*) FROM o"]
 })
 
-it.effect("a snapshot gives signs of life while a large database is copied", () =>
+it.effect("a snapshot emits keepalive chunks while a large database is copied", () =>
   Effect.gen(function*() {
-    const here = Calls.here(new Database(new MemoryStore()))
-    const call: typeof here = (name, ...args) =>
-      name === "copy" ? Effect.delay(here(name, ...args), "1 minute") : here(name, ...args)
+    const inThread = Calls.inThread(new Database(new MemoryStore()))
+    const call: typeof inThread = (name, ...args) =>
+      name === "copy" ? Effect.delay(inThread(name, ...args), "1 minute") : inThread(name, ...args)
     const machine = Machine.make({ call, onReplaced: () => {} }, () => {})
-    const whole = yield* Stream.runCollect(yield* Machine.make({ call: here, onReplaced: () => {} }, () => {}).snapshot)
+    const whole = yield* Stream.runCollect(
+      yield* Machine.make({ call: inThread, onReplaced: () => {} }, () => {}).snapshot
+    )
     const taken = Effect.flatMap(
       machine.snapshot,
       (bytes) =>
         Stream.runCollect(
-          Stream.mapEffect(bytes, (piece) => Effect.map(Clock.currentTimeMillis, (at) => ({ at, piece })))
+          Stream.mapEffect(bytes, (chunk) => Effect.map(Clock.currentTimeMillis, (at) => ({ at, chunk })))
         )
     )
-    const pieces = yield* Effect.provide(taken, RunningClock.layer)
-    const pauses = pieces.map(({ at }, place) => at - (pieces[place - 1]?.at ?? at))
-    assert.isAtMost(Math.max(...pauses), 2000)
-    assert.deepStrictEqual(Buffer.concat(pieces.map(({ piece }) => piece)), Buffer.concat(whole))
+    const chunks = yield* Effect.provide(taken, RunningClock.layer)
+    const gaps = chunks.map(({ at }, offset) => at - (chunks[offset - 1]?.at ?? at))
+    assert.isAtMost(Math.max(...gaps), 2000)
+    assert.deepStrictEqual(Buffer.concat(chunks.map(({ chunk }) => chunk)), Buffer.concat(whole))
   }))
 
-it.effect("a node goes on with its log while its database works, and its state is that of the others", () =>
+it.effect("a pipelined node reports the same samples as an unpipelined node", () =>
   Effect.gen(function*() {
     const machineOf = (call: Calls.Call<Database>, pipeline?: ApplyPipeline) =>
       Machine.make({ call, onReplaced: () => {}, ...pipeline && { pipeline } }, () => {})
-    const other = machineOf(Calls.here(new Database(new MemoryStore())))
+    const other = machineOf(Calls.inThread(new Database(new MemoryStore())))
     const database = new Database(new MemoryStore())
     let late: Array<() => void> = []
     const finish = Effect.sync(() => {
       for (const work of late) work()
       late = []
     })
-    const here = Calls.here(database)
-    const call: typeof here = (name, ...args) => Effect.andThen(finish, here(name, ...args))
+    const inThread = Calls.inThread(database)
+    const call: typeof inThread = (name, ...args) => Effect.andThen(finish, inThread(name, ...args))
     const pipeline = new ApplyPipeline({
-      hurry: () => {},
-      put: (_, [batch], resume) =>
+      scheduleFlush: () => {},
+      enqueue: (_, [batch], resume) =>
         void late.push(() => resume({ id: 0, value: database.apply(batch as never) } as never))
     })
     const machine = machineOf(call, pipeline)
 
     const stateOf = ({ keep }: typeof machine) => [...keep?.()?.bytes() ?? []].map(Text.decode)
     const waits: Array<boolean> = []
-    for (const [place, now] of [5000, 5300, 5999, 6000, 6001, 8500].entries()) {
-      const payload = encode(command(request(`CREATE TABLE t${place} (n)`)))
-      const commands = [{ position: { term: 1, index: place + 1 }, payload, now }]
+    for (const [offset, now] of [5000, 5300, 5999, 6000, 6001, 8500].entries()) {
+      const payload = encode(command(request(`CREATE TABLE t${offset} (n)`)))
+      const commands = [{ position: { term: 1, index: offset + 1 }, payload, now }]
       for (const each of [other, machine]) yield* each.apply(commands)
       assert.deepStrictEqual(stateOf(machine), stateOf(other))
       waits.push(late.length === 0)
     }
-    // The first command of a second finds another sample.
+    // The first command of each second takes a new sample, so it is not pipelined.
     assert.deepStrictEqual(waits, [true, false, false, true, false, true])
   }))
 
-it.effect("a node hears at once of commands that it cannot apply, and compares nothing right after a snapshot", () =>
+it.effect("invalid commands bypass the pipeline, and there is no sample directly after a restore", () =>
   Effect.gen(function*() {
-    const call = Calls.here(new Database(new MemoryStore()))
-    const pipeline = new ApplyPipeline({ hurry: () => {}, put: () => assert.fail("the node would not hear of it") })
+    const call = Calls.inThread(new Database(new MemoryStore()))
+    const pipeline = new ApplyPipeline({
+      scheduleFlush: () => {},
+      enqueue: () => assert.fail("the command must not be pipelined")
+    })
     const replaced: Array<string> = []
     const machine = Machine.make(
       { call, pipeline, onReplaced: () => void replaced.push("database") },
@@ -108,13 +113,13 @@ it.effect("a node hears at once of commands that it cannot apply, and compares n
     assert.deepStrictEqual(replaced, ["database", "effect_raft", "t"])
   }))
 
-it.effect("each command knows which one came before it, but not after a snapshot", () =>
+it.effect("a Pending reply has its predecessor's index, and the first command after a restore is not pipelined", () =>
   Effect.gen(function*() {
     const database = new Database(new MemoryStore())
-    const call = Calls.here(database)
+    const call = Calls.inThread(database)
     const pipeline = new ApplyPipeline({
-      hurry: () => {},
-      put: (_, [batch], resume) => resume({ id: 0, value: database.apply(batch as never) } as never)
+      scheduleFlush: () => {},
+      enqueue: (_, [batch], resume) => resume({ id: 0, value: database.apply(batch as never) } as never)
     })
     const machine = Machine.make({ call, pipeline, onReplaced: () => {} }, () => {})
     const apply = (...indexes: ReadonlyArray<number>) =>
@@ -135,16 +140,16 @@ it.effect("each command knows which one came before it, but not after a snapshot
     assert.deepStrictEqual(yield* apply(10), ["10 after 9"])
   }))
 
-it.effect("a node waits for a database that has too much to do, and stops with one that has failed", () =>
+it.effect("apply waits while the pipeline is full, and dies after the database has failed", () =>
   Effect.gen(function*() {
     const database = new Database(new MemoryStore())
     const late: Array<() => void> = []
     const pipeline = new ApplyPipeline({
-      hurry: () => {},
-      put: (_, [batch], resume) =>
+      scheduleFlush: () => {},
+      enqueue: (_, [batch], resume) =>
         void late.push(() => resume({ id: 0, value: database.apply(batch as never) } as never))
     })
-    const machine = Machine.make({ call: Calls.here(database), pipeline, onReplaced: () => {} }, () => {})
+    const machine = Machine.make({ call: Calls.inThread(database), pipeline, onReplaced: () => {} }, () => {})
     let index = 0
     const apply = Effect.suspend(() =>
       machine.apply([{

@@ -1,4 +1,4 @@
-/** Random statements on a small database, in which much goes wrong. */
+/** Random statement generators for a small schema. Many of the statements fail by design. */
 import type { Value } from "../src/internal/protocol/statement.ts"
 
 export const schema = [
@@ -14,7 +14,7 @@ export const schema = [
   "CREATE INDEX day ON a (date(at))"
 ]
 
-/** While a database has a virtual table, each command has a transaction of SQLite of its own, and none is rehearsed. */
+/** With a virtual table, each command needs its own SQLite transaction, and speculation is skipped. */
 export const virtualTables = [
   "CREATE VIRTUAL TABLE f USING fts5(text)",
   "CREATE VIRTUAL TABLE older USING fts4(text)",
@@ -25,9 +25,9 @@ export const virtualTables = [
 
 export type Sent = readonly [sql: string, ...params: ReadonlyArray<Value>]
 
-/** `draw(n)` gives a whole number below `n`. */
-export const statements = (draw: (limit: number) => number): ReadonlyArray<() => Sent> => {
-  const n = () => draw(12)
+/** `random(n)` returns an integer below `n`. */
+export const statements = (random: (limit: number) => number): ReadonlyArray<() => Sent> => {
+  const n = () => random(12)
   return [
     () => ["INSERT INTO a (n) VALUES (?) RETURNING id", n()],
     () => ["INSERT INTO a (n) VALUES (?)", n()],
@@ -58,19 +58,19 @@ export const statements = (draw: (limit: number) => number): ReadonlyArray<() =>
     () => ["INSERT INTO b SELECT name, ncol FROM pragma_table_list LIMIT 2"],
     () => ["SELECT random() AS r, julianday('now') AS j, exp(?) AS e", n() / 7],
     () => [`CREATE TABLE IF NOT EXISTS t${n()} (id INTEGER PRIMARY KEY, p INTEGER)`],
-    // Such a key has the same effect as a virtual table. So it is there for about a third of the time.
+    // A deferred key disables batching like a virtual table, so it exists only about a third of the time.
     () => ["CREATE TABLE IF NOT EXISTS o (p REFERENCES a(id) DEFERRABLE INITIALLY DEFERRED)"],
     () => ["INSERT INTO o VALUES (?)", n()],
-    () => ["INSERT INTO o SELECT max(id) + ? FROM a", draw(2)],
+    () => ["INSERT INTO o SELECT max(id) + ? FROM a", random(2)],
     () => ["DROP TABLE IF EXISTS o"],
     () => ["DROP TABLE IF EXISTS o"],
     () => [`DROP TABLE IF EXISTS t${n()}`],
     () => [`INSERT INTO t${n()} (p) VALUES (?)`, n()],
-    () => [`ALTER TABLE t${n()} ADD COLUMN q${draw(3)}`],
+    () => [`ALTER TABLE t${n()} ADD COLUMN q${random(3)}`],
     () => [`CREATE INDEX IF NOT EXISTS i${n()} ON a (n)`],
     () => [`DROP INDEX IF EXISTS i${n()}`],
     () => ["ANALYZE"],
-    // No order is asked for. The same SQLite with the same data must find the same one.
+    // No ORDER BY: the same SQLite version must return the same order for the same data.
     () => ["INSERT INTO b SELECT at, n FROM a WHERE n > ? AND id > ? LIMIT 2", n(), n()],
     () => ["UPDATE b SET x = (SELECT a.id FROM a JOIN b AS z ON a.n = z.y LIMIT 1) WHERE y = ?", n()],
     () => ["COMMIT"],
@@ -83,8 +83,8 @@ export const statements = (draw: (limit: number) => number): ReadonlyArray<() =>
 }
 
 /** Statements on `virtualTables`. */
-export const searching = (draw: (limit: number) => number): ReadonlyArray<() => Sent> => {
-  const n = () => draw(12)
+export const searching = (random: (limit: number) => number): ReadonlyArray<() => Sent> => {
+  const n = () => random(12)
   return [
     () => ["INSERT INTO f VALUES (?)", `word${n()} word${n()}`],
     () => ["SELECT rowid FROM f WHERE f MATCH ?", `word${n()}`],
@@ -95,18 +95,18 @@ export const searching = (draw: (limit: number) => number): ReadonlyArray<() => 
     () => ["SELECT id FROM boxes WHERE low < ?", n()],
     () => ["UPDATE words SET x = ? WHERE rowid = ?", `x${n()}`, n()],
     () => ["SELECT x, rank FROM words WHERE words MATCH ? ORDER BY rank", `x${n()}`],
-    () => ["INSERT INTO words (words) VALUES (?)", ["rebuild", "optimize", "integrity-check"][draw(3)]!]
+    () => ["INSERT INTO words (words) VALUES (?)", ["rebuild", "optimize", "integrity-check"][random(3)]!]
   ]
 }
 
-/** Statements that change what SQLite plans by, and others whose answer depends on its plan. */
-export const planning = (draw: (limit: number) => number): ReadonlyArray<() => Sent> => {
-  const n = () => draw(12)
+/** Statements that change the query planner's inputs, and statements whose result depends on the plan. */
+export const planning = (random: (limit: number) => number): ReadonlyArray<() => Sent> => {
+  const n = () => random(12)
   return [
     () => ["ANALYZE"],
     () => ["ANALYZE a"],
     () => ["ANALYZE sqlite_schema"],
-    () => ["UPDATE sqlite_stat1 SET stat = ?", `${10 ** draw(7)} ${1 + draw(5)}`],
+    () => ["UPDATE sqlite_stat1 SET stat = ?", `${10 ** random(7)} ${1 + random(5)}`],
     () => ["INSERT INTO sqlite_stat1 VALUES ('a', ?, '1000 1')", `i${n()}`],
     () => ["DELETE FROM sqlite_stat1 WHERE idx = ?", `i${n()}`],
     () => ["DROP TABLE IF EXISTS sqlite_stat1"],

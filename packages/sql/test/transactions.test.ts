@@ -1,4 +1,4 @@
-/** Transactions on three nodes, while nodes die, lag or write the same. In virtual time. */
+/** Transactions on three nodes under crashes, lag and conflicts, in virtual time. */
 import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
@@ -8,16 +8,16 @@ import { Migrator, SqlClient, type SqlError } from "effect/sql"
 
 const database = (options: Raft.Options) => Sql.layer({ ...options, file: ":memory:" })
 
-const withoutRepeats = (options: Raft.Options) => Sql.layer({ ...options, file: ":memory:", repeats: 0 })
+const withoutRetries = (options: Raft.Options) => Sql.layer({ ...options, file: ":memory:", retries: 0 })
 
 const sql = <A, E, R>(use: (sql: SqlClient.SqlClient) => Effect.Effect<A, E, R>) =>
   Effect.flatMap(SqlClient.SqlClient, use)
 
-const begin = sql((sql) => Effect.andThen(sql`CREATE TABLE counter (n INTEGER)`, sql`INSERT INTO counter VALUES (0)`))
+const setup = sql((sql) => Effect.andThen(sql`CREATE TABLE counter (n INTEGER)`, sql`INSERT INTO counter VALUES (0)`))
 
 const count = sql((sql) => Effect.map(sql<{ n: number }>`SELECT n FROM counter`, ([row]) => row?.n))
 
-/** Reads the counter, does something else, and writes it. */
+/** Reads the counter, runs `meanwhile`, and writes the incremented value. */
 const bump = <A, E, R>(meanwhile: Effect.Effect<A, E, R>) =>
   sql((sql) =>
     sql.withTransaction(Effect.gen(function*() {
@@ -37,10 +37,10 @@ const reasonOf = <A>(exit: Exit.Exit<A, SqlError.SqlError>): string =>
   })
 
 describe("a transaction", () => {
-  it.effect("goes on when the leader is killed between its statements", () =>
+  it.effect("continues when the leader is killed between its statements", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         const leader = yield* cluster.leader.stop
         yield* cluster.start(leader)
         const first = yield* cluster.leader.run(Effect.succeed(1)).pipe(Effect.andThen(cluster.leader.run(count)))
@@ -55,10 +55,10 @@ describe("a transaction", () => {
         assert.strictEqual(yield* cluster.node(other).run(count), 1)
       })))
 
-  it.effect("leaves nothing behind when its node is killed in the middle", () =>
+  it.effect("has no effect if its node is killed partway", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         const dying = yield* Effect.forkChild(Effect.exit(cluster.node("n1").run(bump(Effect.never))))
         yield* Effect.sleep(100)
         yield* cluster.node("n1").kill
@@ -67,10 +67,10 @@ describe("a transaction", () => {
         assert.strictEqual(yield* cluster.node("n3").run(count), 1)
       })))
 
-  it.effect("runs again if its node has shown it an old state", () =>
+  it.effect("is retried if it read stale state", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         yield* Effect.sleep("5 seconds")
         yield* cluster.node("n3").isolate
         yield* cluster.leader.run(bump(Effect.void))
@@ -86,19 +86,41 @@ describe("a transaction", () => {
         assert.strictEqual(yield* cluster.node("n3").run(count), 2)
       })))
 
-  it.effect("loses when a table is dropped that it has read, and says so", () =>
-    TestCluster.scenario(withoutRepeats, (cluster) =>
+  it.effect("fails with SerializationError if a table that it read is dropped", () =>
+    TestCluster.scenario(withoutRetries, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         const drop = cluster.node("n2").run(sql((sql) => sql`DROP TABLE counter`))
         const exit = yield* Effect.exit(cluster.node("n1").run(bump(drop)))
         assert.strictEqual(reasonOf(exit), "SerializationError")
       })))
 
-  it.effect("fails with LockTimeoutError while there is no leader, and nothing has happened", () =>
+  it.effect.each<[Sql.ClientOptions, number]>([
+    [{}, 21],
+    [{ retries: 2 }, 3],
+    [{ repeats: 1 }, 2],
+    [{ retries: 0, repeats: 5 }, 1]
+  ])(
+    "that always conflicts stops after `retries`, which overrides `repeats`: %j",
+    ([limits, expected]) =>
+      TestCluster.scenario(
+        (options: Raft.Options) => Sql.layer({ ...options, ...limits, file: ":memory:" }),
+        (cluster) =>
+          Effect.gen(function*() {
+            yield* cluster.leader.run(setup)
+            let attempts = 0
+            const write = cluster.node("n2").run(sql((sql) => sql`UPDATE counter SET n = n + 1`))
+            const interfere = Effect.andThen(Effect.sync(() => attempts++), write)
+            const exit = yield* Effect.exit(cluster.node("n1").run(bump(interfere)))
+            assert.deepStrictEqual([reasonOf(exit), attempts], ["SerializationError", expected])
+          })
+      )
+  )
+
+  it.effect("fails with LockTimeoutError and has no effect while there is no leader", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         const others = ["n2", "n3"]
         for (const id of others) yield* cluster.node(id).kill
         yield* Effect.sleep("10 seconds")
@@ -107,22 +129,22 @@ describe("a transaction", () => {
         assert.strictEqual(yield* cluster.leader.run(count), 0)
       })))
 
-  it.effect("can be given up at any time, also while it waits for a majority", () =>
+  it.effect("is interruptible, even while it waits for a quorum", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         const ownTime = <A, E, R>(work: Effect.Effect<A, E, R>) =>
           Effect.map(Effect.timed(Effect.timeoutOption(work, 500)), ([time]) => Duration.toMillis(time))
         const killing = Effect.forEach(["n2", "n3"], (id) => cluster.node(id).kill)
-        // The others are gone before its commit, and then before its beginning.
+        // Quorum is lost first before the commit, then before the start.
         assert.isBelow(yield* ownTime(cluster.node("n1").run(bump(killing))), 1000)
         assert.isBelow(yield* ownTime(cluster.node("n1").run(bump(Effect.void))), 1000)
       })))
 
-  it.effect("is not given up where the program forbids it", () =>
+  it.effect("is not interrupted in an uninterruptible region", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         const bumping = yield* Effect.forkChild(
           cluster.node("n1").run(Effect.uninterruptible(bump(Effect.sleep(10)))),
           { startImmediately: true }
@@ -131,10 +153,10 @@ describe("a transaction", () => {
         assert.strictEqual(yield* cluster.node("n2").run(count), 1)
       })))
 
-  it.effect("may stay open for an hour, one of a thousand", () =>
+  it.effect("can stay open for an hour, with a thousand open concurrently", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         const add = (wait: Effect.Effect<void>) =>
           sql((sql) =>
             sql.withTransaction(Effect.gen(function*() {
@@ -150,10 +172,10 @@ describe("a transaction", () => {
         assert.strictEqual(yield* cluster.leader.run(count), 2000)
       })))
 
-  it.effect("tells others of its end once, however often it has run", () =>
+  it.effect("runs afterCommit once, even if it is retried", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         let [runs, ends] = [0, 0]
         const noted = sql((sql) =>
           sql.withTransaction(Effect.gen(function*() {
@@ -168,16 +190,16 @@ describe("a transaction", () => {
       })))
 })
 
-describe("a transaction that is too large", () => {
-  it.effect("fails, and so does a statement", () =>
+describe("the size limit", () => {
+  it.effect("rejects an oversized statement and an oversized transaction", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
         yield* cluster.leader.run(sql((sql) => sql`CREATE TABLE t (bytes)`))
         const insert = (size: number) => sql((sql) => sql`INSERT INTO t VALUES (${new Uint8Array(size)})`)
-        const [most, half] = [4 * 1024 * 1024, 2 * 1024 * 1024]
-        yield* cluster.leader.run(insert(most - 1000))
+        const [limit, half] = [4 * 1024 * 1024, 2 * 1024 * 1024]
+        yield* cluster.leader.run(insert(limit - 1000))
         const exits = [
-          yield* Effect.exit(cluster.leader.run(insert(most))),
+          yield* Effect.exit(cluster.leader.run(insert(limit))),
           yield* Effect.exit(
             cluster.node("n2").run(sql((sql) => sql.withTransaction(Effect.andThen(insert(half), insert(half)))))
           )
@@ -192,12 +214,12 @@ describe("a transaction that is too large", () => {
 })
 
 describe("migrations", () => {
-  const migrate = (tries: Array<string>, id: string, isKilled: () => boolean) =>
+  const migrate = (attempts: Array<string>, id: string, isKilled: () => boolean) =>
     Migrator.make({})({
       loader: Migrator.fromRecord({
         "1_accounts": Effect.gen(function*() {
           const sql = yield* SqlClient.SqlClient
-          tries.push(id)
+          attempts.push(id)
           yield* sql`CREATE TABLE accounts (id INTEGER PRIMARY KEY)`
           if (isKilled()) return yield* Effect.never
           yield* sql`INSERT INTO accounts VALUES (1)`
@@ -205,25 +227,25 @@ describe("migrations", () => {
       })
     })
 
-  it.effect("run once, although all nodes begin them at the same time and one dies in the middle", () =>
+  it.effect("run exactly once if all nodes start them concurrently and one is killed partway", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
         yield* cluster.leader.run(Effect.void)
-        const tries: Array<string> = []
+        const attempts: Array<string> = []
         const dying = yield* Effect.forkChild(
-          Effect.exit(cluster.node("n1").run(migrate(tries, "n1", () => true)))
+          Effect.exit(cluster.node("n1").run(migrate(attempts, "n1", () => true)))
         )
         yield* Effect.sleep("1 second")
         yield* cluster.node("n1").kill
         yield* Fiber.join(dying)
         yield* cluster.start("n1")
-        const all = ["n1", "n2", "n3"].map((id) => cluster.node(id).run(migrate(tries, id, () => false)))
+        const all = ["n1", "n2", "n3"].map((id) => cluster.node(id).run(migrate(attempts, id, () => false)))
         yield* Effect.all(all, { concurrency: "unbounded" })
         const rows = yield* cluster.node("n1").run(sql((sql) => sql`SELECT id FROM accounts`))
         assert.deepStrictEqual(rows, [{ id: 1 }])
       })))
 
-  it.effect("make a table anew although others refer to it", () =>
+  it.effect("can rebuild a table that foreign keys reference", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
         const rebuild = sql((sql) =>
@@ -252,10 +274,10 @@ describe("migrations", () => {
 })
 
 describe("statements in a batch", () => {
-  it.effect("happen together or not at all", () =>
+  it.effect("are atomic", () =>
     TestCluster.scenario(database, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(begin)
+        yield* cluster.leader.run(setup)
         const batch = (last: string) =>
           cluster.node("n1").run(
             sql((sql) => sql.batch([sql`UPDATE counter SET n = n + 1`, sql`SELECT n FROM counter`, sql.unsafe(last)]))

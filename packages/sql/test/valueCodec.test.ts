@@ -1,10 +1,10 @@
-/** Values as bytes. */
+/** The binary value codec. */
 import { assert, it } from "@effect/vitest"
 import { Reader, written } from "../src/internal/protocol/valueCodec.ts"
 
 const bytesOf = (text: string) => written((writer) => writer.text(text))
 
-it("a text has its length and then its UTF-8, whatever was written before", () => {
+it("a string is encoded as its length and its UTF-8, regardless of earlier writes", () => {
   for (const letter of ["a", "é", "€", "😀", "\uFEFF", "\0"]) {
     for (const count of [70_000, 0, 1, 32, 33, 42, 43, 127, 128, 6000, 2]) {
       const text = letter.repeat(count)
@@ -17,24 +17,24 @@ it("a text has its length and then its UTF-8, whatever was written before", () =
   }
 })
 
-it("a write that has thrown leaves nothing to the next one", () => {
-  assert.throws(() => written((writer) => (writer.text("half"), assert.fail("it ends here"))))
+it("a write that throws does not affect the next write", () => {
+  assert.throws(() => written((writer) => (writer.text("half"), assert.fail("aborted write"))))
   assert.deepStrictEqual([...bytesOf("a")], [1, 97])
 })
 
-it("the memory of a large write is not kept", () => {
+it("a large buffer is not reused", () => {
   assert.strictEqual(bytesOf("a").buffer, bytesOf("b").buffer)
   assert.notStrictEqual(bytesOf("a".repeat(30_000)).buffer, bytesOf("b").buffer)
 })
 
-it("bytes that were read stay as they are", () => {
+it("a decoded blob is a copy", () => {
   const bytes = written((writer) => writer.value(Uint8Array.of(1, 2, 3)))
   const value = new Reader(bytes).value()
   bytes.fill(0)
   assert.deepStrictEqual(value, Uint8Array.of(1, 2, 3))
 })
 
-it("a list that cannot be in the bytes is refused at once", () => {
+it("a list longer than the input is rejected before any item is read", () => {
   const bytes = written((writer) => writer.natural(2 ** 31))
-  assert.throws(() => new Reader(bytes).list(() => assert.fail("nothing is read")), RangeError)
+  assert.throws(() => new Reader(bytes).list(() => assert.fail("no item should be read")), RangeError)
 })

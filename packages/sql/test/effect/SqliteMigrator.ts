@@ -1,4 +1,4 @@
-/** Stands for the migrator of Effect's driver. */
+/** Replaces the migrator of Effect's SQLite driver. */
 import { Layer } from "effect"
 import * as Migrator from "effect/sql/Migrator"
 

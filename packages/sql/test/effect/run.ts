@@ -1,10 +1,10 @@
 /**
- * Runs Effect's own tests of its SQLite driver, and of what Effect keeps in SQL, on three nodes:
+ * Runs Effect's tests for its SQLite driver and SQL stores against a three-node cluster:
  *
- *     node packages/sql/test/effect/run.ts PATH_OF_A_CLONE_OF_EFFECT [PART_OF_A_FILE_NAME]
+ *     node packages/sql/test/effect/run.ts PATH_TO_EFFECT_CLONE [FILE_NAME_FILTER]
  *
- * The tests are copied out of the clone for the time of the run. They may belong to another release than the installed
- * one, so they first run on Effect's own driver. What passes there must pass here, except for `others`.
+ * The tests are copied from the clone. They may target a different version than the installed one, so they first run on
+ * Effect's driver. Every test that passes there must pass here, except for `notApplicable`.
  */
 import { execFileSync, spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -17,18 +17,18 @@ const driver = "packages/sql/sqlite-node/test"
 const cluster = "packages/platform/node/test/cluster"
 const effect = "packages/effect/test/unstable"
 
-/** What these tests are about is not there: locks of a file, and copies by the driver. */
-const others = [
+/** Tests of features that this driver does not have: file locks and driver-level backups. */
+const notApplicable = [
   "uses a 5 second busy timeout",
   "starts transactions immediately",
   "fails a contended transaction with a typed error",
   "fails on lock errors",
   "supports backup and export",
-  // The clock of this test stands still while nodes talk to each other. On one node it passes.
+  // This test freezes the clock while the nodes need to communicate. It passes on a single node.
   "keeps held messages readable while entity layers build"
 ]
 
-/** Where each file of Effect goes. */
+/** The Effect files to copy, by destination directory. */
 const files: Readonly<Record<string, ReadonlyArray<string>>> = {
   tests: [
     ...[
@@ -54,8 +54,8 @@ const files: Readonly<Record<string, ReadonlyArray<string>>> = {
   "effect-test/unstable/eventlog": [`${effect}/eventlog/SqlEventLogServerUnencryptedStorageTest.ts`]
 }
 
-/** The tests of other databases are left out: their containers are not there. */
-const withoutOthers = (text: string): string =>
+/** Disables the tests for other databases, whose containers are not available. */
+const withoutOtherDatabases = (text: string): string =>
   text.replaceAll("effect/unstable/", "effect/").replaceAll(/^( *)\["(pg|mysql)", /gm, "$1// [\"$2\", ")
 
 const container = (name: string) => `import { Effect, Layer } from "effect"
@@ -90,7 +90,7 @@ const copy = (clone: string): void => {
     mkdirSync(join(work, folder), { recursive: true })
     for (const path of paths) {
       const text = execFileSync("git", ["-C", clone, "show", `HEAD:${path}`], { encoding: "utf8" })
-      writeFileSync(join(work, folder, basename(path).replace(".integration", "")), withoutOthers(text))
+      writeFileSync(join(work, folder, basename(path).replace(".integration", "")), withoutOtherDatabases(text))
     }
   }
   mkdirSync(join(work, "fixtures"))
@@ -108,10 +108,10 @@ interface Report {
   }>
 }
 
-/** How many bytes a run may print. */
-const mostOutput = 256 * 1024 * 1024
+/** The maximum output of a run, in bytes. */
+const maxOutput = 256 * 1024 * 1024
 
-/** Runs the tests on a driver. Returns those that pass, and why the others fail. */
+/** Runs the tests on a driver. Returns the passed tests and the failure messages. */
 const run = (driver: keyof typeof drivers, part: string) => {
   const [config, report] = [join(work, `${driver}.config.ts`), join(work, `${driver}.json`)]
   writeFileSync(config, configuration(drivers[driver]))
@@ -126,11 +126,13 @@ const run = (driver: keyof typeof drivers, part: string) => {
     `--outputFile.json=${report}`,
     part
   ]
-  const { stderr } = spawnSync(process.execPath, args, { cwd: root, encoding: "utf8", maxBuffer: mostOutput })
+  const { stderr } = spawnSync(process.execPath, args, { cwd: root, encoding: "utf8", maxBuffer: maxOutput })
   const { testResults }: Report = JSON.parse(readFileSync(report, "utf8"))
   const tests = testResults.flatMap(({ assertionResults }) => assertionResults)
-  // The process that ran them has ended. Only Vitest can say why.
-  if (tests.some(({ status }) => status === "pending")) console.log(`Some tests on ${driver} did not end:\n${stderr}`)
+  // The test process exited early. The reason is only in Vitest's output.
+  if (tests.some(({ status }) => status === "pending")) {
+    console.log(`Some tests on ${driver} did not finish:\n${stderr}`)
+  }
   return {
     passed: tests.filter(({ status }) => status === "passed").map(({ fullName }) => fullName),
     failed: new Map(tests.map(({ failureMessages, fullName }) => [fullName, failureMessages.join("\n")]))
@@ -139,14 +141,16 @@ const run = (driver: keyof typeof drivers, part: string) => {
 
 const [clone = "", part = ""] = process.argv.slice(2)
 if (clone === "" || !existsSync(clone)) {
-  console.log("Effect's own tests were not run: name the path of a clone of github.com/Effect-TS/effect")
+  console.log("Effect's tests were not run: pass the path to a clone of github.com/Effect-TS/effect")
 } else {
   copy(clone)
-  const [theirs, ours] = [run("effect", part), run("raft", part)]
-  const missing = theirs.passed.filter((name) => !ours.passed.includes(name))
-  const wrong = missing.filter((name) => !others.some((each) => name.endsWith(each)))
-  for (const name of wrong) console.log(`✗ ${name}\n${ours.failed.get(name)}`)
-  console.log(`${theirs.passed.length} tests pass on Effect's driver. Of these ${missing.length} fail on three nodes:`)
-  for (const name of missing) console.log(`- ${name}${wrong.includes(name) ? "" : " (is about something else)"}`)
-  process.exitCode = wrong.length === 0 ? 0 : 1
+  const [reference, actual] = [run("effect", part), run("raft", part)]
+  const missing = reference.passed.filter((name) => !actual.passed.includes(name))
+  const unexpected = missing.filter((name) => !notApplicable.some((each) => name.endsWith(each)))
+  for (const name of unexpected) console.log(`✗ ${name}\n${actual.failed.get(name)}`)
+  console.log(
+    `${reference.passed.length} tests pass on Effect's driver. Of these ${missing.length} fail on three nodes:`
+  )
+  for (const name of missing) console.log(`- ${name}${unexpected.includes(name) ? "" : " (not applicable)"}`)
+  process.exitCode = unexpected.length === 0 ? 0 : 1
 }

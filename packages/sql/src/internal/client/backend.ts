@@ -1,24 +1,24 @@
-/** What a client needs of a member of the cluster. */
+/** The interface between the SQL client and a cluster member, local or remote. */
 import type { ReadOptions } from "effect-raft/Raft"
 import type { Busy, Fatal, NotLeader, Unknown } from "effect-raft/RaftError"
 import type * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import type { Conversation, Lost } from "../database/openTransaction.ts"
-import type { Piece } from "../database/rowChunks.ts"
+import type { Conflict, TransactionState } from "../database/openTransaction.ts"
+import type { Chunk } from "../database/rowChunks.ts"
 import type { Command, Outcome, Reply, Request, Step } from "../protocol/statement.ts"
 
 export type Failure = NotLeader | Busy | Unknown | Fatal
 
-/** A transaction as the program that runs it knows it. */
-export class Transaction implements Conversation {
+/** The client-side state of an optimistic transaction. */
+export class Transaction implements TransactionState {
   readonly steps: Array<Step> = []
   base = 0
-  /** How many bytes the statements have, or somewhat less. */
+  /** A lower bound on the total size of the statements, in bytes. */
   size = 0
   readonly ignoresForeignKeys: boolean
-  /** Another transaction was first, or a statement like `INSERT OR ROLLBACK` has ended this one. */
-  end: "open" | "rolled back" | Lost = "open"
-  /** Whether all of it is sure to happen, unless another command comes after `base`. */
+  /** `"rolled back"` after a statement such as `INSERT OR ROLLBACK`, or the `Conflict` that aborted it. */
+  end: "open" | "rolled back" | Conflict = "open"
+  /** Whether the commit is certain to succeed, provided that no other command follows `base` in the log. */
   isFinal = false
 
   constructor(ignoresForeignKeys: boolean) {
@@ -26,28 +26,28 @@ export class Transaction implements Conversation {
   }
 }
 
-/** The database as it is at one moment. */
+/** A read-only, point-in-time view of the database. */
 export interface View {
   readonly read: (request: Request) => Effect.Effect<Outcome, Failure>
   /**
-   * Returns the rows of a query in pieces, from number 0 on. The newest one can be asked for again. Without a number it
-   * is the next one.
+   * Returns chunk `number` of a query's rows, counting from 0. The latest chunk can be requested again. Without
+   * `number`, returns the next chunk.
    */
-  readonly piece: (request: Request, number?: number) => Effect.Effect<Piece, Failure>
+  readonly chunk: (request: Request, number?: number) => Effect.Effect<Chunk, Failure>
 }
 
 export interface Backend {
-  /** Waits until the node has everything that was acknowledged, or as much as the options ask for. */
+  /** Waits until the node has applied enough of the log to satisfy the read consistency in `options`. */
   readonly catchUp: (options: ReadOptions) => Effect.Effect<void, Failure>
   readonly read: (request: Request, options: ReadOptions) => Effect.Effect<Outcome, Failure>
-  /** Runs the next statement of a transaction. */
-  readonly next: (transaction: Transaction, request: Request) => Effect.Effect<Outcome, Lost | Failure>
-  /** Finds out whether a transaction that has only read would still see the same. */
-  readonly check: (transaction: Transaction, options: ReadOptions) => Effect.Effect<void, Lost | Failure>
-  /** Lets the node forget a transaction that has come to its end. */
+  /** Executes a statement in a transaction. */
+  readonly execute: (transaction: Transaction, request: Request) => Effect.Effect<Outcome, Conflict | Failure>
+  /** Validates a transaction that has only read: fails with `Conflict` if its results have changed. */
+  readonly check: (transaction: Transaction, options: ReadOptions) => Effect.Effect<void, Conflict | Failure>
+  /** Releases the node's state for a finished transaction. */
   readonly forget: (transaction: Transaction) => Effect.Effect<void>
-  /** Puts a command in the log, and succeeds with what has become of it. */
+  /** Appends a command to the log and returns its outcome. */
   readonly commit: (command: Command) => Effect.Effect<Reply, Failure>
-  /** Keeps the database as it is, until the scope closes. */
+  /** Opens a view that lasts until the scope closes. */
   readonly view: (options: ReadOptions) => Effect.Effect<View, Failure, Scope>
 }

@@ -1,4 +1,4 @@
-/** What a client needs, on a member itself. */
+/** The `Backend` for a client that runs in a member's process. */
 import type { Raft, ReadOptions } from "effect-raft/Raft"
 import type * as RaftConfig from "effect-raft/RaftConfig"
 import { type Busy, Unknown } from "effect-raft/RaftError"
@@ -15,27 +15,28 @@ import type { Call } from "../workers/calls.ts"
 import { type Backend, type Failure, Transaction, type View } from "./backend.ts"
 import { tooLarge } from "./errors.ts"
 
-/** Answers queries beside the commands. */
+/** Serves queries concurrently with commands. */
 export interface Readers {
-  /** A caller will need the database soon. Meanwhile it can carry out the commands that have gathered. */
-  readonly getReady?: () => void
+  /** Hints that a read is imminent, so that the database starts applying buffered commands. */
+  readonly flush?: () => void
   readonly read: (request: Request) => Effect.Effect<Outcome, Busy>
-  /** Keeps the database as it is, until the scope closes. */
+  /** Opens a view that lasts until the scope closes. */
   readonly view: Effect.Effect<View, never, Scope>
 }
 
-const isReply = (reply: unknown): reply is Reply => typeof reply === "object" && reply !== null && !("known" in reply)
+const isReply = (reply: unknown): reply is Reply =>
+  typeof reply === "object" && reply !== null && !("alreadyApplied" in reply)
 
-/** A node that was restored meanwhile knows that the command is in the database, and not what it has answered. */
-const lostAnswer = new Unknown({ position: undefined, reason: "the command counts, and its answer was lost" })
+/** A node that restored a snapshot containing the command does not have the command's result. */
+const resultLost = new Unknown({ position: undefined, reason: "the command was committed, but its result was lost" })
 
 const replyOf = (reply: unknown): Effect.Effect<Reply, Unknown> => {
-  if (!(reply instanceof Pending)) return isReply(reply) ? Effect.succeed(reply) : Effect.fail(lostAnswer)
-  return Effect.flatMap(Effect.catchDefect(reply.reply, () => Effect.fail(lostAnswer)), replyOf)
+  if (!(reply instanceof Pending)) return isReply(reply) ? Effect.succeed(reply) : Effect.fail(resultLost)
+  return Effect.flatMap(Effect.catchDefect(reply.reply, () => Effect.fail(resultLost)), replyOf)
 }
 
-/** How often a question is asked again, and after which pause in milliseconds. */
-const again = { times: 50, schedule: Schedule.spaced(20) }
+/** Retry policy for reads during a leader change. The delay is in milliseconds. */
+const readRetry = { times: 50, schedule: Schedule.spaced(20) }
 
 export const make = (
   raft: Pick<Raft["Service"], "peers" | "propose" | "read">,
@@ -43,37 +44,37 @@ export const make = (
   readers: Readers,
   { maxCommandBytes }: Pick<RaftConfig.Options, "maxCommandBytes">
 ): Backend => {
-  const trials = new OptimisticExecution(call, maxCommandBytes)
+  const optimistic = new OptimisticExecution(call, maxCommandBytes)
   const warn = SqliteVersions.make(raft)
   const catchUp = (options: ReadOptions): Effect.Effect<void, Failure> =>
     Effect.suspend(() => {
-      readers.getReady?.()
+      readers.flush?.()
       return Effect.asVoid(Effect.retry(raft.read(undefined, options), {
-        // Another node has begun to lead in the meantime. A state that is too old, however, stays so.
+        // Retry if the leader changed. A stale read is not retried, because the state only gets older.
         while: (error) => error._tag === "NotLeader" && error.leader !== undefined && options.consistency !== "stale",
-        ...again
+        ...readRetry
       }))
     })
-  const forecasts = new SpeculativeExecution(call, maxCommandBytes)
+  const speculative = new SpeculativeExecution(call, maxCommandBytes)
   const propose = (bytes: Uint8Array) => raft.propose(bytes)
   const send = (command: Command): Effect.Effect<Reply, Failure> => {
-    const sent = Effect.flatMap(forecasts.send(command, propose), replyOf)
-    return command instanceof Transaction ? Effect.andThen(trials.gathering.wait, sent) : sent
+    const sent = Effect.flatMap(speculative.send(command, propose), replyOf)
+    return command instanceof Transaction ? Effect.andThen(optimistic.groupCommit.wait, sent) : sent
   }
   return {
     catchUp,
     read: (request, options) => Effect.andThen(catchUp(options), orBusy(readers.read(request))),
     view: (options) =>
-      Effect.map(Effect.andThen(catchUp(options), orBusy(readers.view)), ({ piece, read }) => ({
+      Effect.map(Effect.andThen(catchUp(options), orBusy(readers.view)), ({ chunk, read }) => ({
         read: (request) => orBusy(read(request)),
-        piece: (request, number) => orBusy(piece(request, number))
+        chunk: (request, number) => orBusy(chunk(request, number))
       })),
-    next: (transaction, request) => trials.next(transaction, request),
-    check: (transaction, options) => Effect.andThen(catchUp(options), trials.check(transaction)),
-    forget: (transaction) => trials.forget(transaction),
+    execute: (transaction, request) => optimistic.execute(transaction, request),
+    check: (transaction, options) => Effect.andThen(catchUp(options), optimistic.check(transaction)),
+    forget: (transaction) => optimistic.forget(transaction),
     commit: (command) =>
       Effect.andThen(warn(command), send(command)).pipe(
-        // The node takes no command that is too large.
+        // `propose` dies with a `RangeError` if the command is too large.
         Effect.catchDefect((defect) =>
           defect instanceof RangeError ? Effect.succeed(tooLarge(defect.message)) : Effect.die(defect)
         )

@@ -1,4 +1,4 @@
-/** Makes a `SqlClient` on anything that can reach a node. */
+/** Builds a `SqlClient` with optimistic transactions on top of a `Backend`. */
 import type { ReadOptions } from "effect-raft/Raft"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { SqlClient, SqlError, Statement } from "effect/sql"
 import type { Connection } from "effect/sql/SqlConnection"
-import { Lost } from "../database/openTransaction.ts"
+import { Conflict } from "../database/openTransaction.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import * as ConflictRetry from "../transactions/conflictRetry.ts"
 import { type Backend, Transaction } from "./backend.ts"
@@ -16,28 +16,34 @@ import * as Errors from "./errors.ts"
 
 export interface Options {
   /**
-   * How often a transaction runs again after another one has changed what it had seen. Then it fails with `SqlError`
-   * and `SerializationError`. The default is 20, and 0 leaves it to the program.
+   * Maximum number of times a transaction is retried after a serialization conflict. It then fails with a `SqlError`
+   * whose reason is `SerializationError`. 0 disables retries. Default: 20.
+   */
+  readonly retries?: number | undefined
+  /**
+   * An alias of `retries`, ignored if `retries` is set.
+   *
+   * @deprecated Use `retries`.
    */
   readonly repeats?: number | undefined
-  /** Makes the names of columns in the program of those in the database, such as `String.snakeToCamel`. */
+  /** Maps database column names to application names, for example `String.snakeToCamel`. */
   readonly transformResultNames?: ((name: string) => string) | undefined
-  /** Makes the names of columns in the database of those in the program, such as `String.camelToSnake`. */
+  /** Maps application names to database column names, for example `String.camelToSnake`. */
   readonly transformQueryNames?: ((name: string) => string) | undefined
 }
 
-/** What the next transaction is for. Other drivers take each one for an ordinary one. */
+/** The mode of the next transaction. Other drivers ignore it. */
 export type Purpose = "ordinary" | "readOnly" | "withoutForeignKeys"
 
 export const CurrentPurpose = Context.Reference<Purpose>("@effect-raft/sql/CurrentPurpose", {
   defaultValue: () => "ordinary"
 })
 
-/** Commits a transaction, or fails if the program would see something else by now. */
-const commit = (access: Backend, transaction: Transaction): Effect.Effect<void, SqlError.SqlError> => {
+/** Commits a transaction, or fails with a conflict if its results have changed. */
+const commit = (backend: Backend, transaction: Transaction): Effect.Effect<void, SqlError.SqlError> => {
   const { end, steps } = transaction
   const fail = Connections.failIn(transaction)
-  if (end instanceof Lost) return fail(end)
+  if (end instanceof Conflict) return fail(end)
   if (end === "rolled back") {
     const message = "a statement has rolled back the transaction"
     return Errors.fail(new SqlError.UnknownError({ cause: new Error(message), message, operation: "commit" }))
@@ -46,62 +52,63 @@ const commit = (access: Backend, transaction: Transaction): Effect.Effect<void, 
   if (steps.every(({ sql }) => kindOf(sql) === "read")) {
     return Effect.flatMap(
       Connections.Consistency,
-      (options) => Effect.catch(access.check(transaction, options), fail)
+      (options) => Effect.catch(backend.check(transaction, options), fail)
     )
   }
-  return Effect.flatMap(Effect.catch(access.commit(transaction), Errors.uncommitted), (reply) => {
-    if ("lost" in reply) return fail(new Lost(reply.lost))
-    return "refusal" in reply ? Errors.refused(reply.refusal) : Effect.void
+  return Effect.flatMap(Effect.catch(backend.commit(transaction), Errors.uncommitted), (reply) => {
+    if ("conflict" in reply) return fail(new Conflict(reply.conflict))
+    return "rejection" in reply ? Errors.rejected(reply.rejection) : Effect.void
   })
 }
 
-const isProven = ({ consistency = "linearizable" }: ReadOptions): boolean => consistency === "linearizable"
+const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean => consistency === "linearizable"
 
 /**
- * What a program sees, and the errors that it concludes from it, must not be older than its beginning. The end of the
- * transaction proves that. So the beginning relies on the lease of the leader, which saves asking the other members.
+ * A transaction's results, and errors derived from them, must not be older than its start. Validation at the end
+ * guarantees that, so the start uses a lease read and saves a quorum round trip.
  */
-const begin = (access: Backend): Effect.Effect<void, SqlError.SqlError> =>
+const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
   Effect.flatMap(Connections.Consistency, (options) => {
-    const quick = isProven(options) ? { ...options, consistency: "lease" as const } : options
-    return Effect.catch(access.catchUp(quick), Errors.unavailable)
+    const initial = isLinearizable(options) ? { ...options, consistency: "lease" as const } : options
+    return Effect.catch(backend.catchUp(initial), Errors.unavailable)
   })
 
-/** An effect that fails puts nothing into the log. So it is proven here that it would still see the same. */
-const proving =
-  (access: Backend) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
+/** A failed transaction appends nothing to the log, so its reads are validated here instead. */
+const validateOnFailure =
+  (backend: Backend) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
     Effect.catchCause(effect, (cause) =>
       Effect.gen(function*() {
         const transaction = (yield* ConflictRetry.CurrentAttempt)?.transaction
         const options = yield* Connections.Consistency
-        const hasSeen = transaction !== undefined && transaction.steps.length > 0 && !(transaction.end instanceof Lost)
-        if (hasSeen && isProven(options) && !Cause.hasInterrupts(cause)) {
-          yield* Effect.catch(access.check(transaction, options), Connections.failIn(transaction))
+        const hasResults = transaction !== undefined && transaction.steps.length > 0 &&
+          !(transaction.end instanceof Conflict)
+        if (hasResults && isLinearizable(options) && !Cause.hasInterrupts(cause)) {
+          yield* Effect.catch(backend.check(transaction, options), Connections.failIn(transaction))
         }
         return yield* Effect.failCause(cause)
       }))
 
-export const make = Effect.fnUntraced(function*(access: Backend, options: Options) {
-  const { repeats = 20, transformQueryNames, transformResultNames } = options
+export const make = Effect.fnUntraced(function*(backend: Backend, options: Options) {
+  const { transformQueryNames, transformResultNames } = options
   const makeRequest = yield* EncodeRequest.make
   const transactions = new WeakMap<Connection, ConflictRetry.Attempt & { readonly transaction: Transaction }>()
-  const connectTo = (target: Connections.Target) => Connections.make(access, makeRequest, target)
+  const connectTo = (target: Connections.Target) => Connections.make(backend, makeRequest, target)
 
   const plain = connectTo(undefined)
 
   const connect = Effect.fnUntraced(function*() {
     const attempt = yield* ConflictRetry.CurrentAttempt
-    // `sql.reserve` asks for a connection without a transaction.
-    if (attempt === undefined || attempt.hasBegun) return plain
-    attempt.hasBegun = true
+    // `sql.reserve` acquires a connection without a transaction.
+    if (attempt === undefined || attempt.hasStarted) return plain
+    attempt.hasStarted = true
     const purpose = yield* CurrentPurpose
     if (purpose === "readOnly") {
       const options = yield* Connections.Consistency
-      return connectTo(yield* Effect.catch(attempt.restore(access.view(options)), Errors.unavailable))
+      return connectTo(yield* Effect.catch(attempt.restore(backend.view(options)), Errors.unavailable))
     }
     const transaction = new Transaction(purpose === "withoutForeignKeys")
     attempt.transaction = transaction
-    yield* Effect.addFinalizer(() => access.forget(transaction))
+    yield* Effect.addFinalizer(() => backend.forget(transaction))
     const connection = connectTo(transaction)
     transactions.set(connection, { ...attempt, transaction })
     return connection
@@ -115,24 +122,24 @@ export const make = Effect.fnUntraced(function*(access: Backend, options: Option
     transformRows: transformResultNames && Statement.defaultTransforms(transformResultNames).array,
     driver: "raft",
     spanAttributes: [["db.system.name", "sqlite"]],
-    begin: (connection) => transactions.get(connection)?.restore(begin(access)) ?? Effect.void,
+    begin: (connection) => transactions.get(connection)?.restore(begin(backend)) ?? Effect.void,
     isTransaction: (connection) => (transactions.get(connection)?.transaction.end ?? "open") === "open",
     releaseSavepoint: (name) => `RELEASE SAVEPOINT ${name}`,
     rollbackSavepoint: (name) => `ROLLBACK TO SAVEPOINT ${name}`,
     commit: (connection) => {
-      const known = transactions.get(connection)
-      return known === undefined ? Effect.void : known.restore(commit(access, known.transaction))
+      const current = transactions.get(connection)
+      return current === undefined ? Effect.void : current.restore(commit(backend, current.transaction))
     }
   })
 
   const { transactionService, withTransaction } = client
-  const repeated = ConflictRetry.make(repeats)
-  const proven = proving(access)
+  const withRetries = ConflictRetry.make(options.retries ?? options.repeats ?? 20)
+  const validated = validateOnFailure(backend)
   return Object.assign(client, {
     withTransaction: <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
       Effect.flatMap(
         Effect.serviceOption(transactionService),
-        (outer) => Option.isSome(outer) ? withTransaction(effect) : repeated(withTransaction(proven(effect)))
+        (outer) => Option.isSome(outer) ? withTransaction(effect) : withRetries(withTransaction(validated(effect)))
       )
   })
 })

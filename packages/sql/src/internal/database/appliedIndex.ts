@@ -1,6 +1,6 @@
 /**
- * How far a database has come in the log, and the last sample of its content. They stand in a table of their own, and
- * change in the same transaction of SQLite as the data.
+ * The database's applied index and latest content sample. Both are stored in an internal table and updated in the same
+ * SQLite transaction as the data.
  */
 import { ownTable } from "../determinism/authorizer.ts"
 import type { SqliteConnection } from "./sqliteConnection.ts"
@@ -10,19 +10,19 @@ export interface Position {
   readonly index: number
 }
 
-/** A hash of a sample of the content, and the second of the cluster in which it was taken. */
+/** A sampled content hash, and the second of cluster time in which it was taken. */
 export interface Sampled {
   readonly second: number
   readonly hash: string
 }
 
-/** The second to which a time of the cluster belongs. */
+/** Converts cluster time in milliseconds to whole seconds. */
 export const secondOf = (time: number): number => Math.floor(time / 1000)
 
 export class AppliedIndex {
   readonly #connection: SqliteConnection
   #now: Position
-  /** The disk with the log to which the database belongs. */
+  /** The disk ID of the log that the database is bound to. */
   #log: number | null
   #sampled: Sampled
 
@@ -50,7 +50,7 @@ export class AppliedIndex {
 
   set log(log: number) {
     this.#log = log
-    this.mark()
+    this.persist()
   }
 
   get sampled(): Sampled {
@@ -59,16 +59,16 @@ export class AppliedIndex {
 
   set sampled(sampled: Sampled) {
     this.#sampled = sampled
-    this.mark()
+    this.persist()
   }
 
   move(position: Position): void {
     this.#now = position
-    this.mark()
+    this.persist()
   }
 
-  /** Writes all of it down. */
-  mark(): void {
+  /** Writes all fields to the internal table. */
+  persist(): void {
     const { index, term } = this.#now
     const { hash, second } = this.#sampled
     this.#connection.control(

@@ -1,6 +1,6 @@
-/** What a database says of its own tables. */
+/** Queries on the SQLite schema catalog. */
 import type { DatabaseSync } from "node:sqlite"
-import { piecesOf } from "../parsing/tokenizer.ts"
+import { tokenize } from "../parsing/tokenizer.ts"
 
 export const quote = (name: string): string => `"${name.replaceAll("\"", "\"\"")}"`
 
@@ -11,28 +11,28 @@ const namesWhere = (database: DatabaseSync, condition: string): ReadonlyArray<st
 
 const isVirtual = "type = 'table' AND rootpage = 0"
 
-/** The tables of modules, such as full-text search. */
+/** The names of the virtual tables, such as full-text indexes. */
 export const virtualTables = (database: DatabaseSync): ReadonlyArray<string> => namesWhere(database, isVirtual)
 
-/** Finds the name and the definition of each virtual table. */
+/** Selects the name and definition of each virtual table. */
 export const definitions = `SELECT name, sql FROM sqlite_schema WHERE ${isVirtual}`
 
-/** Whether a definition makes a table of FTS5 with the option `content`. SQLite takes any beginning of that word. */
-export const isBareIndex = (definition: string): boolean => {
-  const pieces = [...piecesOf(definition)]
-  const isSearch = /^\W?fts5\W?$/.test(pieces[pieces.indexOf("using") + 1] ?? "")
-  return isSearch && pieces.some((word, at) => "content".startsWith(word) && pieces[at + 1] === "=")
+/** Whether a definition creates an FTS5 table with the `content` option. SQLite accepts any prefix of that name. */
+export const hasContentOption = (definition: string): boolean => {
+  const tokens = [...tokenize(definition)]
+  const isSearch = /^\W?fts5\W?$/.test(tokens[tokens.indexOf("using") + 1] ?? "")
+  return isSearch && tokens.some((word, at) => "content".startsWith(word) && tokens[at + 1] === "=")
 }
 
-/** Whether the database has statistics of `ANALYZE`. */
+/** Whether the database has `ANALYZE` statistics. */
 export const hasStatistics = (database: DatabaseSync): boolean =>
   namesWhere(database, "name = 'sqlite_stat1'").length > 0
 
-/** Whether SQLite leaves work to the end of a transaction: it checks a foreign key, or a module writes its index. */
+/** Whether SQLite defers work until commit: a deferred foreign key check, or a virtual table's index flush. */
 export const defersWork = (database: DatabaseSync): boolean =>
   namesWhere(database, "sql LIKE '%INITIALLY%DEFERRED%'").length > 0 || virtualTables(database).length > 0
 
-/** Whether one of the tables has `AUTOINCREMENT` and has had the largest row id, or a statement has just taken it. */
+/** Whether one of `tables` uses `AUTOINCREMENT` and has reached the largest row ID, possibly in this statement. */
 export const hasNoRowIdLeft = (database: DatabaseSync, tables: ReadonlySet<string>): boolean => {
   const counted = namesWhere(database, "sql LIKE '%AUTOINCREMENT%'")
   const hasCounters = namesWhere(database, "name = 'sqlite_sequence'").length > 0

@@ -1,216 +1,223 @@
 /**
- * The database of a node: the engine, the transactions that it tries, and copies of the whole.
+ * A node's database: the executor, the open optimistic transactions, and snapshot and restore.
  *
- * It runs in a thread of its own, or in the main thread if the database is in memory. So its functions take and return
- * what can be sent from one thread to another.
+ * It runs in a worker thread, or in the main thread if it is in memory, so all arguments and results must be
+ * structured-cloneable. Methods are called by name: see `workers/calls.ts`.
  */
 import type { DatabaseSync } from "node:sqlite"
 import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { Outcome, Reply, Request } from "../protocol/statement.ts"
 import type { Sampled } from "./appliedIndex.ts"
-import { type Entry, Executor, type Next, type Sent } from "./executor.ts"
-import { type Conversation, Lost, OpenTransaction } from "./openTransaction.ts"
-import type { Copy, Store, Successor } from "./store.ts"
+import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
+import { Conflict, OpenTransaction, type TransactionState } from "./openTransaction.ts"
+import type { Copy, Replacement, Store } from "./store.ts"
 
-/** Commands as they are in the log. */
+/** A batch of committed commands. */
 export interface Batch extends PackedCommands {
   readonly terms: ReadonlyArray<number>
   readonly indexes: ReadonlyArray<number>
-  /** The time of the cluster at each command. */
+  /** The cluster time of each command. */
   readonly times: ReadonlyArray<number>
 }
 
-/** What has become of an entry. */
+/** The outcome of applying an entry. */
 export type Result =
   | Reply
-  /** The database contained it already. */
-  | { readonly known: true }
-  /** The bytes are no command. */
+  /** The database already contained the entry. */
+  | { readonly alreadyApplied: true }
+  /** The bytes are not a valid command. */
   | { readonly broken: string }
-  /** A later release has written it. It is the last result. */
+  /** A newer version wrote the command. No further results follow. */
   | { readonly unsupported: true }
 
 export interface Applied {
   readonly results: ReadonlyArray<Result>
   readonly tables: ReadonlyArray<string>
-  /** The last sample of the content, to compare it with other nodes. Absent if the database is ahead of the batch. */
+  /** The latest content sample, for the divergence check. Undefined if the database is ahead of the batch. */
   readonly sampled: Sampled | undefined
 }
 
-/** What becomes of commands if they stand one after the other, right behind the command with the index `base`. */
-export interface Foretold {
+/** Speculative replies. They are valid if the commands commit contiguously, directly after the command at `base`. */
+export interface Speculation {
   readonly base: number
   readonly replies: ReadonlyArray<Reply>
 }
 
-export type Tried = Next & { readonly base: number } | { readonly lost: string }
+export type ExecuteResult = Executed & { readonly base: number } | { readonly conflict: string }
 
-/** No disk has this number. */
-const given = -1
+/** A disk ID that matches no disk. */
+const noDisk = -1
 
 export class Database {
-  readonly #home: Store
-  #engine: Executor
+  readonly #store: Store
+  #executor: Executor
   #database: DatabaseSync
-  readonly #trials = new Map<number, OpenTransaction>()
-  #successor: Successor | undefined
-  /** Whether commands were applied since the database was opened. */
+  readonly #transactions = new Map<number, OpenTransaction>()
+  #replacement: Replacement | undefined
+  /** Whether any command has been applied since the database was opened. */
   #hasApplied = false
 
-  constructor(home: Store) {
-    this.#home = home
-    this.#database = home.open()
-    this.#engine = new Executor(this.#database)
+  constructor(store: Store) {
+    this.#store = store
+    this.#database = store.open()
+    this.#executor = new Executor(this.#database)
   }
 
   /**
-   * Binds the database to the disk with the log. The content of one that belongs to another log is deleted. Returns
+   * Binds the database to the log with this disk ID, deleting its content if it belongs to a different log. Returns
    * whether the database has content afterwards.
    */
-  belongTo(log: number): boolean {
-    const { place } = this.#engine
-    if (place.log !== log && place.index > 0) {
+  bindToDisk(log: number): boolean {
+    const { appliedIndex } = this.#executor
+    if (appliedIndex.log !== log && appliedIndex.index > 0) {
       this.#database.close()
-      this.#home.remove()
+      this.#store.remove()
       this.#open()
     }
-    this.#engine.place.log = log
-    return this.#engine.place.index > 0
+    this.#executor.appliedIndex.log = log
+    return this.#executor.appliedIndex.index > 0
   }
 
-  /** Lets the next start delete the content, because it is not that of the other members. */
-  giveUp(): void {
-    this.#engine.settle()
-    this.#engine.place.log = given
+  /** Marks a diverged database so that its content is deleted at the next startup. */
+  markForDiscard(): void {
+    this.#executor.rollBack()
+    this.#executor.appliedIndex.log = noDisk
   }
 
   apply(batch: Batch): Applied {
     const { indexes, terms, times } = batch
     const results: Array<Result> = []
     const entries: Array<Entry> = []
-    const places: Array<number> = []
+    const offsets: Array<number> = []
     for (const [at, bytes] of unpack(batch).entries()) {
       const index = indexes[at] ?? 0
-      const command = index <= this.#engine.place.index ? { known: true } as const : commandIn(bytes)
-      results.push("steps" in command ? { answers: [] } : command)
+      const command = index <= this.#executor.appliedIndex.index
+        ? { alreadyApplied: true } as const
+        : decodeCommand(bytes)
+      results.push("steps" in command ? { resultSets: [] } : command)
       if ("unsupported" in command) break
       if (!("steps" in command)) continue
       entries.push({ term: terms[at] ?? 0, index, now: times[at] ?? 0, command, bytes })
-      places.push(at)
+      offsets.push(at)
     }
     if (entries.length > 0) this.#hasApplied = true
-    const { replies, tables } = this.#engine.apply(entries)
-    replies.forEach((reply, at) => results[places[at] ?? 0] = reply)
-    const { place } = this.#engine
-    return { results, tables, sampled: place.index === indexes.at(-1) ? place.sampled : undefined }
+    const { replies, tables } = this.#executor.apply(entries)
+    replies.forEach((reply, at) => results[offsets[at] ?? 0] = reply)
+    const { appliedIndex } = this.#executor
+    return { results, tables, sampled: appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined }
   }
 
-  /** Finds out what becomes of commands that are on their way into the log. Undefined if that is not certain. */
-  rehearse(packed: PackedCommands): Foretold | undefined {
-    const sent: Array<Sent> = []
+  /** Speculatively executes commands that are being replicated. Returns undefined if their outcome is uncertain. */
+  speculate(packed: PackedCommands): Speculation | undefined {
+    const commands: Array<EncodedCommand> = []
     for (const bytes of unpack(packed)) {
-      const command = commandIn(bytes)
+      const command = decodeCommand(bytes)
       if (!("steps" in command)) return undefined
-      sent.push({ command, bytes })
+      commands.push({ command, bytes })
     }
-    const replies = this.#engine.rehearse(sent)
-    return replies && { base: this.#engine.place.index, replies }
+    const replies = this.#executor.speculate(commands)
+    return replies && { base: this.#executor.appliedIndex.index, replies }
   }
 
   read(request: Request): Outcome {
-    return this.#engine.read(request)
+    return this.#executor.read(request)
   }
 
   /**
-   * Runs the next statement of a transaction. `known` has what was said before, if this node has not heard it. The
-   * transactions in `over` have ended. If they have written, their commands are what counts.
+   * Executes a statement in transaction `id`. `state` holds the earlier statements if this node does not have them.
+   * `finished` lists transactions to drop; their writes take effect only through the log.
    */
-  next(id: number, known: Conversation | undefined, request: Request, over: ReadonlyArray<number> = []): Tried {
-    for (const each of over) this.#trials.delete(each)
-    const trial = this.#trialOf(id, known)
+  execute(
+    id: number,
+    state: TransactionState | undefined,
+    request: Request,
+    finished: ReadonlyArray<number> = []
+  ): ExecuteResult {
+    for (const each of finished) this.#transactions.delete(each)
+    const transaction = this.#transactionOf(id, state)
     try {
-      const tried = this.#engine.next(trial, request)
-      return { ...tried, base: trial.base }
+      const executed = this.#executor.execute(transaction, request)
+      return { ...executed, base: transaction.base }
     } catch (error) {
-      return lostIn(error)
+      return conflictOf(error)
     }
   }
 
-  /** Finds out whether the program would still see the same. Returns the statement with another answer. */
-  check(id: number, known: Conversation | undefined): { readonly lost: string } | undefined {
+  /** Validates a transaction. On a conflict, returns the statement whose result changed. */
+  check(id: number, state: TransactionState | undefined): { readonly conflict: string } | undefined {
     try {
-      this.#engine.resume(this.#trialOf(id, known))
+      this.#executor.resume(this.#transactionOf(id, state))
       return undefined
     } catch (error) {
-      return lostIn(error)
+      return conflictOf(error)
     }
   }
 
-  /** Keeps the database as it is now, for a copy. Returns the head of the snapshot and a number for `copy`. */
+  /** Pins the current state for a snapshot. Returns its log position and a handle for `copy`. */
   pin(): { readonly term: number; readonly index: number; readonly pin: number } {
-    this.#engine.settle()
-    return { ...this.#engine.place.now, pin: this.#home.pin(this.#database) }
+    this.#executor.rollBack()
+    return { ...this.#executor.appliedIndex.now, pin: this.#store.pin(this.#database) }
   }
 
   copy(pin: number): Copy | Promise<Copy> {
-    return this.#home.copy(pin)
+    return this.#store.copy(pin)
   }
 
   unpin(pin: number): void {
-    this.#home.unpin(pin)
+    this.#store.unpin(pin)
   }
 
   /**
-   * Prepares to replace the database. Returns false for a node that starts, and whose database already contains
+   * Prepares to replace the database. Returns false if the node is starting and its database already contains
    * everything up to `index`.
    */
   beginRestore(index: number): boolean {
-    if (!this.#hasApplied && index <= this.#engine.place.index) return false
-    this.#successor?.discard()
-    this.#successor = this.#home.successor()
+    if (!this.#hasApplied && index <= this.#executor.appliedIndex.index) return false
+    this.#replacement?.discard()
+    this.#replacement = this.#store.replacement()
     return true
   }
 
-  writeRestore(piece: Uint8Array): void {
-    this.#successor?.write(piece)
+  writeRestore(chunk: Uint8Array): void {
+    this.#replacement?.write(chunk)
   }
 
-  /** Puts the restored database in the place of the other one. Returns its tables. */
+  /** Replaces the database with the restored one and returns its table names. */
   finishRestore(): ReadonlyArray<string> {
-    const { log } = this.#engine.place
-    this.#engine.settle()
-    this.#successor?.finish()
-    this.#successor = undefined
+    const { log } = this.#executor.appliedIndex
+    this.#executor.rollBack()
+    this.#replacement?.finish()
+    this.#replacement = undefined
     this.#database.close()
     this.#open()
-    if (log !== null) this.#engine.place.log = log
+    if (log !== null) this.#executor.appliedIndex.log = log
     return this.#database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all().map(({ name }) =>
       `${name}`
     )
   }
 
   close(): void {
-    this.#engine.settle()
-    this.#successor?.discard()
+    this.#executor.rollBack()
+    this.#replacement?.discard()
     this.#database.close()
-    this.#home.close()
+    this.#store.close()
   }
 
   #open(): void {
-    this.#database = this.#home.open()
-    this.#engine = new Executor(this.#database)
+    this.#database = this.#store.open()
+    this.#executor = new Executor(this.#database)
   }
 
-  #trialOf(id: number, known: Conversation | undefined): OpenTransaction {
-    const trial = this.#trials.get(id) ??
-      new OpenTransaction(known ?? { steps: [], base: 0, ignoresForeignKeys: false })
-    this.#trials.set(id, trial)
-    return trial
+  #transactionOf(id: number, state: TransactionState | undefined): OpenTransaction {
+    const transaction = this.#transactions.get(id) ??
+      new OpenTransaction(state ?? { steps: [], base: 0, ignoresForeignKeys: false })
+    this.#transactions.set(id, transaction)
+    return transaction
   }
 }
 
-const commandIn = (
+const decodeCommand = (
   bytes: Uint8Array
 ): Entry["command"] | Extract<Result, { broken: string } | { unsupported: true }> => {
   try {
@@ -220,7 +227,7 @@ const commandIn = (
   }
 }
 
-const lostIn = (error: unknown): { readonly lost: string } => {
-  if (error instanceof Lost) return { lost: error.question }
+const conflictOf = (error: unknown): { readonly conflict: string } => {
+  if (error instanceof Conflict) return { conflict: error.statement }
   throw error
 }

@@ -1,14 +1,14 @@
 /**
- * Applies commands at their place in the log, and tries transactions that are not there yet.
+ * Applies committed commands, and executes optimistic transactions that are not in the log yet.
  *
- * There is one connection that writes. What a transaction has tried is in it as long as nothing else needs it. Then it
- * is rolled back, and tried again with the transaction's next statement. That finds out at the same time whether the
- * program would still see what it has seen.
+ * There is one write connection. An open transaction's changes stay in it until something else needs the connection.
+ * They are then rolled back, and replayed before the transaction's next statement. The replay also validates that the
+ * earlier results are unchanged.
  *
- * Commands that are on their way to the log can be rehearsed: the engine runs them early, and tells their replies. It
- * keeps that work if the log brings just these commands next, and rolls it back otherwise.
+ * Commands that are being replicated can be executed speculatively. That work is committed if the log delivers exactly
+ * those commands next, and rolled back otherwise.
  *
- * Many commands are one transaction of SQLite. Where a batch ends makes no difference.
+ * Many commands share one SQLite transaction. Results do not depend on batch boundaries.
  */
 import { Buffer } from "node:buffer"
 import type { DatabaseSync } from "node:sqlite"
@@ -16,22 +16,22 @@ import { ownTable } from "../determinism/authorizer.ts"
 import { ContentSample } from "../divergence/contentSample.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { digest } from "../protocol/resultDigest.ts"
-import type { Answer, Command, Outcome, Reply, Request, Step } from "../protocol/statement.ts"
+import type { Command, Outcome, Reply, Request, ResultSet, Step } from "../protocol/statement.ts"
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
 import { defersWork } from "./catalog.ts"
-import { Lost, type OpenTransaction, questionOf } from "./openTransaction.ts"
+import { Conflict, describeStatement, type OpenTransaction } from "./openTransaction.ts"
 import { SqliteConnection } from "./sqliteConnection.ts"
 
-/** A command, and what it is in the log. */
-export interface Sent {
+/** A command and its encoding in the log. */
+export interface EncodedCommand {
   readonly command: Command
   readonly bytes: Uint8Array
 }
 
-export interface Entry extends Sent {
+export interface Entry extends EncodedCommand {
   readonly term: number
   readonly index: number
-  /** The time of the cluster, in milliseconds. */
+  /** Cluster time, in milliseconds. */
   readonly now: number
 }
 
@@ -41,47 +41,49 @@ export interface Applied {
   readonly tables: ReadonlyArray<string>
 }
 
-/** What became of the next statement of a transaction. */
-export interface Next {
+/** The result of executing a statement in a transaction. */
+export interface Executed {
   readonly outcome: Outcome
-  readonly saw: string
-  /** Whether the statement has ended the transaction. */
-  readonly isOver: boolean
-  /** Whether the transaction is sure to happen as it is, unless another command comes first. */
+  readonly resultDigest: string
+  /** Whether the statement ended the transaction. */
+  readonly hasEnded: boolean
+  /** Whether the commit is certain to succeed, provided that no other command precedes it. */
   readonly isFinal: boolean
 }
 
 /**
- * A command that changes the schema has a transaction of SQLite of its own, so that the next one finds the same plans
- * on all nodes. To know it from the text saves the commands before it from being applied twice.
+ * A schema change needs its own SQLite transaction, so that later commands get the same query plans on all nodes.
+ * Detecting it from the SQL avoids executing the preceding commands twice.
  */
-const needsOwn = ({ ignoresForeignKeys, steps }: Command): boolean =>
+const needsOwnTransaction = ({ ignoresForeignKeys, steps }: Command): boolean =>
   ignoresForeignKeys || steps.some(({ sql }) => kindOf(sql) === "schema")
 
-const nothing = new Uint8Array()
+const noBytes = new Uint8Array()
 
-/** Programs cannot name this savepoint. */
-const beforeTrial = `${ownTable}_trial`
+/** A savepoint name that applications cannot use. */
+const transactionStart = `${ownTable}_trial`
 
-const needsTransaction: Reply = { refusal: { errcode: 1, message: "a savepoint needs a transaction around it" } }
+const needsTransaction: Reply = {
+  rejection: { errcode: 1, message: "a savepoint can only be used inside a transaction" }
+}
 
 export class Executor {
   readonly #connection: SqliteConnection
-  readonly place: AppliedIndex
+  readonly appliedIndex: AppliedIndex
   readonly #sample: ContentSample
-  /** The last entry that may have changed something. */
+  /** The index of the last entry that may have changed data. */
   #changed: number
-  /** Whether SQLite leaves work to the end of its transaction. Then each command needs one of its own. */
+  /** Whether SQLite defers work until commit. If so, each command needs its own SQLite transaction. */
   #defersWork: boolean
-  /** What SQLite's open transaction has: a transaction of a program, or commands before their entries. */
-  #tried: OpenTransaction | undefined
-  #rehearsed: { readonly sent: ReadonlyArray<Sent>; readonly replies: ReadonlyArray<Reply> } | undefined
+  /** The uncommitted work in the open SQLite transaction: an optimistic transaction, or speculative commands. */
+  #loaded: OpenTransaction | undefined
+  #speculated: { readonly commands: ReadonlyArray<EncodedCommand>; readonly replies: ReadonlyArray<Reply> } | undefined
 
   constructor(database: DatabaseSync) {
     this.#connection = new SqliteConnection(database)
-    this.place = new AppliedIndex(this.#connection)
+    this.appliedIndex = new AppliedIndex(this.#connection)
     this.#sample = new ContentSample(this.#connection)
-    this.#changed = this.place.index
+    this.#changed = this.appliedIndex.index
     this.#defersWork = defersWork(database)
   }
 
@@ -89,78 +91,78 @@ export class Executor {
     return this.#connection.database.isTransaction
   }
 
-  /** Answers a question, if no other connection can. */
+  /** Runs a query on the write connection, for when there are no read connections. */
   read(request: Request): Outcome {
-    this.settle()
+    this.rollBack()
     return this.#connection.run(request, "query")
   }
 
-  // ---- transactions that are not in the log yet ----
+  // ---- optimistic and speculative execution ----
 
-  /** Takes back what was tried or rehearsed. */
-  settle(): void {
-    const trial = this.#tried
-    this.#tried = undefined
-    this.#rehearsed = undefined
+  /** Rolls back any optimistic or speculative work. */
+  rollBack(): void {
+    const transaction = this.#loaded
+    this.#loaded = undefined
+    this.#speculated = undefined
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
     this.#connection.restorePlans()
-    if (trial?.ignoresForeignKeys === true) this.#connection.control("PRAGMA foreign_keys = ON")
+    if (transaction?.ignoresForeignKeys === true) this.#connection.control("PRAGMA foreign_keys = ON")
   }
 
-  /** Tries everything that the transaction has done. Throws `Lost` if the program would have seen something else. */
-  resume(trial: OpenTransaction): void {
-    const { index } = this.place
-    // Quicker: it is still there. After some errors, such as a full disk, SQLite has rolled back by itself.
-    if (this.#tried === trial && trial.base === index && this.#isTransaction) return
+  /** Replays the transaction's statements. Throws `Conflict` if a result has changed. */
+  resume(transaction: OpenTransaction): void {
+    const { index } = this.appliedIndex
+    // Quicker: the transaction is still loaded. SQLite rolls back by itself after some errors, such as a full disk.
+    if (this.#loaded === transaction && transaction.base === index && this.#isTransaction) return
     try {
-      this.#begin(trial)
+      this.#replay(transaction)
     } catch (error) {
-      // What is there of it must not be taken for all of it.
-      this.settle()
+      // A partial replay must not be mistaken for a complete one.
+      this.rollBack()
       throw error
     }
-    trial.base = index
+    transaction.base = index
   }
 
-  #begin(trial: OpenTransaction): void {
-    this.#makeRoom(trial)
-    this.#tried = trial
+  #replay(transaction: OpenTransaction): void {
+    this.#resetFor(transaction)
+    this.#loaded = transaction
     this.#connection.touched = new Set()
-    this.place.mark()
-    // The answers may come from a node that is ahead of this one.
-    const isSame = trial.base >= this.#changed && trial.base <= this.place.index
-    for (const step of trial.steps) {
-      if (isSame && kindOf(step.sql) === "read") continue // Quicker: the answer is known.
+    this.appliedIndex.persist()
+    // The results may come from a node that is ahead of this one.
+    const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
+    for (const step of transaction.steps) {
+      if (isUnchanged && kindOf(step.sql) === "read") continue // Quicker: the result is unchanged.
       const outcome = this.#connection.run(step, "log")
-      if (!isSame && digest(outcome) !== step.saw) throw new Lost(questionOf(step))
+      if (!isUnchanged && digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
   }
 
-  /** Takes back what was tried before. Transactions that take turns share one of SQLite. */
-  #makeRoom(trial: OpenTransaction): void {
-    const { ignoresForeignKeys } = trial
-    // Quicker: SQLite keeps its locks and its pages, so this takes a third as long as to begin anew.
-    if (this.#isPlain && !ignoresForeignKeys) return this.#connection.control(`ROLLBACK TO ${beforeTrial}`)
-    this.settle()
-    // If what follows fails, `settle` must know of the setting.
-    this.#tried = trial
+  /** Rolls back earlier uncommitted work. Interleaved transactions reuse one SQLite transaction. */
+  #resetFor(transaction: OpenTransaction): void {
+    const { ignoresForeignKeys } = transaction
+    // Quicker: SQLite keeps its locks and pages, so this takes a third of the time of a new transaction.
+    if (this.#isPlain && !ignoresForeignKeys) return this.#connection.control(`ROLLBACK TO ${transactionStart}`)
+    this.rollBack()
+    // Set first, so that `rollBack` restores the pragma if a statement below fails.
+    this.#loaded = transaction
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = OFF")
     this.#connection.control("BEGIN")
-    this.#connection.control(`SAVEPOINT ${beforeTrial}`)
+    this.#connection.control(`SAVEPOINT ${transactionStart}`)
   }
 
-  /** Runs the next statement of a transaction. Some statements end the transaction, such as `INSERT OR ROLLBACK`. */
-  next(trial: OpenTransaction, request: Request): Next {
-    this.resume(trial)
+  /** Executes a statement in a transaction. Some statements, such as `INSERT OR ROLLBACK`, end the transaction. */
+  execute(transaction: OpenTransaction, request: Request): Executed {
+    this.resume(transaction)
     const outcome = this.#connection.run(request, "log")
-    const saw = digest(outcome)
-    trial.steps.push({ ...request, saw })
-    return { outcome, saw, isOver: !this.#isTransaction, isFinal: this.#isFinal }
+    const resultDigest = digest(outcome)
+    transaction.steps.push({ ...request, resultDigest })
+    return { outcome, resultDigest, hasEnded: !this.#isTransaction, isFinal: this.#isFinal }
   }
 
-  /** Whether a transaction is being tried that has changed nothing but rows. */
+  /** Whether an optimistic transaction is loaded and has changed only rows. */
   get #isPlain(): boolean {
-    return this.#isTransaction && !this.#connection.hasChangedPlans && this.#tried?.ignoresForeignKeys === false
+    return this.#isTransaction && !this.#connection.hasChangedPlans && this.#loaded?.ignoresForeignKeys === false
   }
 
   get #isFinal(): boolean {
@@ -168,144 +170,150 @@ export class Executor {
   }
 
   /**
-   * Carries out commands as if they were the next entries, and keeps that until something else needs the connection.
-   * Returns undefined if their replies are not certain.
+   * Executes commands as if they were the next entries, and keeps the changes until something else needs the
+   * connection. Returns undefined if the replies are uncertain.
    */
-  rehearse(sent: ReadonlyArray<Sent>): ReadonlyArray<Reply> | undefined {
-    const { index } = this.place
-    // A program has seen entries that this node does not have yet.
-    if (sent.some(({ command }) => command.base > index)) return undefined
-    this.settle()
+  speculate(commands: ReadonlyArray<EncodedCommand>): ReadonlyArray<Reply> | undefined {
+    const { index } = this.appliedIndex
+    // A client has seen entries that this node has not applied yet.
+    if (commands.some(({ command }) => command.base > index)) return undefined
+    this.rollBack()
     this.#connection.touched = new Set()
     const before = this.#changed
     try {
-      const replies = this.#together(sent, ({ command }) => {
-        this.place.mark()
-        return this.#carryOutAt(index + 1, command)
+      const replies = this.#executeBatch(commands, ({ command }) => {
+        this.appliedIndex.persist()
+        return this.#executeAt(index + 1, command)
       })
-      this.#rehearsed = replies && { sent, replies }
+      this.#speculated = replies && { commands, replies }
       return replies
     } finally {
       this.#changed = before
-      if (this.#rehearsed === undefined) this.settle()
+      if (this.#speculated === undefined) this.rollBack()
     }
   }
 
-  // ---- the log ----
+  // ---- applying the log ----
 
-  /** Applies the entries in order. Those that the database already contains must not be among them. */
+  /** Applies the entries in order. The caller must exclude entries that are already applied. */
   apply(entries: ReadonlyArray<Entry>): Applied {
-    const tried = this.#takeOver(entries)
-    if (tried.length === 0) {
-      this.settle()
+    const reused = this.#commitAhead(entries)
+    if (reused.length === 0) {
+      this.rollBack()
       this.#connection.touched = new Set()
     }
-    const others = entries.slice(tried.length)
-    // Quicker: without entries SQLite would commit nothing.
-    const together = others.length === 0 ? [] : this.#together(others, (entry) => this.#one(entry))
+    const remaining = entries.slice(reused.length)
+    // Quicker: with no entries there is nothing to commit.
+    const batched = remaining.length === 0 ? [] : this.#executeBatch(remaining, (entry) => this.#applyEntry(entry))
     if (this.#isTransaction) this.#connection.control("COMMIT")
-    const replies = together ?? others.map((entry) => this.#alone(entry))
-    return { replies: [...tried, ...replies], tables: [...this.#connection.touched] }
+    const replies = batched ?? remaining.map((entry) => this.#applyAlone(entry))
+    return { replies: [...reused, ...replies], tables: [...this.#connection.touched] }
   }
 
   /**
-   * Commits what was tried or rehearsed last, if the first entries do the same on the same state. That saves running
-   * their statements again. Returns the replies to these entries; without any, nothing has happened.
+   * Commits the optimistic or speculative work if it matches the first entries, which avoids executing them again.
+   * Returns the replies to those entries, or an empty array if nothing was committed.
    */
-  #takeOver(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
+  #commitAhead(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
     const replies = this.#repliesAhead(entries)
     const last = entries[replies.length - 1]
-    // A sample is one of the state before a command.
-    if (last === undefined || secondOf(last.now) > this.place.sampled.second) return []
-    this.place.move({ term: last.term, index: last.index })
+    // A sample must be taken of the state before the command.
+    if (last === undefined || secondOf(last.now) > this.appliedIndex.sampled.second) return []
+    this.appliedIndex.move({ term: last.term, index: last.index })
     this.#connection.control("COMMIT")
-    this.#tried = undefined
-    this.#rehearsed = undefined
-    this.#changed = entries[replies.findLastIndex((reply) => !("lost" in reply))]?.index ?? this.#changed
+    this.#loaded = undefined
+    this.#speculated = undefined
+    this.#changed = entries[replies.findLastIndex((reply) => !("conflict" in reply))]?.index ?? this.#changed
     return replies
   }
 
-  /** The replies to the first entries, if SQLite's open transaction has just what they do. */
+  /** The replies to the first entries, if the open SQLite transaction contains exactly their changes. */
   #repliesAhead(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
     const [first] = entries
-    if (first !== undefined && this.#isFinal && this.#tried?.is(first.command) === true) return [{ answers: [] }]
-    const { replies = [], sent = [] } = this.#rehearsed ?? {}
-    const isNext = ({ bytes }: Sent, place: number) => Buffer.compare(bytes, entries[place]?.bytes ?? nothing) === 0
-    return sent.every(isNext) ? replies : []
+    if (first !== undefined && this.#isFinal && this.#loaded?.is(first.command) === true) return [{ resultSets: [] }]
+    const { replies = [], commands = [] } = this.#speculated ?? {}
+    const isNext = ({ bytes }: EncodedCommand, appliedIndex: number) =>
+      Buffer.compare(bytes, entries[appliedIndex]?.bytes ?? noBytes) === 0
+    return commands.every(isNext) ? replies : []
   }
 
   /**
-   * Carries out commands in one transaction of SQLite, which stays open. Undefined if that cannot be, and then nothing
-   * has happened.
+   * Executes commands in one SQLite transaction and leaves it open. Returns undefined, with no changes made, if they
+   * cannot share a transaction.
    */
-  #together<A extends Sent>(all: ReadonlyArray<A>, carryOut: (each: A) => Reply): ReadonlyArray<Reply> | undefined {
-    if (this.#defersWork || all.some(({ command }) => needsOwn(command))) return undefined
+  #executeBatch<A extends EncodedCommand>(
+    all: ReadonlyArray<A>,
+    executeCommand: (each: A) => Reply
+  ): ReadonlyArray<Reply> | undefined {
+    if (this.#defersWork || all.some(({ command }) => needsOwnTransaction(command))) return undefined
     const before = this.#changed
     this.#connection.control("BEGIN IMMEDIATE")
     const replies: Array<Reply> = []
     for (const each of all) {
-      replies.push(carryOut(each))
-      // A statement like INSERT OR ROLLBACK has taken back the commands before it as well. One that writes statistics
-      // changes the plans of those behind it.
+      replies.push(executeCommand(each))
+      // A statement such as INSERT OR ROLLBACK also rolls back the preceding commands, and one that writes statistics
+      // changes the query plans of the following commands.
       if (this.#isTransaction && !this.#connection.hasChangedPlans) continue
-      this.settle()
+      this.rollBack()
       this.#changed = before
       return undefined
     }
     return replies
   }
 
-  /** Applies an entry in a transaction of SQLite of its own. */
-  #alone(entry: Entry): Reply {
+  /** Applies an entry in its own SQLite transaction. */
+  #applyAlone(entry: Entry): Reply {
     const { ignoresForeignKeys } = entry.command
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = OFF")
     this.#connection.control("BEGIN IMMEDIATE")
-    const reply = this.#one(entry)
-    const refused = this.#isTransaction ? this.#connection.commit() : reply
+    const reply = this.#applyEntry(entry)
+    const rejected = this.#isTransaction ? this.#connection.commit() : reply
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
     const { hasChangedPlans } = this.#connection
     this.#connection.restorePlans()
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = ON")
-    // What was taken back has taken the place in the log with it.
-    if (refused !== undefined) this.place.mark()
-    // Quicker: to look through 800 tables takes four times as long as an insert.
+    // The rollback also undid the applied index.
+    if (rejected !== undefined) this.appliedIndex.persist()
+    // Quicker: scanning 800 tables takes four times as long as an insert.
     if (hasChangedPlans) this.#defersWork = defersWork(this.#connection.database)
-    return refused ?? reply
+    return rejected ?? reply
   }
 
-  #one({ command, index, now, term }: Entry): Reply {
+  #applyEntry({ command, index, now, term }: Entry): Reply {
     const second = secondOf(now)
-    if (second > this.place.sampled.second) this.place.sampled = { second, hash: this.#sample.take(second) }
-    // This also makes last_insert_rowid() and changes() the same on all nodes.
-    this.place.move({ term, index })
-    return this.#carryOutAt(index, command)
+    if (second > this.appliedIndex.sampled.second) {
+      this.appliedIndex.sampled = { second, hash: this.#sample.take(second) }
+    }
+    // This also makes last_insert_rowid() and changes() deterministic.
+    this.appliedIndex.move({ term, index })
+    return this.#executeAt(index, command)
   }
 
-  #carryOutAt(index: number, command: Command): Reply {
-    const reply = this.#carryOut(command)
-    if (!("lost" in reply)) this.#changed = index
+  #executeAt(index: number, command: Command): Reply {
+    const reply = this.#executeCommand(command)
+    if (!("conflict" in reply)) this.#changed = index
     return reply
   }
 
-  #carryOut({ base, steps }: Command): Reply {
+  #executeCommand({ base, steps }: Command): Reply {
     const [first] = steps
-    if (first === undefined) return { answers: [] }
-    if (steps.length > 1 || first.saw !== undefined) return this.#whole(base, steps)
+    if (first === undefined) return { resultSets: [] }
+    if (steps.length > 1 || first.resultDigest !== undefined) return this.#executeAtomically(base, steps)
     if (kindOf(first.sql) === "savepoint") return needsTransaction
     const outcome = this.#connection.run(first, "log")
-    return "refusal" in outcome ? outcome : { answers: [outcome] }
+    return "rejection" in outcome ? outcome : { resultSets: [outcome] }
   }
 
-  /** Carries out all statements or none. */
-  #whole(base: number, steps: ReadonlyArray<Step>): Reply {
+  /** Executes the statements atomically. */
+  #executeAtomically(base: number, steps: ReadonlyArray<Step>): Reply {
     this.#connection.control(`SAVEPOINT ${ownTable}`)
-    const isSame = base >= this.#changed
-    const answers: Array<Answer> = []
+    const isUnchanged = base >= this.#changed
+    const resultSets: Array<ResultSet> = []
     for (const step of steps) {
-      if (isSame && step.saw !== undefined && kindOf(step.sql) === "read") continue
-      const reply = this.#step(step, isSame)
+      if (isUnchanged && step.resultDigest !== undefined && kindOf(step.sql) === "read") continue
+      const reply = this.#step(step, isUnchanged)
       if ("rows" in reply) {
-        if (step.saw === undefined) answers.push(reply)
+        if (step.resultDigest === undefined) resultSets.push(reply)
         continue
       }
       if (this.#isTransaction) {
@@ -315,13 +323,13 @@ export class Executor {
       return reply
     }
     if (this.#isTransaction) this.#connection.control(`RELEASE ${ownTable}`)
-    return { answers }
+    return { resultSets }
   }
 
-  /** Carries out a statement. The program may have seen that it fails, and have gone on. */
-  #step(step: Step, isSame: boolean): Outcome | { readonly lost: string } {
+  /** Executes one statement. An error that the client has already seen and handled does not fail the command. */
+  #step(step: Step, isUnchanged: boolean): Outcome | { readonly conflict: string } {
     const outcome = this.#connection.run(step, "log")
-    if (step.saw === undefined) return outcome
-    return isSame || digest(outcome) === step.saw ? { rows: [] } : { lost: questionOf(step) }
+    if (step.resultDigest === undefined) return outcome
+    return isUnchanged || digest(outcome) === step.resultDigest ? { rows: [] } : { conflict: describeStatement(step) }
   }
 }

@@ -1,8 +1,8 @@
 /**
- * A database in a file, in WAL mode. Other connections read meanwhile.
+ * A `Store` backed by a file in WAL mode, which allows concurrent readers.
  *
- * What is durable is the log. After a power cut SQLite may lack the newest commands: it knows which, and gets them
- * again.
+ * Durability comes from the Raft log. After a power failure SQLite may lose the latest commands; they are applied
+ * again, starting from the stored applied index.
  */
 import * as LockFile from "@effect-raft/storage/LockFile"
 import {
@@ -18,25 +18,25 @@ import {
 } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { backup, DatabaseSync } from "node:sqlite"
-import type { Copy, Store, Successor } from "./store.ts"
+import type { Copy, Replacement, Store } from "./store.ts"
 
-/** Only their owner has any permissions: they contain the application's data. */
+/** Owner-only permissions, because the files contain application data. */
 const [fileMode, directoryMode] = [0o600, 0o700]
 
-/** How long to wait for another process that writes to the database, in milliseconds. */
-export const patience = 5000
+/** How long to wait for another process's write lock, in milliseconds. */
+export const busyTimeout = 5000
 
-/** A larger journal is truncated when SQLite begins it again. */
+/** SQLite truncates a larger WAL file when it resets it. */
 const maxJournalBytes = 16 * 1024 * 1024
 
-/** How many pages are copied at once. */
-const pagesAtOnce = 1000
+/** The number of pages copied per backup step. */
+const pagesPerStep = 1000
 
-/** The name of a database that is being written: a copy, or the one that comes next. */
-const partOf = (file: string, pin?: number): string => `${file}-raft-part${pin === undefined ? "" : `-${pin}`}`
+/** The temporary file for a snapshot copy or an incoming restore. */
+const temporaryPath = (file: string, pin?: number): string => `${file}-raft-part${pin === undefined ? "" : `-${pin}`}`
 
 const syncDirectory = (directory: string): void => {
-  // Windows cannot open directories. It journals renames itself.
+  // Windows cannot open directories, and journals renames itself.
   if (process.platform === "win32") return
   const descriptor = openSync(directory, "r")
   try {
@@ -49,16 +49,16 @@ const syncDirectory = (directory: string): void => {
 export class FileStore implements Store {
   readonly #file: string
   readonly #lock: DatabaseSync
-  #newest = 0
+  #lastId = 0
   readonly #pinned = new Map<number, DatabaseSync>()
 
   constructor(file: string) {
     this.#file = file
     mkdirSync(dirname(file), { recursive: true, mode: directoryMode })
     this.#lock = LockFile.lock(`${file}-lock`)
-    // What an earlier process has left.
-    const [directory, beginning] = [dirname(file), basename(partOf(file))]
-    for (const each of readdirSync(directory)) if (each.startsWith(beginning)) rmSync(join(directory, each))
+    // Remove temporary files left by a previous process.
+    const [directory, prefix] = [dirname(file), basename(temporaryPath(file))]
+    for (const each of readdirSync(directory)) if (each.startsWith(prefix)) rmSync(join(directory, each))
   }
 
   open(): DatabaseSync {
@@ -68,7 +68,7 @@ export class FileStore implements Store {
       syncDirectory(dirname(this.#file))
     }
     createFile(this.#file)
-    const database = new DatabaseSync(this.#file, { timeout: patience })
+    const database = new DatabaseSync(this.#file, { timeout: busyTimeout })
     database.exec(`
       PRAGMA journal_mode = WAL;
       PRAGMA synchronous = NORMAL;
@@ -76,18 +76,18 @@ export class FileStore implements Store {
     return database
   }
 
-  /** The journal goes first: SQLite would apply it to the next database of that name. */
+  /** Removes the WAL file first, because SQLite would apply it to the next database with this name. */
   remove(): void {
     for (const part of ["-wal", "-shm", ""]) rmSync(this.#file + part, { force: true })
   }
 
-  /** Writes a database beside the other one. It gets its last name once all of it is on the disk. */
-  successor(): Successor {
-    const part = partOf(this.#file)
+  /** Writes the replacement to a temporary file, and renames it once it is complete and fsynced. */
+  replacement(): Replacement {
+    const part = temporaryPath(this.#file)
     const descriptor = openSync(part, "w", fileMode)
     return {
-      write: (piece) => {
-        for (let at = 0; at < piece.length;) at += writeSync(descriptor, piece, at)
+      write: (chunk) => {
+        for (let at = 0; at < chunk.length;) at += writeSync(descriptor, chunk, at)
       },
       finish: () => {
         fsyncSync(descriptor)
@@ -102,27 +102,27 @@ export class FileStore implements Store {
     }
   }
 
-  /** A transaction that reads keeps what it sees. */
+  /** Pins the state by holding a read transaction open. */
   pin(): number {
-    const database = new DatabaseSync(this.#file, { readOnly: true, timeout: patience })
+    const database = new DatabaseSync(this.#file, { readOnly: true, timeout: busyTimeout })
     database.exec("BEGIN; SELECT 1 FROM sqlite_schema")
-    this.#pinned.set(++this.#newest, database)
-    return this.#newest
+    this.#pinned.set(++this.#lastId, database)
+    return this.#lastId
   }
 
   async copy(pin: number): Promise<Copy> {
     const database = this.#pinned.get(pin)
     if (database === undefined) throw new Error("the database was closed before it was copied")
-    const file = partOf(this.#file, pin)
+    const file = temporaryPath(this.#file, pin)
     createFile(file)
-    await backup(database, file, { rate: pagesAtOnce })
+    await backup(database, file, { rate: pagesPerStep })
     return { file }
   }
 
   unpin(pin: number): void {
     this.#pinned.get(pin)?.close()
     this.#pinned.delete(pin)
-    rmSync(partOf(this.#file, pin), { force: true })
+    rmSync(temporaryPath(this.#file, pin), { force: true })
   }
 
   close(): void {
@@ -130,13 +130,13 @@ export class FileStore implements Store {
     this.#lock.close()
   }
 
-  /** A complete database that is to take the place of the other one. */
+  /** The path of a complete replacement, which the next `open` installs. */
   get #complete(): string {
     return `${this.#file}-raft-next`
   }
 }
 
-/** Never opens a file that exists: to close it again would release SQLite's locks. */
+/** Never opens an existing file, because closing the descriptor would release SQLite's locks. */
 const createFile = (file: string): void => {
   if (!existsSync(file)) closeSync(openSync(file, "wx", fileMode))
 }

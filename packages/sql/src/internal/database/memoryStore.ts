@@ -1,10 +1,10 @@
-/** A database in memory. */
+/** An in-memory `Store`. */
 import { DatabaseSync } from "node:sqlite"
-import type { Copy, Store, Successor } from "./store.ts"
+import type { Copy, Replacement, Store } from "./store.ts"
 
 export class MemoryStore implements Store {
   #next: Uint8Array | undefined
-  #newest = 0
+  #lastId = 0
   readonly #pinned = new Map<number, Uint8Array>()
 
   open(): DatabaseSync {
@@ -16,18 +16,18 @@ export class MemoryStore implements Store {
 
   remove(): void {}
 
-  successor(): Successor {
-    const pieces: Array<Uint8Array> = []
+  replacement(): Replacement {
+    const chunks: Array<Uint8Array> = []
     return {
-      write: (piece) => void pieces.push(piece.slice()),
-      finish: () => void (this.#next = Buffer.concat(pieces)),
+      write: (chunk) => void chunks.push(chunk.slice()),
+      finish: () => void (this.#next = Buffer.concat(chunks)),
       discard: () => {}
     }
   }
 
   pin(database: DatabaseSync): number {
-    this.#pinned.set(++this.#newest, database.serialize())
-    return this.#newest
+    this.#pinned.set(++this.#lastId, database.serialize())
+    return this.#lastId
   }
 
   copy(pin: number): Copy {

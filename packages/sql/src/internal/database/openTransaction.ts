@@ -1,51 +1,52 @@
-/** A transaction that has not come to its end. */
+/** The node-side state of an open optimistic transaction, and the conflict that can abort it. */
 import { isDeepStrictEqual } from "node:util"
 import type { Command, Request, Step } from "../protocol/statement.ts"
 
-/** What was said in a transaction so far. */
-export interface Conversation {
+/** The statements that a transaction has executed so far. */
+export interface TransactionState {
   readonly steps: ReadonlyArray<Step>
-  /** All answers were right after the entry with this index. */
+  /** The applied index at which all results were valid. */
   readonly base: number
   readonly ignoresForeignKeys: boolean
 }
 
-/** Whether two statements are one. The seed should say so, and a program outside could send it twice. */
+/** Whether two statements are identical. The seed should suffice, but a remote client could reuse one. */
 const isSame = (one: Request, other: Request | undefined): boolean =>
   one.seed === other?.seed && one.sql === other.sql && one.at === other.at && one.form === other.form &&
   one.bigints === other.bigints && isDeepStrictEqual(one.params, other.params)
 
-/** A transaction as a node tries it. */
-export class OpenTransaction implements Conversation {
+/** An optimistic transaction that this node is executing. */
+export class OpenTransaction implements TransactionState {
   readonly steps: Array<Step>
   readonly ignoresForeignKeys: boolean
   base: number
 
-  constructor({ base, ignoresForeignKeys, steps }: Conversation) {
+  constructor({ base, ignoresForeignKeys, steps }: TransactionState) {
     this.steps = [...steps]
     this.base = base
     this.ignoresForeignKeys = ignoresForeignKeys
   }
 
-  /** Whether the command is this transaction. With another base, other nodes would compare what the program saw. */
+  /** Whether `command` is this transaction. `base` must match, or other nodes would validate the result digests. */
   is({ base, ignoresForeignKeys, steps }: Command): boolean {
-    const isTried = (step: Step, place: number) => step.saw !== undefined && isSame(step, this.steps[place])
+    const wasExecuted = (step: Step, offset: number) =>
+      step.resultDigest !== undefined && isSame(step, this.steps[offset])
     return base === this.base && ignoresForeignKeys === this.ignoresForeignKeys &&
-      steps.length === this.steps.length && steps.every(isTried)
+      steps.length === this.steps.length && steps.every(wasExecuted)
   }
 }
 
-/** Another transaction has changed the answer to `question`, which a program had seen. */
-export class Lost extends Error {
-  readonly question: string
-  constructor(question: string) {
-    super(`another transaction has changed the answer to: ${question}`)
-    this.question = question
+/** A serialization conflict: another transaction changed the result that `statement` had returned. */
+export class Conflict extends Error {
+  readonly statement: string
+  constructor(statement: string) {
+    super(`another transaction changed the result of: ${statement}`)
+    this.statement = statement
   }
 }
 
-/** Names a statement in an error, with its parameters. */
-export const questionOf = ({ params, sql }: Request): string => {
+/** Formats a statement and its parameters for an error message. */
+export const describeStatement = ({ params, sql }: Request): string => {
   const values = params.map((value) => value instanceof Uint8Array ? `${value.length} bytes` : String(value))
   return `${sql.trim()} [${values.join(", ")}]`.slice(0, 300)
 }

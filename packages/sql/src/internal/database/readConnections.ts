@@ -1,40 +1,40 @@
-/** Connections that only read, beside the one that writes. */
+/** Read-only connections, which serve queries and views concurrently with the write connection. */
 import type { DatabaseSync } from "node:sqlite"
 import type { Outcome, Request } from "../protocol/statement.ts"
-import type { Piece } from "./rowChunks.ts"
+import type { Chunk } from "./rowChunks.ts"
 import { SqliteConnection } from "./sqliteConnection.ts"
 
-/** What came of one of several queries. */
-export interface Answered {
+/** The result of one query in a batch. */
+export interface QueryResult {
   readonly outcome: Outcome
-  /** Whether others may wait for a query like this one. */
-  readonly isQuick: boolean
+  /** Whether the query was fast enough to be batched with others. */
+  readonly isFast: boolean
 }
 
-/** A quick query takes less than this, in nanoseconds. */
-const quick = 1_000_000n
+/** The duration below which a query is fast, in nanoseconds. */
+const fastNanos = 1_000_000n
 
-/** A query whose rows come in pieces. */
+/** A query whose rows are returned in chunks. */
 interface Streamed {
-  readonly next: () => Piece
+  readonly next: () => Chunk
   number: number
-  /** The newest piece. The program asks for it again if its answer was lost. */
-  piece: Piece
+  /** The latest chunk, kept in case the response is lost and the client retries. */
+  chunk: Chunk
 }
 
-/** A database as it was at one moment. */
+/** A point-in-time view of the database. */
 interface View {
   readonly connection: SqliteConnection
-  /** By the seeds of the queries. */
+  /** Keyed by the query's seed. */
   readonly streamed: Map<string, Streamed>
 }
 
-const forgotten: Piece = {
-  outcome: { refusal: { errcode: 1, message: "the rows of this query have already been read" } },
+const alreadyRead: Chunk = {
+  outcome: { rejection: { errcode: 1, message: "the rows of this query have already been read" } },
   isLast: true
 }
 
-const ended: Outcome = { refusal: { errcode: 1, message: "the transaction has already ended" } }
+const ended: Outcome = { rejection: { errcode: 1, message: "the transaction has already ended" } }
 
 export class ReadConnections {
   readonly #open: () => DatabaseSync
@@ -46,12 +46,12 @@ export class ReadConnections {
     this.#open = open
   }
 
-  /** `generation` counts how often another database has taken the place of the one before. */
-  readAll(requests: ReadonlyArray<Request>, generation: number): ReadonlyArray<Answered> {
+  /** `generation` increases each time a restore replaces the database. */
+  readAll(requests: ReadonlyArray<Request>, generation: number): ReadonlyArray<QueryResult> {
     return requests.map((request) => {
       const begin = process.hrtime.bigint()
       const outcome = this.read(request, generation)
-      return { outcome, isQuick: process.hrtime.bigint() - begin < quick }
+      return { outcome, isFast: process.hrtime.bigint() - begin < fastNanos }
     })
   }
 
@@ -65,32 +65,32 @@ export class ReadConnections {
     return this.#current.run(request, "query")
   }
 
-  /** Keeps the database as it is now, under this number. */
-  keep(view: number): void {
+  /** Opens a view of the current state under this ID. */
+  openView(view: number): void {
     const connection = new SqliteConnection(this.#open())
     this.#views.set(view, { connection, streamed: new Map() })
     connection.control("BEGIN")
-    // SQLite looks at the database when it is first read.
+    // SQLite fixes a transaction's snapshot at its first read.
     connection.rowsOf("SELECT 1 FROM sqlite_schema LIMIT 1")
   }
 
-  readKept(view: number, request: Request): Outcome {
+  readView(view: number, request: Request): Outcome {
     return this.#views.get(view)?.connection.run(request, "query") ?? ended
   }
 
-  /** Returns the newest piece of a query, or the one behind it. Without a number it is the latter. */
-  piece(view: number, request: Request, asked?: number): Piece {
-    const kept = this.#views.get(view)
-    if (kept === undefined) return { outcome: ended, isLast: true }
-    const known = kept.streamed.get(request.seed)
-    if (known === undefined) return (asked ?? 0) === 0 ? begin(kept, request) : forgotten
-    const number = asked ?? known.number + 1
-    if (number < known.number || number > known.number + 1) return forgotten
-    if (number > known.number) {
-      known.piece = known.next()
-      known.number = number
+  /** Returns a query's latest chunk again, or its next chunk. The default is the next chunk. */
+  chunk(view: number, request: Request, requested?: number): Chunk {
+    const opened = this.#views.get(view)
+    if (opened === undefined) return { outcome: ended, isLast: true }
+    const stream = opened.streamed.get(request.seed)
+    if (stream === undefined) return (requested ?? 0) === 0 ? begin(opened, request) : alreadyRead
+    const number = requested ?? stream.number + 1
+    if (number < stream.number || number > stream.number + 1) return alreadyRead
+    if (number > stream.number) {
+      stream.chunk = stream.next()
+      stream.number = number
     }
-    return known.piece
+    return stream.chunk
   }
 
   release(view: number): void {
@@ -104,11 +104,11 @@ export class ReadConnections {
   }
 }
 
-/** Returns the first piece of a query. Earlier ones that have come to their end make room. */
-const begin = ({ connection, streamed }: View, request: Request): Piece => {
-  for (const [seed, { piece }] of streamed) if (piece.isLast) streamed.delete(seed)
+/** Starts a query and returns its first chunk. Evicts the view's finished queries. */
+const begin = ({ connection, streamed }: View, request: Request): Chunk => {
+  for (const [seed, { chunk }] of streamed) if (chunk.isLast) streamed.delete(seed)
   const next = connection.begin(request)
-  const piece = next()
-  streamed.set(request.seed, { next, number: 0, piece })
-  return piece
+  const chunk = next()
+  streamed.set(request.seed, { next, number: 0, chunk })
+  return chunk
 }

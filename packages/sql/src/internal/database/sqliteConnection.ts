@@ -1,50 +1,50 @@
-/** A connection to SQLite that runs the statements of programs, with the same answers on every node. */
+/** A SQLite connection that executes application statements deterministically. */
 import { constants, type DatabaseSync, type StatementSync } from "node:sqlite"
-import { changesNothing, isAskedByModule, obstacleOf, ownTable, type Sender } from "../determinism/authorizer.ts"
-import { refusalOf } from "../determinism/errorClassification.ts"
+import { denialOf, isModuleProbe, ownTable, readOnlyDenial, type Source } from "../determinism/authorizer.ts"
+import { rejectionOf } from "../determinism/errorClassification.ts"
 import { install } from "../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import { kindOf } from "../parsing/statementKind.ts"
-import { keepsTime } from "../parsing/timeDependentSchema.ts"
-import { isEmpty, piecesOf } from "../parsing/tokenizer.ts"
-import type { Answer, Outcome, Refusal, Request, Row, Value } from "../protocol/statement.ts"
-import { definitions, hasStatistics, isBareIndex, quote, virtualTables } from "./catalog.ts"
-import { type Piece, take } from "./rowChunks.ts"
+import { dependsOnTime } from "../parsing/timeDependentSchema.ts"
+import { isEmpty, tokenize } from "../parsing/tokenizer.ts"
+import type { Outcome, Rejection, Request, ResultSet, Row, Value } from "../protocol/statement.ts"
+import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "./catalog.ts"
+import { type Chunk, take } from "./rowChunks.ts"
 
 interface Prepared {
   readonly statement: StatementSync
   readonly hasColumns: boolean
-  /** The tables that the statement may change, also by triggers and foreign keys. */
+  /** The tables that the statement may change, including through triggers and foreign keys. */
   readonly tables: ReadonlySet<string>
-  /** Whether it may change the schema or the statistics, by which SQLite plans. */
+  /** Whether the statement may change the schema or the query planner's statistics. */
   readonly changesPlans: boolean
 }
 
-/** The time and the seed of statements that no program has sent. */
-const never = { at: 0, seed: "" }
+/** The time and seed of internal statements. */
+const internalRequest = { at: 0, seed: "" }
 
-/** How many statements are kept compiled, for each sender. */
-const mostPrepared = 500
+/** The size of each prepared statement cache. */
+const maxPrepared = 500
 
 const changing = new Set([constants.SQLITE_INSERT, constants.SQLITE_UPDATE, constants.SQLITE_DELETE])
 
-/** What `EXPLAIN` shows contains the version of the schema, and how often the connection has read it. */
-const explainsNode = "EXPLAIN answers differently on each node: use EXPLAIN QUERY PLAN, or ask outside of a transaction"
+/** `EXPLAIN` output includes the schema version and how often the connection has loaded the schema. */
+const explainDenial = "EXPLAIN output differs between nodes: use EXPLAIN QUERY PLAN, or run it outside a transaction"
 
-/** Changes the version of the schema, and nothing else. */
+/** Increments the schema version and changes nothing else. */
 const changeSchema = `CREATE VIEW ${ownTable}_version AS SELECT 1; DROP VIEW ${ownTable}_version`
 
-/** Marks the beginning of a statement that returns what it has changed. */
-const mark = "effect_raft_statement"
+/** The savepoint around a statement with `RETURNING`. */
+const returningSavepoint = "effect_raft_statement"
 
 export class SqliteConnection {
   readonly database: DatabaseSync
-  #moment = new TimeAndSeed(never)
+  #timeAndSeed = new TimeAndSeed(internalRequest)
   readonly #prepared = { log: new Map<string, Prepared>(), query: new Map<string, Prepared>() }
   readonly #controls = new Map<string, StatementSync>()
-  #sender: Sender = "node"
-  #obstacle: string | undefined
-  /** The statement that runs. What SQLite compiles meanwhile is mostly a statement of one of its modules. */
+  #source: Source = "node"
+  #denial: string | undefined
+  /** The running statement. Anything that SQLite compiles meanwhile usually comes from a virtual table module. */
   #running: Prepared | undefined
   #tables = new Set<string>()
   #writesStatistics = false
@@ -54,14 +54,14 @@ export class SqliteConnection {
 
   constructor(database: DatabaseSync) {
     this.database = database
-    // So programs cannot write into the tables behind a virtual one. Node has this since 24.12.
+    // Prevents writes to the shadow tables of virtual tables. Available since Node 24.12.
     if ("enableDefensive" in database) database.enableDefensive(true)
-    install(database, () => this.#moment)
+    install(database, () => this.#timeAndSeed)
     database.setAuthorizer((action, first, second) => {
-      if (this.#running !== undefined && isAskedByModule(action, first)) return constants.SQLITE_OK
-      const obstacle = obstacleOf(this.#sender, action, first, second)
-      if (obstacle !== undefined) {
-        this.#obstacle = obstacle
+      if (this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
+      const denial = denialOf(this.#source, action, first, second)
+      if (denial !== undefined) {
+        this.#denial = denial
         return constants.SQLITE_DENY
       }
       if (action === constants.SQLITE_ANALYZE) this.#writesStatistics = true
@@ -73,68 +73,67 @@ export class SqliteConnection {
     })
   }
 
-  /** Runs a statement of this package. */
+  /** Runs an internal statement. */
   control(sql: string, ...values: ReadonlyArray<number | string | null>): void {
-    this.#own(sql).run(...values)
+    this.#prepareInternal(sql).run(...values)
   }
 
-  #own(sql: string): StatementSync {
+  #prepareInternal(sql: string): StatementSync {
     const statement = this.#controls.get(sql) ?? this.database.prepare(sql)
     this.#controls.set(sql, statement)
     return statement
   }
 
-  /** Whether a statement has changed the schema or the statistics since `restorePlans`. */
+  /** Whether the schema or the statistics have changed since the last `restorePlans`. */
   get hasChangedPlans(): boolean {
     return this.#hasChangedPlans
   }
 
   /**
-   * Makes SQLite plan by what the database contains, as a connection does that has just opened it. Otherwise it also
-   * plans by indexes that were dropped and by statistics that were rolled back, and nodes would find rows and tables in
-   * another order. Call it between two transactions of SQLite: full-text search keeps in the schema what it has not
-   * written yet.
+   * Resets the query planner to the state of a new connection. Otherwise dropped indexes and rolled-back statistics
+   * still influence plans, and nodes would return rows and tables in different orders. Call it only between SQLite
+   * transactions, because full-text search keeps unflushed data in the schema.
    */
   restorePlans(): void {
     if (!this.#hasChangedPlans) return
-    // This reads the schema again, and the statistics with it.
+    // Reloads the schema and the statistics.
     this.database.exec("PRAGMA writable_schema = RESET")
-    // A trigger that was rolled back no longer says what a statement changes.
+    // The cached table sets may reflect a trigger that was rolled back.
     this.#prepared.log.clear()
     this.#hasChangedPlans = false
   }
 
-  /** Reads rows for this package. */
+  /** Runs an internal query. */
   rowsOf(sql: string): ReadonlyArray<Readonly<Record<string, Value>>> {
     return this.database.prepare(sql).all()
   }
 
-  /** Reads rows one by one, with whole numbers of all sizes, and at the same time of day on all nodes. */
+  /** Iterates over an internal query, with integers as `bigint` and a fixed clock. */
   iterate(sql: string, ...values: ReadonlyArray<Value>): Iterable<Readonly<Record<string, Value>>> {
-    this.#moment = new TimeAndSeed(never)
+    this.#timeAndSeed = new TimeAndSeed(internalRequest)
     const statement = this.database.prepare(sql)
     statement.setReadBigInts(true)
     return statement.iterate(...values)
   }
 
-  /** Ends SQLite's transaction. Returns why it cannot, which some foreign keys show only then. */
-  commit(): { readonly refusal: Refusal } | undefined {
+  /** Commits the SQLite transaction. Returns the error if that fails, as a deferred foreign key can. */
+  commit(): { readonly rejection: Rejection } | undefined {
     try {
-      // Other connections read the statistics again when the schema has changed. Such a change may take a page, and
-      // programs can see the numbers of pages. So all nodes must decide alike.
+      // A schema change makes other connections reload the statistics. It may allocate a page, and page numbers are
+      // visible to applications, so this condition must be deterministic.
       if (this.#hasChangedPlans && hasStatistics(this.database)) this.database.exec(changeSchema)
       this.control("COMMIT")
       return undefined
     } catch (error) {
-      return { refusal: this.refusalOf(error) }
+      return { rejection: this.rejectionOf(error) }
     }
   }
 
-  /** Runs a statement of a program. Throws an error that only this machine has. */
-  run(request: Request, sender: "log" | "query"): Outcome {
-    const asked = sender === "log" && kindOf(request.sql) === "read" ? "question" : sender
-    return this.#during(new TimeAndSeed(request), asked, () => {
-      const prepared = this.#prepare(request.sql, sender)
+  /** Runs an application statement. Throws on a node-local error. */
+  run(request: Request, source: "log" | "query"): Outcome {
+    const effective = source === "log" && kindOf(request.sql) === "read" ? "transactionRead" : source
+    return this.#during(new TimeAndSeed(request), effective, () => {
+      const prepared = this.#prepare(request.sql, source)
       for (const table of prepared.tables) this.touched.add(table)
       if (prepared.changesPlans) this.#hasChangedPlans = true
       this.#running = prepared
@@ -142,44 +141,44 @@ export class SqliteConnection {
     })
   }
 
-  /** Begins a query whose rows come in pieces: each call of the function returns the next one. */
-  begin(request: Request): () => Piece {
-    const moment = new TimeAndSeed(request)
+  /** Starts a chunked query. Each call of the returned function yields the next chunk. */
+  begin(request: Request): () => Chunk {
+    const timeAndSeed = new TimeAndSeed(request)
     let rows: Iterator<Row> | undefined
     let isLast = false
     return () => {
-      // Other statements may run between two pieces.
-      const outcome = this.#during(moment, "query", () => {
+      // Other statements may run between chunks.
+      const outcome = this.#during(timeAndSeed, "query", () => {
         rows ??= this.#iterate(request)
-        const piece = take(rows)
-        isLast = piece.isLast
-        return piece.outcome
+        const chunk = take(rows)
+        isLast = chunk.isLast
+        return chunk.outcome
       })
-      return { outcome, isLast: isLast || "refusal" in outcome }
+      return { outcome, isLast: isLast || "rejection" in outcome }
     }
   }
 
-  #during(moment: TimeAndSeed, sender: Sender, work: () => Outcome): Outcome {
-    this.#moment = moment
-    const outcome = this.#attempt(sender, work)
-    if (this.#obstacle !== changesNothing) return outcome
-    // When SQLite first uses a table of R*Tree, it compiles statements that write. A query may not do that. So the node
-    // uses each table, and tries again.
+  #during(timeAndSeed: TimeAndSeed, source: Source, work: () => Outcome): Outcome {
+    this.#timeAndSeed = timeAndSeed
+    const outcome = this.#attempt(source, work)
+    if (this.#denial !== readOnlyDenial) return outcome
+    // On first use of an R*Tree table, SQLite compiles write statements, which the authorizer denies for a query.
+    // Initialize every virtual table internally, then retry.
     for (const name of virtualTables(this.database)) {
       this.#attempt("node", () => ({ rows: this.rowsOf(`SELECT 1 FROM ${quote(name)} LIMIT 0`) }))
     }
-    return this.#attempt(sender, work)
+    return this.#attempt(source, work)
   }
 
-  #attempt(sender: Sender, work: () => Outcome): Outcome {
-    this.#sender = sender
-    this.#obstacle = undefined
+  #attempt(source: Source, work: () => Outcome): Outcome {
+    this.#source = source
+    this.#denial = undefined
     try {
       return work()
     } catch (error) {
-      return { refusal: this.refusalOf(error) }
+      return { rejection: this.rejectionOf(error) }
     } finally {
-      this.#sender = "node"
+      this.#source = "node"
       this.#running = undefined
     }
   }
@@ -191,61 +190,61 @@ export class SqliteConnection {
     return statement.iterate(...params)
   }
 
-  /** Describes an error that every node gets. Throws the others. */
-  refusalOf(error: unknown): Refusal {
-    return refusalOf(error, this.database, { obstacle: this.#obstacle, changed: this.#running?.tables ?? new Set() })
+  /** Converts a deterministic error to a `Rejection`. Rethrows node-local errors. */
+  rejectionOf(error: unknown): Rejection {
+    return rejectionOf(error, this.database, { denial: this.#denial, changed: this.#running?.tables ?? new Set() })
   }
 
-  #prepare(sql: string, sender: "log" | "query"): Prepared {
-    const cache = this.#prepared[sender]
-    const known = cache.get(sql)
-    if (known !== undefined) return known
+  #prepare(sql: string, source: "log" | "query"): Prepared {
+    const cache = this.#prepared[source]
+    const cached = cache.get(sql)
+    if (cached !== undefined) return cached
     const kind = kindOf(sql)
     const isSchema = kind === "schema"
-    if (isSchema && keepsTime(sql)) {
+    if (isSchema && dependsOnTime(sql)) {
       throw new Error("an index, a generated column or a CHECK may not depend on the time of a statement")
     }
-    // Some versions of Node compile this to a statement that fails like one of a closed database.
-    if (isSchema && isEmpty(sql)) throw new Error("the text has no statement")
-    const pieces = piecesOf(sql)
-    const isExplained = pieces.next().value === "explain"
+    // Some Node versions compile this to a statement that fails as if the database were closed.
+    if (isSchema && isEmpty(sql)) throw new Error("the SQL string has no statement")
+    const tokens = tokenize(sql)
+    const isExplained = tokens.next().value === "explain"
     if (isExplained) {
-      if (sender === "log" && pieces.next().value !== "query") throw new Error(explainsNode)
-      // SQLite looks whether the schema has changed when it runs a statement, but not when it explains one.
+      if (source === "log" && tokens.next().value !== "query") throw new Error(explainDenial)
+      // SQLite checks for schema changes when it runs a statement, but not when it explains one.
       this.control("SELECT 1 FROM sqlite_schema LIMIT 1")
     }
     this.#tables = new Set()
     this.#writesStatistics = false
     const statement = this.database.prepare(sql)
-    // A copy, because SQLite compiles other statements later.
+    // Copy, because SQLite compiles other statements later.
     const tables = new Set(this.#tables)
-    if (kind === "change") this.#refuseBareIndexes(tables)
+    if (kind === "change") this.#rejectContentOption(tables)
     const hasColumns = statement.columns().length > 0
     const made = { statement, hasColumns, tables, changesPlans: isSchema || this.#writesStatistics }
     if (isSchema || kind === "savepoint" && this.#hasChangedPlans) {
-      // What IF EXISTS does depends on the schema, so SQLite compiles it each time. The schema also has the triggers,
-      // which say what other statements change. To go back to a savepoint may change it, too.
+      // Do not cache: the effect of IF EXISTS depends on the schema. Also clear the cache, because triggers determine
+      // which tables other statements change. Rolling back to a savepoint can change the schema too.
       cache.clear()
       return made
     }
     if (isExplained) return made
-    if (cache.size >= mostPrepared) cache.clear()
+    if (cache.size >= maxPrepared) cache.clear()
     cache.set(sql, made)
     return made
   }
 
   /**
-   * A table of FTS5 with the option `content` does not store the texts of its index, so a program can make that index
-   * wrong. Which statement fails after that depends on what the connection has read before.
+   * An FTS5 table with the `content` option does not store the indexed text, so an application can make the index
+   * inconsistent. Which statement then fails depends on what the connection has read before.
    */
-  #refuseBareIndexes(tables: ReadonlySet<string>): void {
-    for (const { name, sql } of this.#own(definitions).all()) {
-      if (!tables.has(String(name)) || !isBareIndex(String(sql))) continue
-      throw new Error(`${name} could differ between nodes: make this table of FTS5 without the option content`)
+  #rejectContentOption(tables: ReadonlySet<string>): void {
+    for (const { name, sql } of this.#prepareInternal(definitions).all()) {
+      if (!tables.has(String(name)) || !hasContentOption(String(sql))) continue
+      throw new Error(`${name} could diverge between nodes: create this FTS5 table without the content option`)
     }
   }
 
-  #execute({ hasColumns, statement }: Prepared, { bigints, form, params, sql }: Request): Answer {
+  #execute({ hasColumns, statement }: Prepared, { bigints, form, params, sql }: Request): ResultSet {
     statement.setReadBigInts(bigints)
     statement.setReturnArrays(form === "values")
     const kind = kindOf(sql)
@@ -255,31 +254,31 @@ export class SqliteConnection {
     }
     const { changes, lastInsertRowid } = statement.run(...params)
     if (form !== "raw") return { rows: [] }
-    // After a statement that changes no rows, SQLite still tells the number of the one before.
+    // For a statement that changes no rows, SQLite reports the previous statement's count.
     return { rows: [], written: { changes: kind === "change" ? changes : 0, lastInsertRowid } }
   }
 
   /**
-   * Runs a statement that changes rows and returns them. If a number is too large for JavaScript, the program
-   * gets an error, and this takes the change back.
+   * Runs a statement with `RETURNING`. If a returned integer is too large for JavaScript, the statement fails and its
+   * changes are rolled back.
    */
   #returning<A>(run: () => A): A {
     const { database } = this
-    const sender = this.#sender
+    const source = this.#source
     const control = (sql: string) => {
-      this.#sender = "node"
+      this.#source = "node"
       this.control(sql)
-      this.#sender = sender
+      this.#source = source
     }
-    control(`SAVEPOINT ${mark}`)
+    control(`SAVEPOINT ${returningSavepoint}`)
     try {
       const rows = run()
-      if (database.isTransaction) control(`RELEASE ${mark}`)
+      if (database.isTransaction) control(`RELEASE ${returningSavepoint}`)
       return rows
     } catch (error) {
       if (database.isTransaction) {
-        if (!(error instanceof Error && "errcode" in error)) control(`ROLLBACK TO ${mark}`)
-        control(`RELEASE ${mark}`)
+        if (!(error instanceof Error && "errcode" in error)) control(`ROLLBACK TO ${returningSavepoint}`)
+        control(`RELEASE ${returningSavepoint}`)
       }
       throw error
     }

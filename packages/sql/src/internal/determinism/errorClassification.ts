@@ -1,42 +1,42 @@
-/** Separates the errors that all nodes get from those of one machine. After one of those, a node must not go on. */
+/** Classifies SQLite errors as deterministic or node-local. A node must stop applying after a node-local error. */
 import type { DatabaseSync } from "node:sqlite"
 import { hasNoRowIdLeft, largestRowId } from "../database/catalog.ts"
-import type { Refusal } from "../protocol/statement.ts"
+import type { Rejection } from "../protocol/statement.ts"
 
-/** SQLite's codes for "not authorized" and for "not permitted". Effect takes the first one for a wrong password. */
+/** `SQLITE_AUTH` and `SQLITE_PERM`. Effect classifies the former as an authentication failure. */
 const [unauthorized, forbidden] = [23, 3] as const
 
-/** The codes of errors that only this machine has, such as a full disk. */
-const ofMachine = new Set([5, 6, 7, 8, 9, 10, 11, 13, 14, 15, 26])
+/** The codes of node-local errors, such as a full disk. */
+const localCodes = new Set([5, 6, 7, 8, 9, 10, 11, 13, 14, 15, 26])
 
-/** SQLite has one code for a full disk, and for a table with `AUTOINCREMENT` that has no row id left. */
+/** `SQLITE_FULL`, which means either a full disk or an `AUTOINCREMENT` table that is out of row IDs. */
 const full = 13
 
 /**
- * Virtual tables say "corrupt" and "locked" by codes of their own. These come from the program: the index of a search
- * has other words than its table, or a statement changes a table while it reads it.
+ * `SQLITE_CORRUPT_VTAB` and `SQLITE_LOCKED_VTAB`. The application causes these: a full-text index does not match its
+ * table, or a statement modifies a table while reading it.
  */
-const ofModule = new Set([267, 518])
+const virtualTableCodes = new Set([267, 518])
 
-/** What is known of the statement that has failed. */
-export interface Circumstances {
-  /** Why the statement was not permitted. */
-  readonly obstacle: string | undefined
-  /** The tables that it may change. */
+/** Context about the failed statement. */
+export interface StatementContext {
+  /** Why the authorizer denied the statement. */
+  readonly denial: string | undefined
+  /** The tables that the statement may change. */
   readonly changed: ReadonlySet<string>
 }
 
-/** Describes an error that every node gets. Throws the others. */
-export const refusalOf = (error: unknown, database: DatabaseSync, known: Circumstances): Refusal => {
+/** Converts a deterministic error to a `Rejection`. Rethrows node-local errors. */
+export const rejectionOf = (error: unknown, database: DatabaseSync, context: StatementContext): Rejection => {
   if (!(error instanceof Error) || "code" in error && error.code === "ERR_INVALID_STATE") throw error
   const { message } = error
-  // What a function throws has no code, and neither has a value that does not fit.
+  // Errors thrown by SQL functions and out-of-range values have no code.
   if (!("errcode" in error) || typeof error.errcode !== "number") return { errcode: 1, message }
   const { errcode } = error
-  if (errcode === unauthorized) return { errcode: forbidden, message: known.obstacle ?? message }
-  if (errcode === full && hasNoRowIdLeft(database, known.changed)) {
-    return { errcode: 1, message: `a table with AUTOINCREMENT has had the row id ${largestRowId}, and has none left` }
+  if (errcode === unauthorized) return { errcode: forbidden, message: context.denial ?? message }
+  if (errcode === full && hasNoRowIdLeft(database, context.changed)) {
+    return { errcode: 1, message: `an AUTOINCREMENT table has reached the maximum row id, ${largestRowId}` }
   }
-  if (ofMachine.has(errcode & 0xff) && !ofModule.has(errcode)) throw error
+  if (localCodes.has(errcode & 0xff) && !virtualTableCodes.has(errcode)) throw error
   return { errcode, message }
 }

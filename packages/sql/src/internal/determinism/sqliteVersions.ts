@@ -1,42 +1,40 @@
-/** Warns of writes whose outcome may depend on the version of SQLite, while members have several. */
+/** Warns about order-dependent writes while members run different SQLite versions. */
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
-import { kindOf, remembering } from "../parsing/statementKind.ts"
-import { piecesOf } from "../parsing/tokenizer.ts"
+import { kindOf, memoize } from "../parsing/statementKind.ts"
+import { tokenize } from "../parsing/tokenizer.ts"
 import type { Command } from "../protocol/statement.ts"
 import { WarnOnce } from "./warnOnce.ts"
 
 /**
- * Tells whether a write may depend on the order of rows that no `ORDER BY` gives. The same SQLite finds the same order
- * on all nodes. Another version may plan otherwise.
+ * Whether a write may depend on a row order that no `ORDER BY` specifies. That order is deterministic for one SQLite
+ * version, but another version may choose a different query plan.
  */
-const dependsOnOrder = remembering((sql) => {
-  const words = new Set(piecesOf(sql))
+const dependsOnOrder = memoize((sql) => {
+  const words = new Set(tokenize(sql))
   if (!words.has("select") || words.has("order")) return false
-  // New rows get their numbers in the order in which they come.
+  // Row IDs are assigned in insertion order.
   return ["insert", "replace", "create", "limit"].some((word) => words.has(word))
 })
 
-/** The version of this node. Members tell it each other in this attribute. */
+/** This node's SQLite version. Members exchange it as peer metadata under `attribute`. */
 export const version = process.versions.sqlite ?? "unknown"
 export const attribute = "sql"
 
 export const make = ({ peers }: Pick<Raft["Service"], "peers">) => {
-  const named = new WarnOnce()
+  const warned = new WarnOnce()
   const warn = (sql: string) =>
     Effect.flatMap(peers, (peers) => {
       const versions = new Set([version, ...peers.flatMap(({ attributes }) => attributes[attribute] ?? [])])
       if (versions.size < 2) return Effect.void
       const all = [...versions].sort().join(" and ")
       return Effect.logWarning(
-        `members have SQLite ${all}, which may take other rows, or in another order. Add ORDER BY to: ${
-          named.name(sql)
-        }`
+        `members run SQLite ${all}, which may select or order rows differently. Add ORDER BY to: ${warned.record(sql)}`
       )
     })
-  /** Call it with each command that this node sends. */
+  /** Call this for each command that the node proposes. */
   return ({ steps }: Command): Effect.Effect<void> => {
-    const found = steps.find(({ sql }) => kindOf(sql) !== "read" && dependsOnOrder(sql) && named.isNew(sql))
+    const found = steps.find(({ sql }) => kindOf(sql) !== "read" && dependsOnOrder(sql) && warned.isNew(sql))
     return found === undefined ? Effect.void : warn(found.sql)
   }
 }

@@ -1,6 +1,4 @@
-/**
- * The time and the chance of the statement that runs. They come from the statement, so they are the same everywhere.
- */
+/** The clock and random source of a running statement. Both derive from the request, so they are deterministic. */
 import { hash } from "node:crypto"
 import type { Request } from "../protocol/statement.ts"
 
@@ -17,18 +15,18 @@ export class TimeAndSeed {
     this.#seed = seed
   }
 
-  /** As SQLite writes a time: `2026-12-24 08:00:00.000`. */
+  /** The time in SQLite's format: `2026-12-24 08:00:00.000`. */
   get now(): string {
     return new Date(this.#at).toISOString().replace("T", " ").slice(0, -1)
   }
 
-  /** The next bytes that follow from the seed. Nobody can tell them without it. */
+  /** The next pseudorandom bytes. They are unpredictable without the seed. */
   bytes(size: number): Buffer {
-    const pieces = [this.#rest]
+    const chunks = [this.#rest]
     for (let length = this.#rest.length; length < size; length += 32) {
-      pieces.push(hash("sha256", `${this.#seed} ${this.#blocks++}`, "buffer"))
+      chunks.push(hash("sha256", `${this.#seed} ${this.#blocks++}`, "buffer"))
     }
-    const all = pieces.length === 1 ? this.#rest : Buffer.concat(pieces)
+    const all = chunks.length === 1 ? this.#rest : Buffer.concat(chunks)
     this.#rest = all.subarray(size)
     return all.subarray(0, size)
   }

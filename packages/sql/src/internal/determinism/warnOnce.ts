@@ -1,24 +1,24 @@
-/** The texts of statements that a warning has named. Each text is named once. */
+/** Deduplicates warnings, so that each SQL string is reported once. */
 
-const mostTexts = 1000
-const mostLength = 300
+const maxStatements = 1000
+const maxLength = 300
 
-/** Texts that begin alike count as one, so that the memory is bounded. */
-const beginningOf = (sql: string): string => sql.trim().slice(0, mostLength)
+/** Statements are identified by a prefix, to bound memory. */
+const prefixOf = (sql: string): string => sql.trim().slice(0, maxLength)
 
 export class WarnOnce {
-  readonly #beginnings = new Set<string>()
+  readonly #prefixes = new Set<string>()
 
-  /** Whether a warning may name this text. After 1,000 texts there are no more warnings. */
+  /** Whether to warn about this statement. Warnings stop after 1,000 distinct statements. */
   isNew(sql: string): boolean {
-    return this.#beginnings.size < mostTexts && !this.#beginnings.has(beginningOf(sql))
+    return this.#prefixes.size < maxStatements && !this.#prefixes.has(prefixOf(sql))
   }
 
-  /** Notes the text, and returns what the warning shows of it. */
-  name(sql: string): string {
-    const beginning = beginningOf(sql)
-    // A copy, because V8 keeps the whole text for a slice of it.
-    this.#beginnings.add(structuredClone(beginning))
-    return beginning
+  /** Records the statement and returns the prefix to show in the warning. */
+  record(sql: string): string {
+    const prefix = prefixOf(sql)
+    // Copy, because a V8 slice retains the whole string.
+    this.#prefixes.add(structuredClone(prefix))
+    return prefix
   }
 }

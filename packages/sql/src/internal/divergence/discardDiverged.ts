@@ -1,13 +1,13 @@
-/** Gives up a database that is not that of the other members. */
+/** Marks a database that has diverged from the majority, so that it is rebuilt at the next startup. */
 import type { RaftStatus } from "effect-raft/Raft"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 
-/** How often the alarms are looked at, in milliseconds. */
-const pause = 1000
+/** The polling interval for alarms, in milliseconds. */
+const pollInterval = 1000
 
-/** Whether a majority has another state than this node, as an alarm says that is not older than `since`. */
-const isOutvoted = ({ alarms = [], id, members }: RaftStatus, since: number): boolean =>
+/** Whether an alarm raised at or after `since` reports that this node has diverged from the majority. */
+const hasDiverged = ({ alarms = [], id, members }: RaftStatus, since: number): boolean =>
   alarms.some((alarm) => {
     const differing = alarm.kind === "state" && alarm.since >= since ? alarm.about.split(", ") : []
     return differing.includes(id) && 2 * differing.length < members.length
@@ -18,21 +18,21 @@ interface Node {
 }
 
 /**
- * Runs `giveUp` once a majority has another state than this node. An alarm from before this start does not count: what
- * it was about has been given up then.
+ * Runs `markForDiscard` once this node has diverged from the majority. Alarms from before this startup are ignored,
+ * because that database has already been discarded.
  */
 export const watch = Effect.fnUntraced(
-  function*({ status }: Node, giveUp: Effect.Effect<void>) {
+  function*({ status }: Node, markForDiscard: Effect.Effect<void>) {
     const since = yield* Clock.currentTimeMillis
-    const look = Effect.gen(function*() {
-      if (!isOutvoted(yield* status, since)) return false
-      yield* giveUp
+    const check = Effect.gen(function*() {
+      if (!hasDiverged(yield* status, since)) return false
+      yield* markForDiscard
       yield* Effect.logError(
-        "Start this node again: it then makes its database anew, from its log and its last snapshot"
+        "Restart this node to rebuild its database from its latest snapshot and its log"
       )
       return true
     })
-    // An operator may stop the node as soon as the alarm is there.
-    while (!(yield* look)) yield* Effect.onInterrupt(Effect.sleep(pause), () => look)
+    // Check again on interruption, because an operator may stop the node as soon as the alarm is raised.
+    while (!(yield* check)) yield* Effect.onInterrupt(Effect.sleep(pollInterval), () => check)
   }
 )

@@ -1,8 +1,8 @@
 /**
- * Reads a table without row ids from one of its ends.
+ * Scans a `WITHOUT ROWID` table from either end.
  *
- * For a key like `(owner, time DESC)`, `ORDER BY owner, time` makes SQLite sort all rows of the first owner, who may
- * have millions. So this module asks for one owner after the other, and SQLite finds the rows of each in its key.
+ * For a key such as `(owner, time DESC)`, `ORDER BY owner, time` makes SQLite sort all rows of the first owner,
+ * possibly millions. This module queries one owner at a time instead, so that SQLite can use the primary key.
  */
 import { quote } from "../database/catalog.ts"
 import type { SqliteConnection } from "../database/sqliteConnection.ts"
@@ -10,23 +10,23 @@ import type { Value } from "../protocol/statement.ts"
 
 type Rows = Iterable<Readonly<Record<string, Value>>>
 
-/** Whether JavaScript has another text than SQLite. It replaces invalid UTF-8, and Node 24.10 ends a text at a zero. */
+/** Whether a string changed on its way into JavaScript: invalid UTF-8 is replaced, and Node 24.10 truncates at NUL. */
 const isAltered = ({ bytes, value }: Readonly<Record<string, Value>>): boolean =>
   typeof value === "string" && Buffer.from(value).toString("hex").toUpperCase() !== bytes
 
-/** Returns the first `count` rows, sorted by all columns of the key in one direction. */
+/** Returns the first `count` rows, sorted by all key columns in the same direction. */
 export function* firstRows(connection: SqliteConnection, name: string, direction: "ASC" | "DESC", count: number): Rows {
   const key = Array.from(
     connection.iterate(`SELECT name, "desc" FROM pragma_index_xinfo(?) WHERE key ORDER BY seqno`, name),
     (column) => ({ name: quote(String(column["name"])), desc: column["desc"] })
   )
   const columns = key.map((column) => column.name)
-  /** All columns from this one on have the same direction. */
+  /** The first column from which all key columns have the same direction. */
   const uniformFrom = key.findLastIndex(({ desc }) => desc !== key.at(-1)?.desc) + 1
   let left = count
 
-  /** The rows whose keys begin with these values. */
-  function* beginningWith(values: ReadonlyArray<Value>): Rows {
+  /** The rows whose key starts with `values`. */
+  function* withPrefix(values: ReadonlyArray<Value>): Rows {
     const [same, rest] = [columns.slice(0, values.length), columns.slice(values.length)]
     const from = `FROM ${quote(name)} WHERE ${["1", ...same.map((column) => `${column} = ?`)].join(" AND ")}`
     let last: ReadonlyArray<Value> = []
@@ -37,10 +37,10 @@ export function* firstRows(connection: SqliteConnection, name: string, direction
         ORDER BY 1 ${direction} LIMIT 1`
       const [next] = connection.iterate(search, ...values, ...last)
       if (next === undefined) return
-      // No parameter can name such a text, so SQLite must sort the remaining rows.
+      // Such a string cannot be bound as a parameter, so SQLite must sort the remaining rows.
       if (isAltered(next)) break
       last = [next["value"] ?? null]
-      yield* beginningWith([...values, ...last])
+      yield* withPrefix([...values, ...last])
     }
     if (left === 0) return
     const order = rest.map((column) => `${column} ${direction}`).join()
@@ -51,5 +51,5 @@ export function* firstRows(connection: SqliteConnection, name: string, direction
     }
   }
 
-  yield* beginningWith([])
+  yield* withPrefix([])
 }

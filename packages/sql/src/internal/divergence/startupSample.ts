@@ -1,17 +1,17 @@
 /**
- * Lets the members compare their databases after a node has started with an old file. Another program may have changed
- * that file meanwhile. Only commands take samples, so the node sends one that does nothing.
+ * Triggers a divergence check when a node starts with an existing file, which another process may have modified. Only
+ * commands take samples, so the node proposes a no-op command.
  */
 import type { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import { encode } from "../protocol/commandCodec.ts"
 
-/** A command takes no sample in the second of the last one. So the node waits that long before each attempt. */
-const pause = 1000
+/** The delay before each attempt, in milliseconds. At most one sample is taken per second. */
+const delay = 1000
 
 export const request = ({ propose }: Pick<Raft["Service"], "propose">): Effect.Effect<void> =>
   Effect.suspend(() => propose(encode({ base: 0, ignoresForeignKeys: false, steps: [] }))).pipe(
-    Effect.delay(pause),
+    Effect.delay(delay),
     Effect.eventually,
     Effect.asVoid
   )

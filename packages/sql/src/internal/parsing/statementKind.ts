@@ -1,10 +1,10 @@
-/** Tells by the text of a statement what it does. SQLite has the last word: it refuses a read that would write. */
-import { piecesOf } from "./tokenizer.ts"
+/** Classifies a statement by its SQL. The authorizer is the backstop: it rejects a `read` that would write. */
+import { tokenize } from "./tokenizer.ts"
 
 /**
  * - `read`: changes nothing
  * - `change`: changes rows
- * - `savepoint`: marks a place in a transaction, or goes back to it
+ * - `savepoint`: creates, releases or rolls back to a savepoint
  * - `schema`: everything else
  */
 export type StatementKind = "read" | "change" | "savepoint" | "schema"
@@ -22,44 +22,44 @@ const kinds: Readonly<Record<string, StatementKind>> = {
   rollback: "savepoint"
 }
 
-/** The word after the tables that `WITH` defines. Such a table may be called `values`, so the word follows one. */
-const afterWith = (pieces: Iterable<string>): StatementKind => {
+/** Classifies by the keyword after a `WITH` clause. It must follow `)`, because a CTE may be named `values`. */
+const afterWith = (tokens: Iterable<string>): StatementKind => {
   let depth = 0
   let before = ""
-  for (const text of pieces) {
-    if (text === "(") depth++
-    else if (text === ")") depth--
-    const kind = depth === 0 && before === ")" ? kinds[text] : undefined
+  for (const token of tokens) {
+    if (token === "(") depth++
+    else if (token === ")") depth--
+    const kind = depth === 0 && before === ")" ? kinds[token] : undefined
     if (kind === "read" || kind === "change") return kind
-    before = text
+    before = token
   }
   return "read"
 }
 
-/** Settings that are part of the database. A value may stand behind `=` or in parentheses. */
+/** Pragmas that are stored in the database. A value may follow `=` or be in parentheses. */
 const isStored = /^(?:application_id|encoding|user_version)$/
 
 const find = (sql: string): StatementKind => {
-  const pieces = piecesOf(sql)
-  const { value: word = "" } = pieces.next()
-  if (word === "with") return afterWith(pieces)
+  const tokens = tokenize(sql)
+  const { value: word = "" } = tokens.next()
+  if (word === "with") return afterWith(tokens)
   if (word !== "pragma") return kinds[word] ?? "schema"
-  const rest = [...pieces]
-  return rest.includes("=") || rest.includes("(") && rest.some((text) => isStored.test(text)) ? "schema" : "read"
+  const rest = [...tokens]
+  return rest.includes("=") || rest.includes("(") && rest.some((token) => isStored.test(token)) ? "schema" : "read"
 }
 
-/** Remembers what was found out about the newest texts. Long ones are rare, and are looked at each time. */
-export const remembering = <A>(find: (sql: string) => A): (sql: string) => A => {
-  const [mostKnown, longest] = [1000, 10_000]
-  const known = new Map<string, A>()
+/** Memoizes a function of a SQL string. Long strings are rare and are not cached. */
+export const memoize = <A>(find: (sql: string) => A): (sql: string) => A => {
+  const [maxEntries, maxLength] = [1000, 10_000]
+  const cache = new Map<string, A>()
   return (sql) => {
-    const before = known.get(sql)
+    const before = cache.get(sql)
     if (before !== undefined) return before
     const found = find(sql)
-    if (known.size >= mostKnown) known.clear()
-    if (sql.length <= longest) known.set(sql, found)
+    if (cache.size >= maxEntries) cache.clear()
+    if (sql.length <= maxLength) cache.set(sql, found)
     return found
   }
 }
 
-export const kindOf = remembering(find)
+export const kindOf = memoize(find)

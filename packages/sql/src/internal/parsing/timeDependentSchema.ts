@@ -1,37 +1,37 @@
 /**
- * Finds expressions of a schema that depend on the time, although SQLite keeps or checks their values: in an index, a
- * generated column, or a `CHECK`. SQLite refuses them with its own functions for dates. It cannot know this of ours.
+ * Detects time-dependent expressions in indexes, generated columns and `CHECK` constraints. SQLite rejects these for
+ * its built-in date functions, but cannot detect them for the replacements in `sqlFunctions.ts`.
  */
-import { piecesOf } from "./tokenizer.ts"
+import { tokenize } from "./tokenizer.ts"
 
 const isTime = /^(?:date|datetime|time|julianday|unixepoch|strftime|timediff)$/
 
-/** Whether a part of an expression is the time of the statement. A function without a date takes that of now. */
-const isNow = (pieces: ReadonlyArray<string>, at: number): boolean => {
-  const [name = "", open, argument, close] = pieces.slice(at, at + 4)
+/** Whether the token at `at` refers to the current time. A date function without a time value defaults to now. */
+const isNow = (tokens: ReadonlyArray<string>, at: number): boolean => {
+  const [name = "", open, argument, close] = tokens.slice(at, at + 4)
   if (name === "'now'") return true
   return isTime.test(name) && open === "(" && (argument === ")" || name === "strftime" && close === ")")
 }
 
-/** Whether the parenthesis at `at` begins the expression of a generated column or of a `CHECK`. */
-const isKept = (pieces: ReadonlyArray<string>, at: number): boolean =>
-  (pieces[at - 1] === "as" || pieces[at - 1] === "check") && pieces[at + 1] !== "select"
+/** Whether the parenthesis at `at` opens the expression of a generated column or a `CHECK`. */
+const opensExpression = (tokens: ReadonlyArray<string>, at: number): boolean =>
+  (tokens[at - 1] === "as" || tokens[at - 1] === "check") && tokens[at + 1] !== "select"
 
-const tableKeepsTime = (pieces: ReadonlyArray<string>): boolean => {
-  /** How many parentheses of such an expression are open. */
+const tableDependsOnTime = (tokens: ReadonlyArray<string>): boolean => {
+  /** The parenthesis depth within such an expression. */
   let depth = 0
-  return pieces.some((piece, at) => {
-    if (piece === "(" && (depth > 0 || isKept(pieces, at))) depth++
-    if (piece === ")" && depth > 0) depth--
-    return depth > 0 && isNow(pieces, at)
+  return tokens.some((token, at) => {
+    if (token === "(" && (depth > 0 || opensExpression(tokens, at))) depth++
+    if (token === ")" && depth > 0) depth--
+    return depth > 0 && isNow(tokens, at)
   })
 }
 
-/** Tells whether the statement would keep a value that depends on the time. */
-export const keepsTime = (sql: string): boolean => {
-  const pieces = [...piecesOf(sql)]
-  const [verb, second, third] = pieces
+/** Whether the statement defines a time-dependent index, generated column or `CHECK`. */
+export const dependsOnTime = (sql: string): boolean => {
+  const tokens = [...tokenize(sql)]
+  const [verb, second, third] = tokens
   if (verb !== "create" && verb !== "alter") return false
-  if ([second, third].includes("index")) return pieces.some((_, at) => isNow(pieces, at))
-  return second === "table" && tableKeepsTime(pieces)
+  if ([second, third].includes("index")) return tokens.some((_, at) => isNow(tokens, at))
+  return second === "table" && tableDependsOnTime(tokens)
 }

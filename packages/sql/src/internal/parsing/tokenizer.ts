@@ -1,30 +1,33 @@
-/** A comment, a text, a quoted name, a word, or any other character. A doubled quote gives two texts side by side. */
-const piece = /--[^\n]*|\/\*[^]*?(?:\*\/|$)|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|\w+|\S/gu
+/** A minimal SQL tokenizer, sufficient to classify statements. */
 
-const isComment = (text: string): boolean => text.startsWith("--") || text.startsWith("/*")
+/** Matches a comment, a string, a quoted name, a word or any other character. An escaped quote yields two strings. */
+const tokenPattern = /--[^\n]*|\/\*[^]*?(?:\*\/|$)|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|\w+|\S/gu
 
-/** The parts of a statement in small letters, without comments and white space. */
-export function* piecesOf(sql: string): Generator<string, void> {
-  for (const [text] of sql.matchAll(piece)) if (!isComment(text)) yield text.toLowerCase()
+const isComment = (token: string): boolean => token.startsWith("--") || token.startsWith("/*")
+
+/** Yields the lowercased tokens of a statement, without comments and whitespace. */
+export function* tokenize(sql: string): Generator<string, void> {
+  for (const [token] of sql.matchAll(tokenPattern)) if (!isComment(token)) yield token.toLowerCase()
 }
 
-/** Whether SQLite finds no statement in the text. It reads no further than to a zero. */
+/** Whether the SQL contains no statement. SQLite stops reading at the first NUL. */
 export const isEmpty = (sql: string): boolean => {
-  for (const text of piecesOf(sql.split("\0", 1)[0] ?? "")) if (text !== ";") return false
+  for (const token of tokenize(sql.split("\0", 1)[0] ?? "")) if (token !== ";") return false
   return true
 }
 
-const beginsTrigger = /^(?:explain (?:query plan )?)?create (?:temp |temporary )?trigger /
+const triggerPrefix = /^(?:explain (?:query plan )?)?create (?:temp |temporary )?trigger /
 
-/** Whether another statement follows the first one. A trigger has statements of its own, and ends with `; END`. */
+/** Whether a second statement follows the first. A trigger contains statements and ends with `; END`. */
 export const hasSecondStatement = (sql: string): boolean => {
   const first: Array<string> = []
-  let isOver = false
-  for (const text of piecesOf(sql)) {
-    if (isOver && text !== ";") return true
-    if (isOver || text === ";" && first.length === 0) continue
-    isOver = text === ";" && (!beginsTrigger.test(first.slice(0, 7).join(" ")) || first.slice(-2).join(" ") === "; end")
-    first.push(text)
+  let hasEnded = false
+  for (const token of tokenize(sql)) {
+    if (hasEnded && token !== ";") return true
+    if (hasEnded || token === ";" && first.length === 0) continue
+    hasEnded = token === ";" &&
+      (!triggerPrefix.test(first.slice(0, 7).join(" ")) || first.slice(-2).join(" ") === "; end")
+    first.push(token)
   }
   return false
 }

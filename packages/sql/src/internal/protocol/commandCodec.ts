@@ -1,9 +1,9 @@
 /**
- * The format of a command in the log, version 1:
+ * The log encoding of a command, version 1:
  *
- *   0xDB · version · flags · base · number of statements · for each: flags · text · parameters · time · seed · digest
+ *     0xDB · version · flags · base · statement count · per statement: flags · SQL · parameters · time · seed · digest
  *
- * No text begins with the first two bytes.
+ * The first two bytes are never the start of valid UTF-8.
  */
 import type { Command, Form, Step, Value } from "./statement.ts"
 import { Reader, type Writer, written } from "./valueCodec.ts"
@@ -13,10 +13,10 @@ const version = 1
 
 const forms: ReadonlyArray<Form> = ["rows", "values", "raw"]
 
-/** Bits in the flags of a statement. The two lowest ones are its form. */
+/** Statement flags. The two lowest bits hold the form. */
 const [hasBigints, hasDigest] = [4, 8] as const
 
-/** A bit in the flags of a command. */
+/** Command flag. */
 const ignoresKeys = 1
 
 export const encode = ({ base, ignoresForeignKeys, steps }: Command): Uint8Array<ArrayBuffer> =>
@@ -29,24 +29,24 @@ export const encode = ({ base, ignoresForeignKeys, steps }: Command): Uint8Array
     for (const step of steps) writeStep(writer, step)
   }).slice()
 
-export const writeStep = (writer: Writer, { at, bigints, form, params, saw, seed, sql }: Step): void => {
-  writer.byte(forms.indexOf(form) + (bigints ? hasBigints : 0) + (saw === undefined ? 0 : hasDigest))
+export const writeStep = (writer: Writer, { at, bigints, form, params, resultDigest, seed, sql }: Step): void => {
+  writer.byte(forms.indexOf(form) + (bigints ? hasBigints : 0) + (resultDigest === undefined ? 0 : hasDigest))
   writer.text(sql)
   writer.natural(params.length)
   for (const param of params) writer.value(param)
   writer.natural(Math.max(0, Math.floor(at)))
   writer.text(seed)
-  if (saw !== undefined) writer.text(saw)
+  if (resultDigest !== undefined) writer.text(resultDigest)
 }
 
-/** Whether the first bytes are those of a command that this release knows. */
-export const isKnown = (bytes: Uint8Array): boolean =>
+/** Whether the header is that of a command that this version supports. */
+export const isSupported = (bytes: Uint8Array): boolean =>
   bytes[0] === magic && bytes[1] === version && (bytes[2] ?? 255) <= ignoresKeys
 
-/** Returns undefined for the format of a later release. Throws a `RangeError` if the bytes are no command. */
+/** Returns undefined for a newer format. Throws a `RangeError` if the bytes are not a command. */
 export const decode = (bytes: Uint8Array): Command | undefined => {
   const reader = new Reader(bytes)
-  if (reader.byte() !== magic) throw new RangeError("these bytes are no command of @effect-raft/sql")
+  if (reader.byte() !== magic) throw new RangeError("the bytes are not an @effect-raft/sql command")
   if (reader.byte() !== version) return undefined
   const flags = reader.byte()
   if (flags > ignoresKeys) return undefined
@@ -62,6 +62,6 @@ export const readStep = (reader: Reader): Step => {
   const sql = reader.text()
   const params = reader.list(readValue)
   const [at, seed] = [reader.natural(), reader.text()]
-  const saw = (flags & hasDigest) === 0 ? undefined : reader.text()
-  return { form: forms[flags & 3] ?? "rows", bigints: (flags & hasBigints) !== 0, sql, params, at, seed, saw }
+  const resultDigest = (flags & hasDigest) === 0 ? undefined : reader.text()
+  return { form: forms[flags & 3] ?? "rows", bigints: (flags & hasBigints) !== 0, sql, params, at, seed, resultDigest }
 }

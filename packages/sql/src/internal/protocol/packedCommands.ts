@@ -1,6 +1,6 @@
-/** Commands in one piece of memory. A message to another thread copies that more quickly than many pieces. */
+/** Commands packed into one buffer, which is faster to copy to a worker thread than many small buffers. */
 export interface PackedCommands {
-  /** Where each command ends in `bytes`. */
+  /** The end offset of each command in `bytes`. */
   readonly ends: ReadonlyArray<number>
   readonly bytes: Uint8Array
 }
@@ -9,10 +9,10 @@ export const pack = (commands: ReadonlyArray<Uint8Array>): PackedCommands => {
   let size = 0
   const ends = commands.map(({ length }) => size += length)
   const bytes = new Uint8Array(size)
-  commands.forEach((command, place) => bytes.set(command, ends[place - 1] ?? 0))
+  commands.forEach((command, offset) => bytes.set(command, ends[offset - 1] ?? 0))
   return { ends, bytes }
 }
 
-/** Returns views of the commands. */
+/** Returns the commands as subarrays, without copying. */
 export const unpack = ({ bytes, ends }: PackedCommands): ReadonlyArray<Uint8Array> =>
-  ends.map((end, place) => bytes.subarray(ends[place - 1] ?? 0, end))
+  ends.map((end, offset) => bytes.subarray(ends[offset - 1] ?? 0, end))

@@ -1,72 +1,70 @@
 /**
- * What a program sends of a statement, and what it gets back.
+ * The types of statements, commands and their results.
  *
- * A transaction is the list of its statements so far, each with a digest of what the program saw. Nothing on a node
- * belongs to it, so any node can take it up by running the statements again.
+ * An optimistic transaction is the list of its statements so far, each with a digest of its result. It needs no state
+ * on a node, so any node can resume it by replaying the statements.
  */
 
 export type Value = null | number | bigint | string | Uint8Array
 
-/** How a program wants the answer: rows as records, rows as arrays, or what SQLite says of a write. */
+/** The result format: rows as records, rows as arrays, or SQLite's write metadata. */
 export type Form = "rows" | "values" | "raw"
 
 export interface Request {
   readonly sql: string
   readonly params: ReadonlyArray<Value>
   readonly form: Form
-  /** Whether whole numbers come as `bigint`. */
+  /** Whether integers are returned as `bigint`. */
   readonly bigints: boolean
-  /** The time at which the program sent the statement, in milliseconds. It is `now` in SQL. */
+  /** When the client sent the statement, in milliseconds. SQL sees this as `now`. */
   readonly at: number
-  /** No other statement has the same text. What is random in SQL follows from it. */
+  /** A unique string that seeds the statement's random functions. */
   readonly seed: string
 }
 
-/** A statement of a transaction, or one that nobody has tried. */
+/** A statement in a command. */
 export interface Step extends Request {
-  /** A digest of what the program saw. Absent if the statement runs only at its place in the log. */
-  readonly saw?: string | undefined
+  /** The digest of the result that the client saw. Absent if the statement runs only when the command is applied. */
+  readonly resultDigest?: string | undefined
 }
 
-/** A statement that fails on every node alike. */
-export interface Refusal {
-  /** The code of SQLite. */
+/** A deterministic statement error: every node gets the same one. */
+export interface Rejection {
+  /** The SQLite result code. */
   readonly errcode: number
   readonly message: string
 }
 
-/** A row, in the form that the program wants. */
+/** A row in the requested `Form`. */
 export type Row = Readonly<Record<string, Value>> | ReadonlyArray<Value>
 
-/** What SQLite says of a write. */
+/** SQLite's metadata for a write. */
 export interface Written {
   readonly changes: number | bigint
   readonly lastInsertRowid: number | bigint
 }
 
-export interface Answer {
+export interface ResultSet {
   readonly rows: ReadonlyArray<Row>
-  /** Only for a program that wants to know. */
+  /** Present only for the `raw` form. */
   readonly written?: Written
 }
 
-export type Outcome = Answer | { readonly refusal: Refusal }
+export type Outcome = ResultSet | { readonly rejection: Rejection }
 
-/**
- * A transaction that has come to its end, a batch of statements, or a single one. It happens as a whole or not at all.
- */
+/** An atomic log command: a transaction, a batch of statements, or a single statement. */
 export interface Command {
   readonly steps: ReadonlyArray<Step>
-  /** What the program saw was right after the entry with this index. */
+  /** The applied index at which the client's results were valid. */
   readonly base: number
-  /** SQLite does not look after foreign keys meanwhile. */
+  /** Whether foreign key enforcement is off for this command. */
   readonly ignoresForeignKeys: boolean
 }
 
-/** What has become of a command. */
+/** The outcome of a command. */
 export type Reply =
-  /** Those of the statements whose answer the program has not seen yet. */
-  | { readonly answers: ReadonlyArray<Answer> }
-  | { readonly refusal: Refusal }
-  /** Nothing has happened: the program would have seen something else of this statement. */
-  | { readonly lost: string }
+  /** The results of the statements that were not executed optimistically. */
+  | { readonly resultSets: ReadonlyArray<ResultSet> }
+  | { readonly rejection: Rejection }
+  /** The command did not happen, because this statement's result has changed. */
+  | { readonly conflict: string }

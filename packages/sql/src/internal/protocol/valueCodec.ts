@@ -1,4 +1,4 @@
-/** Writes and reads values as bytes. Equal values give equal bytes on every node. */
+/** A deterministic binary encoding of SQL values. */
 import * as Text from "effect-raft/shared/Text"
 import { Buffer } from "node:buffer"
 import type { Value } from "./statement.ts"
@@ -15,7 +15,7 @@ export class Writer {
     this.#bytes[this.#at++] = value
   }
 
-  /** Writes a whole number from 0 to 2^53, in as few bytes as it needs. */
+  /** Writes an integer from 0 to 2^53 as a varint. */
   natural(value: number): void {
     this.#reserve(8)
     let rest = value
@@ -27,7 +27,7 @@ export class Writer {
   }
 
   text(value: string): void {
-    // The length stands before the text, and is known after it. Most texts are short.
+    // The length prefix is known only after encoding. Assume that it takes one byte, as most strings are short.
     const start = this.#at
     this.#reserve(8 + 3 * value.length)
     const written = Text.write(value, this.#bytes, start + 1) ?? 0
@@ -61,7 +61,7 @@ export class Writer {
     this.#at += value.length
   }
 
-  /** Returns what was written, and begins anew. Later calls overwrite these bytes. */
+  /** Returns the written bytes and resets the writer. Later writes overwrite them. */
   take(): Uint8Array<ArrayBuffer> {
     const bytes = this.#bytes.subarray(0, this.#at)
     this.#at = 0
@@ -88,25 +88,25 @@ export class Writer {
   }
 }
 
-/** A writer with more memory than this is not kept for the next time. */
-const mostKept = 64 * 1024
+/** A writer with a larger buffer is not reused. */
+const maxReusedBytes = 64 * 1024
 
 let spare: Writer | undefined
 
 /**
- * Returns what `write` writes. The next call overwrites these bytes: to make memory for a statement would take longer
- * than to write it.
+ * Returns the bytes that `write` produces. The next call overwrites them, because allocating a buffer would take longer
+ * than encoding a statement.
  */
 export const written = (write: (writer: Writer) => void): Uint8Array<ArrayBuffer> => {
   const writer = spare ?? new Writer()
   spare = undefined
   write(writer)
   const bytes = writer.take()
-  if (bytes.buffer.byteLength <= mostKept) spare = writer
+  if (bytes.buffer.byteLength <= maxReusedBytes) spare = writer
   return bytes
 }
 
-/** Reads what a `Writer` has written. Throws a `RangeError` where the bytes end too early. */
+/** Decodes the output of a `Writer`. Throws a `RangeError` on truncated input. */
 export class Reader {
   readonly #bytes: Buffer
   #at = 0
@@ -120,12 +120,12 @@ export class Reader {
   }
 
   natural(): number {
-    let [value, place] = [0, 1]
+    let [value, scale] = [0, 1]
     for (;;) {
       const next = this.byte()
-      value += next % 128 * place
+      value += next % 128 * scale
       if (next < 128) return value
-      place *= 128
+      scale *= 128
     }
   }
 
@@ -133,7 +133,7 @@ export class Reader {
     return this.#bytes.toString("utf8", this.#move(this.natural()), this.#at)
   }
 
-  /** Reads a number, and so many items. Each has a byte at least. */
+  /** Reads a count followed by that many items. Each item takes at least one byte. */
   list<A>(read: (reader: Reader) => A): Array<A> {
     const length = this.natural()
     this.#need(length)
@@ -158,10 +158,10 @@ export class Reader {
       case isBytes:
         return new Uint8Array(this.#bytes.subarray(this.#move(this.natural()), this.#at))
     }
-    throw new RangeError(`there is no value of kind ${kind}`)
+    throw new RangeError(`unknown value kind ${kind}`)
   }
 
-  /** Passes so many bytes, and returns where they begin. */
+  /** Advances by `length` bytes and returns the previous offset. */
   #move(length: number): number {
     this.#need(length)
     this.#at += length
@@ -169,6 +169,6 @@ export class Reader {
   }
 
   #need(length: number): void {
-    if (!(this.#at + length <= this.#bytes.length)) throw new RangeError("the bytes end too early")
+    if (!(this.#at + length <= this.#bytes.length)) throw new RangeError("unexpected end of input")
   }
 }

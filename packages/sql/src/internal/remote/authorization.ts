@@ -1,37 +1,38 @@
-/** What programs outside of the cluster may do with the database. */
+/** Authorization of the statements of remote clients. */
 import { kindOf, type StatementKind } from "../parsing/statementKind.ts"
-import type { Refusal, Step } from "../protocol/statement.ts"
-import type { Question } from "./messages.ts"
+import type { Rejection, Step } from "../protocol/statement.ts"
+import type { RequestHead } from "./messages.ts"
 
-/** A statement that a program wants to run. */
+/** A statement that a remote client requests to run, as passed to an `Allowed` predicate. */
 export interface Use {
   /** `read` changes nothing, `change` changes rows, and `schema` is everything else. */
   readonly kind: Exclude<StatementKind, "savepoint">
+  /** The SQL of the statement, without its parameter values. */
   readonly sql: string
 }
 
-/** The kinds of statements that programs may run, or a function that is asked for each statement. */
+/** An authorization policy: the permitted statement kinds, or a predicate that is called for each statement. */
 export type Allowed = ReadonlyArray<Use["kind"]> | ((use: Use) => boolean)
 
-/** SQLite's code for what is not permitted. */
+/** `SQLITE_PERM`. */
 const forbidden = 3
 
-/** What `Sql.withoutForeignKeys` does. */
+/** The statement that represents `Sql.withoutForeignKeys` in the policy check. */
 const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
 
-/** Returns why the statements may not run; undefined if they may. */
-export const refusalOf = (
+/** Returns the rejection for the first forbidden statement, or undefined if all are allowed. */
+export const rejectionOf = (
   allowed: Allowed,
-  question: Question,
+  head: RequestHead,
   steps: ReadonlyArray<Pick<Step, "sql">>
-): Refusal | undefined => {
-  const ignoresKeys = "ignoresForeignKeys" in question && question.ignoresForeignKeys
+): Rejection | undefined => {
+  const ignoresKeys = "ignoresForeignKeys" in head && head.ignoresForeignKeys
   const isAllowed = ({ sql }: Pick<Step, "sql">): boolean => {
     const kind = kindOf(sql)
     if (kind === "savepoint") return true
-    // A function without types may return a promise, which allows nothing.
+    // An untyped predicate may return a promise, which must not count as true.
     return typeof allowed === "function" ? allowed({ kind, sql }) === true : allowed.includes(kind)
   }
-  const refused = [...ignoresKeys ? [withoutKeys] : [], ...steps].find((step) => !isAllowed(step))
-  return refused && { errcode: forbidden, message: `the route does not allow: ${refused.sql.trim().slice(0, 300)}` }
+  const rejected = [...ignoresKeys ? [withoutKeys] : [], ...steps].find((step) => !isAllowed(step))
+  return rejected && { errcode: forbidden, message: `the route does not allow: ${rejected.sql.trim().slice(0, 300)}` }
 }

@@ -1,4 +1,4 @@
-/** Finds a member that answers, by the URLs of their routes. */
+/** Sends a remote client's requests over HTTP, with retries and failover between members. */
 import { NotLeader, Unknown, Unreachable } from "effect-raft/RaftError"
 import type { HttpClientOptions } from "effect-raft/Replicated"
 import * as HttpFailure from "effect-raft/shared/HttpFailure"
@@ -6,39 +6,37 @@ import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import { tooLarge } from "../client/errors.ts"
-import type { Answer, Step } from "../protocol/statement.ts"
-import { answers, mostAsked, type Question, questions, type Told } from "./messages.ts"
+import type { ResultSet, Step } from "../protocol/statement.ts"
+import { maxRequestBytes, requestCodec, type RequestHead, responseCodec, type ResponseHead } from "./messages.ts"
 
-/** What a member has said. `member` is its URL. */
-export interface Heard {
-  readonly head: Told
-  readonly items: ReadonlyArray<Answer>
+/** A member's response. `member` is its URL. */
+export interface MemberResponse {
+  readonly head: ResponseHead
+  readonly items: ReadonlyArray<ResultSet>
   readonly member: string
 }
 
 export interface Failover {
-  /** Asks `member`, or any one that answers. What may happen twice is sent again until the time is over. */
-  readonly ask: (question: Question, steps: ReadonlyArray<Step>, member?: string) => Effect.Effect<Heard>
+  /** Sends a request to `member`, or to any member. Requests that are safe to repeat are retried until the timeout. */
+  readonly send: (head: RequestHead, steps: ReadonlyArray<Step>, member?: string) => Effect.Effect<MemberResponse>
 }
 
-/** There was no answer. */
-interface Silence extends HttpFailure.HttpFailure {
+/** A request that got no valid response. */
+interface SendFailure extends HttpFailure.HttpFailure {
   readonly isDenied?: boolean
 }
 
-/**
- * The first pause, and the longest one, in milliseconds. With less time than the first one there is no other attempt.
- */
-const pauses = { first: 20, longest: 500 }
+/** The initial and maximum backoff, in milliseconds. No retry starts with less than the initial backoff remaining. */
+const backoff = { first: 20, max: 500 }
 
 const defaultTimeout = 5000
 
 type Headers = Readonly<Record<string, string>>
 
-const post = (url: string, headers: Headers, body: Uint8Array<ArrayBuffer>): Effect.Effect<Uint8Array | Silence> =>
+const post = (url: string, headers: Headers, body: Uint8Array<ArrayBuffer>): Effect.Effect<Uint8Array | SendFailure> =>
   Effect.match(
     Effect.tryPromise({
-      try: async (signal): Promise<Uint8Array | Silence> => {
+      try: async (signal): Promise<Uint8Array | SendFailure> => {
         const all = { ...headers, "content-type": "application/octet-stream" }
         const response = await fetch(url, { method: "POST", headers: all, body, signal })
         if (response.ok) return new Uint8Array(await response.arrayBuffer())
@@ -48,21 +46,21 @@ const post = (url: string, headers: Headers, body: Uint8Array<ArrayBuffer>): Eff
       },
       catch: HttpFailure.ofError
     }),
-    { onSuccess: (bytes) => bytes, onFailure: (silence): Silence => silence }
+    { onSuccess: (bytes) => bytes, onFailure: (failure): SendFailure => failure }
   )
 
-const silent: Silence = { reason: "Silent", detail: "it did not answer in time", isCertain: false }
+const timedOut: SendFailure = { reason: "Silent", detail: "it did not respond in time", isCertain: false }
 
-const read = (member: string, bytes: Uint8Array): Heard | Silence => {
+const read = (member: string, bytes: Uint8Array): MemberResponse | SendFailure => {
   try {
-    return { ...answers.decode(bytes), member }
+    return { ...responseCodec.decode(bytes), member }
   } catch {
-    return { reason: "Version", detail: "what answers there is no member", isCertain: false }
+    return { reason: "Version", detail: "the response is not from a compatible member", isCertain: false }
   }
 }
 
-/** The error of a program that no member has answered. */
-const failed = (member: string, { detail, isCertain, reason }: Silence, isCommand: boolean): Heard => {
+/** Builds the error response for a request that got no valid response. */
+const failed = (member: string, { detail, isCertain, reason }: SendFailure, isCommand: boolean): MemberResponse => {
   const unreachable = new Unreachable({ node: member, reason, detail })
   const error = isCommand && !isCertain
     ? new Unknown({ position: undefined, unreachable })
@@ -70,56 +68,56 @@ const failed = (member: string, { detail, isCertain, reason }: Silence, isComman
   return { head: { _tag: "Failed", error }, items: [], member }
 }
 
-/** How long a member wants to be left alone, if it has done nothing. Undefined if it has answered. */
-const pauseAfter = ({ head }: Heard, isCommand: boolean): number | undefined => {
+/** The minimum delay before a retry, or undefined if the response is final. */
+const retryDelay = ({ head }: MemberResponse, isCommand: boolean): number | undefined => {
   if (head._tag !== "Failed") return undefined
   if (head.error._tag === "Busy") return head.error.retryAfter
   return head.error._tag === "NotLeader" || !isCommand ? 0 : undefined
 }
 
 export const make = ({ headers = {}, requestTimeout = defaultTimeout, urls }: HttpClientOptions): Failover => {
-  let place = 0
-  const send = (member: string, body: Uint8Array<ArrayBuffer>, patience: number) => {
+  let current = 0
+  const attempt = (member: string, body: Uint8Array<ArrayBuffer>, timeout: number) => {
     const once = Effect.isEffect(headers)
       ? Effect.flatMap(headers, (own) => post(member, own, body))
       : post(member, headers, body)
-    // The headers may have to be renewed.
+    // After a denial, evaluate the headers again: the credentials may have expired.
     const twice = Effect.flatMap(
       once,
-      (answer) =>
-        Effect.isEffect(headers) && "isDenied" in answer && answer.isDenied === true ? once : Effect.succeed(answer)
+      (result) =>
+        Effect.isEffect(headers) && "isDenied" in result && result.isDenied === true ? once : Effect.succeed(result)
     )
-    return Effect.timeoutOrElse(twice, { duration: patience, orElse: () => Effect.succeed(silent) })
+    return Effect.timeoutOrElse(twice, { duration: timeout, orElse: () => Effect.succeed(timedOut) })
   }
 
-  const ask = Effect.fnUntraced(function*(question: Question, steps: ReadonlyArray<Step>, only?: string) {
-    const body = questions.encode(question, steps)
-    if (body.length > mostAsked) {
-      const { refusal } = tooLarge(`a request to a member has at most ${mostAsked} bytes`)
-      return { head: { _tag: "Done" as const, refusal }, items: [], member: only ?? "" }
+  const send = Effect.fnUntraced(function*(head: RequestHead, steps: ReadonlyArray<Step>, only?: string) {
+    const body = requestCodec.encode(head, steps)
+    if (body.length > maxRequestBytes) {
+      const { rejection } = tooLarge(`the request exceeds the maximum of ${maxRequestBytes} bytes`)
+      return { head: { _tag: "Done" as const, refusal: rejection }, items: [], member: only ?? "" }
     }
-    const isCommand = question._tag === "Commit"
+    const isCommand = head._tag === "Commit"
     const end = (yield* Monotonic.now) + requestTimeout
     let denials = 0
     for (let failures = 0;; failures++) {
-      const at = place
+      const at = current
       const member = only ?? urls[at % urls.length] ?? "the cluster"
       const left = end - (yield* Monotonic.now)
-      // Another member may answer if this one is silent.
-      const patience = isCommand || only !== undefined || urls.length === 1 ? left : left / 2
-      const bytes = yield* send(member, body, patience)
-      const answer = bytes instanceof Uint8Array ? read(member, bytes) : bytes
-      const heard = "head" in answer ? answer : failed(member, answer, isCommand)
-      const pause = pauseAfter(heard, isCommand)
-      if (pause === undefined) return heard
-      // Another fiber may have gone on already.
-      if (only === undefined && place === at) place++
-      if ("isDenied" in answer && answer.isDenied === true) denials++
-      const rest = Math.min(pauses.longest, pauses.first * 2 ** Math.floor(failures / urls.length))
-      const wait = Math.max(pause, rest * (0.5 + (yield* Random.next)))
-      if (denials >= urls.length || (yield* Monotonic.now) + wait + pauses.first > end) return heard
+      // Leave time to fail over if this member does not respond.
+      const timeout = isCommand || only !== undefined || urls.length === 1 ? left : left / 2
+      const bytes = yield* attempt(member, body, timeout)
+      const result = bytes instanceof Uint8Array ? read(member, bytes) : bytes
+      const response = "head" in result ? result : failed(member, result, isCommand)
+      const minDelay = retryDelay(response, isCommand)
+      if (minDelay === undefined) return response
+      // Another fiber may have failed over already.
+      if (only === undefined && current === at) current++
+      if ("isDenied" in result && result.isDenied === true) denials++
+      const delay = Math.min(backoff.max, backoff.first * 2 ** Math.floor(failures / urls.length))
+      const wait = Math.max(minDelay, delay * (0.5 + (yield* Random.next)))
+      if (denials >= urls.length || (yield* Monotonic.now) + wait + backoff.first > end) return response
       yield* Effect.sleep(wait)
     }
   })
-  return { ask }
+  return { send }
 }

@@ -1,13 +1,13 @@
 /**
- * What programs outside of the cluster ask a member, and what it answers.
+ * The wire format between remote clients and members.
  *
- * Both have the same form: `0xDC`, the version, a head as JSON, the number of items, and the items. Those of a question
- * are statements, as in the log, and those of an answer are the answers of SQLite.
+ * Requests and responses share one layout: `0xDC`, the version, a JSON head, the item count, and the items. Request
+ * items are statements, encoded as in the log. Response items are result sets.
  */
 import * as RaftError from "effect-raft/RaftError"
 import * as Schema from "effect/Schema"
 import { readStep, writeStep } from "../protocol/commandCodec.ts"
-import type { Answer, Row, Step, Value } from "../protocol/statement.ts"
+import type { ResultSet, Row, Step, Value } from "../protocol/statement.ts"
 import { Reader, type Writer, written } from "../protocol/valueCodec.ts"
 
 const { Boolean: Flag, Finite, Int, Literals, String: Text, Struct, TaggedStruct, Union, optional } = Schema
@@ -18,50 +18,53 @@ const Options = Struct({
 })
 
 /**
- * A transaction. The member may know what was said in it: `known` is what it has called that. Otherwise all of it is in
- * the question.
+ * The fields of a transaction request. `known` is the token under which the member has cached the earlier statements.
+ * Without it, the request contains all statements.
  */
-const Conversation = { known: optional(Text), base: Int, ignoresForeignKeys: Flag }
+const TransactionFields = { known: optional(Text), base: Int, ignoresForeignKeys: Flag }
 
-const Question = Union([
+const RequestHead = Union([
   TaggedStruct("CatchUp", { options: Options }),
   TaggedStruct("Read", { options: Options }),
-  TaggedStruct("Next", Conversation),
-  TaggedStruct("Check", { ...Conversation, options: Options }),
-  TaggedStruct("Commit", Conversation),
-  /** Keeps the database as it is, under a name. The others use it. */
+  /** Executes a statement in a transaction. */
+  TaggedStruct("Next", TransactionFields),
+  TaggedStruct("Check", { ...TransactionFields, options: Options }),
+  TaggedStruct("Commit", TransactionFields),
+  /** Opens a named view, for the three requests below. */
   TaggedStruct("Keep", { view: Text, options: Options }),
   TaggedStruct("ReadKept", { view: Text }),
-  /** Earlier releases do not number the pieces. They get the one behind the newest. */
+  /** Older versions omit `number` and get the next chunk. */
   TaggedStruct("NextPiece", { view: Text, number: optional(Int) }),
   TaggedStruct("Release", { view: Text })
 ])
-export type Question = typeof Question.Type
+export type RequestHead = typeof RequestHead.Type
 
-const Told = Union([
+const ResponseHead = Union([
   TaggedStruct("Failed", { error: Union(RaftError.all) }),
+  /** A serialization conflict. `question` is the statement whose result changed. */
   TaggedStruct("Lost", { question: Text }),
-  /** The member does not know the transaction, or not any more. It needs all that was said. */
+  /** The transaction is not in the member's cache. The client must resend all statements. */
   TaggedStruct("NeedsAll", {}),
   TaggedStruct("Done", {
+    /** The `Rejection`, if the statement failed. */
     refusal: optional(Struct({ errcode: Int, message: Text })),
-    /** After a statement of a transaction. */
+    /** Set after a statement in a transaction. `saw` is the result digest, and `isOver` means that it rolled back. */
     next: optional(Struct({ known: Text, saw: Text, base: Int, isOver: Flag })),
     isLast: optional(Flag)
   })
 ])
-export type Told = typeof Told.Type
+export type ResponseHead = typeof ResponseHead.Type
 
 const [magic, version] = [0xdc, 1] as const
 
-/** A question has at most so many bytes. Nodes accept larger commands only if `maxCommandBytes` says so. */
-export const mostAsked: number = 16 * 1024 * 1024
+/** The maximum request size. Nodes accept larger commands only if `maxCommandBytes` is raised. */
+export const maxRequestBytes: number = 16 * 1024 * 1024
 
-/** An answer that is larger is refused, unless it tells what has become of a command. */
-export const mostAnswered: number = 64 * 1024 * 1024
+/** The maximum response size. The outcome of a command is exempt. */
+export const maxResponseBytes: number = 64 * 1024 * 1024
 
-/** Makes the functions that write and read messages with such heads and items. */
-const form = <Head, Item>(
+/** Builds the codec for messages with the given head schema and item encoding. */
+const makeCodec = <Head, Item>(
   schema: Schema.Codec<Head, unknown>,
   writeItem: (writer: Writer, item: Item) => void,
   readItem: (reader: Reader) => Item
@@ -78,21 +81,21 @@ const form = <Head, Item>(
         writer.natural(items.length)
         for (const item of items) writeItem(writer, item)
       }).slice(),
-    /** Throws if the bytes are no such message. */
+    /** Throws if the bytes are not a valid message. */
     decode: (bytes: Uint8Array): { readonly head: Head; readonly items: ReadonlyArray<Item> } => {
       const reader = new Reader(bytes)
-      if (reader.byte() !== magic || reader.byte() !== version) throw new Error("another release has written it")
+      if (reader.byte() !== magic || reader.byte() !== version) throw new Error("unsupported message version")
       const head = fromText(reader.text())
       return { head, items: reader.list(readItem) }
     }
   }
 }
 
-/** Bits in the flags of an answer. */
+/** Result set flags. */
 const [hasArrays, hasWritten] = [1, 2] as const
 
-/** All rows of an answer have the same names, which stand before them. */
-const writeAnswer = (writer: Writer, { rows, written }: Answer): void => {
+/** Column names are written once, before the rows. */
+const writeResultSet = (writer: Writer, { rows, written }: ResultSet): void => {
   const [first = []] = rows
   writer.byte((Array.isArray(first) ? hasArrays : 0) + (written === undefined ? 0 : hasWritten))
   const names = Object.keys(first)
@@ -108,7 +111,7 @@ const readNumber = (reader: Reader): number | bigint => {
   return typeof value === "bigint" ? value : Number(value)
 }
 
-const readAnswer = (reader: Reader): Answer => {
+const readResultSet = (reader: Reader): ResultSet => {
   const flags = reader.byte()
   const width = reader.natural()
   const isArray = (flags & hasArrays) !== 0
@@ -122,5 +125,5 @@ const readAnswer = (reader: Reader): Answer => {
   return { rows, written: { changes: readNumber(reader), lastInsertRowid: readNumber(reader) } }
 }
 
-export const questions = form<Question, Step>(Question, writeStep, readStep)
-export const answers = form<Told, Answer>(Told, writeAnswer, readAnswer)
+export const requestCodec = makeCodec<RequestHead, Step>(RequestHead, writeStep, readStep)
+export const responseCodec = makeCodec<ResponseHead, ResultSet>(ResponseHead, writeResultSet, readResultSet)

@@ -1,119 +1,117 @@
-/**
- * What a client needs, in a program that is no member. A transaction belongs to the program alone, so any member can go
- * on with it.
- */
+/** The `Backend` for a remote client. A transaction's state lives in the client, so any member can continue it. */
 import * as Turns from "effect-raft/shared/Turns"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import type { Backend, Failure } from "../client/backend.ts"
-import { Lost } from "../database/openTransaction.ts"
-import type { Answer, Command, Outcome, Reply, Step } from "../protocol/statement.ts"
+import { Conflict } from "../database/openTransaction.ts"
+import type { Command, Outcome, Reply, ResultSet, Step } from "../protocol/statement.ts"
 import type { Failover } from "./failover.ts"
-import type { Question, Told } from "./messages.ts"
-import type { Named } from "./transactionCache.ts"
+import type { RequestHead, ResponseHead } from "./messages.ts"
+import type { TransactionRef } from "./transactionCache.ts"
 
-/** The member does not know the transaction. */
+/** The transaction is not in the member's cache. */
 class NeedsAll extends Data.TaggedError("NeedsAll") {}
 
 interface Done {
-  readonly head: Extract<Told, { readonly _tag: "Done" }>
-  readonly items: ReadonlyArray<Answer>
+  readonly head: Extract<ResponseHead, { readonly _tag: "Done" }>
+  readonly items: ReadonlyArray<ResultSet>
   readonly member: string
 }
 
-const outcomeOf = ({ head: { refusal }, items: [answer = { rows: [] }] }: Done): Outcome =>
-  refusal === undefined ? answer : { refusal }
+const outcomeOf = ({ head: { refusal: rejection }, items: [resultSet = { rows: [] }] }: Done): Outcome =>
+  rejection === undefined ? resultSet : { rejection }
 
-/** Only a transaction is lost, or known to one member alone. */
-const alone = (asked: Effect.Effect<Done, Lost | NeedsAll | Failure>): Effect.Effect<Done, Failure> =>
+/** Narrows the error type: `Conflict` and `NeedsAll` occur only in transactions. */
+const standalone = (response: Effect.Effect<Done, Conflict | NeedsAll | Failure>): Effect.Effect<Done, Failure> =>
   Effect.catch(
-    asked,
-    (error) => error instanceof Lost || error instanceof NeedsAll ? Effect.die(error) : Effect.fail(error)
+    response,
+    (error) => error instanceof Conflict || error instanceof NeedsAll ? Effect.die(error) : Effect.fail(error)
   )
 
-/** Brings questions to members. What was said in a transaction is sent again only if the member does not know it. */
+/** Sends requests to members. A transaction's earlier statements are resent only on a cache miss. */
 const makeSender = (members: Failover) => {
-  /** How a member calls what was said in a transaction so far. */
+  /** The member's cache token for each transaction. */
   const known = new WeakMap<Command, string>()
 
-  const ask = (question: Question, steps: ReadonlyArray<Step>, member?: string) =>
+  const send = (requestHead: RequestHead, steps: ReadonlyArray<Step>, member?: string) =>
     Effect.flatMap(
-      members.ask(question, steps, member),
-      ({ head, items, member }): Effect.Effect<Done, Lost | NeedsAll | Failure> => {
+      members.send(requestHead, steps, member),
+      ({ head, items, member }): Effect.Effect<Done, Conflict | NeedsAll | Failure> => {
         if (head._tag === "Failed") return Effect.fail(head.error)
-        if (head._tag === "Lost") return Effect.fail(new Lost(head.question))
+        if (head._tag === "Lost") return Effect.fail(new Conflict(head.question))
         return head._tag === "NeedsAll" ? Effect.fail(new NeedsAll()) : Effect.succeed({ head, items, member })
       }
     )
 
-  /** `more` is the next statement of a transaction. */
-  const converse = (
+  /** `more` holds the statement to execute, if any. */
+  const sendInTransaction = (
     transaction: Command,
-    questionOf: (named: Named) => Question,
+    headOf: (ref: TransactionRef) => RequestHead,
     more: ReadonlyArray<Step> = []
-  ): Effect.Effect<Done, Lost | Failure> =>
+  ): Effect.Effect<Done, Conflict | Failure> =>
     Effect.suspend(() => {
       const { base, ignoresForeignKeys, steps } = transaction
       const before = known.get(transaction)
-      // Without an answer this program cannot tell what the member knows.
+      // If the response is lost, the state of the member's cache is unknown.
       known.delete(transaction)
-      const all = ask(questionOf({ base, ignoresForeignKeys }), [...steps, ...more])
+      const all = send(headOf({ base, ignoresForeignKeys }), [...steps, ...more])
       if (before === undefined) return all
-      const short = ask(questionOf({ known: before, base, ignoresForeignKeys }), more)
+      const short = send(headOf({ known: before, base, ignoresForeignKeys }), more)
       return Effect.catch(short, (error) => error instanceof NeedsAll ? all : Effect.fail(error))
     }).pipe(Effect.catch((error) => error instanceof NeedsAll ? Effect.die(error) : Effect.fail(error)))
 
-  return { ask, converse, known }
+  return { send, sendInTransaction, known }
 }
 
 export const make = Effect.fnUntraced(function*(members: Failover) {
-  const { ask, converse, known } = makeSender(members)
+  const { send, sendInTransaction, known } = makeSender(members)
   const name = yield* Turns.drawTicket
-  let newestView = 0
-  const access: Backend = {
-    catchUp: (options) => Effect.asVoid(alone(ask({ _tag: "CatchUp", options }, []))),
-    read: (request, options) => Effect.map(alone(ask({ _tag: "Read", options }, [request])), outcomeOf),
-    next: (transaction, request) =>
-      Effect.map(converse(transaction, (named) => ({ _tag: "Next", ...named }), [request]), (done) => {
+  let lastViewId = 0
+  const backend: Backend = {
+    catchUp: (options) => Effect.asVoid(standalone(send({ _tag: "CatchUp", options }, []))),
+    read: (request, options) => Effect.map(standalone(send({ _tag: "Read", options }, [request])), outcomeOf),
+    execute: (transaction, request) =>
+      Effect.map(sendInTransaction(transaction, (ref) => ({ _tag: "Next", ...ref }), [request]), (done) => {
         const { next } = done.head
         if (next !== undefined) {
           known.set(transaction, next.known)
-          transaction.steps.push({ ...request, saw: next.saw })
+          transaction.steps.push({ ...request, resultDigest: next.saw })
           transaction.base = next.base
           if (next.isOver) transaction.end = "rolled back"
         }
         return outcomeOf(done)
       }),
     check: (transaction, options) =>
-      Effect.asVoid(converse(transaction, (named) => ({ _tag: "Check", ...named, options }))),
-    // Members forget it by themselves.
+      Effect.asVoid(sendInTransaction(transaction, (ref) => ({ _tag: "Check", ...ref, options }))),
+    // Members evict cached transactions themselves.
     forget: () => Effect.void,
     commit: (command) => {
-      const asked = converse(command, (named) => ({ _tag: "Commit", ...named }))
+      const response = sendInTransaction(command, (ref) => ({ _tag: "Commit", ...ref }))
       const replied = Effect.map(
-        asked,
-        ({ head: { refusal }, items }): Reply => refusal === undefined ? { answers: items } : { refusal }
+        response,
+        ({ head: { refusal: rejection }, items }): Reply =>
+          rejection === undefined ? { resultSets: items } : { rejection }
       )
       return Effect.catch(
         replied,
-        (error) => error instanceof Lost ? Effect.succeed<Reply>({ lost: error.question }) : Effect.fail(error)
+        (error) => error instanceof Conflict ? Effect.succeed<Reply>({ conflict: error.statement }) : Effect.fail(error)
       )
     },
     view: Effect.fnUntraced(function*(options) {
-      const view = `${name}.${++newestView}`
+      const view = `${name}.${++lastViewId}`
       const { member } = yield* Effect.acquireRelease(
-        alone(ask({ _tag: "Keep", view, options }, [])),
-        ({ member }) => Effect.ignore(ask({ _tag: "Release", view }, [], member))
+        standalone(send({ _tag: "Keep", view, options }, [])),
+        ({ member }) => Effect.ignore(send({ _tag: "Release", view }, [], member))
       )
       return {
-        read: (request) => Effect.map(alone(ask({ _tag: "ReadKept", view }, [request], member)), outcomeOf),
-        piece: (request, number) =>
-          Effect.map(alone(ask({ _tag: "NextPiece", view, number }, [request], member)), (done) => ({
+        read: (request) => Effect.map(standalone(send({ _tag: "ReadKept", view }, [request], member)), outcomeOf),
+        chunk: (request, number) =>
+          Effect.map(standalone(send({ _tag: "NextPiece", view, number }, [request], member)), (done) => ({
             outcome: outcomeOf(done),
             isLast: done.head.isLast ?? true
           }))
       }
     })
   }
-  return access
+  return backend
 })

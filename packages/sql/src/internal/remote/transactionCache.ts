@@ -1,14 +1,14 @@
-/** Transactions of programs outside, as a member remembers them, so that they need not send all of it again. */
+/** A member's cache of remote clients' open transactions, which avoids resending their earlier statements. */
 import * as Effect from "effect/Effect"
 import { type Backend, Transaction } from "../client/backend.ts"
 import type { Step } from "../protocol/statement.ts"
 import { sizeOf } from "../transactions/optimisticExecution.ts"
 
-/** The oldest ones are forgotten beyond this number, or these bytes. */
-const [mostKnown, mostBytes] = [1000, 64 * 1024 * 1024] as const
+/** The oldest transactions are evicted beyond this count or total size. */
+const [maxEntries, maxBytes] = [1000, 64 * 1024 * 1024] as const
 
-/** How a program names a transaction that a member may know. */
-export interface Named {
+/** A client's reference to a transaction. `known` is the cache token, if the client has one. */
+export interface TransactionRef {
   readonly known?: string | undefined
   readonly base: number
   readonly ignoresForeignKeys: boolean
@@ -16,10 +16,10 @@ export interface Named {
 
 export class TransactionCache {
   readonly #forget: Backend["forget"]
-  /** Distinguishes this start of this member from all others. */
+  /** A token prefix that is unique to this member and this startup. */
   readonly #name: string
-  readonly #known = new Map<string, Transaction>()
-  #newest = 0
+  readonly #entries = new Map<string, Transaction>()
+  #lastId = 0
   #bytes = 0
 
   constructor(name: string, forget: Backend["forget"]) {
@@ -28,10 +28,10 @@ export class TransactionCache {
   }
 
   /**
-   * Takes a transaction out, so that one request at a time goes on with it. Undefined if it is not known. A program
-   * that names none has sent all steps.
+   * Removes and returns a transaction, so that only one request uses it at a time. Returns undefined on a cache miss.
+   * Without a token, builds the transaction from `steps`.
    */
-  take({ base, ignoresForeignKeys, known }: Named, steps: ReadonlyArray<Step>): Transaction | undefined {
+  take({ base, ignoresForeignKeys, known }: TransactionRef, steps: ReadonlyArray<Step>): Transaction | undefined {
     if (known !== undefined) return this.#remove(known)
     const transaction = new Transaction(ignoresForeignKeys)
     transaction.steps.push(...steps)
@@ -40,25 +40,25 @@ export class TransactionCache {
     return transaction
   }
 
-  /** Remembers a transaction, and returns the name that stands for all that was said so far. */
+  /** Caches a transaction and returns a new token for its current state. */
   put(transaction: Transaction): Effect.Effect<string> {
     return Effect.suspend(() => {
-      const known = `${this.#name}.${++this.#newest}`
-      this.#known.set(known, transaction)
+      const known = `${this.#name}.${++this.#lastId}`
+      this.#entries.set(known, transaction)
       this.#bytes += transaction.size
-      const forgotten: Array<Transaction> = []
-      for (const name of this.#known.keys()) {
-        if (this.#known.size <= mostKnown && this.#bytes <= mostBytes) break
+      const evicted: Array<Transaction> = []
+      for (const name of this.#entries.keys()) {
+        if (this.#entries.size <= maxEntries && this.#bytes <= maxBytes) break
         const oldest = this.#remove(name)
-        if (oldest !== undefined) forgotten.push(oldest)
+        if (oldest !== undefined) evicted.push(oldest)
       }
-      return Effect.as(Effect.forEach(forgotten, this.#forget, { discard: true }), known)
+      return Effect.as(Effect.forEach(evicted, this.#forget, { discard: true }), known)
     })
   }
 
   #remove(known: string): Transaction | undefined {
-    const transaction = this.#known.get(known)
-    if (this.#known.delete(known)) this.#bytes -= transaction?.size ?? 0
+    const transaction = this.#entries.get(known)
+    if (this.#entries.delete(known)) this.#bytes -= transaction?.size ?? 0
     return transaction
   }
 }

@@ -1,4 +1,4 @@
-/** Opens the database of a member: in a file, or in memory. */
+/** Opens a member's database, in a file or in memory. */
 import { Failed, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
@@ -10,12 +10,12 @@ import { MemoryStore } from "../database/memoryStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
 import type { Request } from "../protocol/statement.ts"
 import { ApplyPipeline } from "../workers/applyPipeline.ts"
-import { here } from "../workers/calls.ts"
+import { inThread } from "../workers/calls.ts"
 import * as ReaderPool from "../workers/readerPool.ts"
 import * as WorkerClient from "../workers/workerClient.ts"
 import type { Replica } from "./replica.ts"
 
-// A database in the memory of the main thread, for tests in virtual time.
+// An in-memory database runs in the main thread, so that tests can use virtual time.
 
 const openCopy = (bytes: Uint8Array) => (): DatabaseSync => {
   const database = new DatabaseSync(":memory:")
@@ -24,7 +24,7 @@ const openCopy = (bytes: Uint8Array) => (): DatabaseSync => {
 }
 
 const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*() {
-  const call = here(
+  const call = inThread(
     yield* Effect.acquireRelease(
       Effect.sync(() => new Database(new MemoryStore())),
       (database) => Effect.sync(() => database.close())
@@ -38,18 +38,18 @@ const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*(
       Effect.sync(() => new ReadConnections(openCopy("bytes" in copy ? copy.bytes : new Uint8Array()))),
       (queries) => Effect.sync(() => queries.close())
     )
-    yield* Effect.sync(() => queries.keep(0))
+    yield* Effect.sync(() => queries.openView(0))
     return {
-      read: (request: Request) => Effect.sync(() => queries.readKept(0, request)),
-      piece: (request: Request, number?: number) => Effect.sync(() => queries.piece(0, request, number))
+      read: (request: Request) => Effect.sync(() => queries.readView(0, request)),
+      chunk: (request: Request, number?: number) => Effect.sync(() => queries.chunk(0, request, number))
     }
   })
   return { call, readers: { read: (request) => call("read", request), view }, onReplaced: () => {} }
 })
 
-// A database in a file. One thread writes to it, and others answer queries.
+// A file database has one writer thread and a pool of reader threads.
 
-/** One slow query must leave a thread for the others. */
+/** At least two, so that one slow query does not block all others. */
 const threads = Math.min(4, Math.max(2, availableParallelism()))
 
 const openInFile = Effect.fnUntraced(function*(path: string): Effect.fn.Return<Replica, StorageError, Scope> {
@@ -60,25 +60,25 @@ const openInFile = Effect.fnUntraced(function*(path: string): Effect.fn.Return<R
   const pool = yield* ReaderPool.open(() => new WorkerClient.WorkerClient({ file, writes: false }), threads)
   const pipeline = new ApplyPipeline(thread)
   yield* Effect.forkScoped(pipeline.run)
-  // A query must see the commands that the node takes for applied.
+  // A query must see every command that the node considers applied.
   const readers = {
-    getReady: () => thread.post(),
-    read: (request: Request) => Effect.andThen(pipeline.settled, pool.read(request)),
-    view: Effect.andThen(pipeline.settled, pool.view)
+    flush: () => thread.flush(),
+    read: (request: Request) => Effect.andThen(pipeline.drained, pool.read(request)),
+    view: Effect.andThen(pipeline.drained, pool.view)
   }
   return { call, readers, pipeline, onReplaced: () => void pool.generation++ }
 })
 
-const refuse = (path: string, message: string) =>
+const reject = (path: string, message: string) =>
   Effect.fail(new StorageError({ reason: new Failed({ operation: "open", path, cause: new Error(message) }) }))
 
 export const open = (file: string): Effect.Effect<Replica, StorageError, Scope> => {
   if (!("setAuthorizer" in DatabaseSync.prototype)) {
-    return refuse(
+    return reject(
       file,
       `@effect-raft/sql needs Node 24.10 or later: this one, ${process.version}, has no DatabaseSync.setAuthorizer`
     )
   }
   if (file === ":memory:") return openInMemory
-  return file === "" ? refuse(file, "the option `file` is empty") : openInFile(file)
+  return file === "" ? reject(file, "the option `file` is empty") : openInFile(file)
 }

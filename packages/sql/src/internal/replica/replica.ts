@@ -1,4 +1,4 @@
-/** The database of a member, wherever it runs. */
+/** A handle to a member's database, in this thread or in worker threads. */
 import type { Readers } from "../client/localBackend.ts"
 import type { Database } from "../database/database.ts"
 import type { ApplyPipeline } from "../workers/applyPipeline.ts"
@@ -9,6 +9,6 @@ export interface Replica {
   readonly readers: Readers
   /** Absent if the database is in this thread. */
   readonly pipeline?: ApplyPipeline
-  /** Must be called after another database has taken the place of the one before. */
+  /** Must be called after a restore has replaced the database. */
   readonly onReplaced: () => void
 }

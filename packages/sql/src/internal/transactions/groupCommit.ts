@@ -1,51 +1,51 @@
 /**
- * Lets the end of a transaction wait a moment for others whose statements the database is trying. Then they go into the
- * log together.
+ * Group commit for optimistic transactions: briefly delays a commit while other transactions are executing statements,
+ * so that they are replicated together.
  *
- * A round of the log costs all nodes about as much as five transactions. Without this wait, callers drift into small
- * groups, and each group needs its own rounds. A lone caller never waits.
+ * A replication round costs each node about as much as five transactions. Without the delay, callers drift into small
+ * groups that each need their own rounds. A single caller never waits.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 
-/** So many milliseconds a transaction waits at most. */
-const longest = 3
+/** The maximum delay of a commit, in milliseconds. */
+const maxDelay = 3
 
 export class GroupCommit {
-  /** How many statements are being tried. */
-  #tried = 0
-  /** Opens for those who wait; undefined if there are none. */
-  #together: Latch.Latch | undefined
+  /** The number of statements in flight. */
+  #inFlight = 0
+  /** Releases the waiting commits. Undefined if there are none. */
+  #group: Latch.Latch | undefined
 
-  /** Runs an effect that tries a statement. */
-  during<A, E>(trying: Effect.Effect<A, E>): Effect.Effect<A, E> {
+  /** Counts a statement as in flight while its effect runs. */
+  during<A, E>(statement: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.suspend(() => {
-      this.#tried++
-      return Effect.onExitPrimitive(trying, this.#end)
+      this.#inFlight++
+      return Effect.onExitPrimitive(statement, this.#end)
     })
   }
 
   readonly #end = (): undefined => {
-    this.#tried--
-    // The caller goes on first, because it may have another statement.
-    if (this.#tried === 0 && this.#together !== undefined) queueMicrotask(this.#look)
+    this.#inFlight--
+    // Let the caller resume first, because it may execute another statement.
+    if (this.#inFlight === 0 && this.#group !== undefined) queueMicrotask(this.#releaseIfIdle)
   }
 
-  readonly #look = (): void => {
-    if (this.#tried === 0) this.#together?.openUnsafe()
+  readonly #releaseIfIdle = (): void => {
+    if (this.#inFlight === 0) this.#group?.openUnsafe()
   }
 
-  /** Waits until no statement is tried any more. The first one who waits has the timer for all. */
+  /** Waits until no statement is in flight. The first waiter's timeout applies to the whole group. */
   readonly wait: Effect.Effect<unknown> = Effect.suspend(() => {
-    if (this.#together !== undefined) return this.#together.await
-    if (this.#tried === 0) return Effect.void
-    const together = Latch.makeUnsafe()
-    this.#together = together
+    if (this.#group !== undefined) return this.#group.await
+    if (this.#inFlight === 0) return Effect.void
+    const group = Latch.makeUnsafe()
+    this.#group = group
     return Effect.ensuring(
-      Effect.timeoutOption(together.await, longest),
+      Effect.timeoutOption(group.await, maxDelay),
       Effect.sync(() => {
-        this.#together = undefined
-        together.openUnsafe()
+        this.#group = undefined
+        group.openUnsafe()
       })
     )
   })

@@ -1,10 +1,16 @@
 /**
- * Finds out what becomes of commands while the log takes them. Then their callers do not wait for the database
- * afterwards, which saves them a sixth of their time.
+ * Speculative execution: runs writes and optimistic transactions against SQLite while Raft replicates them, which cuts
+ * write latency by about a sixth.
  *
- * Commands that are sent at the same moment are a group, and the database rehearses it. Its replies hold if the log has
- * these commands one after the other, right behind the last one that the database had. While other commands are under
- * way that cannot be, so nothing is rehearsed.
+ * Commands sent in the same scheduler tick form a group. Its speculative replies are used only if the group is
+ * committed contiguously, directly after the last command that the database had applied. That is impossible while other
+ * commands are in flight, so speculation is then skipped.
+ *
+ * `Pending` is a placeholder reply. The state machine usually returns from `apply` before the database thread has run
+ * the command (see `ApplyPipeline`), so `propose` resolves to a `Pending`: the command's index, the index of the
+ * command before it, and an effect that waits for the real reply. This module uses the two indexes to validate the
+ * speculation and substitute its reply. Otherwise the `Pending` is passed on, and `localBackend.ts` waits for the real
+ * reply.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -12,7 +18,7 @@ import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import type { SchedulerDispatcher } from "effect/Scheduler"
 import { Transaction } from "../client/backend.ts"
-import type { Database, Foretold } from "../database/database.ts"
+import type { Database, Speculation } from "../database/database.ts"
 import { encode } from "../protocol/commandCodec.ts"
 import { pack } from "../protocol/packedCommands.ts"
 import type { Command } from "../protocol/statement.ts"
@@ -21,81 +27,79 @@ import type { Call } from "../workers/calls.ts"
 
 class Group {
   readonly commands: Array<Uint8Array> = []
-  /** Lets the commands go to the log. A leader may write to its disk at once, so the database hears of them before. */
-  readonly departure = Latch.makeUnsafe()
-  /** Absent if nothing is foretold. */
-  foretelling: Fiber.Fiber<Foretold | undefined> | undefined
-  /** The command in the log before the first one, and the entries of those that stand behind it without a gap. */
+  /** Holds back the proposals until speculation has started, because a leader may write to disk synchronously. */
+  readonly ready = Latch.makeUnsafe()
+  /** Undefined if speculation was skipped. */
+  speculating: Fiber.Fiber<Speculation | undefined> | undefined
+  /** The index of the command that precedes the group, and the indexes of the group's contiguous prefix. */
   #after: number | undefined
   readonly #indexes: Array<number> = []
 
-  /**
-   * The log has taken the command at `place`. Succeeds with what was foretold if that holds, or else with `pending`.
-   */
-  replyAt(place: number, pending: Pending): Effect.Effect<unknown> {
-    const { foretelling } = this
-    if (place === 0) this.#after = pending.after
-    const follows = place === this.#indexes.length && (place === 0 || pending.after === this.#indexes[place - 1])
-    if (!follows || foretelling === undefined) return Effect.succeed(pending)
+  /** Resolves the committed command at `offset`: to its speculative reply if that is valid, otherwise to `pending`. */
+  replyAt(offset: number, pending: Pending): Effect.Effect<unknown> {
+    const { speculating } = this
+    if (offset === 0) this.#after = pending.after
+    const follows = offset === this.#indexes.length && (offset === 0 || pending.after === this.#indexes[offset - 1])
+    if (!follows || speculating === undefined) return Effect.succeed(pending)
     this.#indexes.push(pending.index)
-    return Effect.map(Fiber.await(foretelling), (exit) => {
-      const foretold = Exit.isSuccess(exit) ? exit.value : undefined
-      return foretold !== undefined && foretold.base === this.#after ? foretold.replies[place] : pending
+    return Effect.map(Fiber.await(speculating), (exit) => {
+      const speculation = Exit.isSuccess(exit) ? exit.value : undefined
+      return speculation !== undefined && speculation.base === this.#after ? speculation.replies[offset] : pending
     })
   }
 }
 
 export class SpeculativeExecution {
   readonly #call: Call<Database>
-  readonly #mostBytes: number
+  readonly #maxBytes: number
   /** The group that commands can still join. */
   #open: Group | undefined
-  /** How many commands the log has not taken yet. */
-  #underWay = 0
+  /** The number of proposals in flight. */
+  #inFlight = 0
 
-  /** A group with more than `mostBytes` is not rehearsed. */
-  constructor(call: Call<Database>, mostBytes: number) {
+  /** Groups larger than `maxBytes` are not executed speculatively. */
+  constructor(call: Call<Database>, maxBytes: number) {
     this.#call = call
-    this.#mostBytes = mostBytes
+    this.#maxBytes = maxBytes
   }
 
-  /** Sends a command by `propose`. Succeeds with what was foretold, in the place of a reply that is `Pending`. */
+  /** Proposes a command. A `Pending` reply is replaced with the speculative reply if that is valid. */
   send<E>(command: Command, propose: (bytes: Uint8Array) => Effect.Effect<unknown, E>): Effect.Effect<unknown, E> {
     return Effect.withFiber(({ currentDispatcher }) => {
       const bytes = encode(command)
       const group = this.#open ?? this.#begin(command, currentDispatcher)
-      const place = group.commands.push(bytes) - 1
-      this.#underWay++
+      const offset = group.commands.push(bytes) - 1
+      this.#inFlight++
       return Effect.flatMap(
-        Effect.onExitPrimitive(group.departure.whenOpen(propose(bytes)), this.#end),
-        (reply) => reply instanceof Pending ? group.replyAt(place, reply) : Effect.succeed(reply)
+        Effect.onExitPrimitive(group.ready.whenOpen(propose(bytes)), this.#end),
+        (reply) => reply instanceof Pending ? group.replyAt(offset, reply) : Effect.succeed(reply)
       )
     })
   }
 
-  readonly #end = (): undefined => void this.#underWay--
+  readonly #end = (): undefined => void this.#inFlight--
 
-  /** Callers that have got their replies together send their next commands before the group is closed. */
+  /** Opens a group until the next scheduler task, so that callers that were resumed together join the same group. */
   #begin(first: Command, dispatcher: SchedulerDispatcher): Group {
     const group = new Group()
     this.#open = group
     dispatcher.scheduleTask(() => {
       this.#open = undefined
-      // The fiber belongs to no caller, because each of them can give up.
-      const foretelling = this.#foretell(group, first)
-      group.foretelling = foretelling && Effect.runFork(foretelling)
-      group.departure.openUnsafe()
+      // Fork a detached fiber, because any caller may be interrupted.
+      const speculating = this.#speculate(group, first)
+      group.speculating = speculating && Effect.runFork(speculating)
+      group.ready.openUnsafe()
     }, 0)
     return group
   }
 
-  #foretell({ commands }: Group, first: Command): Effect.Effect<Foretold | undefined> | undefined {
-    // What becomes of a transaction is known from its last statement.
+  #speculate({ commands }: Group, first: Command): Effect.Effect<Speculation | undefined> | undefined {
+    // The outcome of a single transaction is already known from its last statement.
     if (commands.length === 1 && first instanceof Transaction && first.isFinal) {
-      return Effect.succeed({ base: first.base, replies: [{ answers: [] }] })
+      return Effect.succeed({ base: first.base, replies: [{ resultSets: [] }] })
     }
     const size = commands.reduce((sum, { length }) => sum + length, 0)
-    const isAlone = this.#underWay === commands.length
-    return isAlone && size <= this.#mostBytes ? this.#call("rehearse", pack(commands)) : undefined
+    const isAlone = this.#inFlight === commands.length
+    return isAlone && size <= this.#maxBytes ? this.#call("speculate", pack(commands)) : undefined
   }
 }

@@ -1,30 +1,30 @@
 /**
- * Lets a node go on with its log while the thread of the database still carries out earlier commands.
+ * Pipelines the apply path: the node continues with its log while the database thread applies earlier commands.
  *
- * A message to another thread may wait for a processor. If the node waited for each answer, a busy machine would carry
- * out one command at a time. The thread works in order, so whatever is sent to it later sees all commands before.
+ * A worker message may have to wait for a CPU. If the node waited for each response, a busy machine would apply one
+ * command at a time. The thread processes calls in order, so a later call sees all earlier commands.
  *
- * Most commands have their caller on another node. As long as nothing here asks for their effects, they gather: to wake
- * the thread takes longer than to carry out a command.
+ * Most commands have their caller on another node. They are buffered until something local depends on them, because
+ * waking the thread takes longer than applying a command.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Applied, Batch } from "../database/database.ts"
-import type { Answer } from "./worker.ts"
+import type { CallResponse } from "./worker.ts"
 import { effectOf, type WorkerClient } from "./workerClient.ts"
 
-/** With so many bytes or batches under way, the node waits. */
-const [mostBytes, mostBatches] = [4 * 1024 * 1024, 64] as const
+/** Backpressure limits: the node waits when more bytes or batches than this are in flight. */
+const [maxBytes, maxBatches] = [4 * 1024 * 1024, 64] as const
 
-/** So many milliseconds commands gather at most. */
-const longestRest = 20
+/** The maximum time that commands are buffered, in milliseconds. */
+const maxBufferDelay = 20
 
-/** What has become of a command, once the thread has come to it. */
+/** The placeholder reply of a pipelined command. See `transactions/speculativeExecution.ts`. */
 export class Pending {
   readonly reply: Effect.Effect<unknown>
   readonly index: number
-  /** The index of the command before it. Undefined if it is not known, such as after a start. */
+  /** The index of the preceding command. Undefined if unknown, for example after startup. */
   readonly after: number | undefined
   constructor(reply: Effect.Effect<unknown>, index: number, after: number | undefined) {
     this.reply = reply
@@ -34,33 +34,33 @@ export class Pending {
 }
 
 export class ApplyPipeline {
-  readonly #thread: Pick<WorkerClient, "hurry" | "put">
-  readonly #news = Latch.makeUnsafe()
+  readonly #thread: Pick<WorkerClient, "scheduleFlush" | "enqueue">
+  readonly #hasBuffered = Latch.makeUnsafe()
   #bytes = 0
   #batches = 0
   #last: Deferred.Deferred<Applied> | undefined
-  /** Why the database can go on no more, such as a full disk. */
+  /** The error that stopped the database, such as a full disk. */
   failure: string | undefined
 
-  constructor(thread: Pick<WorkerClient, "hurry" | "put">) {
+  constructor(thread: Pick<WorkerClient, "scheduleFlush" | "enqueue">) {
     this.#thread = thread
   }
 
   get isFull(): boolean {
-    return this.#bytes > mostBytes || this.#batches > mostBatches
+    return this.#bytes > maxBytes || this.#batches > maxBatches
   }
 
-  /** Succeeds once the thread has carried out all commands that were sent. */
-  get settled(): Effect.Effect<unknown> {
+  /** Waits until the thread has applied every command sent so far. */
+  get drained(): Effect.Effect<unknown> {
     return Effect.suspend(() => this.#last === undefined ? Effect.void : this.#await(this.#last))
   }
 
-  /** Lets the thread carry out commands for which nothing waits here. */
+  /** A background loop that flushes the buffered commands that no local caller is waiting for. */
   readonly run: Effect.Effect<never> = Effect.forever(Effect.gen({ self: this }, function*() {
-    yield* this.#news.await
-    yield* Effect.sleep(longestRest)
-    this.#news.closeUnsafe()
-    this.#thread.hurry()
+    yield* this.#hasBuffered.await
+    yield* Effect.sleep(maxBufferDelay)
+    this.#hasBuffered.closeUnsafe()
+    this.#thread.scheduleFlush()
   }))
 
   send(batch: Batch, onApplied: (applied: Applied) => void): Effect.Effect<Applied> {
@@ -68,20 +68,20 @@ export class ApplyPipeline {
     this.#last = done
     this.#bytes += batch.bytes.length
     this.#batches++
-    this.#news.openUnsafe()
-    this.#thread.put("apply", [batch], (answer: Answer<Applied>) => {
+    this.#hasBuffered.openUnsafe()
+    this.#thread.enqueue("apply", [batch], (response: CallResponse<Applied>) => {
       this.#bytes -= batch.bytes.length
       this.#batches--
-      if ("thrown" in answer) this.failure ??= answer.thrown
-      else onApplied(answer.value)
-      Deferred.doneUnsafe(done, effectOf(answer))
+      if ("thrown" in response) this.failure ??= response.thrown
+      else onApplied(response.value)
+      Deferred.doneUnsafe(done, effectOf(response))
     })
     return this.#await(done)
   }
 
   #await(done: Deferred.Deferred<Applied>): Effect.Effect<Applied> {
     return Effect.suspend(() => {
-      this.#thread.hurry()
+      this.#thread.scheduleFlush()
       return Deferred.await(done)
     })
   }

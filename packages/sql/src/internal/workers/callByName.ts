@@ -1,3 +1,3 @@
-/** Calls the function with this name, which may return a promise. The types of a `Call` say that there is one. */
+/** Calls a method by name. It may return a promise. The `Call` type guarantees that the method exists. */
 export const callByName = (target: object, name: string, args: ReadonlyArray<unknown>) =>
   Reflect.apply(Reflect.get(target, name), target, args)

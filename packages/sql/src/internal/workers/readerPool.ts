@@ -1,39 +1,36 @@
-/** Answers queries in threads of their own, so that a slow one holds up neither the commands nor other queries. */
+/** A pool of reader threads, so that a slow query blocks neither commands nor other queries. */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { Readers } from "../client/localBackend.ts"
-import type { Answered, ReadConnections } from "../database/readConnections.ts"
+import type { QueryResult, ReadConnections } from "../database/readConnections.ts"
 import type { Outcome, Request } from "../protocol/statement.ts"
-import type { Answer } from "./worker.ts"
+import type { CallResponse } from "./worker.ts"
 import { callsOf, type WorkerClient } from "./workerClient.ts"
 
-/** How many queries may wait for a thread. */
-const mostWaiting = 10_000
+/** The maximum number of queued queries. */
+const maxWaiting = 10_000
 
-/** How many queries a thread gets at once. */
-const mostAtOnce = 64
+/** The maximum number of queries sent to a thread in one batch. */
+const maxBatchSize = 64
 
-/** Of so many texts the pool remembers that they are quick. */
-const mostQuick = 1000
+/** The maximum number of SQL strings remembered as fast. */
+const maxFast = 1000
 
 interface Waiting {
   readonly request: Request
   readonly resume: (outcome: Effect.Effect<Outcome>) => void
 }
 
-/**
- * Gives queries to threads that have nothing to do. The others wait. Queries go together if their texts were quick
- * before, and alone otherwise.
- */
+/** Dispatches queued queries to idle threads. Queries whose SQL was fast last time are batched; others run alone. */
 class Pool {
   readonly #size: number
   readonly #start: () => WorkerClient
   #threads: Array<WorkerClient> = []
-  readonly #quick = new Set<string>()
+  readonly #fast = new Set<string>()
   #waiting: Array<Waiting> = []
-  #newestView = 0
-  /** How often another database has taken the place of the one before. */
+  #lastViewId = 0
+  /** The number of times a restore has replaced the database. */
   generation = 0
 
   constructor(start: () => WorkerClient, size: number) {
@@ -43,13 +40,13 @@ class Pool {
 
   readonly read = (request: Request) =>
     Effect.callback<Outcome, Busy>((resume) => {
-      if (this.#waiting.length >= mostWaiting) {
-        return resume(Effect.fail(new Busy({ retryAfter: 100, reason: `${mostWaiting} queries wait already` })))
+      if (this.#waiting.length >= maxWaiting) {
+        return resume(Effect.fail(new Busy({ retryAfter: 100, reason: `${maxWaiting} queries are already queued` })))
       }
       const waiting: Waiting = { request, resume }
       this.#waiting.push(waiting)
-      // Others that begin at the same time can go with this one.
-      if (this.#waiting.length === 1) queueMicrotask(() => this.#ask())
+      // Defer, so that queries started in the same tick can be batched.
+      if (this.#waiting.length === 1) queueMicrotask(() => this.#dispatch())
       return Effect.sync(() => {
         this.#waiting = this.#waiting.filter((each) => each !== waiting)
       })
@@ -58,13 +55,13 @@ class Pool {
   get view(): Readers["view"] {
     return Effect.suspend(() => {
       const thread = this.#idle ?? this.#threads.toSorted((left, right) => left.load - right.load)[0]
-      if (thread === undefined) return Effect.die(new Error("there are no threads for queries"))
+      if (thread === undefined) return Effect.die(new Error("there are no reader threads"))
       const call = callsOf<ReadConnections>(thread)
-      const view = ++this.#newestView
-      const kept = Effect.acquireRelease(call("keep", view), () => call("release", view))
+      const view = ++this.#lastViewId
+      const kept = Effect.acquireRelease(call("openView", view), () => call("release", view))
       return Effect.as(kept, {
-        read: (request: Request) => call("readKept", view, request),
-        piece: (request: Request, number?: number) => call("piece", view, request, number)
+        read: (request: Request) => call("readView", view, request),
+        chunk: (request: Request, number?: number) => call("chunk", view, request, number)
       })
     })
   }
@@ -74,8 +71,8 @@ class Pool {
   }
 
   /**
-   * A thread without work. It is started if there are not as many yet as there may be. One that has ended, for instance
-   * by an answer that did not fit into its memory, makes room.
+   * An idle thread, started on demand up to the pool size. Threads that have exited, for example because a result
+   * exhausted their memory, are replaced.
    */
   get #idle(): WorkerClient | undefined {
     this.#threads = this.#threads.filter(({ hasEnded }) => !hasEnded)
@@ -86,36 +83,40 @@ class Pool {
     return thread
   }
 
-  #ask(): void {
+  #dispatch(): void {
     while (this.#waiting.length > 0) {
       const thread = this.#idle
       if (thread === undefined) return
       const next = this.#take()
       const requests = next.map(({ request }) => request)
-      thread.send("readAll", [requests, this.generation], (answer: Answer<ReadonlyArray<Answered>>) => {
-        next.forEach(({ request, resume }, place) => resume(this.#outcomeOf(request, answer, place)))
-        this.#ask()
+      thread.send("readAll", [requests, this.generation], (response: CallResponse<ReadonlyArray<QueryResult>>) => {
+        next.forEach(({ request, resume }, offset) => resume(this.#outcomeOf(request, response, offset)))
+        this.#dispatch()
       })
     }
   }
 
-  /** Takes the queries that go next to a thread. */
+  /** Dequeues the next batch of queries. */
   #take(): ReadonlyArray<Waiting> {
-    const isSlow = ({ request }: Waiting) => !this.#quick.has(request.sql)
+    const isSlow = ({ request }: Waiting) => !this.#fast.has(request.sql)
     const first = this.#waiting.findIndex(isSlow)
     const count = first < 0 ? this.#waiting.length : Math.max(1, first)
-    return this.#waiting.splice(0, Math.min(mostAtOnce, count))
+    return this.#waiting.splice(0, Math.min(maxBatchSize, count))
   }
 
-  #outcomeOf({ sql }: Request, answer: Answer<ReadonlyArray<Answered>>, place: number): Effect.Effect<Outcome> {
-    const answered = "thrown" in answer ? undefined : answer.value[place]
-    if (answered === undefined) return Effect.die(new Error("thrown" in answer ? answer.thrown : "no answer"))
-    if (!answered.isQuick) this.#quick.delete(sql)
-    else if (this.#quick.size < mostQuick) this.#quick.add(sql)
-    return Effect.succeed(answered.outcome)
+  #outcomeOf(
+    { sql }: Request,
+    response: CallResponse<ReadonlyArray<QueryResult>>,
+    offset: number
+  ): Effect.Effect<Outcome> {
+    const result = "thrown" in response ? undefined : response.value[offset]
+    if (result === undefined) return Effect.die(new Error("thrown" in response ? response.thrown : "no result"))
+    if (!result.isFast) this.#fast.delete(sql)
+    else if (this.#fast.size < maxFast) this.#fast.add(sql)
+    return Effect.succeed(result.outcome)
   }
 }
 
-/** `start` starts a thread. There are at most `size`. */
+/** Opens a pool of at most `size` threads, each created by `start`. */
 export const open = (start: () => WorkerClient, size: number): Effect.Effect<Pool, never, Scope> =>
   Effect.acquireRelease(Effect.sync(() => new Pool(start, size)), ({ end }) => end)

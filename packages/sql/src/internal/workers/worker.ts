@@ -1,13 +1,12 @@
 /**
- * Runs in a thread of its own, so that SQLite never holds up the event loop of the program. It has either the database
- * that writes, or connections that read, and answers one call after the other. It starts quickly, because nothing here
- * imports Effect.
+ * The worker thread entry point, which keeps SQLite off the application's event loop. A worker hosts either the
+ * writable database or read connections, and handles calls in order. It does not import Effect, so that it starts fast.
  */
 import { isBusy } from "@effect-raft/storage/LockFile"
 import { DatabaseSync } from "node:sqlite"
 import { parentPort, workerData } from "node:worker_threads"
 import { Database } from "../database/database.ts"
-import { FileStore, patience } from "../database/fileStore.ts"
+import { busyTimeout, FileStore } from "../database/fileStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
 import { callByName } from "./callByName.ts"
 
@@ -16,69 +15,70 @@ export interface Role {
   readonly writes: boolean
 }
 
-export interface Ask {
+export interface CallRequest {
   readonly id: number
   readonly name: string
   readonly args: ReadonlyArray<unknown>
 }
 
-/** The answer to a call. The first answer has the number 0, and says whether the file could be opened. */
-export type Answer<A> =
+/** The response to a call. The first response has ID 0 and reports whether the file was opened. */
+export type CallResponse<A> =
   | { readonly id: number; readonly value: A }
   | { readonly id: number; readonly thrown: string; readonly isLocked?: boolean }
 
 const make = ({ file, writes }: Role): Database | ReadConnections =>
   writes
     ? new Database(new FileStore(file))
-    : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: patience }))
+    : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }))
 
-/** After so many nanoseconds, answers do not wait for those of further calls. */
-const longest = 1_000_000n
+/** Buffered responses are flushed after this many nanoseconds. */
+const flushNanos = 1_000_000n
 
-const say = (answers: ReadonlyArray<Answer<unknown>>): void => parentPort?.postMessage(answers, [])
+const respond = (responses: ReadonlyArray<CallResponse<unknown>>): void => parentPort?.postMessage(responses, [])
 
-const failureOf = (id: number, error: unknown): Answer<never> => ({
+const failureOf = (id: number, error: unknown): CallResponse<never> => ({
   id,
   thrown: error instanceof Error ? error.message : String(error),
   isLocked: isBusy(error)
 })
 
 /**
- * After a command has failed on this machine alone, such as on a full disk, the database must not go on without it.
+ * Serves calls. After a node-local error in `apply`, such as a full disk, every call except `close` fails, so that the
+ * database never skips a command.
  */
 const serve = (target: Database | ReadConnections): void => {
   let broken: unknown
-  /** Undefined if the answer comes later. */
-  const answerTo = ({ args, id, name }: Ask): Answer<unknown> | undefined => {
+  /** Returns undefined if the response is asynchronous. */
+  const handle = ({ args, id, name }: CallRequest): CallResponse<unknown> | undefined => {
     if (broken !== undefined && name !== "close") return failureOf(id, broken)
     try {
       const value = callByName(target, name, args)
       if (!(value instanceof Promise)) return { id, value }
-      value.then((value) => say([{ id, value }]), (error) => say([failureOf(id, error)]))
+      value.then((value) => respond([{ id, value }]), (error) => respond([failureOf(id, error)]))
       return undefined
     } catch (error) {
       if (name === "apply") broken = error
       return failureOf(id, error)
     }
   }
-  parentPort?.on("message", (asks: ReadonlyArray<Ask>) => {
-    let answers: Array<Answer<unknown>> = []
-    let begin = process.hrtime.bigint()
-    for (const ask of asks) {
-      const answer = answerTo(ask)
-      if (answer !== undefined) answers.push(answer)
-      if (process.hrtime.bigint() - begin < longest) continue
-      say(answers)
-      answers = []
-      begin = process.hrtime.bigint()
+  parentPort?.on("message", (calls: ReadonlyArray<CallRequest>) => {
+    let responses: Array<CallResponse<unknown>> = []
+    let start = process.hrtime.bigint()
+    for (const call of calls) {
+      const response = handle(call)
+      if (response !== undefined) responses.push(response)
+      if (process.hrtime.bigint() - start < flushNanos) continue
+      respond(responses)
+      responses = []
+      start = process.hrtime.bigint()
     }
-    if (answers.length > 0) say(answers)
+    if (responses.length > 0) respond(responses)
   })
-  say([{ id: 0, value: undefined }])
+  respond([{ id: 0, value: undefined }])
 }
 
 try {
   serve(make(workerData))
 } catch (error) {
-  say([failureOf(0, error)])
+  respond([failureOf(0, error)])
 }
