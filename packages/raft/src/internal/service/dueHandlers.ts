@@ -1,23 +1,22 @@
 /**
- * Runs the `due` and the `onDue` of a service, whatever they do.
+ * Runs a service's `due` and `onDue` functions and contains their errors.
  *
- * Both depend on their arguments alone, so a mistake in them shows on every node at the same entry, and again after
- * each restart. It must not stop the nodes. A service without a valid `due` has nothing that is due, and a change that
- * fails leaves the state as it was.
+ * Both are deterministic, so a bug in them occurs on every node at the same entry, and again after each restart. It
+ * must not stop the nodes. If `due` fails, nothing is due; if `onDue` fails, the state is unchanged.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { Codecs } from "./codec/codecs.ts"
-import { Gate } from "./determinism/stripUnknownFields.ts"
+import { StateValidator } from "./determinism/stripUnknownFields.ts"
 import { isExhaustion } from "./resourceErrors.ts"
 
 export interface Options {
-  /** The name of the service. */
+  /** The service ID. */
   readonly id: string
-  readonly codecs: Pick<Codecs, "checkState" | "settle">
+  readonly codecs: Pick<Codecs, "checkState" | "stripUnknown">
   readonly due: ((state: unknown) => number) | undefined
   readonly onDue: ((state: unknown, now: number) => unknown) | undefined
-  /** Runs an effect that logs a line. */
+  /** Runs a logging effect. */
   readonly log: (line: Effect.Effect<void>) => void
 }
 
@@ -25,60 +24,60 @@ const never = Number.POSITIVE_INFINITY
 
 export class DueHandlers {
   private readonly options: Options
-  private readonly gate: Gate
-  /** What the log has already. A mistake shows again and again. */
-  private readonly told = new Set<string>()
-  /** The newest state that `due` was asked about, and its answer. Each state is asked about several times. */
-  private known: { readonly state: unknown; readonly at: number } | undefined
+  private readonly validator: StateValidator
+  /** The functions whose failure has been logged. A failure recurs, so it is logged only once. */
+  private readonly logged = new Set<string>()
+  /** The most recent argument and result of `due`, cached because each state is queried several times. */
+  private cached: { readonly state: unknown; readonly at: number } | undefined
 
   constructor(options: Options) {
     this.options = options
-    this.gate = new Gate(options.codecs)
+    this.validator = new StateValidator(options.codecs)
   }
 
-  /** Returns when the state next changes by itself. */
+  /** Returns the time of the next timed state change. */
   dueOf(state: unknown): number {
-    if (this.known === undefined || !Object.is(this.known.state, state)) this.known = { state, at: this.ask(state) }
-    return this.known.at
+    if (this.cached === undefined || !Object.is(this.cached.state, state)) this.cached = { state, at: this.callDue(state) }
+    return this.cached.at
   }
 
-  private ask(state: unknown): number {
+  private callDue(state: unknown): number {
     const { due } = this.options
     if (due === undefined) return never
-    const what = "nothing is due until another command"
+    const what = "nothing is due until the next command"
     try {
       const at: unknown = due(state)
       if (typeof at === "number" && !Number.isNaN(at)) return at
-      this.tell("due", `returned ${typeof at === "number" ? "NaN" : "no number"}, so ${what}`)
+      this.logOnce("due", `returned ${typeof at === "number" ? "NaN" : "a non-number"}, so ${what}`)
     } catch (defect) {
-      this.tell("due", `threw, so ${what}`, defect)
+      this.logOnce("due", `threw, so ${what}`, defect)
     }
     return never
   }
 
-  /** Returns the state that holds from `now` on. */
+  /** Applies `onDue` and returns the state as of `now`. */
   change(state: unknown, now: number): unknown {
-    const { gate, options: { onDue } } = this
+    const { validator, options: { onDue } } = this
     if (onDue === undefined) return state
     try {
-      const accepted = gate.accept(state, onDue(state, now))
-      if (gate.fault !== undefined) {
-        this.tell("onDue", `returned a state that a snapshot cannot hold: ${gate.fault}. The state stays as it was`)
-      } else if (gate.invalid !== undefined) {
-        this.tell("onDue", `returned a state that fails a check: ${gate.invalid}. It is kept as it is`)
+      const accepted = validator.accept(state, onDue(state, now))
+      if (validator.error !== undefined) {
+        this.logOnce("onDue", `returned a state that cannot be stored in a snapshot: ${validator.error}. The state is unchanged`)
+      } else if (validator.invalid !== undefined) {
+        this.logOnce("onDue", `returned a state that fails a check: ${validator.invalid}. The state is kept anyway`)
       }
       return accepted
     } catch (defect) {
-      this.tell("onDue", "threw; the state stays as it was", defect)
+      this.logOnce("onDue", "threw; the state is unchanged", defect)
     }
     return state
   }
 
-  private tell(name: string, what: string, defect?: unknown): void {
+  private logOnce(name: string, what: string, defect?: unknown): void {
     if (isExhaustion(defect)) throw defect
-    if (this.told.has(name)) return
-    this.told.add(name)
-    const line = `the ${name} of ${this.options.id} ${what}`
+    if (this.logged.has(name)) return
+    this.logged.add(name)
+    const line = `the ${name} function of ${this.options.id} ${what}`
     this.options.log(defect === undefined ? Effect.logError(line) : Effect.logError(line, Cause.die(defect)))
   }
 }

@@ -1,4 +1,4 @@
-/** What a command's function may return. The types say the same, but JavaScript and casts get around them. */
+/** Run-time validation of a command handler's return value, because JavaScript callers and casts bypass the types. */
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
 import * as Result from "effect/Result"
@@ -6,44 +6,44 @@ import * as Result from "effect/Result"
 /** The new state and the reply. */
 type Pair = readonly [state: unknown, reply: unknown]
 
-/** That, or an error of the command's own. */
+/** A `Pair`, or one of the command's declared errors. */
 export type HandlerResult = Pair | Result.Result<never, unknown>
 
 /**
- * Handles the rejection of a promise, because an unhandled one ends the process, on every node. Throws if nobody may
- * look at the value, as at a draft of Immer that was kept too long.
+ * Handles a promise's rejection, because an unhandled rejection would exit the process on every node. Throws if the
+ * value cannot be inspected, for example a revoked Immer draft.
  */
-export const silence = (value: unknown): void => {
+export const ignoreRejection = (value: unknown): void => {
   if (typeof value === "object" && Predicate.isPromise(value)) value.catch(() => {})
 }
 
 export const isPair = (outcome: unknown): outcome is Pair => Array.isArray(outcome)
 
-/** Throws if nobody may look at the reply. */
+/** Throws if the reply cannot be inspected. */
 export const replyOf = (outcome: Pair): unknown => {
   const reply = outcome[1]
-  silence(reply)
+  ignoreRejection(reply)
   return reply
 }
 
 /**
- * Returns the error of the command `name`, whose outcome is no pair. If it is no error either, throws what to return
- * instead.
+ * Returns the declared error from a result of the command `name` that is not a pair. If the result is not an error
+ * either, throws a `TypeError` that explains what to return.
  */
 export const errorOf = (name: string, outcome: unknown): unknown => {
   if (Result.isResult(outcome) && Result.isFailure(outcome)) return outcome.failure
-  silence(outcome)
+  ignoreRejection(outcome)
   throw new TypeError(`${name} returned ${describe(outcome)}`)
 }
 
 const describe = (outcome: unknown): string => {
-  const wanted = "It must return the new state and the reply: [state, reply]"
-  const atOnce = "Every node runs the function at once, so it cannot wait for anything"
-  if (Predicate.isPromise(outcome)) return `a promise. ${atOnce}`
+  const expected = "It must return the new state and the reply: [state, reply]"
+  const mustBeSync = "Handlers run synchronously on every node, so they cannot wait for anything"
+  if (Predicate.isPromise(outcome)) return `a promise. ${mustBeSync}`
   if (outcome instanceof Error) return "an error. To fail with it, return Result.fail(error)"
-  if (Result.isResult(outcome)) return `a Result that is a success. ${wanted}`
-  if (Effect.isEffect(outcome)) return `an Effect. ${atOnce}`
+  if (Result.isResult(outcome)) return `a successful Result. ${expected}`
+  if (Effect.isEffect(outcome)) return `an Effect. ${mustBeSync}`
   return `${
     outcome === undefined || outcome === null ? String(outcome) : `a value of type ${typeof outcome}`
-  }. ${wanted}`
+  }. ${expected}`
 }

@@ -1,4 +1,4 @@
-/** The client of a typed service: it encodes commands for the log, and passes queries on as they are. */
+/** The in-process client of a typed service. It encodes commands for the log and passes queries through unchanged. */
 import * as Effect from "effect/Effect"
 import * as Text from "../../shared/Text.ts"
 import type { Event } from "../commands/changes/changeBuffer.ts"
@@ -10,10 +10,10 @@ import { isWithoutEffect, replyOf } from "./stateMachine.ts"
 import type { Change } from "./watch/changeStream.ts"
 
 export interface Propose {
-  /** Calls `applied` before the answer, unless the node is a mock. */
+  /** Calls `applied` before it completes, unless the node is a mock. */
   (command: string, applied?: CallSpans.Applied): Effect.Effect<unknown, RequestError>
-  /** Does the same for a function that waits. It belongs to the function above, so that a mock gets all commands. */
-  readonly submit?: (command: string, answer: Resume, applied?: CallSpans.Applied) => void
+  /** The callback variant. It is a property of the function above so that a mock receives all commands. */
+  readonly submit?: (command: string, resume: Resume, applied?: CallSpans.Applied) => void
 }
 
 interface Node<Options> {
@@ -29,8 +29,7 @@ interface Definition {
 type Operate<Options> = (payload?: unknown, options?: Options) => Effect.Effect<unknown, unknown>
 
 /**
- * Returns one function for each command and query. `prefix` stands before their names in the log. `callOf` describes
- * their spans.
+ * Returns one function per command and query. `prefix` precedes their names in the log. `callOf` describes their spans.
  */
 export const make = <Options>(
   { commands, queries }: Definition,
@@ -76,8 +75,8 @@ const commandOf = (
 }
 
 /**
- * Makes the change that a consumer gets of an event; undefined if the command has failed, or is one of another
- * service. `tagOf` tells the name that a command has in its service.
+ * Converts an event to the change that consumers receive. Returns undefined if the command failed or belongs to another
+ * service. `tagOf` maps a name in the log to the command's tag within its service.
  */
 export const changeOf =
   (id: string, codecs: Codecs, tagOf: (name: string) => string | undefined) => (event: Event): Change | undefined => {

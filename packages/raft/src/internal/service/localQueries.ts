@@ -1,35 +1,35 @@
-/** What the client of a typed service asks its state machine, inside one process. */
+/** In-process query requests from the client of a typed service to its state machine. */
 
-/** A query. */
-export interface Question {
+/** A query with its payload. */
+export interface QueryRequest {
   readonly tag: string
   readonly payload: unknown
 }
 
-/** An answer, and the revision of the state that it was true for. */
-export interface Answered {
+/** A query result, and the state revision it was computed from. */
+export interface QueryResult {
   readonly revision: number
-  readonly answer: unknown
-  /** The part of the state that the query looks at, if the service has named one. */
-  readonly part?: unknown
+  readonly value: unknown
+  /** The value of the query's selector, if it has one. */
+  readonly selected?: unknown
 }
 
-/** Stands for the last answer when there was none. */
-export const nothing: Answered = { revision: -1, answer: undefined }
+/** Placeholder for "no previous result". */
+export const noResult: QueryResult = { revision: -1, value: undefined }
 
-export const isQuestion = (query: unknown): query is Question =>
+export const isQueryRequest = (query: unknown): query is QueryRequest =>
   typeof query === "object" && query !== null && "tag" in query && typeof query.tag === "string" && "payload" in query
 
-/** Answers a query, unless the state is still the one for which `last` holds. Throws if the query does. */
-export type Again = (question: Question, last: Answered) => Answered
+/** Re-runs a query, unless `last` is still valid for the current state. Throws if the query throws. */
+export type Rerun = (request: QueryRequest, last: QueryResult) => QueryResult
 
-/** Asks the state machine to answer some queries again, in one go. */
-export class Review {
-  readonly run: (again: Again) => void
-  /** The query that was answered last. */
-  newest: Question | undefined
+/** A request to re-run several queries in a single read of the state machine. */
+export class RerunBatch {
+  readonly run: (rerun: Rerun) => void
+  /** The query that ran most recently. */
+  newest: QueryRequest | undefined
 
-  constructor(run: (again: Again) => void) {
+  constructor(run: (rerun: Rerun) => void) {
     this.run = run
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Several typed services in one state machine, with one log.
+ * Runs several typed services in one state machine, with one log.
  *
- * The log holds the commands of the first service as if the node ran it alone. So a node that has run it alone can add
- * services and keep its log. The commands of the other services begin with the name of their service. Only members that
- * run all of them can read such a log, so the cluster first agrees on each service (`StateMachine.abilities`).
+ * Commands of the first service are logged as if it ran alone, so a single-service node can add services and keep its
+ * log. Commands of the other services are prefixed with their service ID. Only members that run all the services can
+ * read such a log, so the cluster first agrees on each service as a capability (`StateMachine.abilities`).
  */
 import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -12,11 +12,11 @@ import * as Codecs from "./codec/codecs.ts"
 import { DueHandlers } from "./dueHandlers.ts"
 import * as HandlerResult from "./handlerResult.ts"
 import type { Described } from "./registry.ts"
-import type { Apply, Look, Options } from "./stateMachine.ts"
+import type { Apply, RunQuery, Options } from "./stateMachine.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
 import * as Selector from "./watch/selector.ts"
 
-/** A service as a node runs it. */
+/** A service as hosted by a node. */
 export interface Part {
   readonly described: Described
   readonly initial: unknown
@@ -27,48 +27,47 @@ export interface Part {
   readonly onDue: ((state: unknown, now: number) => unknown) | undefined
 }
 
-/** The services of a node, and the names of those that it has given up. */
+/** A node's services, and the IDs of its retired services. */
 export interface Parts {
   readonly first: Part
   readonly others: ReadonlyArray<Part>
   readonly retired: ReadonlyArray<string>
 }
 
-/** The ability of members that run the service `id` beside the first one; see `StateMachine.abilities`. */
-export const besideAbility = (id: string, { first }: Parts): string => `${id} beside ${first.described.id}`
+/** The capability of members that run the service `id` alongside the first service; see `StateMachine.abilities`. */
+export const serviceCapability = (id: string, { first }: Parts): string => `${id} beside ${first.described.id}`
 
-/** The ability of members whose release of the service has a `due`. */
-const dueAbility = (id: string): string => `${id}+due`
+/** The capability of members whose version of the service has a `due` function. */
+const dueCapability = (id: string): string => `${id}+due`
 
-/** What stands before the names of a service's commands and queries. */
+/** The prefix of a service's command and query names. */
 export const prefixOf = ({ described: { id } }: Part, { first }: Parts): string =>
   id === first.described.id ? "" : `${id}/`
 
 const never = Number.POSITIVE_INFINITY
 
-/** Runs an effect that logs a line. */
+/** Runs a logging effect. */
 type Log = (line: Effect.Effect<void>) => void
 
-const timedChangesOf = ({ described, due, onDue }: Part, log: Log): DueHandlers =>
+const dueHandlersOf = ({ described, due, onDue }: Part, log: Log): DueHandlers =>
   new DueHandlers({ id: described.id, codecs: described.codecs, due, onDue, log })
 
 /**
- * Returns what the state machine of a node needs. Call it anew for each node. `log` gets the mistakes in changes that
- * no command makes.
+ * Returns the options for a node's state machine. Call it once per node. `log` receives errors from `due` and `onDue`.
  */
 export const optionsOf = (parts: Parts, log: Log = () => {}): Options =>
-  parts.others.length + parts.retired.length === 0 ? alone(parts.first, log) : together(parts, log)
+  parts.others.length + parts.retired.length === 0 ? singleService(parts.first, log) : multipleServices(parts, log)
 
-const alone = (part: Part, log: Log): Options => {
+const singleService = (part: Part, log: Log): Options => {
   const { described: { codecs, id }, due, handlers, initial } = part
-  const timed = timedChangesOf(part, log)
+  const timed = dueHandlersOf(part, log)
   const several = snapshotsOf(
     { first: part, others: [], retired: [] },
     (states, _, value) => states.with(part, value, 1)
   )
   const snapshots: StateCodec = {
     ...part.snapshots,
-    // Others may have run beside it until they were retired.
+    // The snapshot may contain other services that have since been retired.
     *decode(source) {
       return statesOf(yield* several.decode(source)).of(part)
     }
@@ -80,14 +79,14 @@ const alone = (part: Part, log: Log): Options => {
     initial,
     handlers,
     ...(due !== undefined && {
-      abilities: [dueAbility(id)],
-      due: (state, agreed) => agreed.includes(dueAbility(id)) ? timed.dueOf(state) : never,
+      abilities: [dueCapability(id)],
+      due: (state, agreed) => agreed.includes(dueCapability(id)) ? timed.dueOf(state) : never,
       onDue: (state, now) => ({ state: timed.change(state, now), parts: undefined })
     })
   }
 }
 
-/** The state of one service, with a number that grows with each new state. */
+/** The state of one service, with a revision that increases on every change. */
 interface Cell {
   readonly value: unknown
   readonly revision: number
@@ -95,7 +94,7 @@ interface Cell {
 
 type Cells = ReadonlyMap<string, Cell>
 
-/** The states of several services. Immutable, like each of them. */
+/** The states of several services. Immutable, like each state. */
 class States {
   readonly cells: Cells
   constructor(cells: Cells) {
@@ -114,24 +113,24 @@ class States {
   }
 }
 
-/** What the state machine holds comes from `initial`, from the functions below and from snapshots. */
+/** The cast is safe: the state only comes from `initial`, the functions below, and snapshots. */
 const statesOf = (state: unknown): States => state as States
 
 const ownerIn = (parts: Parts, tag: string): Part =>
   parts.others.find((part) => tag.startsWith(prefixOf(part, parts))) ?? parts.first
 
-/** Names a command or a query for people, by its name in the log. */
+/** Maps the name of a command or query in the log to its display name. */
 const nameIn = (parts: Parts) => (tag: string): string => {
   const owner = ownerIn(parts, tag)
   return `${owner.described.id}.${tag.slice(prefixOf(owner, parts).length)}`
 }
 
-const together = (parts: Parts, log: Log): Options => {
+const multipleServices = (parts: Parts, log: Log): Options => {
   const { first, others, retired } = parts
   const all = [first, ...others]
-  const timed = all.filter(({ due }) => due !== undefined).map((part) => ({ part, changes: timedChangesOf(part, log) }))
+  const timed = all.filter(({ due }) => due !== undefined).map((part) => ({ part, changes: dueHandlersOf(part, log) }))
   const timedIn = (agreed: ReadonlyArray<string>) =>
-    timed.filter(({ part }) => agreed.includes(dueAbility(part.described.id)))
+    timed.filter(({ part }) => agreed.includes(dueCapability(part.described.id)))
   let revision = 0
   const replace = (states: States, part: Part, value: unknown): States => states.with(part, value, ++revision)
   const owner = (tag: string): Part => ownerIn(parts, tag)
@@ -142,20 +141,20 @@ const together = (parts: Parts, log: Log): Options => {
     initial: new States(new Map()),
     handlers: handlersOf(parts, replace),
     abilities: [
-      ...others.map(({ described: { id } }) => besideAbility(id, parts)),
-      ...all.filter(({ due }) => due !== undefined).map(({ described: { id } }) => dueAbility(id)),
-      ...retired.flatMap((id) => [`-${besideAbility(id, parts)}`, `-${dueAbility(id)}`])
+      ...others.map(({ described: { id } }) => serviceCapability(id, parts)),
+      ...all.filter(({ due }) => due !== undefined).map(({ described: { id } }) => dueCapability(id)),
+      ...retired.flatMap((id) => [`-${serviceCapability(id, parts)}`, `-${dueCapability(id)}`])
     ],
     due: (state, agreed) =>
       Math.min(...timedIn(agreed).map(({ changes, part }) => changes.dueOf(statesOf(state).of(part)))),
     onDue: (state, now, agreed) => {
       const before = statesOf(state)
-      const woken = timedIn(agreed).filter(({ changes, part }) => changes.dueOf(before.of(part)) <= now)
-      const after = woken.reduce(
+      const dueNow = timedIn(agreed).filter(({ changes, part }) => changes.dueOf(before.of(part)) <= now)
+      const after = dueNow.reduce(
         (states, { changes, part }) => replace(states, part, changes.change(states.of(part), now)),
         before
       )
-      return { state: after, parts: woken.map(({ part }) => part.described.id) }
+      return { state: after, parts: dueNow.map(({ part }) => part.described.id) }
     },
     revisionOf: (state, tag) => statesOf(state).cells.get(owner(tag).described.id)?.revision ?? 0,
     nameOf: nameIn(parts)
@@ -164,36 +163,36 @@ const together = (parts: Parts, log: Log): Options => {
 
 type Replace = (states: States, part: Part, value: unknown) => States
 
-/** The functions of all services, each on the state of its own. */
+/** The handlers of all services, each operating on its own service's state. */
 const handlersOf = (parts: Parts, replace: Replace): object => {
   const ignore: Apply = (states) => [states, undefined]
-  const handlers = new Map<string, Apply | Look>([[ignored, ignore]])
+  const handlers = new Map<string, Apply | RunQuery>([[ignored, ignore]])
   for (const part of [parts.first, ...parts.others]) {
     const { commands, queries } = part.described
     const functions = new Map<string, unknown>(Object.entries(part.handlers))
     for (const tag of Object.keys(commands)) {
-      // The compiler checked it against the schemas of the service.
+      // Type-checked against the service's schemas.
       const own = functions.get(tag) as Apply
       const apply: Apply = (state, payload, at, now) => {
         const states = statesOf(state)
         const outcome = own(states.of(part), payload, at, now)
-        // The state machine tells all else apart.
+        // The state machine classifies all other results.
         return HandlerResult.isPair(outcome) ? [replace(states, part, outcome[0]), outcome[1]] : outcome
       }
       handlers.set(prefixOf(part, parts) + tag, apply)
     }
     for (const tag of Object.keys(queries)) {
-      const own = functions.get(tag) as Look
-      const look: Look = (state, payload, applied, now) => own(statesOf(state).of(part), payload, applied, now)
-      const partOf = Selector.find(own)
-      if (partOf !== undefined) Selector.attach(look, (state, payload) => partOf(statesOf(state).of(part), payload))
-      handlers.set(prefixOf(part, parts) + tag, look)
+      const own = functions.get(tag) as RunQuery
+      const query: RunQuery = (state, payload, applied, now) => own(statesOf(state).of(part), payload, applied, now)
+      const selector = Selector.find(own)
+      if (selector !== undefined) Selector.attach(query, (state, payload) => selector(statesOf(state).of(part), payload))
+      handlers.set(prefixOf(part, parts) + tag, query)
     }
   }
   return Object.fromEntries(handlers)
 }
 
-/** Stands for the commands of services that the node has given up. */
+/** The tag that replaces commands of retired services. */
 const ignored = ""
 
 const codecsOf = (parts: Parts, replace: Replace): Codecs.Codecs => {
@@ -211,14 +210,14 @@ const codecsOf = (parts: Parts, replace: Replace): Codecs.Codecs => {
       retired.some((head) => text.startsWith(head)) ? [ignored, undefined] : codecs.decodeCommand(text),
     checkState: (before, after, onInvalid) => {
       for (const part of all) {
-        const fault = part.described.codecs.checkState(statesOf(before).of(part), statesOf(after).of(part), onInvalid)
-        if (fault !== undefined) return fault
+        const error = part.described.codecs.checkState(statesOf(before).of(part), statesOf(after).of(part), onInvalid)
+        if (error !== undefined) return error
       }
       return undefined
     },
-    settle: (before, after) =>
+    stripUnknown: (before, after) =>
       all.reduce((states, part) => {
-        const value = part.described.codecs.settle(statesOf(before).of(part), states.of(part))
+        const value = part.described.codecs.stripUnknown(statesOf(before).of(part), states.of(part))
         return replace(states, part, value)
       }, statesOf(after))
   }
@@ -228,9 +227,9 @@ const opening = "[\"effect-raft/services\","
 const comma = Text.encode(",")
 
 /**
- * `["effect-raft/services",{"app/A":…,"app/B":…},["app/C"]]`, with the names of retired services at the end. While no
- * other service has changed its state, and none is retired, the snapshot is that of the first service alone. So members
- * that run only that service can read it.
+ * The snapshot format is `["effect-raft/services",{"app/A":…,"app/B":…},["app/C"]]`, with retired service IDs last.
+ * While no other service has changed its state and none is retired, the snapshot is that of the first service alone, so
+ * members that run only that service can read it.
  */
 const snapshotsOf = ({ first, others, retired }: Parts, replace: Replace): StateCodec => {
   const all = [first, ...others]
@@ -249,18 +248,18 @@ const snapshotsOf = ({ first, others, retired }: Parts, replace: Replace): State
       else if (retired.some((each) => each === id)) yield* source.value()
       else {
         throw new Codecs.Unsupported(
-          `it has a state of ${id}, and this release does not run that service. ` +
-            `Start the node with a release that does, or that has Replicated.retired("${id}")`
+          `it contains state of ${id}, and this version does not run that service. ` +
+            `Start the node with a version that does, or that has Replicated.retired("${id}")`
         )
       }
     } while ((yield* source.expect(",", "}")) === ",")
     yield* source.expect(",")
-    const gone: unknown = JSON.parse(yield* source.value())
+    const retiredIds: unknown = JSON.parse(yield* source.value())
     yield* source.expect("]")
-    const lost = all.find(({ described: { id } }) => Array.isArray(gone) && gone.includes(id))
+    const lost = all.find(({ described: { id } }) => Array.isArray(retiredIds) && retiredIds.includes(id))
     if (lost !== undefined) {
       throw new Codecs.Unsupported(
-        `${lost.described.id} was retired, and its state is gone. Give the service another name`
+        `${lost.described.id} was retired and its state is gone. Give the service a different name`
       )
     }
     return states
@@ -278,7 +277,7 @@ const snapshotsOf = ({ first, others, retired }: Parts, replace: Replace): State
       }
       yield Text.encode(`},${JSON.stringify(retired)}]`)
     },
-    // With all states, also those that a snapshot leaves out because they have not changed.
+    // Covers all states, including unchanged ones that a snapshot omits.
     keep(state) {
       const kept = all.map((part) => part.snapshots.keep(statesOf(state).of(part)))
       return {

@@ -1,6 +1,6 @@
 /**
- * How a typed service is described: the schemas of its state, commands and queries, and the types that follow from
- * them. `Replicated` exports all of it.
+ * The definition of a typed service: the schemas of its state, commands and queries, and the types derived from them.
+ * Re-exported by `Replicated`.
  */
 import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
@@ -20,8 +20,8 @@ type Codec = Schema.Codec<unknown, unknown>
 type Fields = Readonly<Record<string, Codec>>
 
 /**
- * The schemas of a command or query. Payloads are checked, because they come out of the log. Replies are not checked: a
- * reply goes from the handler to the caller inside one process.
+ * The schemas of a command or query. Payloads are validated because they are read from the log. Replies are not,
+ * because they pass from the handler to the caller within one process.
  */
 interface Operation<Payload extends Codec, Success extends Codec> {
   readonly payload: Payload
@@ -29,7 +29,7 @@ interface Operation<Payload extends Codec, Success extends Codec> {
 }
 
 /**
- * The schemas of a command: an operation that may change the state, and is written to the log.
+ * The schemas of a command: an operation that is written to the log and may change the state.
  *
  * @category models
  * @since 0.1.0
@@ -40,12 +40,12 @@ export interface Command<
   out Error extends Codec = Codec
 > extends Operation<Payload, Success> {
   readonly _tag: "Command"
-  /** The command's own errors. Its function fails by returning `Result.fail(error)`. */
+  /** The schema of the command's declared errors. The handler fails by returning `Result.fail(error)`. */
   readonly error?: Error
 }
 
 /**
- * The schemas of a query: an operation that reads the state, and is not written to the log.
+ * The schemas of a query: an operation that reads the state and is not written to the log.
  *
  * @category models
  * @since 0.1.0
@@ -56,7 +56,7 @@ export interface Query<out Payload extends Codec = Codec, out Success extends Co
   readonly _tag: "Query"
 }
 
-/** The schema of a payload that was given as a schema or by its fields. */
+/** The schema of a payload given either as a schema or as struct fields. */
 type PayloadSchema<P extends Codec | Fields> = P extends Codec ? P
   : P extends Schema.Struct.Fields ? Schema.Struct<P>
   : never
@@ -65,9 +65,11 @@ const payloadSchema = (payload: Codec | Fields = {}): Codec =>
   Schema.isSchema(payload) ? payload : Schema.Struct(payload)
 
 /**
- * Describes a command by its payload and the schema of its reply. The payload is a schema, or the fields of a struct.
- * Both may be left out. With a schema for `error`, the command's function may return `Result.fail(error)`. Then nothing
- * changes, and the caller fails with the error.
+ * Defines a command from the schemas of its payload and its reply (`success`).
+ *
+ * The payload is a schema or the fields of a struct, and defaults to an empty struct. `success` defaults to
+ * `Schema.Void`. With an `error` schema, the handler may return `Result.fail(error)`: the state is unchanged, and the
+ * call fails with that error.
  *
  * @category constructors
  * @since 0.1.0
@@ -97,8 +99,8 @@ export function command({ payload, success = Schema.Void, ...error }: {
 }
 
 /**
- * Describes a query by the schema of its reply and its payload, if it has one. The payload is a schema, or the fields
- * of a struct.
+ * Defines a query from the schemas of its reply (`success`) and its optional payload. The payload is a schema or the
+ * fields of a struct.
  *
  * @category constructors
  * @since 0.1.0
@@ -136,12 +138,12 @@ type ErrorOf<O extends Command> = O extends { readonly error: infer E extends Co
 
 export type { RequestError }
 
-/** How fresh the answer of a query must be. */
+/** Consistency options for a query; see `Raft.ReadOptions`. */
 export type QueryOptions = Raft.ReadOptions
 
 /**
- * The client of a service: one function for each command and query. The caller may omit a payload without required
- * fields.
+ * The typed client of a service, with one function per command and query. A payload without required fields may be
+ * omitted.
  *
  * @category models
  * @since 0.1.0
@@ -167,9 +169,10 @@ export type Client<D extends Definition> =
   }
 
 /**
- * One function for each command and query. A command's function returns the new state and the reply; its third argument
- * is the command's position in the log. A query's function returns the reply; its third argument is the index of the
- * last applied entry.
+ * The handlers of a service, one per command and query.
+ *
+ * A command handler returns the new state and the reply; its third argument is the command's log position. A query
+ * handler returns the reply; its third argument is the index of the last applied entry.
  *
  * @category models
  * @since 0.1.0
@@ -191,10 +194,11 @@ export type Handlers<D extends Definition> =
   }
 
 /**
- * A time on a clock that all nodes agree on, in milliseconds.
+ * A time on the cluster clock, which all nodes agree on, in milliseconds.
  *
- * It is no date: the clock began at 0 with the cluster, and stands still while there is no leader. Only differences
- * mean something, for instance how much time is left. It stays at 0 as long as some member runs a version without it.
+ * It is not wall-clock time: the clock starts at 0 when the cluster is created, and pauses while there is no leader.
+ * Only differences are meaningful, such as the time remaining. It stays at 0 while any member runs a version without
+ * the cluster clock.
  *
  * @category models
  * @since 0.1.0
@@ -202,11 +206,11 @@ export type Handlers<D extends Definition> =
 export type ClusterTime = number & { readonly "no date"?: never }
 
 /**
- * The functions that `toLayer` takes: those of `Handlers`, with more to know and to answer.
+ * The handlers that `toLayer` accepts: `Handlers`, extended with the cluster time and declared errors.
  *
- * Their fourth argument is the time. A command gets the time that all nodes have beside it. For a query the time moves
- * on between two commands, and never goes back on one node. A node that has started anew counts from then on, until the
- * next command tells it the time. A command that has an `error` may return
+ * The fourth argument is the cluster time. A command receives the time recorded with it, which is the same on all
+ * nodes. For queries the time also advances between commands, and is monotonic on each node. A restarted node counts
+ * from its restart until the next command supplies the time. A command with an `error` schema may return
  * `Result.fail(error)` instead of a new state.
  *
  * @category models
@@ -233,7 +237,8 @@ export type Functions<D extends Definition> =
   }
 
 /**
- * A state that an earlier release of the service had, and how the current one is made of it.
+ * A state migration: the state schema of an older version of the service, and the function that converts such a state
+ * to the current one.
  *
  * @category models
  * @since 0.1.0
@@ -244,7 +249,7 @@ export interface EarlierState<out State> {
 }
 
 /**
- * Describes the state of an earlier release, so that its snapshots can still be restored.
+ * Defines a state migration, so that snapshots written by an older version of the service can still be restored.
  *
  * **Example** (A total that became a struct)
  *
@@ -263,26 +268,26 @@ export const earlierState = <S extends Codec, State>(
 ): EarlierState<State> => ({ schema, migrate })
 
 /**
- * What `toLayer` needs to know of earlier releases, and of states that change as time passes.
+ * Options of `toLayer`: timed state changes and state migrations.
  *
  * @category models
  * @since 0.1.0
  */
 export interface LayerOptions<State> {
   /**
-   * When the state next changes by itself, on the clock that the functions get as `now`; infinity for never. The node
-   * calls it after each batch of commands, so it should be quick. It takes effect once all members run a release that
-   * has it.
+   * Returns the cluster time (the handlers' `now`) at which `onDue` should next run, or `Infinity` for never. It is
+   * called after each batch of commands, so keep it cheap. It takes effect once all members run a version that defines
+   * it.
    */
   readonly due?: ((state: State) => number) | undefined
-  /** Returns the state that holds from `now` on. No command or query after the time of `due` sees the earlier state. */
+  /** Returns the state as of `now`. No command or query after the `due` time observes the previous state. */
   readonly onDue?: ((state: State, now: number) => State) | undefined
-  /** Every earlier state of the service, the first one first. A release that changes the state adds one at the end. */
+  /** Migrations from every older state schema, oldest first. Append one in each version that changes the schema. */
   readonly earlier?: ReadonlyArray<EarlierState<State>> | undefined
 }
 
 /**
- * Makes the layer of a node that runs the service.
+ * A function that creates the layer of a node running the service.
  *
  * @category models
  * @since 0.1.0
@@ -291,27 +296,28 @@ export interface NodeLayer<Self> {
   (
     options: Raft.Options
   ): Layer.Layer<Self | Raft.Raft, StorageError | TransportError | MembershipError, Storage | Transport>
-  /** Makes a new state machine, as each node does for itself. Tests use it without a cluster. */
+  /** Creates a new state machine, as each node does. Use it to test the service without a cluster. */
   readonly machine: Effect.Effect<StateMachine.StateMachine["Service"]>
 }
 
 /**
- * What a node applies, without the node. Tests that compare two releases of a program use it.
+ * The state machine and command schemas of a node, without the node. Used by tests that compare two versions of an
+ * application.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Description {
-  /** Makes a new state machine, as each node does for itself. */
+  /** Creates a new state machine, as each node does. */
   readonly machine: Effect.Effect<StateMachine.StateMachine["Service"]>
-  /** The schema of each command's payload, by the name that the command has in the log. */
+  /** The payload schema of each command, keyed by the command's name in the log. */
   readonly payloads: Readonly<Record<string, Codec>>
-  /** Encodes a command as the log stores it. */
+  /** Encodes a command in its log format. */
   readonly encodeCommand: (name: string, payload: unknown) => Uint8Array
 }
 
 /**
- * The class of a replicated service: the key of its client, and constructors for nodes and commands.
+ * The class of a replicated service: the context key of its client, with constructors for nodes and commands.
  *
  * @category models
  * @since 0.1.0
@@ -320,31 +326,32 @@ export interface ServiceClass<Self, Id extends string, D extends Definition>
   extends Context.ServiceClass<Self, Id, Client<D>>
 {
   /**
-   * Makes nodes that start with the state `initial` and run `handlers`. Both must be the same on every node of a
-   * cluster, also after an upgrade.
+   * Creates nodes that start from the state `initial` and run `handlers`. Both must be the same on every node of a
+   * cluster, including after an upgrade.
    */
   readonly toLayer: (
     initial: D["state"]["Type"],
     handlers: Functions<D>,
     options?: LayerOptions<D["state"]["Type"]>
   ) => NodeLayer<Self>
-  /** Encodes a command as the log stores it. Tests and tools that read a log use it. */
+  /** Encodes a command in its log format, for tests and for tools that read a log. */
   readonly encodeCommand: <T extends keyof D["commands"] & string>(
     tag: T,
     payload: PayloadOf<D["commands"][T]>
   ) => Uint8Array
 }
 
-/** What `watch` takes after the name of a query: the caller may omit a payload without required fields. */
+/** The arguments of `watch` after the query name. A payload without required fields may be omitted. */
 export type WatchArguments<Payload> = {} extends Payload ? [payload?: Payload, options?: QueryOptions]
   : [payload: Payload, options?: QueryOptions]
 
 /**
- * What has changed a service.
+ * An event in a service's change stream.
  *
- * - `Applied`: a command took effect. `at` is its place, and `now` the time on the clock of the cluster.
- * - `Due`: the state has changed by itself, by the `onDue` of `toLayer`.
- * - `Missed`: changes are gone. Read what you need by queries; the stream goes on after `at`.
+ * - `Applied`: a command was applied. `at` is its position in the stream, and `now` is the cluster time.
+ * - `Due`: the state was changed by the `onDue` option of `toLayer`.
+ * - `Missed`: some changes are no longer available. Re-read what you need with queries; the stream continues after
+ *   `at`.
  *
  * @category models
  * @since 0.1.0

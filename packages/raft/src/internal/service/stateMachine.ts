@@ -1,8 +1,8 @@
 /**
- * The state machine of a typed service: it holds the state as an immutable value, and runs the user's handlers on it.
+ * The state machine of a typed service: holds the state as an immutable value and runs the user's handlers on it.
  *
- * A handler that throws has changed nothing, for the state is replaced only by what a handler returns. Handlers depend
- * on their arguments alone, so it throws on every node, and all nodes go on with the same state.
+ * A handler that throws changes nothing, because the state is only replaced by a handler's return value. Handlers are
+ * deterministic, so it throws on every node, and all nodes continue with the same state.
  */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
@@ -16,9 +16,9 @@ import { messageOf } from "../primitives/defects.ts"
 import * as Eager from "../primitives/eager.ts"
 import { type Codecs, Unsupported } from "./codec/codecs.ts"
 import { MutationCheck } from "./determinism/mutationCheck.ts"
-import { Gate } from "./determinism/stripUnknownFields.ts"
+import { StateValidator } from "./determinism/stripUnknownFields.ts"
 import * as HandlerResult from "./handlerResult.ts"
-import { type Answered, isQuestion, nothing, type Question, Review } from "./localQueries.ts"
+import { type QueryResult, isQueryRequest, noResult, type QueryRequest, RerunBatch } from "./localQueries.ts"
 import { isExhaustion } from "./resourceErrors.ts"
 import { restoreFrom } from "./snapshot/restoreState.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
@@ -30,19 +30,19 @@ export type Apply = (
   at: LogPosition,
   now: number
 ) => HandlerResult.HandlerResult
-export type Look = (state: unknown, payload: unknown, applied: Index, now: number) => unknown
+export type RunQuery = (state: unknown, payload: unknown, applied: Index, now: number) => unknown
 
-/** The reply of a command that has failed with an error of its own. */
+/** The reply of a command that failed with a declared error. */
 class ExpectedError extends Data.Class<{ readonly error: unknown }> {}
 
-/** Whether the reply is an error of the command's own. */
+/** Whether the reply is a declared error. */
 export const isExpectedError = (reply: unknown): reply is { readonly error: unknown } => reply instanceof ExpectedError
 
-/** What the caller gets for a reply of `apply`. */
+/** Converts a reply of `apply` to the caller's result. */
 export const replyOf = (reply: unknown): Effect.Effect<unknown, unknown> =>
   reply instanceof ExpectedError ? Effect.fail(reply.error) : Effect.succeed(reply)
 
-/** Whether a reply says that the command has changed nothing. */
+/** Whether a reply means that the command changed nothing. */
 export const isWithoutEffect = (reply: unknown): boolean =>
   reply instanceof ExpectedError || reply instanceof StateMachine.CommandFailed
 
@@ -56,7 +56,7 @@ export const RefusesInvalidStates = Context.Reference<boolean>("effect-raft/Refu
 })
 
 export interface Options {
-  /** The name of the service. */
+  /** The service ID. */
   readonly id: string
   readonly codecs: Codecs
   readonly snapshots: StateCodec
@@ -65,56 +65,56 @@ export interface Options {
   /** See `StateMachine`. */
   readonly abilities?: ReadonlyArray<string>
   readonly due?: (state: unknown, agreed: ReadonlyArray<string>) => number
-  readonly onDue?: (state: unknown, now: number, agreed: ReadonlyArray<string>) => Woken
-  /** The revision of what a query can see, if the state has several parts. */
+  readonly onDue?: (state: unknown, now: number, agreed: ReadonlyArray<string>) => DueResult
+  /** The revision of the state visible to a query, if the node runs several services. */
   readonly revisionOf?: (state: unknown, tag: string) => number
-  /** Names a command or a query for log lines. */
+  /** Returns the display name of a command or query, for log messages. */
   readonly nameOf?: (tag: string) => string
 }
 
-/** A state after something was due, and the names of the parts that were; undefined for a state without parts. */
-interface Woken {
+/** The state after `onDue`, and the IDs of the services that were due (undefined for a single service). */
+interface DueResult {
   readonly state: unknown
   readonly parts: ReadonlyArray<string> | undefined
 }
 
-/** The functions of more commands at a time are not measured: that takes as long as a quick function. */
-const mostMeasured = 8
+/** Handlers in larger batches are not timed, because timing costs as much as a fast handler. */
+const maxTimedBatch = 8
 
 class Machine {
   private readonly options: Options
   private readonly handlers: ReadonlyMap<string, unknown>
   private state: unknown
-  /** A number that grows with each new state. */
+  /** Increases with every state change. */
   private revision = 0
   private isStrict = false
-  private readonly gate: Gate
-  /** Commands that have returned a state that fails a check. Each is logged once. */
-  private readonly told = new Set<string>()
+  private readonly validator: StateValidator
+  /** Commands that have returned a state that fails a check. Each is logged only once. */
+  private readonly logged = new Set<string>()
   private warnings: Array<Effect.Effect<void>> = []
-  private readonly oldStates: MutationCheck
-  /** Measures the functions of the commands that are being applied; undefined if there are many of them. */
+  private readonly mutationCheck: MutationCheck
+  /** Times the handlers of the current batch; undefined if the batch is too large. */
   private clock: Clock.Clock | undefined
-  /** How long these functions have taken, in nanoseconds. */
-  private inFunctions = 0
+  /** The time spent in those handlers, in nanoseconds. */
+  private handlerNanos = 0
 
   constructor(options: Options) {
     this.options = options
-    this.gate = new Gate(options.codecs)
-    this.oldStates = new MutationCheck(options.snapshots.encode)
+    this.validator = new StateValidator(options.codecs)
+    this.mutationCheck = new MutationCheck(options.snapshots.encode)
     this.handlers = new Map(Object.entries(options.handlers))
     this.state = options.initial
   }
 
-  /** Applies commands within the call. Only warnings are left for the effect. */
+  /** Applies commands synchronously. The returned effect only logs warnings. */
   apply(commands: PackedCommands, isStrict: boolean, clock: Clock.Clock): Effect.Effect<ReadonlyArray<unknown>> {
     this.isStrict = isStrict
-    this.clock = commands.length > mostMeasured ? undefined : clock
-    this.inFunctions = 0
+    this.clock = commands.length > maxTimedBatch ? undefined : clock
+    this.handlerNanos = 0
     const replies: Array<unknown> = []
     const textOf = commands.decoder()
-    for (let place = 0; place < commands.length; place++) {
-      const reply = this.applyOne(commands, place, textOf)
+    for (let offset = 0; offset < commands.length; offset++) {
+      const reply = this.applyOne(commands, offset, textOf)
       replies.push(reply)
       if (reply instanceof StateMachine.CommandUnsupported) break
     }
@@ -129,68 +129,68 @@ class Machine {
   }
 
   read(query: unknown, applied: Index, now: number): Effect.Effect<unknown> {
-    if (query instanceof Review) {
-      query.run((question, last) => {
-        query.newest = question
-        return this.again(question, last, applied, now)
+    if (query instanceof RerunBatch) {
+      query.run((request, last) => {
+        query.newest = request
+        return this.rerun(request, last, applied, now)
       })
       return this.afterWarnings(undefined)
     }
-    if (!isQuestion(query)) throw new Error("a typed service answers queries of its own client only")
-    return this.afterWarnings(this.answer(query, applied, now))
+    if (!isQueryRequest(query)) throw new Error("a typed service accepts queries only from its own client")
+    return this.afterWarnings(this.runQuery(query, applied, now))
   }
 
   /** See `StateMachine.timeInFunctions`. */
   timeInFunctions(): number | undefined {
-    return this.clock === undefined ? undefined : this.inFunctions / 1_000_000
+    return this.clock === undefined ? undefined : this.handlerNanos / 1_000_000
   }
 
-  /** Calls the function of a command, and measures it. */
+  /** Calls a command handler and times it. */
   private run(tag: string, payload: unknown, at: LogPosition, now: number): unknown {
     const { clock } = this
     if (clock === undefined) return this.call(tag, payload, at, now)
-    const begin = clock.monotonicTimeNanosUnsafe()
+    const start = clock.monotonicTimeNanosUnsafe()
     try {
       return this.call(tag, payload, at, now)
     } finally {
-      this.inFunctions += Number(clock.monotonicTimeNanosUnsafe() - begin)
+      this.handlerNanos += Number(clock.monotonicTimeNanosUnsafe() - start)
     }
   }
 
-  private answer({ payload, tag }: Question, applied: Index, now: number): unknown {
-    const answer = this.call(tag, payload, applied, now)
-    HandlerResult.silence(answer)
-    return answer
+  private runQuery({ payload, tag }: QueryRequest, applied: Index, now: number): unknown {
+    const result = this.call(tag, payload, applied, now)
+    HandlerResult.ignoreRejection(result)
+    return result
   }
 
-  /** Answers a query that is watched. It runs only once on the same state, or on the same part of it. */
-  private again(question: Question, last: Answered, applied: Index, now: number): Answered {
-    const { payload, tag } = question
+  /** Evaluates a watched query. The handler runs only once per state, or per value of its selector. */
+  private rerun(request: QueryRequest, last: QueryResult, applied: Index, now: number): QueryResult {
+    const { payload, tag } = request
     const revision = this.options.revisionOf?.(this.state, tag) ?? this.revision
     if (last.revision === revision) return last
-    const partOf = Selector.find(this.handler(tag))
-    if (partOf === undefined) return { revision, answer: this.answer(question, applied, now) }
-    const part = partOf(this.state, payload)
-    const isSame = last !== nothing && Selector.isSame(last.part, part)
-    return { revision, part, answer: isSame ? last.answer : this.answer(question, applied, now) }
+    const selector = Selector.find(this.handler(tag))
+    if (selector === undefined) return { revision, value: this.runQuery(request, applied, now) }
+    const selected = selector(this.state, payload)
+    const isSame = last !== noResult && Selector.isSame(last.selected, selected)
+    return { revision, selected, value: isSame ? last.value : this.runQuery(request, applied, now) }
   }
 
   /**
-   * Calls a function of the service, and warns if it changes the state that it was given. A command gets its position,
-   * and a query the last entry that is applied.
+   * Calls a handler, and warns if it mutates the state. `at` is the log position for a command, and the last applied
+   * index for a query.
    */
   private call<At extends LogPosition | Index>(tag: string, payload: unknown, at: At, now: number): unknown {
     const { state } = this
-    // The type of the handler's payload comes from the schema that has decoded it.
+    // The payload was decoded by the schema that defines the handler's payload type.
     const run = this.handler(tag) as (state: unknown, payload: unknown, at: At, now: number) => unknown
-    const hasChanged = this.oldStates.watch(tag, state)
+    const hasChanged = this.mutationCheck.watch(tag, state)
     if (hasChanged === undefined) return run(state, payload, at, now)
     try {
       return run(state, payload, at, now)
     } finally {
       if (hasChanged()) {
-        const advice = "It must return a new one instead, or nodes can differ after a restart"
-        this.warnings.push(Effect.logWarning(`${this.label(tag)} has changed the state that it was given. ${advice}`))
+        const advice = "It must return a new state instead, or nodes can diverge after a restart"
+        this.warnings.push(Effect.logWarning(`${this.label(tag)} mutated its state argument. ${advice}`))
       }
     }
   }
@@ -200,9 +200,9 @@ class Machine {
   }
 
   wake(now: number, agreed: ReadonlyArray<string>): ReadonlyArray<string> | undefined {
-    const woken = this.options.onDue?.(this.state, now, agreed)
-    if (woken !== undefined) this.become(woken.state)
-    return woken?.parts
+    const result = this.options.onDue?.(this.state, now, agreed)
+    if (result !== undefined) this.setState(result.state)
+    return result?.parts
   }
 
   snapshot(): Iterable<Uint8Array> {
@@ -213,15 +213,15 @@ class Machine {
     return this.options.snapshots.keep(this.state)
   }
 
-  /** Replaces the state, for example by that of a snapshot. */
-  become(state: unknown): void {
+  /** Replaces the state, for example with one restored from a snapshot. */
+  setState(state: unknown): void {
     if (!Object.is(state, this.state)) this.revision++
     this.state = state
   }
 
   nameOf(work: unknown): string | undefined {
-    if (work instanceof Review) return this.nameOf(work.newest)
-    const tag = isQuestion(work) ? work.tag : isCommand(work) ? this.options.codecs.tagOf(work.payload) : undefined
+    if (work instanceof RerunBatch) return this.nameOf(work.newest)
+    const tag = isQueryRequest(work) ? work.tag : isCommand(work) ? this.options.codecs.tagOf(work.payload) : undefined
     return tag === undefined ? undefined : this.label(tag)
   }
 
@@ -233,25 +233,25 @@ class Machine {
     return found
   }
 
-  private applyOne(commands: PackedCommands, place: number, textOf: (place: number) => string): unknown {
-    const position = { term: commands.termOf(place), index: commands.indexOf(place) }
+  private applyOne(commands: PackedCommands, offset: number, textOf: (offset: number) => string): unknown {
+    const position = { term: commands.termOf(offset), index: commands.indexOf(offset) }
     const { codecs, id } = this.options
     let name = "a command"
     try {
-      const command = codecs.readCommand(commands.bytes, commands.startOf(place), commands.endOf(place))
-        ?? codecs.decodeCommand(textOf(place))
+      const command = codecs.readCommand(commands.bytes, commands.startOf(offset), commands.endOf(offset))
+        ?? codecs.decodeCommand(textOf(offset))
       name = command[0]
-      const outcome = this.run(name, command[1], position, commands.nowOf(place))
+      const outcome = this.run(name, command[1], position, commands.nowOf(offset))
       if (!HandlerResult.isPair(outcome)) {
         return new ExpectedError({ error: HandlerResult.errorOf(this.label(name), outcome) })
       }
       const reply = HandlerResult.replyOf(outcome)
-      this.become(this.accept(outcome[0], name, position.index))
+      this.setState(this.accept(outcome[0], name, position.index))
       return reply
     } catch (defect) {
       if (isExhaustion(defect)) {
-        const why = messageOf(defect)
-        throw new Error(`${this.label(name)} in entry ${position.index} used up the stack or the memory: ${why}`, {
+        const reason = messageOf(defect)
+        throw new Error(`${this.label(name)} in entry ${position.index} ran out of stack or memory: ${reason}`, {
           cause: defect
         })
       }
@@ -261,18 +261,18 @@ class Machine {
     }
   }
 
-  /** Returns the new state as it is kept. Throws if it must not be. */
+  /** Returns the state to keep. Throws if the new state is rejected. */
   private accept(after: unknown, tag: string, index: Index): unknown {
-    const { gate } = this
-    const accepted = gate.accept(this.state, after)
-    if (gate.fault !== undefined) {
-      throw new TypeError(`${this.label(tag)} returned a state that a snapshot cannot hold: ${gate.fault}`)
+    const { validator } = this
+    const accepted = validator.accept(this.state, after)
+    if (validator.error !== undefined) {
+      throw new TypeError(`${this.label(tag)} returned a state that cannot be stored in a snapshot: ${validator.error}`)
     }
-    if (gate.invalid === undefined) return accepted
-    const why = `the state that ${this.label(tag)} returned in entry ${index} fails a check: ${gate.invalid}`
-    if (this.isStrict) throw new TypeError(why)
-    if (!this.told.has(tag)) this.warnings.push(Effect.logWarning(`${why}. It is kept as it is`))
-    this.told.add(tag)
+    if (validator.invalid === undefined) return accepted
+    const reason = `the state that ${this.label(tag)} returned in entry ${index} fails a check: ${validator.invalid}`
+    if (this.isStrict) throw new TypeError(reason)
+    if (!this.logged.has(tag)) this.warnings.push(Effect.logWarning(`${reason}. The state is kept anyway`))
+    this.logged.add(tag)
     return accepted
   }
 }
@@ -304,8 +304,8 @@ export const make = (options: Options): StateMachine.StateMachine["Service"] => 
     }),
     apply: applyPacked.attach(apply, applyIn),
     timeInFunctions: () => machine.timeInFunctions(),
-    restore: (pieces) =>
-      Effect.map(restoreFrom(options.id, options.snapshots, pieces), (state) => machine.become(state)),
+    restore: (chunks) =>
+      Effect.map(restoreFrom(options.id, options.snapshots, chunks), (state) => machine.setState(state)),
     read: Eager.read.attach(
       (query: unknown, applied: Index, now = 0) => Effect.suspend(() => machine.read(query, applied, now)),
       (query, applied, now = 0) => {

@@ -1,36 +1,36 @@
 /**
- * Whether a client may keep a request open.
+ * Limits long polls across browser tabs.
  *
- * A browser opens six connections to a host by HTTP/1.1, for all tabs together. A request that waits for news takes one
- * of them. So only tabs that somebody sees keep one open, and at most four of them. The other connections are left for
- * commands and queries. Programs that are no web pages keep as many open as they want.
+ * Over HTTP/1.1 a browser opens six connections per host, shared by all tabs, and each long poll occupies one. So only
+ * visible tabs hold a long poll, and at most four of them. The other connections stay free for commands and queries.
+ * Clients that do not run in a browser have no limit.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 
 export interface BrowserTabs {
-  /** How long to pause between two requests, in milliseconds; undefined if the client may keep one open now. */
-  readonly pause: Effect.Effect<number | undefined>
-  /** Waits until `pause` may have another result. */
+  /** The delay between polls in milliseconds, or undefined if the client may hold a long poll now. */
+  readonly delay: Effect.Effect<number | undefined>
+  /** Waits until `delay` may have changed. */
   readonly changed: Effect.Effect<void>
-  /** The client has nothing to wait for, so another tab may keep a request open. */
+  /** Releases this tab's slot when it has nothing to wait for, so that another tab can hold a long poll. */
   readonly leave: Effect.Effect<void>
 }
 
-/** The pauses of tabs that nobody sees, and of those that find no place, in milliseconds. */
-const hiddenPause = 15_000
-const visiblePause = 2000
+/** The polling delays for hidden tabs and for visible tabs without a slot, in milliseconds. */
+const hiddenDelay = 15_000
+const visibleDelay = 2000
 
-const places = [1, 2, 3, 4].map((place) => `effect-raft/${place}`)
+const slots = [1, 2, 3, 4].map((slot) => `effect-raft/${slot}`)
 
-/** What this file uses of the interfaces of a web page. */
+/** The subset of the browser API that this file uses. */
 export interface Page {
   readonly document: {
     readonly visibilityState: string
     readonly addEventListener: (event: "visibilitychange", listener: () => void) => void
     readonly removeEventListener: (event: "visibilitychange", listener: () => void) => void
   }
-  /** Missing in old browsers, and in pages that came without encryption. */
+  /** Missing in old browsers and in pages served without TLS. */
   readonly locks?: {
     readonly request: (
       name: string,
@@ -43,18 +43,18 @@ export interface Page {
 declare const document: Page["document"] | undefined
 declare const navigator: { readonly locks?: Page["locks"] }
 
-const anywhere: BrowserTabs = { pause: Effect.undefined, changed: Effect.never, leave: Effect.void }
+const unlimited: BrowserTabs = { delay: Effect.undefined, changed: Effect.never, leave: Effect.void }
 
-/** Takes a place, if it is free. Returns the function that gives it back. */
-const take = (locks: NonNullable<Page["locks"]>, place: string): Effect.Effect<(() => void) | undefined> =>
+/** Acquires a slot if it is free. Returns the function that releases it. */
+const acquire = (locks: NonNullable<Page["locks"]>, slot: string): Effect.Effect<(() => void) | undefined> =>
   Effect.callback((resume) => {
     const none = () => resume(Effect.undefined)
     const hold = (lock: unknown) =>
       lock === null ? void none() : new Promise<void>((release) => resume(Effect.succeed(release)))
-    locks.request(place, { ifAvailable: true }, hold).catch(none)
+    locks.request(slot, { ifAvailable: true }, hold).catch(none)
   })
 
-/** Works until the scope closes. */
+/** Creates the limiter for a page. It runs until the scope closes. */
 export const ofPage = ({ document, locks }: Page): Effect.Effect<BrowserTabs, never, Scope.Scope> => {
   let release: (() => void) | undefined
   const leave = Effect.sync(() => {
@@ -63,31 +63,31 @@ export const ofPage = ({ document, locks }: Page): Effect.Effect<BrowserTabs, ne
   })
   const enter = Effect.gen(function*() {
     if (locks === undefined || release !== undefined) return undefined
-    for (const place of places) {
-      release = yield* take(locks, place)
+    for (const slot of slots) {
+      release = yield* acquire(locks, slot)
       if (release !== undefined) return undefined
     }
-    return visiblePause
+    return visibleDelay
   })
   const tab: BrowserTabs = {
-    pause: Effect.uninterruptible(
-      Effect.suspend(() => document.visibilityState === "hidden" ? Effect.as(leave, hiddenPause) : enter)
+    delay: Effect.uninterruptible(
+      Effect.suspend(() => document.visibilityState === "hidden" ? Effect.as(leave, hiddenDelay) : enter)
     ),
     changed: Effect.callback((resume) => {
-      const forget = () => document.removeEventListener("visibilitychange", listener)
+      const unsubscribe = () => document.removeEventListener("visibilitychange", listener)
       const listener = () => {
-        forget()
+        unsubscribe()
         resume(Effect.void)
       }
       document.addEventListener("visibilitychange", listener)
-      return Effect.sync(forget)
+      return Effect.sync(unsubscribe)
     }),
     leave
   }
   return Effect.as(Effect.addFinalizer(() => leave), tab)
 }
 
-/** The tab in which this program runs. */
+/** The limiter for the current environment. */
 export const current: Effect.Effect<BrowserTabs, never, Scope.Scope> = Effect.suspend(() =>
-  typeof document === "undefined" ? Effect.succeed(anywhere) : ofPage({ document, locks: navigator.locks })
+  typeof document === "undefined" ? Effect.succeed(unlimited) : ofPage({ document, locks: navigator.locks })
 )

@@ -1,18 +1,17 @@
 /**
- * The commands of a client outside of the cluster, from the caller to the answer.
+ * The command queue of a remote client.
  *
- * The client has one request under way at a time. It carries the first commands of the queue. The client repeats them,
- * with the same numbers, until members have answered each of them. So a command counts once, and commands count in the
- * order of the calls.
+ * One request is in flight at a time, and it carries the commands at the head of the queue. The client retries them
+ * with the same sequence numbers until each has an outcome. So each command is applied exactly once, and in call order.
  *
- * The commands that may have reached a member are always the first ones of the queue. They keep their places until they
- * are answered, because their places are their numbers. `fate` tells which ones these are.
+ * Commands that may have reached a member are always at the head of the queue. They keep their positions until they
+ * have an outcome, because the position determines the sequence number. `Caller.outcome` identifies them.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import { NotLeader, Unknown } from "../../../RaftError.ts"
-import { type Fate, join } from "../../commands/outcome.ts"
+import { type CommandOutcome, join } from "../../commands/outcome.ts"
 import * as SessionKey from "../../commands/sessions/sessionKey.ts"
 import { type Call, type Outcome, type RunCommands, speaks } from "../protocol/clientMessages.ts"
 import { type Failover, isFailure, type MemberResponse } from "./failover.ts"
@@ -21,107 +20,107 @@ import { resultOfCommand } from "./replyDecoder.ts"
 import { RetryPolicy } from "./retryPolicy.ts"
 
 export interface Options {
-  readonly exchange: Failover
-  /** How long a caller waits, in milliseconds. */
+  readonly failover: Failover
+  /** The timeout of a call, in milliseconds. */
   readonly requestTimeout: number
 }
 
 const closed = Exit.fail(new NotLeader({ leader: undefined }))
 
-/** Whether a member may know the command by its place in the queue. */
-const hasNumber = ({ fate }: PendingCalls.Caller): boolean => fate !== "DidNotHappen"
+/** Whether a member may have received the command, which fixes its sequence number. */
+const hasSequenceNumber = ({ outcome }: PendingCalls.Caller): boolean => outcome !== "DidNotHappen"
 
-/** Whether the command keeps its place in the queue. */
-const isWanted = (caller: PendingCalls.Caller): boolean => hasNumber(caller) || PendingCalls.isWaiting(caller)
+/** Whether the command must stay in the queue. */
+const mustKeep = (caller: PendingCalls.Caller): boolean => hasSequenceNumber(caller) || PendingCalls.isWaiting(caller)
 
-/** What a member says of a command. `refusal` is what became of it if this member refuses it. */
-const fateIn = (outcome: Outcome, refusal: Fate): Fate => {
+/** Classifies a member's outcome for a command. `ifRejected` is the result to use if the member rejected it. */
+const classify = (outcome: Outcome, ifRejected: CommandOutcome): CommandOutcome => {
   if ("lost" in outcome) return "MayHaveHappened"
   if (!("busy" in outcome) && !("absent" in outcome)) return "Happened"
-  return outcome.isWithdrawn === true ? "DidNotHappen" : refusal
+  return outcome.isWithdrawn === true ? "DidNotHappen" : ifRejected
 }
 
-/** The error of a caller if no member can say what became of the command. */
+/** The caller's error if no member can report the command's outcome. */
 const inDoubt = (outcome: Outcome): Exit.Exit<never, Unknown> => {
-  const refusal = "busy" in outcome ? outcome.reason : "absent" in outcome ? outcome.absent : undefined
-  if (refusal === undefined) return PendingCalls.unknown
-  const reason = `a member refuses the command, and another one may have accepted it: ${refusal}`
+  const rejection = "busy" in outcome ? outcome.reason : "absent" in outcome ? outcome.absent : undefined
+  if (rejection === undefined) return PendingCalls.unknown
+  const reason = `a member rejected the command, but another may have accepted it: ${rejection}`
   return Exit.fail(new Unknown({ position: undefined, reason }))
 }
 
 class CommandQueue {
-  private readonly exchange: Failover
+  private readonly failover: Failover
   private readonly callers: PendingCalls.PendingCalls
-  private readonly drawKey: () => Uint8Array
-  private readonly news = Latch.makeUnsafe()
+  private readonly generateKey: () => Uint8Array
+  private readonly enqueued = Latch.makeUnsafe()
   private queue: Array<PendingCalls.Caller> = []
   private isClosed = false
   private attempts = new RetryPolicy()
   private key: string
-  /** The name of the session. The client opens it before the first command, if the member can do that. */
+  /** The session ID. The client opens the session before its first command, if the member supports that. */
   private session: number | undefined
   private isOpened = false
-  /** The number of the first command in the queue. */
+  /** The sequence number of the first command in the queue. */
   private first = 1
   private restorations = 0
 
-  constructor(exchange: Failover, callers: PendingCalls.PendingCalls, drawKey: () => Uint8Array) {
-    this.exchange = exchange
+  constructor(failover: Failover, callers: PendingCalls.PendingCalls, generateKey: () => Uint8Array) {
+    this.failover = failover
     this.callers = callers
-    this.drawKey = drawKey
-    this.key = SessionKey.toText(drawKey())
+    this.generateKey = generateKey
+    this.key = SessionKey.toHex(generateKey())
   }
 
-  /** Adds a command behind all others. */
+  /** Appends a command to the queue. */
   readonly add = (call: Call, resume: PendingCalls.Resume, read?: PendingCalls.Read): void => {
     if (this.isClosed) return resume(closed)
     const caller = this.callers.add(call, resume, read)
     if (caller === undefined) return
     this.queue.push(caller)
-    this.news.openUnsafe()
+    this.enqueued.openUnsafe()
   }
 
-  /** Fails the callers that still wait, because the client ends. */
+  /** Fails all waiting callers when the client shuts down. */
   close(): void {
     this.isClosed = true
     this.callers.failAll()
   }
 
-  /** Sends one request. Without any command to send, waits for the next one. */
-  readonly turn: Effect.Effect<void> = Effect.suspend(() => {
+  /** Sends one request, or waits for a command if the queue is empty. */
+  readonly iterate: Effect.Effect<void> = Effect.suspend(() => {
     this.clear()
     if (this.queue.length === 0) {
       this.attempts = new RetryPolicy()
-      // Quicker: a client without commands has nothing to do.
-      this.news.closeUnsafe()
-      return this.news.await
+      // Quicker: an idle client does no work.
+      this.enqueued.closeUnsafe()
+      return this.enqueued.await
     }
-    const patience = PendingCalls.patience(this.queue, this.callers.now)
-    // The callers learn the reason for the last failure when their time is over.
-    if (!this.attempts.isWorthwhile(patience)) return Effect.sleep(Math.ceil(patience))
-    if (this.isOpened) return this.deliver(patience)
-    return this.open(patience)
+    const timeLeft = PendingCalls.timeLeft(this.queue, this.callers.now)
+    // Callers receive the reason for the last failure when they time out.
+    if (!this.attempts.isWorthwhile(timeLeft)) return Effect.sleep(Math.ceil(timeLeft))
+    if (this.isOpened) return this.deliver(timeLeft)
+    return this.open(timeLeft)
   })
 
   /**
-   * Removes the commands that nobody waits for. One that may have reached a member keeps its place while others wait
-   * behind it. A command whose caller was told that it did not happen is never sent.
+   * Removes commands without a waiting caller. One that may have reached a member keeps its position while others wait
+   * behind it. A command that was reported as not having happened is never sent.
    */
   private clear(): void {
-    let gone = 0
+    let removed = 0
     for (const each of this.queue) {
-      if (!hasNumber(each) || PendingCalls.isWaiting(each)) break
-      gone++
+      if (!hasSequenceNumber(each) || PendingCalls.isWaiting(each)) break
+      removed++
     }
-    this.first += gone
-    this.queue = this.queue.slice(gone)
-    if (!this.queue.every(isWanted)) this.queue = this.queue.filter(isWanted)
+    this.first += removed
+    this.queue = this.queue.slice(removed)
+    if (!this.queue.every(mustKeep)) this.queue = this.queue.filter(mustKeep)
   }
 
   private request(batch: ReadonlyArray<PendingCalls.Caller>): RunCommands {
-    const { exchange, first, key, session } = this
+    const { failover, first, key, session } = this
     const calls = batch.map(({ call }) => call)
-    const isInDoubt = exchange.refusal !== "DidNotHappen" || batch.some(hasNumber)
+    const isInDoubt = failover.ifRejected !== "DidNotHappen" || batch.some(hasSequenceNumber)
     return {
       do: calls,
       key,
@@ -134,88 +133,90 @@ class CommandQueue {
   }
 
   /**
-   * Opens the session. A command that was sent without it could count twice, if the members forget the session before
-   * the client knows its name.
+   * Opens the session. A command sent without a session could be applied twice, if the session expired before the
+   * client received its ID.
    */
-  private readonly open = Effect.fnUntraced({ self: this }, function*(patience: number) {
-    const told = yield* this.exchange.ask(this.request([]), patience, { attempts: this.attempts })
-    if (isFailure(told)) return this.callers.failed(this.queue.slice(0, 1), told)
-    if (this.isRestored()) return this.beginAnew()
-    const { not, origin, session } = told.response
+  private readonly open = Effect.fnUntraced({ self: this }, function*(timeLeft: number) {
+    const result = yield* this.failover.request(this.request([]), timeLeft, { attempts: this.attempts })
+    if (isFailure(result)) return this.callers.failed(this.queue.slice(0, 1), result)
+    if (this.isRestored()) return this.resetSession()
+    const { not, origin, session } = result.response
     this.session = session
-    // Members of earlier releases open it with the first command. They do not tell the number of their cluster.
+    // Older members open the session with the first command. They do not send the cluster ID.
     this.isOpened = session !== undefined || (not === undefined && origin === undefined)
   })
 
-  private deliver(patience: number): Effect.Effect<void> {
+  private deliver(timeLeft: number): Effect.Effect<void> {
     const batch = this.callers.batches.first(this.queue)
     const { before, ...tracking } = PendingCalls.tracking(batch)
-    const without = batch.find(PendingCalls.isWaiting)?.without
-    // A command must not count once its caller was told that it did not happen.
-    const mayLeave = () => batch.every(isWanted)
-    const options = { attempts: this.attempts, without, mayLeave, ...tracking }
-    const begin = this.callers.now
-    return Effect.flatMap(this.exchange.ask(this.request(batch), patience, options), (told) => {
-      if (isFailure(told)) {
-        this.callers.failed(batch, told)
-        // The next request takes as long to leave. It would be withdrawn as well, for these callers.
-        if (told.isWithdrawn === true) this.callers.failWithin(this.callers.now - begin, batch)
+    const excluded = batch.find(PendingCalls.isWaiting)?.excluded
+    // A command must not be applied after it was reported as not having happened.
+    const maySend = () => batch.every(mustKeep)
+    const options = { attempts: this.attempts, excluded, maySend, ...tracking }
+    const start = this.callers.now
+    return Effect.flatMap(this.failover.request(this.request(batch), timeLeft, options), (result) => {
+      if (isFailure(result)) {
+        this.callers.failed(batch, result)
+        // The next request would take as long to send, so it would be cancelled for these callers too.
+        if (result.isWithdrawn === true) this.callers.failWithin(this.callers.now - start, batch)
       } else {
         this.callers.batches.succeeded()
-        this.hear(batch, before, told)
-        // What was sent before a restoration may have counted, and may be gone.
-        if (told.response.not === "session" || this.isRestored()) this.beginAnew()
+        this.handleResponse(batch, before, result)
+        // Commands sent before a restore from backup may have been applied, and may be lost.
+        if (result.response.not === "session" || this.isRestored()) this.resetSession()
       }
-      // Callers who got their answers together may ask again together, and then share the next request.
+      // Callers resumed together may call again together, and then share the next request.
       // Quicker: they need fewer requests.
       return batch.length === 1 ? Effect.void : Effect.yieldNow
     })
   }
 
-  private hear(
+  private handleResponse(
     batch: ReadonlyArray<PendingCalls.Caller>,
-    before: ReadonlyArray<Fate>,
+    before: ReadonlyArray<CommandOutcome>,
     { member, response: { outcomes = [], session } }: MemberResponse
   ): void {
     this.session ??= session
-    outcomes.forEach((outcome, place) => {
-      const caller = batch[place]
+    outcomes.forEach((outcome, index) => {
+      const caller = batch[index]
       if (caller === undefined || "open" in outcome) return
-      const fate = fateIn(outcome, join(before[place] ?? "DidNotHappen", this.exchange.refusal))
-      if (fate !== "MayHaveHappened") return this.callers.settle(caller, resultOfCommand(caller, outcome))
-      // The command has counted, and this member does not have the reply. Or it refuses what another one may have
-      // accepted.
-      caller.without = new Set([...caller.without, member])
-      if (caller.without.size >= this.exchange.size()) this.callers.settle(caller, inDoubt(outcome))
+      const combined = classify(outcome, join(before[index] ?? "DidNotHappen", this.failover.ifRejected))
+      if (combined !== "MayHaveHappened") return this.callers.settle(caller, resultOfCommand(caller, outcome))
+      // Either the command was applied and this member does not have the reply, or this member rejected a command that
+      // another may have accepted.
+      caller.excluded = new Set([...caller.excluded, member])
+      if (caller.excluded.size >= this.failover.size()) this.callers.settle(caller, inDoubt(outcome))
     })
   }
 
-  /** Whether the cluster was restored from a backup since this was last asked. */
+  /** Whether the cluster was restored from a backup since the last call. */
   private isRestored(): boolean {
-    const restorations = this.exchange.restorations()
+    const restorations = this.failover.restorations()
     const isNew = restorations > this.restorations
     this.restorations = restorations
     return isNew
   }
 
-  /** The members do not know the session. What was sent in it may have counted. */
-  private beginAnew(): void {
-    for (const each of this.queue) if (hasNumber(each)) this.callers.settle(each, PendingCalls.unknown)
-    this.key = SessionKey.toText(this.drawKey())
+  /**
+   * Starts a new session because the members do not know the current one. Commands sent in it may have been applied.
+   */
+  private resetSession(): void {
+    for (const each of this.queue) if (hasSequenceNumber(each)) this.callers.settle(each, PendingCalls.unknown)
+    this.key = SessionKey.toHex(this.generateKey())
     this.session = undefined
     this.isOpened = false
     this.first = 1
   }
 }
 
-/** Makes a queue that works until the scope closes. */
-export const make = Effect.fnUntraced(function*({ exchange, requestTimeout }: Options) {
+/** Creates a queue that runs until the scope closes. */
+export const make = Effect.fnUntraced(function*({ failover, requestTimeout }: Options) {
   const queue = new CommandQueue(
-    exchange,
-    yield* PendingCalls.make(exchange, requestTimeout),
-    yield* SessionKey.drawerOfClient
+    failover,
+    yield* PendingCalls.make(failover, requestTimeout),
+    yield* SessionKey.clientKeyGenerator
   )
-  yield* Effect.forkScoped(Effect.forever(queue.turn, { disableYield: true }), { startImmediately: true })
+  yield* Effect.forkScoped(Effect.forever(queue.iterate, { disableYield: true }), { startImmediately: true })
   yield* Effect.addFinalizer(() => Effect.sync(() => queue.close()))
   return queue.add
 })

@@ -1,70 +1,71 @@
 /**
- * Finds a member that answers.
+ * Failover between cluster members.
  *
- * The client keeps asking one member. If that member gives no answer, the client asks the next one, and comes back only
- * once all others have failed. It prefers the leader, which need not forward commands, as long as it can reach it.
+ * The client sticks to one member. If that member does not respond, the client moves to the next, and returns only
+ * after all others have failed. It prefers the leader while it is reachable, because the leader need not forward
+ * commands.
  */
 import * as Effect from "effect/Effect"
 import { Unreachable } from "../../../RaftError.ts"
-import type { Fate } from "../../commands/outcome.ts"
+import type { CommandOutcome } from "../../commands/outcome.ts"
 import { withGuardedLoggers } from "../../primitives/safeLoggers.ts"
-import { readResponse, type Request, type Response, understood, write } from "../protocol/clientMessages.ts"
+import { readResponse, type Request, type Response, normalize, write } from "../protocol/clientMessages.ts"
 import { MemberCache } from "./memberCache.ts"
 import { RetryPolicy } from "./retryPolicy.ts"
 
-/** What an attempt may take, in milliseconds, and who wants to know that the request leaves. */
+/** The timeouts of one attempt, in milliseconds, and its send hooks. */
 export interface Attempt {
-  /** How long it may take to connect. */
+  /** The connection timeout. */
   readonly connect: number
-  /** How long the member may be silent. */
+  /** The timeout for the start of the response. */
   readonly limit: number
-  /** How long a member that has begun to answer may take in all. */
-  readonly patience: number
+  /** The total timeout, for a response that has started to arrive. */
+  readonly timeout: number
   /**
-   * Asked right before the request leaves, which may be long after it was written. If it answers `false`, the request
-   * must not leave, and the answer is `withdrawn`.
+   * Called just before the request is sent, which may be long after it was encoded. If it returns `false`, the request
+   * must not be sent, and the result is `cancelled`.
    */
-  readonly mayLeave?: (() => boolean) | undefined
-  /** Called right before the request leaves. If it is never called, the request has certainly not arrived. */
-  readonly onLeave: () => void
+  readonly maySend?: (() => boolean) | undefined
+  /** Called just before the request is sent. If it is never called, the request certainly did not arrive. */
+  readonly onSend: () => void
 }
 
-/** The members that a client can ask, and how requests get to them. */
+/** The members that a client can contact, and the means to send requests to them. */
 export interface Endpoints {
-  /** The members of the cluster, as far as the client knows. Each one always has the same name here. */
+  /** The known members of the cluster. Each member's name here is stable. */
   readonly members: () => ReadonlyArray<string>
-  /** The members that the program has given. The client asks those as well once all others have failed. */
-  readonly given?: ReadonlyArray<string>
-  readonly ask: (member: string, request: string, attempt: Attempt) => Effect.Effect<string | Failure>
+  /** The members configured by the application. The client falls back to them once all others have failed. */
+  readonly configured?: ReadonlyArray<string>
+  readonly request: (member: string, request: string, attempt: Attempt) => Effect.Effect<string | Failure>
   /**
-   * Proxies on the way may send a request to several members. So the refusal of one member does not speak for the
-   * others.
+   * Proxies may deliver a request to several members, so one member's rejection does not prove that no member accepted
+   * it.
    */
   readonly hasProxies?: true
-  /** What is known of the members. */
-  readonly acquaintances?: MemberCache
-  /** Notes the members of the cluster. Undefined if the client cannot reach them by their addresses. */
-  readonly learn?: (members: NonNullable<Response["members"]>) => void
+  /** The cached status of each member. */
+  readonly memberCache?: MemberCache
+  /** Updates the member list. Undefined if the client cannot reach members by their addresses. */
+  readonly updateMembers?: (members: NonNullable<Response["members"]>) => void
 }
 
-/** Why a member has not answered. */
+/** Why a request to a member failed. */
 export interface Failure {
   readonly unreachable: Unreachable
-  /** The one that was asked has certainly not done anything. */
+  /** The recipient certainly did not act on the request. */
   readonly isCertain: boolean
-  /** It has refused the request, so the request has left. A proxy may have sent it to another member as well. */
-  readonly isRefusal?: boolean
-  /** There was no answer, or no connection, in time. More time may help. */
-  readonly isSilent?: boolean
-  /** The request has too many bytes. */
+  /** The request was sent and then rejected. A proxy may also have delivered it to another member. */
+  readonly isRejection?: boolean
+  /** The connection or the response timed out. A longer timeout may help. */
+  readonly isTimeout?: boolean
+  /** The request is too large. */
   readonly isTooLarge?: boolean
-  /** The member, or a server before it, refuses this client. */
+  /** The member, or a proxy in front of it, denies access to this client. */
   readonly isDenied?: boolean
-  /** How long the member wants to be left alone, in milliseconds. */
+  /** The retry delay requested by the member, in milliseconds. */
   readonly pause?: number
-  /** All members refuse this client, so it is no use to ask again. */
+  /** All members deny access to this client, so retrying is pointless. */
   readonly isFinal?: boolean
-  /** The request has not left, because it may not any more. */
+  /** The request was cancelled before it was sent. */
   readonly isWithdrawn?: boolean
 }
 
@@ -73,43 +74,43 @@ export interface MemberResponse {
   readonly response: Response
 }
 
-export const isFailure = (answer: MemberResponse | Failure): answer is Failure => "unreachable" in answer
+export const isFailure = (result: MemberResponse | Failure): result is Failure => "unreachable" in result
 
 export interface Options {
-  /** The attempts before this one, if the request is repeated. */
+  /** The retry state from previous attempts of this request. */
   readonly attempts?: RetryPolicy
-  /** Asks none of these members, as long as there is another one. */
-  readonly without?: ReadonlySet<string> | undefined
-  /** Asks the leader that could not be reached last. If it still cannot, nothing changes. */
+  /** Members to avoid, as long as another is available. */
+  readonly excluded?: ReadonlySet<string> | undefined
+  /** Probes the leader that was last unreachable. A failed probe changes nothing. */
   readonly isProbe?: boolean
   /** See `Attempt`. */
-  readonly mayLeave?: () => boolean
-  /** Called right before the request leaves: it may arrive from now on. */
-  readonly onLeave?: () => void
+  readonly maySend?: () => boolean
+  /** Called just before the request is sent. From then on it may arrive. */
+  readonly onSend?: () => void
   /**
-   * Called before the pause with what became of the commands of the request. If there are outcomes, they say more of
-   * each.
+   * Called before the backoff with the overall outcome of the request's commands. Per-command outcomes in the response
+   * are more specific.
    */
-  readonly onEnd?: (fate: Fate) => void
+  readonly onEnd?: (outcome: CommandOutcome) => void
 }
 
 export interface Failover {
   /**
-   * Asks one member, which has `patience` milliseconds at most. After a failure it pauses, so that the caller can ask
-   * again at once.
+   * Sends a request to one member, with a total timeout of `timeout` milliseconds. It backs off after a failure, so the
+   * caller can retry immediately.
    */
-  readonly ask: (request: Request, patience: number, options?: Options) => Effect.Effect<MemberResponse | Failure>
-  /** What became of a request that one member refuses. */
-  readonly refusal: Fate
-  /** How many members can be asked. */
+  readonly request: (request: Request, timeout: number, options?: Options) => Effect.Effect<MemberResponse | Failure>
+  /** The outcome to assume for a request that one member rejects. */
+  readonly ifRejected: CommandOutcome
+  /** The number of members available. */
   readonly size: () => number
-  /** The newest entry that any member had applied when it answered. */
+  /** The highest applied index in any response. */
   readonly seen: () => number
-  /** How often the client has noticed that the cluster was restored from a backup. */
+  /** The number of restores from backup that the client has detected. */
   readonly restorations: () => number
-  /** Whether the client knows the leader, and could not reach it last. */
-  readonly misses: () => boolean
-  /** Why the member that was asked last gave no answer. Undefined if it has answered. */
+  /** Whether the leader is known but was last unreachable. */
+  readonly isLeaderUnreachable: () => boolean
+  /** Why the last request failed, or undefined if the member responded. */
   readonly unreachable: () => Unreachable | undefined
 }
 
@@ -123,29 +124,29 @@ export const failureOf = (
   isCertain
 })
 
-export const withdrawn = (node: string): Failure => ({
-  ...failureOf(node, "Absent", "the request was withdrawn", true),
+export const cancelled = (node: string): Failure => ({
+  ...failureOf(node, "Absent", "the request was cancelled", true),
   isWithdrawn: true
 })
 
-/** Smaller numbers stand for clusters that have none of their own. */
+/** Smaller values stand for clusters without a cluster ID. */
 const firstOrigin = 2
 
-/** Whether a member should have opened a session, and could not. Those of earlier releases do not tell their origin. */
-const isUnnamed = (request: Request, { origin, session }: Response): boolean =>
+/** Whether a member failed to open a session when it should have. Older members, which send no `origin`, are exempt. */
+const lacksSession = (request: Request, { origin, session }: Response): boolean =>
   "do" in request && request.do.length === 0 && session === undefined && origin !== undefined
 
-/** What the client has learnt of the log of the cluster. */
+/** Tracks the cluster ID and the highest applied index seen, to detect a restore from backup. */
 class History {
   private origin: number | undefined
   seen = 0
   restorations = 0
 
-  /** Returns whether the cluster was restored from a backup since the last response. */
-  hear(request: Request, { origin = 0, outcomes = [], seen }: Response): boolean {
+  /** Records a response. Returns whether the cluster was restored from a backup since the previous one. */
+  observe(request: Request, { origin = 0, outcomes = [], seen }: Response): boolean {
     const isOther = origin >= firstOrigin && this.origin !== undefined && origin !== this.origin
-    // Members of earlier releases do not tell the number of the cluster. But a linearizable answer is never older than
-    // what the client had seen before it asked.
+    // Older members do not send the cluster ID. But without a restore, a linearizable read is never older than what the
+    // client saw before sending it.
     const isFresh = "see" in request && request.unlike === undefined
       && (request.consistency ?? "linearizable") === "linearizable" && outcomes.some((outcome) => "ok" in outcome)
     const isRestored = isOther || (isFresh && seen < request.seen)
@@ -159,177 +160,177 @@ class History {
   }
 }
 
-/** Reads what a member has answered. A proxy, or the server of a page, may have answered instead. */
+/** Parses a response, which may come from a proxy or a web server instead of a member. */
 const read = (member: string, request: Request, text: string): MemberResponse | Failure => {
   const response = readResponse(text)
-  if (response === undefined) return failureOf(member, "Version", "what answers there is no member", false)
-  const outcomes = response.outcomes?.map(understood)
+  if (response === undefined) return failureOf(member, "Version", "the response is not from a cluster member", false)
+  const outcomes = response.outcomes?.map(normalize)
   if (outcomes !== undefined) return { member, response: { ...response, outcomes } }
-  // Only members of earlier releases do not understand `any`, and its sender knows what to do then.
+  // Only older members do not understand `any`, and the sender handles that case.
   if (response.not !== "understood" || "any" in request) return { member, response }
   const detail = response.detail ?? "it does not understand the request"
-  return { ...failureOf(member, "Version", detail, true), isRefusal: true }
+  return { ...failureOf(member, "Version", detail, true), isRejection: true }
 }
 
-/** What became of the commands of a request, before anybody has looked at their outcomes. */
-const fateOf = (answer: MemberResponse | Failure, refusal: Fate): Fate => {
-  if (isFailure(answer)) {
-    if (!answer.isCertain) return "MayHaveHappened"
-    return answer.isRefusal === true ? refusal : "DidNotHappen"
+/** The overall outcome of a request's commands, before their individual outcomes are considered. */
+const outcomeOf = (result: MemberResponse | Failure, ifRejected: CommandOutcome): CommandOutcome => {
+  if (isFailure(result)) {
+    if (!result.isCertain) return "MayHaveHappened"
+    return result.isRejection === true ? ifRejected : "DidNotHappen"
   }
-  const { not } = answer.response
-  // No member accepts anything in a session that the cluster has forgotten.
+  const { not } = result.response
+  // No member accepts commands in an expired session.
   if (not === "session") return "DidNotHappen"
-  // A member that is cut off may have passed commands on before.
-  return not === undefined || not === "leader" ? "MayHaveHappened" : refusal
+  // A partitioned member may have forwarded the commands earlier.
+  return not === undefined || not === "leader" ? "MayHaveHappened" : ifRejected
 }
 
 class Members implements Failover {
   private readonly endpoints: Endpoints
   private readonly history = new History()
-  private readonly acquaintances: MemberCache
-  /** The refusal of one member speaks for the others only if nobody on the way can have asked them as well. */
-  readonly refusal: Fate
-  /** The place of the next member to ask, in the list of members. */
-  private place = 0
-  /** The leader, if a member has named another one than itself. */
+  private readonly memberCache: MemberCache
+  /** One member's rejection is conclusive only if no proxy could have delivered the request to other members. */
+  readonly ifRejected: CommandOutcome
+  /** The index of the next member to try, in the member list. */
+  private cursor = 0
+  /** The leader, if a member reported one other than itself. */
   private preferred: string | undefined
-  /** The leader, if the client knows it and could not reach it. */
-  private missed: string | undefined
+  /** The leader, if it is known but unreachable. */
+  private unreachableLeader: string | undefined
   private failure: Failure | undefined
-  /** The change of members that the client has heard of last. */
-  private knows: number | undefined
+  /** The index of the latest membership change known to the client. */
+  private membersIndex: number | undefined
 
   constructor(endpoints: Endpoints) {
     this.endpoints = endpoints
-    this.acquaintances = endpoints.acquaintances ?? new MemberCache()
-    this.refusal = endpoints.hasProxies === true ? "MayHaveHappened" : "DidNotHappen"
+    this.memberCache = endpoints.memberCache ?? new MemberCache()
+    this.ifRejected = endpoints.hasProxies === true ? "MayHaveHappened" : "DidNotHappen"
   }
 
   readonly size = () => this.endpoints.members().length
   readonly seen = () => this.history.seen
   readonly restorations = () => this.history.restorations
   readonly unreachable = () => this.failure?.unreachable
-  readonly misses = () => this.missed !== undefined
+  readonly isLeaderUnreachable = () => this.unreachableLeader !== undefined
 
-  readonly ask: Failover["ask"] = (request, patience, options = {}) =>
+  readonly request: Failover["request"] = (request, timeout, options = {}) =>
     Effect.suspend(() => {
-      const { attempts = new RetryPolicy(), isProbe, mayLeave, onEnd = () => {}, onLeave = () => {} } = options
+      const { attempts = new RetryPolicy(), isProbe, maySend, onEnd = () => {}, onSend = () => {} } = options
       const member = this.choose(attempts, options)
       if (member === undefined) {
         onEnd("DidNotHappen")
-        return this.fail(member, failureOf("the cluster", "Unlisted", "no member is known", true), patience, attempts)
+        return this.fail(member, failureOf("the cluster", "Unlisted", "no member is known", true), timeout, attempts)
       }
-      const asked = this.attempt(member, request, patience, attempts, { mayLeave, onLeave })
-      return Effect.flatMap(asked, (text): Effect.Effect<MemberResponse | Failure> => {
-        const answer = typeof text === "string" ? read(member, request, text) : text
-        // Queries change nothing, wherever else they have gone.
-        onEnd(fateOf(answer, "do" in request ? this.refusal : "DidNotHappen"))
-        if (!isFailure(answer)) {
-          this.hear(member, request, answer.response)
-          return this.accept(answer, patience, attempts)
+      const sent = this.attempt(member, request, timeout, attempts, { maySend, onSend })
+      return Effect.flatMap(sent, (text): Effect.Effect<MemberResponse | Failure> => {
+        const result = typeof text === "string" ? read(member, request, text) : text
+        // Queries change nothing, even if they were also delivered elsewhere.
+        onEnd(outcomeOf(result, "do" in request ? this.ifRejected : "DidNotHappen"))
+        if (!isFailure(result)) {
+          this.observe(member, request, result.response)
+          return this.accept(result, timeout, attempts)
         }
-        if (answer.isWithdrawn !== true && isProbe !== true) return this.fail(member, answer, patience, attempts)
-        return Effect.succeed(answer)
+        if (result.isWithdrawn !== true && isProbe !== true) return this.fail(member, result, timeout, attempts)
+        return Effect.succeed(result)
       })
     })
 
   private attempt(
     member: string,
     request: Request,
-    patience: number,
+    timeout: number,
     attempts: RetryPolicy,
-    leaving: Pick<Attempt, "mayLeave" | "onLeave">
+    hooks: Pick<Attempt, "maySend" | "onSend">
   ) {
-    const text = write(this.knows === undefined ? request : { ...request, knows: this.knows })
+    const text = write(this.membersIndex === undefined ? request : { ...request, knows: this.membersIndex })
     const wait = "wait" in request ? request.wait : 0
-    return this.endpoints.ask(member, text, {
-      connect: Math.min(patience, attempts.limit(0, 0)),
-      limit: Math.min(patience, attempts.limit(wait, text.length)),
-      patience,
-      ...leaving
+    return this.endpoints.request(member, text, {
+      connect: Math.min(timeout, attempts.limit(0, 0)),
+      limit: Math.min(timeout, attempts.limit(wait, text.length)),
+      timeout,
+      ...hooks
     })
   }
 
-  /** Pauses if the member has done nothing. */
-  private accept(answer: MemberResponse, patience: number, attempts: RetryPolicy): Effect.Effect<MemberResponse> {
-    const { not, pause } = answer.response
+  /** Backs off if the member did not process the request. */
+  private accept(result: MemberResponse, timeout: number, attempts: RetryPolicy): Effect.Effect<MemberResponse> {
+    const { not, pause } = result.response
     if (not === undefined || not === "session") {
       attempts.succeeded()
-      return Effect.succeed(answer)
+      return Effect.succeed(result)
     }
     attempts.failed({})
-    return Effect.as(attempts.rest(this.size(), patience, pause), answer)
+    return Effect.as(attempts.backOff(this.size(), timeout, pause), result)
   }
 
-  /** Pauses. The next request goes to another member. */
+  /** Backs off, and directs the next request to another member. */
   private readonly fail = Effect.fnUntraced({ self: this }, function*(
     member: string | undefined,
     failure: Failure,
-    patience: number,
+    timeout: number,
     attempts: RetryPolicy
   ) {
     this.failure = failure
     if (failure.isTooLarge === true) return failure
     const { unreachable } = failure
-    const isNew = this.acquaintances.of(member ?? unreachable.node).failed(unreachable)
+    const isNew = this.memberCache.of(member ?? unreachable.node).failed(unreachable)
     if (isNew) yield* withGuardedLoggers(Effect.logWarning(unreachable.message))
     attempts.failed(failure)
-    this.goOn(member)
+    this.advance(member)
     if (attempts.areDenied(this.size())) return { ...failure, isFinal: true }
-    yield* attempts.rest(this.size(), patience, failure.pause)
+    yield* attempts.backOff(this.size(), timeout, failure.pause)
     return failure
   })
 
-  private choose(attempts: RetryPolicy, { isProbe, without }: Options): string | undefined {
+  private choose(attempts: RetryPolicy, { isProbe, excluded }: Options): string | undefined {
     const known = this.endpoints.members()
-    const members = attempts.haveFailed(known.length) ? [...new Set([...known, ...this.endpoints.given ?? []])] : known
-    const { missed, place, preferred } = this
-    if (isProbe === true && missed !== undefined) return missed
-    const canAnswer = (member: string) => without?.has(member) !== true
-    // Once those that are well have failed, too, the others may be well again.
-    const isAny = attempts.haveFailed(known.filter((each) => this.acquaintances.isWell(each)).length)
-    const isGood = (member: string) => canAnswer(member) && (isAny || this.acquaintances.isWell(member))
+    const members = attempts.haveFailed(known.length) ? [...new Set([...known, ...this.endpoints.configured ?? []])] : known
+    const { unreachableLeader, cursor, preferred } = this
+    if (isProbe === true && unreachableLeader !== undefined) return unreachableLeader
+    const isAllowed = (member: string) => excluded?.has(member) !== true
+    // Once the healthy members have failed too, retry the others, which may have recovered.
+    const isAny = attempts.haveFailed(known.filter((each) => this.memberCache.isHealthy(each)).length)
+    const isGood = (member: string) => isAllowed(member) && (isAny || this.memberCache.isHealthy(member))
     if (preferred !== undefined && members.includes(preferred) && isGood(preferred)) return preferred
-    const inTurn = members.map((_, step) => members[(place + step) % members.length])
-    const find = (is: (member: string) => boolean) => inTurn.find((member) => member !== undefined && is(member))
-    return find(isGood) ?? find(canAnswer) ?? inTurn[0]
+    const rotated = members.map((_, step) => members[(cursor + step) % members.length])
+    const find = (is: (member: string) => boolean) => rotated.find((member) => member !== undefined && is(member))
+    return find(isGood) ?? find(isAllowed) ?? rotated[0]
   }
 
-  /** From now on the client asks the member after this one. */
-  private goOn(member: string | undefined): void {
+  /** Moves on to the member after this one. */
+  private advance(member: string | undefined): void {
     const known = this.endpoints.members()
-    this.place = member !== undefined && known.includes(member) ? known.indexOf(member) + 1 : this.place + 1
+    this.cursor = member !== undefined && known.includes(member) ? known.indexOf(member) + 1 : this.cursor + 1
     this.preferred = undefined
   }
 
-  /** Finds out from a response which member to ask next. */
-  private hear(member: string, request: Request, response: Response): void {
+  /** Uses a response to choose the next member. */
+  private observe(member: string, request: Request, response: Response): void {
     const { any = [], detail, leader, members = [], membersAt, not, outcomes = [] } = response
-    this.acquaintances.of(member).answered()
+    this.memberCache.of(member).responded()
     this.failure = detail === undefined ? undefined : failureOf(member, "Refused", detail, false)
-    // Another cluster counts its entries anew.
-    if (this.history.hear(request, response)) this.knows = undefined
-    // A member that lags behind may have an older list.
-    if (members.length > 0 && (this.knows ?? 0) <= (membersAt ?? Number.POSITIVE_INFINITY)) {
-      this.knows = membersAt
-      this.endpoints.learn?.(members)
+    // Log indexes of a different cluster are not comparable.
+    if (this.history.observe(request, response)) this.membersIndex = undefined
+    // A lagging member may have an older list.
+    if (members.length > 0 && (this.membersIndex ?? 0) <= (membersAt ?? Number.POSITIVE_INFINITY)) {
+      this.membersIndex = membersAt
+      this.endpoints.updateMembers?.(members)
     }
     const hasLeft = members.length > 0 && !members.some(({ id }) => id === member)
-    // A member that is cut off from the cluster has no outcome, and one of an earlier release lacks some requests.
-    const isOpen = outcomes.some((outcome) => "open" in outcome || "absent" in outcome) || isUnnamed(request, response)
-    // The streams of the client share a request. Another member may have the query of each.
-    const isAbsent = any.some(([, { outcomes = [] }]) => outcomes.some((outcome) => "absent" in understood(outcome)))
-    if (hasLeft || isOpen || isAbsent || not === "leader" || not === "now") this.goOn(member)
+    // A partitioned member has no outcome, and an older member lacks some commands and queries.
+    const isOpen = outcomes.some((outcome) => "open" in outcome || "absent" in outcome) || lacksSession(request, response)
+    // The client's streams share one request. Another member may support all of their queries.
+    const isAbsent = any.some(([, { outcomes = [] }]) => outcomes.some((outcome) => "absent" in normalize(outcome)))
+    if (hasLeft || isOpen || isAbsent || not === "leader" || not === "now") this.advance(member)
     if (leader !== undefined) this.prefer(leader, member)
   }
 
-  /** Notes the leader that a member has named. */
+  /** Records the leader that a member reported. */
   private prefer(leader: string, member: string): void {
-    const isWell = this.acquaintances.isWell(leader)
-    // After a probe the client has asked another member last.
-    if (leader !== member || leader === this.missed) this.preferred = isWell ? leader : undefined
-    this.missed = isWell ? undefined : leader
+    const isHealthy = this.memberCache.isHealthy(leader)
+    // After a probe, the current member is not the one that responded.
+    if (leader !== member || leader === this.unreachableLeader) this.preferred = isHealthy ? leader : undefined
+    this.unreachableLeader = isHealthy ? undefined : leader
   }
 }
 

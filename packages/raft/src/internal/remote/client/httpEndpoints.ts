@@ -1,9 +1,9 @@
-/** Members that answer over HTTP. */
+/** Endpoints that reach members over HTTP. */
 import * as Effect from "effect/Effect"
 import * as HttpFailure from "../../../shared/HttpFailure.ts"
 import type { Deadlines } from "../../primitives/deadlines.ts"
 import * as CorsFallback from "./corsFallback.ts"
-import { type Attempt, type Endpoints, type Failure, failureOf, withdrawn } from "./failover.ts"
+import { type Attempt, type Endpoints, type Failure, failureOf, cancelled } from "./failover.ts"
 
 type Headers = Readonly<Record<string, string>>
 
@@ -14,7 +14,7 @@ interface Reply {
   readonly text: () => Promise<string>
 }
 
-/** What this file uses of the web's interfaces, which browsers and Node have. */
+/** The subset of the web API that this file uses, available in browsers and Node. */
 declare const AbortController: new () => { readonly signal: unknown; readonly abort: () => void }
 declare const fetch: (url: string, options: {
   readonly method: "POST"
@@ -23,104 +23,104 @@ declare const fetch: (url: string, options: {
   readonly signal: unknown
 }) => Promise<Reply>
 
-/** All servers refuse these alike: who asks, and the size of the request. */
-const commonRefusals = [401, 403, 413, 414, 431]
+/** Statuses on which all servers agree, because they concern the client's identity or the request size. */
+const commonRejections = [401, 403, 413, 414, 431]
 
-/** How long the server wants to be left alone, in milliseconds. It says so in seconds, or by a date. */
-const pauseOf = ({ headers }: Reply): number | undefined => {
+/** Parses `Retry-After`, which is a number of seconds or a date, into milliseconds. */
+const retryAfterOf = ({ headers }: Reply): number | undefined => {
   const text = headers.get("retry-after") ?? ""
   const millis = /^\s*\d+\s*$/.test(text)
     ? 1000 * Number(text)
-    // Both dates are the server's, so the clock of this machine does not matter.
+    // Both dates come from the server, so the local clock does not matter.
     : Date.parse(text) - Date.parse(headers.get("date") ?? "")
   return millis > 0 ? millis : undefined
 }
 
-const refusalOf = (url: string, reply: Reply): Failure => {
+const rejectionOf = (url: string, reply: Reply): Failure => {
   const { redirected, status } = reply
-  const pause = pauseOf(reply)
+  const pause = retryAfterOf(reply)
   const { detail, isCertain, reason } = HttpFailure.ofStatus(status, redirected)
   return {
     ...failureOf(url, reason, detail, isCertain),
-    isRefusal: !commonRefusals.includes(status),
+    isRejection: !commonRejections.includes(status),
     isTooLarge: status === 413,
     isDenied: HttpFailure.isDenial(status),
     ...(pause !== undefined && { pause })
   }
 }
 
-const lost = (url: string, error: unknown): Failure => {
+const networkFailure = (url: string, error: unknown): Failure => {
   const { detail, isCertain, reason } = HttpFailure.ofError(error)
   return failureOf(url, reason, detail, isCertain)
 }
 
-const silent = (url: string, detail: string): Failure => ({
+const timedOut = (url: string, detail: string): Failure => ({
   ...failureOf(url, "Silent", detail, false),
-  isSilent: true
+  isTimeout: true
 })
 
 /**
- * `headers` are those of the program. If they are an effect, each request evaluates it, and once more if the server
- * does not accept them.
+ * `headers` are supplied by the application. If they are an effect, it is evaluated for each request, and once more if
+ * the server denies access.
  */
 export const make = (
   urls: ReadonlyArray<string>,
   headers: Headers | Effect.Effect<Headers>,
   deadlines: Deadlines
 ): Endpoints => {
-  const permissions = CorsFallback.make()
+  const cors = CorsFallback.make()
   const post = (
     url: string,
     body: string,
     own: Headers,
-    { limit, mayLeave, onLeave, patience }: Attempt
+    { limit, maySend, onSend, timeout }: Attempt
   ): Effect.Effect<string | Failure> =>
     Effect.callback((resume) => {
-      if (mayLeave?.() === false) return resume(Effect.succeed(withdrawn(url)))
+      if (maySend?.() === false) return resume(Effect.succeed(cancelled(url)))
       const controller = new AbortController()
-      const hear = async (): Promise<string | Failure> => {
-        const reply = await permissions.ask(url, (type) => {
+      const receive = async (): Promise<string | Failure> => {
+        const reply = await cors.request(url, (type) => {
           const all = { "content-type": type, ...own }
           return fetch(url, { method: "POST", headers: all, body, signal: controller.signal })
         })
-        // Only the beginning of the response has to come in time. A large one may take longer on the line.
-        deadlines.cancel(beginsLate)
-        return reply.status > 299 ? refusalOf(url, reply) : await reply.text()
+        // This timeout covers only the start of the response. A large body may take longer to transfer.
+        deadlines.cancel(onHeadersTimeout)
+        return reply.status > 299 ? rejectionOf(url, reply) : await reply.text()
       }
-      const forget = () => {
-        deadlines.cancel(beginsLate)
-        deadlines.cancel(endsLate)
+      const cancelTimers = () => {
+        deadlines.cancel(onHeadersTimeout)
+        deadlines.cancel(onBodyTimeout)
       }
-      const settle = (answer: string | Failure) => {
-        forget()
-        // The platform then ends the request, or the response that this client does not read.
-        if (typeof answer !== "string") controller.abort()
-        resume(Effect.succeed(answer))
+      const settle = (result: string | Failure) => {
+        cancelTimers()
+        // Aborts the request, or the response that this client will not read.
+        if (typeof result !== "string") controller.abort()
+        resume(Effect.succeed(result))
       }
-      const beginsLate = () => settle(silent(url, "it did not answer in time"))
-      const endsLate = () => settle(silent(url, "its answer did not arrive in time"))
-      deadlines.after(limit, beginsLate)
-      deadlines.after(patience, endsLate)
-      onLeave()
-      hear().then(settle, (error) => settle(lost(url, error)))
+      const onHeadersTimeout = () => settle(timedOut(url, "it did not respond in time"))
+      const onBodyTimeout = () => settle(timedOut(url, "its response did not arrive in time"))
+      deadlines.after(limit, onHeadersTimeout)
+      deadlines.after(timeout, onBodyTimeout)
+      onSend()
+      receive().then(settle, (error) => settle(networkFailure(url, error)))
       return Effect.sync(() => {
-        forget()
+        cancelTimers()
         controller.abort()
       })
     })
-  const ask: Endpoints["ask"] = (url, body, attempt) => {
+  const request: Endpoints["request"] = (url, body, attempt) => {
     if (!Effect.isEffect(headers)) return post(url, body, headers, attempt)
     const once = Effect.flatMap(headers, (own) => post(url, body, own, attempt))
     return Effect.timeoutOrElse(
       Effect.flatMap(
         once,
-        (answer) => typeof answer !== "string" && answer.isDenied === true ? once : Effect.succeed(answer)
+        (result) => typeof result !== "string" && result.isDenied === true ? once : Effect.succeed(result)
       ),
       {
-        duration: attempt.patience,
-        orElse: () => Effect.succeed(silent(url, "its answer did not arrive in time"))
+        duration: attempt.timeout,
+        orElse: () => Effect.succeed(timedOut(url, "its response did not arrive in time"))
       }
     )
   }
-  return { members: () => urls, ask, hasProxies: true }
+  return { members: () => urls, request, hasProxies: true }
 }

@@ -1,51 +1,53 @@
-/** What a client knows of each member: why it did not answer last, and the address at which it has answered. */
+/** A client's cached status of each member: its last failure and its last working address. */
 import type { Unreachable } from "../../../RaftError.ts"
 
-/** So many reasons of a member are logged until it answers. They may differ in a number only. */
-const mostReasons = 64
+/**
+ * The maximum number of distinct failure reasons logged until a member responds. Reasons may differ only in a number.
+ */
+const maxReasons = 64
 
-export class Acquaintance {
-  /** Why the member gave no answer. Undefined if it has answered since, or was never asked. */
+export class MemberStatus {
+  /** Why the last request failed. Undefined if the member has responded since, or was never contacted. */
   failure: Unreachable | undefined
-  /** The address that has worked last. */
+  /** The last working address. */
   address: string | undefined
-  /** The address that is being tried, or that was silent for as long as anybody has waited. */
-  silentAddress: string | undefined
-  /** The reasons that were logged since the member has answered. */
+  /** The address currently being tried, or one that did not respond before the caller gave up. */
+  unresponsiveAddress: string | undefined
+  /** The reasons logged since the member last responded. */
   readonly #logged = new Set<string>()
 
-  answered(): void {
+  responded(): void {
     this.failure = undefined
     this.#logged.clear()
   }
 
-  /** Notes a failure. Returns whether its reason is a new one, which belongs in the log. */
+  /** Records a failure. Returns whether its reason is new and should be logged. */
   failed(failure: Unreachable): boolean {
     this.failure = failure
     const { size } = this.#logged
-    return size < mostReasons && this.#logged.add(failure.message).size > size
+    return size < maxReasons && this.#logged.add(failure.message).size > size
   }
 }
 
-/** Members come and go. A client forgets some of them once it knows more than this. */
-const most = 1024
+/** The cache capacity. Membership changes over time, so the oldest entries are evicted. */
+const maxMembers = 1024
 
 export class MemberCache {
-  readonly #all = new Map<string, Acquaintance>()
+  readonly #all = new Map<string, MemberStatus>()
 
-  /** `name` is the id of a member, or its URL. */
-  of(name: string): Acquaintance {
+  /** `name` is a member's ID or URL. */
+  of(name: string): MemberStatus {
     const known = this.#all.get(name)
     if (known !== undefined) return known
     const [oldest] = this.#all.keys()
-    if (oldest !== undefined && this.#all.size >= most) this.#all.delete(oldest)
-    const met = new Acquaintance()
-    this.#all.set(name, met)
-    return met
+    if (oldest !== undefined && this.#all.size >= maxMembers) this.#all.delete(oldest)
+    const status = new MemberStatus()
+    this.#all.set(name, status)
+    return status
   }
 
-  /** Whether a member has answered when it was asked last. One that was never asked counts as well. */
-  isWell(name: string): boolean {
+  /** Whether the last request to a member succeeded. A member that was never contacted is considered healthy. */
+  isHealthy(name: string): boolean {
     return this.#all.get(name)?.failure === undefined
   }
 }

@@ -1,7 +1,8 @@
 /**
- * The queries of a client outside of the cluster, from the caller to the answer.
+ * The query queue of a remote client.
  *
- * Queries with the same options share requests. The client asks again for those that a response leaves open.
+ * Queries with the same options are batched into shared requests. Queries that a response leaves unresolved are
+ * retried.
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -19,44 +20,44 @@ interface Group {
   readonly name: string
   readonly options: Options
   waiting: Array<PendingCalls.Caller>
-  underWay: number
+  inFlight: number
 }
 
-/** How many requests of one group may be under way. Queries that are asked meanwhile share the next one. */
-const maxOfGroup = 4
+/** The maximum number of requests in flight per group. Queries that arrive meanwhile share the next request. */
+const maxRequestsPerGroup = 4
 
 /**
- * No request has more than half of the queries, if that is so many. Quicker: callers who got their answers together ask
- * again together, and a member then works on one half while the client works on the other.
+ * A request carries at most half of the pending queries, unless half is less than this. Quicker: callers resumed
+ * together call again together, so the member can process one half while the client processes the other.
  */
-const leastHalf = 64
+const minSplitSize = 64
 
-/** How many requests may be under way in all. */
+/** The maximum total number of requests in flight. */
 const maxRequests = 256
 
 export interface Settings {
-  readonly exchange: Failover
-  /** How long a caller waits, in milliseconds. */
+  readonly failover: Failover
+  /** The timeout of a call, in milliseconds. */
   readonly requestTimeout: number
 }
 
 class QueryQueue {
-  private readonly exchange: Failover
+  private readonly failover: Failover
   private readonly callers: PendingCalls.PendingCalls
   private readonly run: (effect: Effect.Effect<void>) => unknown
-  private readonly turns = Semaphore.makeUnsafe(maxRequests)
+  private readonly permits = Semaphore.makeUnsafe(maxRequests)
   private readonly groups = new Map<string, Group>()
   private isClosed = false
 
-  constructor(exchange: Failover, callers: PendingCalls.PendingCalls, run: (effect: Effect.Effect<void>) => unknown) {
-    this.exchange = exchange
+  constructor(failover: Failover, callers: PendingCalls.PendingCalls, run: (effect: Effect.Effect<void>) => unknown) {
+    this.failover = failover
     this.callers = callers
     this.run = run
   }
 
   /**
-   * Adds a query, and returns the effect that gives it up. If the answer of one member does not fit, the client asks
-   * another one, which may run another release.
+   * Adds a query, and returns the effect that cancels it. If one member's result does not match the schema, the client
+   * tries another member, which may run a different version.
    */
   readonly add = (call: Call, options: Options, resume: PendingCalls.Resume, read?: PendingCalls.Read) => {
     const caller = this.isClosed ? void resume(PendingCalls.unknown) : this.callers.add(call, resume, read)
@@ -67,7 +68,7 @@ class QueryQueue {
     return Effect.sync(() => this.callers.giveUp(caller))
   }
 
-  /** The client ends, and nobody asks the members any more. */
+  /** Fails all pending queries when the client shuts down. */
   close(): void {
     this.isClosed = true
     this.callers.settleAll(PendingCalls.unknown)
@@ -78,56 +79,56 @@ class QueryQueue {
     const name = maxAge === undefined ? consistency : `${consistency} ${maxAge}`
     const known = this.groups.get(name)
     if (known !== undefined) return known
-    const group = { name, options, waiting: [], underWay: 0 }
+    const group = { name, options, waiting: [], inFlight: 0 }
     this.groups.set(name, group)
     return group
   }
 
-  /** Sends what waits in one request, after all callers of this turn have asked. */
+  /** Sends the waiting queries in one request, after yielding so that concurrent callers can join. */
   private send(group: Group): void {
-    // Untested: a group takes little memory. But a program may ask for ever new ages.
-    if (group.waiting.length === 0 && group.underWay === 0) this.groups.delete(group.name)
-    if (group.waiting.length === 0 || group.underWay >= maxOfGroup) return
-    group.underWay++
+    // Untested: a group uses little memory, but an application may use an unbounded number of `maxAge` values.
+    if (group.waiting.length === 0 && group.inFlight === 0) this.groups.delete(group.name)
+    if (group.waiting.length === 0 || group.inFlight >= maxRequestsPerGroup) return
+    group.inFlight++
     const request = Effect.suspend(() => {
-      const half = Math.max(leastHalf, Math.ceil(this.callers.count / 2))
+      const half = Math.max(minSplitSize, Math.ceil(this.callers.count / 2))
       const batch = group.waiting.splice(0, Math.min(half, this.callers.batches.first(group.waiting).length))
       return Effect.map(this.deliver(batch, group.options), () => {
-        group.underWay--
+        group.inFlight--
         this.send(group)
       })
     })
-    this.run(Effect.andThen(Effect.yieldNow, this.turns.withPermit(request)))
+    this.run(Effect.andThen(Effect.yieldNow, this.permits.withPermit(request)))
   }
 
-  /** Repeats the request until each caller has an answer or an error. */
+  /** Retries until every caller has a result or an error. */
   private readonly deliver = (all: ReadonlyArray<PendingCalls.Caller>, options: Options): Effect.Effect<void> =>
     Effect.gen({ self: this }, function*() {
-      const { callers, exchange } = this
+      const { callers, failover } = this
       const attempts = new RetryPolicy()
       for (;;) {
         const open = all.filter(PendingCalls.isWaiting)
         const [first, ...others] = callers.batches.first(open)
         if (first === undefined) return
         const batch = [first, ...others] as const
-        const patience = PendingCalls.patience(open, callers.now)
-        if (!attempts.isWorthwhile(patience)) {
-          yield* Effect.sleep(Math.ceil(patience))
+        const timeLeft = PendingCalls.timeLeft(open, callers.now)
+        if (!attempts.isWorthwhile(timeLeft)) {
+          yield* Effect.sleep(Math.ceil(timeLeft))
           continue
         }
-        const told = yield* exchange.ask(this.request(batch, options), patience, {
+        const result = yield* failover.request(this.request(batch, options), timeLeft, {
           attempts,
-          without: first.without,
+          excluded: first.excluded,
           ...PendingCalls.tracking(batch)
         })
-        if (isFailure(told)) {
-          callers.failed(batch, told)
+        if (isFailure(result)) {
+          callers.failed(batch, result)
           continue
         }
         callers.batches.succeeded()
-        const count = this.hear(batch, told)
-        // A member of an earlier release has answered the first query alone, or that query has taken long.
-        // Quicker: a query that is alone already needs no second question.
+        const count = this.handleResponse(batch, result)
+        // Only the first query was served, because the member is an older version or that query was slow.
+        // Quicker: a query that is already alone need not be sent again.
         if (count !== 1 || others.length === 0) continue
         const alone = all.map((caller) => this.deliver([caller], options))
         return yield* Effect.all(alone, { concurrency: "unbounded", discard: true })
@@ -139,30 +140,30 @@ class QueryQueue {
     options: Options
   ): RunQueries {
     const more = others.map(({ call }) => call)
-    return { see: first.call, more, ...options, seen: this.exchange.seen(), wait: PendingCalls.wait, speaks }
+    return { see: first.call, more, ...options, seen: this.failover.seen(), wait: PendingCalls.wait, speaks }
   }
 
-  /** Gives the callers their answers. Returns how many the member has sent. */
-  private hear(
+  /** Resumes the callers with their results. Returns the number of outcomes in the response. */
+  private handleResponse(
     batch: ReadonlyArray<PendingCalls.Caller>,
     { member, response: { outcomes = [] } }: MemberResponse
   ): number {
-    outcomes.forEach((outcome, place) => {
-      const caller = batch[place]
+    outcomes.forEach((outcome, index) => {
+      const caller = batch[index]
       if (caller === undefined || "open" in outcome) return
-      const answer = readWith(caller.read, outcome)
-      if (!("absent" in answer)) return this.callers.settle(caller, resultOf(answer))
-      caller.without = new Set([...caller.without, member])
-      if (caller.without.size >= this.exchange.size()) this.callers.settle(caller, resultOf(answer))
+      const decoded = readWith(caller.read, outcome)
+      if (!("absent" in decoded)) return this.callers.settle(caller, resultOf(decoded))
+      caller.excluded = new Set([...caller.excluded, member])
+      if (caller.excluded.size >= this.failover.size()) this.callers.settle(caller, resultOf(decoded))
     })
     return outcomes.length
   }
 }
 
-/** Makes a queue that works until the scope closes. */
-export const make = Effect.fnUntraced(function*({ exchange, requestTimeout }: Settings) {
+/** Creates a queue that runs until the scope closes. */
+export const make = Effect.fnUntraced(function*({ failover, requestTimeout }: Settings) {
   const run = yield* FiberSet.makeRuntime<never, void, never>()
-  const queue = new QueryQueue(exchange, yield* PendingCalls.make(exchange, requestTimeout), run)
+  const queue = new QueryQueue(failover, yield* PendingCalls.make(failover, requestTimeout), run)
   yield* Effect.addFinalizer(() => Effect.sync(() => queue.close()))
   return queue.add
 })

@@ -1,4 +1,4 @@
-/** The functions of a service for a client outside of the cluster. */
+/** Builds the typed client of a service for use from outside the cluster. */
 import * as Effect from "effect/Effect"
 import * as CallSpans from "../../observability/tracing/callSpans.ts"
 import type { Described } from "../../service/registry.ts"
@@ -17,34 +17,32 @@ import * as Streams from "./streams.ts"
 type Options = Pick<RunQueries, "consistency" | "maxAge">
 type Operate = (payload?: unknown, options?: Options) => Effect.Effect<unknown, unknown>
 
-/** How often the client asks for the members of the cluster, in milliseconds. */
-const interval = 60_000
+/** The interval between refreshes of the member list, in milliseconds. */
+const refreshInterval = 60_000
 
-/** How long an attempt to learn of them may take, with the pause after it, in milliseconds. */
-const patience = 120_000
+/** The timeout of one refresh attempt, including its backoff, in milliseconds. */
+const refreshTimeout = 120_000
 
-/** Keeps the list of members up to date, also while nobody asks for anything. */
-const learning = Effect.fnUntraced(function*(exchange: Failover.Failover) {
+/** Keeps the member list up to date, even while the client is idle. */
+const refreshMembers = Effect.fnUntraced(function*(failover: Failover.Failover) {
   const attempts = new RetryPolicy()
   while (true) {
-    const told = yield* exchange.ask({ who: "members" }, patience, { attempts })
-    // After other failures there was a pause.
-    if (Failover.isFailure(told) && told.isFinal !== true) continue
-    // Meanwhile another member forwards the commands, so nobody waits for this answer.
-    if (exchange.misses()) yield* exchange.ask({ who: "members" }, patience, { isProbe: true })
-    yield* Effect.sleep(interval)
+    const result = yield* failover.request({ who: "members" }, refreshTimeout, { attempts })
+    // Non-final failures have already backed off.
+    if (Failover.isFailure(result) && result.isFinal !== true) continue
+    // No call waits for this probe, because another member forwards commands meanwhile.
+    if (failover.isLeaderUnreachable()) yield* failover.request({ who: "members" }, refreshTimeout, { isProbe: true })
+    yield* Effect.sleep(refreshInterval)
   }
 })
 
-/**
- * Makes one client for several services. They share their session, so their commands count in the order of the calls.
- */
+/** Creates one client for several services. They share a session, so their commands are applied in call order. */
 export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, requestTimeout: number) {
-  const exchange = Failover.make(endpoints)
-  const command = yield* CommandQueue.make({ exchange, requestTimeout })
-  const poll = yield* LongPoll.make(exchange)
-  const query = yield* QueryQueue.make({ exchange, requestTimeout })
-  if (endpoints.learn !== undefined) yield* Effect.forkScoped(learning(exchange))
+  const failover = Failover.make(endpoints)
+  const command = yield* CommandQueue.make({ failover, requestTimeout })
+  const poll = yield* LongPoll.make(failover)
+  const query = yield* QueryQueue.make({ failover, requestTimeout })
+  if (endpoints.updateMembers !== undefined) yield* Effect.forkScoped(refreshMembers(failover))
 
   return (described: Described): Readonly<Record<string, Operate>> => {
     const { commands, queries } = Operations.of(described)
@@ -75,7 +73,7 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
     }
     const streams: Streams.Options = {
       poll,
-      exchange,
+      failover,
       requestTimeout,
       requestOf,
       operationOf: (tag) => queries.get(tag),
@@ -83,7 +81,7 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
       readChange: (change) => ReplyDecoder.changeOf(commands, change)
     }
     return ClientStreams.attach(client, {
-      watch: (watched) => Streams.answers(streams, watched),
+      watch: (watched) => Streams.results(streams, watched),
       changes: (after) => Streams.changes(streams, after)
     })
   }

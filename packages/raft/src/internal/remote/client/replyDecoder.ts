@@ -1,4 +1,4 @@
-/** Reads what members have answered, with the schemas of the client's own release. */
+/** Decodes the outcomes in a response with the client's own version of the schemas. */
 import * as Effect from "effect/Effect"
 import { Busy, Unknown } from "../../../RaftError.ts"
 import { messageOf } from "../../primitives/defects.ts"
@@ -6,25 +6,25 @@ import type { Change } from "../../service/watch/changeStream.ts"
 import type { Call, Change as EncodedChange, Outcome } from "../protocol/clientMessages.ts"
 import type { Operation } from "../protocol/payloadCodecs.ts"
 
-/** Makes the function that decodes an outcome. It throws if the outcome does not fit. */
+/** Creates an outcome decoder, which throws if the outcome does not match the schema. */
 export const decoder = ({ error, success }: Operation) => (outcome: Outcome): Outcome => {
   if ("ok" in outcome) return { ok: success.decode(outcome.ok) }
   return "refused" in outcome ? { refused: error?.decode(outcome.refused) } : outcome
 }
 
-/** Decodes an outcome. If it does not fit, another member may run a release whose answer does. */
+/** Decodes an outcome. A mismatch becomes `absent`, because another member may run a compatible version. */
 export const readWith = (decode: (outcome: Outcome) => Outcome, outcome: Outcome): Outcome => {
   try {
     return decode(outcome)
   } catch (error) {
-    return { absent: `the members run another release, whose answer does not fit: ${messageOf(error)}` }
+    return { absent: `the members run a different version whose response does not match the schema: ${messageOf(error)}` }
   }
 }
 
-/** Members of another release stand in the way. */
+/** The error for a call that is blocked by members running a different version. */
 export const busyFor = (reason: string): Busy => new Busy({ retryAfter: 1000, reason })
 
-/** Returns the reply, or fails with the command's own error. */
+/** Returns the reply, or fails with the command's declared error. */
 export const resultOf = (outcome: Outcome): Effect.Effect<unknown, unknown> => {
   if ("ok" in outcome) return Effect.succeed(outcome.ok)
   if ("refused" in outcome) return Effect.fail(outcome.refused)
@@ -34,7 +34,7 @@ export const resultOf = (outcome: Outcome): Effect.Effect<unknown, unknown> => {
   return Effect.fail(new Unknown({ position: undefined }))
 }
 
-/** As `resultOf`, for a command. It took effect, also if this release cannot read the reply. */
+/** `resultOf` for a command, which was applied even if this version cannot decode the reply. */
 export const resultOfCommand = (
   { call: [, tag], read }: { readonly call: Call; readonly read: (outcome: Outcome) => Outcome },
   outcome: Outcome
@@ -42,12 +42,12 @@ export const resultOfCommand = (
   try {
     return resultOf(read(outcome))
   } catch (error) {
-    const reason = `${tag} took effect, but this release cannot read the reply of the members: ${messageOf(error)}`
+    const reason = `${tag} was applied, but this version cannot decode the reply: ${messageOf(error)}`
     return Effect.fail(new Unknown({ position: undefined, reason }))
   }
 }
 
-/** A change that this release cannot read is one that its reader has missed. */
+/** Decodes a change. One that this version cannot decode is reported as `Missed`. */
 export const changeOf = (commands: ReadonlyMap<string, Operation>, change: EncodedChange): Change => {
   if (change._tag !== "Applied") return change
   const { at, payload, reply, tag } = change
@@ -57,7 +57,7 @@ export const changeOf = (commands: ReadonlyMap<string, Operation>, change: Encod
       return { ...change, payload: operation.payload.decode(payload), reply: operation.success.decode(reply) }
     }
   } catch {
-    // The members run another release, as without the command.
+    // The members run a different version; treat this like an unknown command.
   }
   return { _tag: "Missed", at }
 }

@@ -1,78 +1,73 @@
-/**
- * How long one attempt of a request may take, and how long the pause before the next one is. Clients and operators have
- * the same rules.
- */
+/** Attempt timeouts and exponential backoff, shared by clients and operators. */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Backoff from "../../primitives/backoff.ts"
 
-/** Dies if an option is no time to wait, for instance because a program has made a number of the text "5s". */
+/** Dies if an option is not a positive duration, for example because the string "5s" was converted to a number. */
 export const checkTime = (option: string, millis: number): Effect.Effect<void> =>
   typeof millis === "number" && millis > 0
     ? Effect.void
     : Effect.die(new RangeError(`${option} is ${millis}, but must be a number of milliseconds above 0`))
 
-/** How much longer than the `wait` of a request the member may take, in milliseconds. */
+/** The time allowed beyond a request's `wait`, in milliseconds. */
 const grace = 500
 
-/** How many bytes even a slow line carries in a millisecond. */
-const slowest = 64
+/** The assumed minimum bandwidth, in bytes per millisecond. */
+const minBytesPerMilli = 64
 
-/** The first pause, and the longest one, in milliseconds. */
-const pauses = { first: 20, longest: 30_000 }
+/** The initial and maximum backoff, in milliseconds. */
+const backoff = { first: 20, longest: 30_000 }
 
-/** An attempt with less time than this would only end in doubt about what became of the request. In milliseconds. */
-const shortest = 100
+/** The minimum timeout of a retry, in milliseconds. A shorter attempt would only leave the outcome unknown. */
+const minAttemptTime = 100
 
-/** The attempts of one request, or of requests that follow each other. */
+/** The retry state of one request, or of consecutive requests. */
 export class RetryPolicy {
   private failures = 0
-  private silences = 0
+  private timeouts = 0
   private denials = 0
 
-  /**
-   * How long the member may be silent after a request of `length` bytes. After each silence it may be twice as long.
-   */
+  /** The response timeout for a request of `length` bytes. The allowance beyond `wait` doubles after each timeout. */
   limit(wait: number, length: number): number {
-    return wait + Math.ceil(grace + length / slowest) * 2 ** Math.min(this.silences, 6)
+    return wait + Math.ceil(grace + length / minBytesPerMilli) * 2 ** Math.min(this.timeouts, 6)
   }
 
-  /** Whether an attempt makes sense for a caller who waits `patience` milliseconds more. The first one always does. */
-  isWorthwhile(patience: number): boolean {
-    return this.failures === 0 || patience >= shortest
+  /** Whether an attempt is worthwhile with `timeLeft` milliseconds remaining. The first attempt always is. */
+  isWorthwhile(timeLeft: number): boolean {
+    return this.failures === 0 || timeLeft >= minAttemptTime
   }
 
-  /** Whether all of so many members have failed. */
+  /** Whether there have been as many failures as members. */
   haveFailed(members: number): boolean {
     return this.failures >= members
   }
 
-  /** Whether all of so many members refuse this client. */
+  /** Whether there have been as many consecutive denials as members. */
   areDenied(members: number): boolean {
     return this.denials >= members
   }
 
   succeeded(): void {
     this.failures = 0
-    this.silences = 0
+    this.timeouts = 0
     this.denials = 0
   }
 
-  failed({ isDenied = false, isSilent = false }: { readonly isSilent?: boolean; readonly isDenied?: boolean }): void {
+  failed({ isDenied = false, isTimeout = false }: { readonly isTimeout?: boolean; readonly isDenied?: boolean }): void {
     this.failures++
-    if (isSilent) this.silences++
+    if (isTimeout) this.timeouts++
     this.denials = isDenied ? this.denials + 1 : 0
   }
 
   /**
-   * Pauses after a failure. The pause doubles with each round of all members, and chance keeps clients from asking in
-   * step. A caller with little patience left is not kept waiting, unless the member has asked for a pause: `wanted`.
+   * Backs off after a failure. The delay doubles with each pass over all members, and jitter desynchronizes clients. It
+   * is shortened when little time is left, unless the member requested a delay (`requested`).
    */
-  rest(members: number, patience: number, wanted = 0): Effect.Effect<void> {
-    return Effect.flatMap(Random.next, (chance) => {
+  backOff(members: number, timeLeft: number, requested = 0): Effect.Effect<void> {
+    return Effect.flatMap(Random.next, (jitter) => {
       const round = Math.floor(this.failures / members)
-      const pause = Math.max(wanted, Math.min(Backoff.after(pauses, round) * (0.5 + chance), patience / 4))
-      return Effect.sleep(Math.ceil(Math.min(patience, pause)))
+      const delay = Math.max(requested, Math.min(Backoff.after(backoff, round) * (0.5 + jitter), timeLeft / 4))
+      return Effect.sleep(Math.ceil(Math.min(timeLeft, delay)))
     })
   }
 }

@@ -1,4 +1,4 @@
-/** The streams of clients outside of the cluster: the answers of a query, and the changes of a service. */
+/** The streams of a remote client: query watches and service changes. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Busy, NotLeader, Unknown } from "../../../RaftError.ts"
@@ -7,10 +7,10 @@ import { type Change, stream } from "../../service/watch/changeStream.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
 import {
   type Change as EncodedChange,
-  type News,
+  type Update,
   type Outcome,
   type RunQueries,
-  understood
+  normalize
 } from "../protocol/clientMessages.ts"
 import type { Operation } from "../protocol/payloadCodecs.ts"
 import type { Failover } from "./failover.ts"
@@ -22,11 +22,11 @@ import { RetryPolicy } from "./retryPolicy.ts"
 type RequestError = NotLeader | Busy | Unknown
 
 export interface Options {
-  readonly poll: (request: Request) => Effect.Effect<News, NotLeader>
-  readonly exchange: Failover
-  /** How long the first answer may take, in milliseconds. */
+  readonly poll: (request: Request) => Effect.Effect<Update, NotLeader>
+  readonly failover: Failover
+  /** The timeout for the first result, in milliseconds. */
   readonly requestTimeout: number
-  /** Makes the request for a query. */
+  /** Builds the request for a query. */
   readonly requestOf: (watched: Watched) => Omit<RunQueries, "seen" | "wait" | "speaks">
   readonly operationOf: (tag: string) => Operation | undefined
   readonly service: string
@@ -34,58 +34,55 @@ export interface Options {
 }
 
 interface Last {
-  readonly answer: unknown
+  readonly value: unknown
   readonly hash: string
 }
 
-const none: Last = { answer: undefined, hash: "" }
+const none: Last = { value: undefined, hash: "" }
 
 /**
- * The answers of a query. The first one fails as the query itself does. After it the client repeats the request, at
- * another member if need be, until the query has another answer.
+ * The results of a watched query. The first can fail like the query itself. After that the client polls, failing over
+ * if necessary, until the result changes.
  */
-export const answers = (options: Options, watched: Watched): Stream.Stream<unknown, RequestError> => {
-  const { exchange, operationOf, poll, requestOf, requestTimeout } = options
+export const results = (options: Options, watched: Watched): Stream.Stream<unknown, RequestError> => {
+  const { failover, operationOf, poll, requestOf, requestTimeout } = options
   const operation = operationOf(watched.tag)
   const read = operation === undefined ? (outcome: Outcome) => outcome : ReplyDecoder.decoder(operation)
-  /** Why the members that have answered do not have an answer for this release. */
-  let absence: string | undefined
+  /** Why the members that responded cannot serve this version of the query. */
+  let unsupportedReason: string | undefined
   const next = Effect.fnUntraced(function*(last: Last) {
     const request = requestOf(watched)
     const attempts = new RetryPolicy()
     while (true) {
-      const news = yield* poll({ ...request, unlike: last.hash, wait })
-      const { hash = "", outcomes: [outcome] = [] } = news
+      const update = yield* poll({ ...request, unlike: last.hash, wait })
+      const { hash = "", outcomes: [outcome] = [] } = update
       if (outcome === undefined || "open" in outcome) continue
-      const found = ReplyDecoder.readWith(read, understood(outcome))
+      const found = ReplyDecoder.readWith(read, normalize(outcome))
       if ("absent" in found) {
-        absence = found.absent
+        unsupportedReason = found.absent
         attempts.failed({})
-        yield* attempts.rest(exchange.size(), Number.POSITIVE_INFINITY)
+        yield* attempts.backOff(failover.size(), Number.POSITIVE_INFINITY)
         continue
       }
-      // A query has no error of its own. What it throws is a defect.
-      const answer = yield* Effect.orDie(ReplyDecoder.resultOf(found))
-      const now: Last = { answer, hash }
-      return [answer, now] as const
+      // Queries have no declared errors, so anything they throw is a defect.
+      const value = yield* Effect.orDie(ReplyDecoder.resultOf(found))
+      const now: Last = { value, hash }
+      return [value, now] as const
     }
   })
-  const late = Effect.suspend((): Effect.Effect<never, RequestError> => {
-    if (absence !== undefined) return Effect.fail(ReplyDecoder.busyFor(absence))
-    const reason = exchange.unreachable()
-    return PendingCalls.unanswered(
+  const onTimeout = Effect.suspend((): Effect.Effect<never, RequestError> => {
+    if (unsupportedReason !== undefined) return Effect.fail(ReplyDecoder.busyFor(unsupportedReason))
+    const reason = failover.unreachable()
+    return PendingCalls.noReplyError(
       reason === undefined || reason.reason === "Silent" ? "MayHaveHappened" : "DidNotHappen",
       reason
     )
   })
-  const first = Effect.timeoutOrElse(next(none), { duration: requestTimeout, orElse: () => late })
+  const first = Effect.timeoutOrElse(next(none), { duration: requestTimeout, orElse: () => onTimeout })
   return Stream.unfold(none, (last) => last === none ? first : next(last))
 }
 
-/**
- * The changes of a service after a place. If the member that the client asks is gone, the client goes on with another
- * one.
- */
+/** The changes of a service after a position. The stream fails over to another member if the current one is lost. */
 export const changes = (
   { poll, readChange, service }: Options,
   after: Place | undefined
@@ -95,9 +92,9 @@ export const changes = (
     Effect.fnUntraced(function*(from) {
       let at = from
       for (;;) {
-        const news = yield* poll({ tell: service, ...(at !== undefined && { after: at }), wait })
-        const { changes = [] } = news
-        at = news.at ?? at
+        const update = yield* poll({ tell: service, ...(at !== undefined && { after: at }), wait })
+        const { changes = [] } = update
+        at = update.at ?? at
         if (changes.length > 0) return { changes: changes.map(readChange), at }
       }
     })

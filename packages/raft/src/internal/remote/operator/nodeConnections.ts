@@ -1,4 +1,4 @@
-/** The nodes that an operator knows, and its connections to them. */
+/** The nodes known to an operator, and its connections to them. */
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
@@ -9,96 +9,96 @@ import { Unreachable } from "../../../RaftError.ts"
 import type { Connection, Contact, Notes } from "../../../Transport.ts"
 import { MemberCache } from "../client/memberCache.ts"
 
-/** How long a transport that dials by itself has to connect to a node, and how often it is asked, in milliseconds. */
-const patience = { duration: 3000, interval: 20 }
+/** The connection timeout and polling interval for transports that connect on their own, in milliseconds. */
+const connectTimeout = { duration: 3000, interval: 20 }
 
 export class NodeConnections {
   readonly #connection: Connection
   readonly #notes: Notes
   /**
-   * The nodes that the caller has named. These addresses count before those that nodes report, which may work inside
-   * the cluster only.
+   * The nodes configured by the caller. Their addresses take precedence over reported ones, which may only work inside
+   * the cluster.
    */
-  readonly #given: ReadonlyArray<Contact>
-  /** The ids of nodes that were found by their address. */
+  readonly #configured: ReadonlyArray<Contact>
+  /** The IDs of nodes discovered by address. */
   readonly #found = new Map<string, NodeId>()
-  readonly acquaintances = new MemberCache()
-  readonly #turns = new Map<string, Semaphore.Semaphore>()
-  /** The members that nodes have reported. */
+  readonly memberCache = new MemberCache()
+  readonly #locks = new Map<string, Semaphore.Semaphore>()
+  /** The members reported by nodes. */
   #reported: ReadonlyArray<Pick<Member, "id" | "address">> = []
   #ids: ReadonlyArray<NodeId> = []
-  /** How often each node was connected. */
+  /** The number of connections made to each node. */
   readonly #connections = new Map<NodeId, number>()
 
-  constructor(connection: Connection, notes: Notes, given: ReadonlyArray<Contact>) {
+  constructor(connection: Connection, notes: Notes, configured: ReadonlyArray<Contact>) {
     this.#connection = connection
     this.#notes = notes
-    this.#given = given
+    this.#configured = configured
   }
 
   /** The known members, each with the address at which the operator reaches it. */
   get members(): ReadonlyArray<Member> {
-    const given = this.#given.flatMap(({ address, id = this.#found.get(address) }) =>
+    const configured = this.#configured.flatMap(({ address, id = this.#found.get(address) }) =>
       id === undefined ? [] : [{ id, address }]
     )
-    const reported = this.#reported.map((member) => ({ ...member, ...given.find(({ id }) => id === member.id) }))
-    return [...reported, ...given.filter(({ id }) => !reported.some((member) => member.id === id))]
+    const reported = this.#reported.map((member) => ({ ...member, ...configured.find(({ id }) => id === member.id) }))
+    return [...reported, ...configured.filter(({ id }) => !reported.some((member) => member.id === id))]
   }
 
-  /** The ids of the nodes that were given. */
-  get given(): ReadonlyArray<NodeId> {
-    return this.#given.flatMap(({ address, id = this.#found.get(address) }) => id ?? [])
+  /** The IDs of the configured nodes. */
+  get configured(): ReadonlyArray<NodeId> {
+    return this.#configured.flatMap(({ address, id = this.#found.get(address) }) => id ?? [])
   }
 
-  /** The ids of the members: those that nodes have reported, or else those that were given. */
+  /** The IDs of the reported members, or of the configured nodes if none were reported. */
   get current(): ReadonlyArray<NodeId> {
-    return this.#ids.length === 0 ? this.given : this.#ids
+    return this.#ids.length === 0 ? this.configured : this.#ids
   }
 
-  /** The id of a node that was given by its address, or `name` itself. */
+  /** The ID of a node configured by address, or else `name` itself. */
   idOf(name: string): NodeId {
     return this.#found.get(name) ?? name
   }
 
-  /** A number that each new connection to the node changes. Only for transports with `dial`. */
+  /** A number that changes with each new connection to the node. Only for transports with `dial`. */
   connectionOf(id: NodeId): number | undefined {
     return this.#connections.get(id)
   }
 
-  /** Takes over what a node reports. One that belongs to no cluster yet knows no members. */
-  learn(members: ReadonlyArray<Pick<Member, "id" | "address">>): void {
+  /** Stores the member list reported by a node. A node that has not joined a cluster reports none. */
+  updateMembers(members: ReadonlyArray<Pick<Member, "id" | "address">>): void {
     if (members.length === 0) return
     this.#reported = members
     this.#ids = members.map(({ id }) => id)
   }
 
-  /** Connects to a node, if it is not connected, and succeeds with its id. `name` is its id or its address. */
+  /** Connects to a node if necessary, and returns its ID. `name` is its ID or address. */
   reach(name: string): Effect.Effect<NodeId, Unreachable> {
     const connect = Effect.suspend(() => {
       const id = this.idOf(name)
       return this.isConnected(id) ? Effect.succeed(id) : this.#find(name)
     })
-    // A second connection would replace the first one, so callers of one node take turns.
-    const turn = this.#turns.get(name) ?? Semaphore.makeUnsafe(1)
-    this.#turns.set(name, turn)
-    return turn.withPermit(connect)
+    // A second connection would replace the first, so connection attempts to one node are serialized.
+    const lock = this.#locks.get(name) ?? Semaphore.makeUnsafe(1)
+    this.#locks.set(name, lock)
+    return lock.withPermit(connect)
   }
 
   /**
-   * Tries the addresses of a node, and begins with the one that has worked last. One that was silent until the caller
-   * gave up comes last. The error is that of the one which the caller may have given.
+   * Tries a node's addresses, starting with the last one that worked. An address that timed out is tried last. On
+   * failure, reports the error for the configured address if there is one.
    */
   readonly #find = Effect.fnUntraced({ self: this }, function*(name: string) {
     const errors = new Map<Contact, Unreachable>()
     const contacts = this.#contactsOf(name)
-    const known = this.acquaintances.of(this.idOf(name))
-    const rank = ({ address }: Contact) => address === known.silentAddress ? 2 : address === known.address ? 0 : 1
+    const known = this.memberCache.of(this.idOf(name))
+    const rank = ({ address }: Contact) => address === known.unresponsiveAddress ? 2 : address === known.address ? 0 : 1
     for (const contact of [...contacts].sort((left, right) => rank(left) - rank(right))) {
-      known.silentAddress = contact.address
+      known.unresponsiveAddress = contact.address
       const dialled = yield* Effect.result(this.#dial(contact))
-      known.silentAddress = undefined
+      known.unresponsiveAddress = undefined
       if (Result.isSuccess(dialled)) {
-        this.acquaintances.of(dialled.success).address = contact.address
+        this.memberCache.of(dialled.success).address = contact.address
         return dialled.success
       }
       errors.set(contact, dialled.failure)
@@ -108,10 +108,10 @@ export class NodeConnections {
   })
 
   #contactsOf(name: string): ReadonlyArray<Contact> {
-    const named = this.#given.filter(({ address }) => address === name)
+    const named = this.#configured.filter(({ address }) => address === name)
     if (named.length > 0) return named
-    const given = this.#given.filter(({ address, id }) => (id ?? this.#found.get(address)) === name)
-    return [...given, ...this.#reported.filter(({ address, id }) => id === name && given[0]?.address !== address)]
+    const configured = this.#configured.filter(({ address, id }) => (id ?? this.#found.get(address)) === name)
+    return [...configured, ...this.#reported.filter(({ address, id }) => id === name && configured[0]?.address !== address)]
   }
 
   #dial(contact: Contact): Effect.Effect<NodeId, Unreachable> {
@@ -123,21 +123,21 @@ export class NodeConnections {
       }))
   }
 
-  /** For transports without `dial`: they connect to all members by themselves. */
+  /** For transports without `dial`, which connect to all members on their own. */
   #await({ address, id }: Contact): Effect.Effect<NodeId, Unreachable> {
     if (id === undefined) return Effect.fail(unlisted(address))
     const absent = new Unreachable({ node: id, reason: "Absent", detail: `there is no connection to ${address}` })
     return this.#connection.setMembers(this.members).pipe(
       Effect.andThen(Effect.suspend(() => this.isConnected(id) ? Effect.succeed(id) : Effect.fail(absent))),
-      Effect.retry({ schedule: Schedule.spaced(patience.interval), times: patience.duration / patience.interval })
+      Effect.retry({ schedule: Schedule.spaced(connectTimeout.interval), times: connectTimeout.duration / connectTimeout.interval })
     )
   }
 
-  /** Sends an empty note, which nodes ignore. */
+  /** Probes with an empty message, which nodes ignore. */
   isConnected(id: NodeId): boolean {
     return this.#notes.send(id, new Uint8Array())
   }
 }
 
 const unlisted = (node: string): Unreachable =>
-  new Unreachable({ node, reason: "Unlisted", detail: "its address is not known" })
+  new Unreachable({ node, reason: "Unlisted", detail: "its address is unknown" })

@@ -1,4 +1,4 @@
-/** Calls the functions of a node over the network. */
+/** The RPC client for a node's operator API. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -13,50 +13,50 @@ import { maxPayloadLength, Request, Response } from "../protocol/operatorMessage
 const encode = Schema.encodeSync(Schema.fromJsonString(Request))
 const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Response))
 
-/** How long a node may work before it says so, in milliseconds. */
+/** How long a node may hold a request before it responds with `working`, in milliseconds. */
 const wait = 1000
 
 export interface Options {
-  readonly endpoints: Pick<Endpoints, "ask">
-  /** How long a node may be silent, in milliseconds. */
-  readonly patience: number
+  readonly endpoints: Pick<Endpoints, "request">
+  /** How long to wait for a node's response, in milliseconds. */
+  readonly timeout: number
 }
 
 export class Remote {
-  /** The id of the node, or its address. */
+  /** The node's ID or address. */
   readonly #name: string
   readonly #endpoints: Options["endpoints"]
-  readonly #patience: number
+  readonly #timeout: number
 
-  constructor(name: string, { endpoints, patience }: Options) {
+  constructor(name: string, { endpoints, timeout }: Options) {
     this.#name = name
     this.#endpoints = endpoints
-    this.#patience = patience
+    this.#timeout = timeout
   }
 
-  /** Asks for something that changes nothing. The node may get the request twice. */
+  /** Calls a read-only operation. The node may receive the request twice. */
   ask<P, A, E>(operation: Operation<P, A, E>, payload: P): Effect.Effect<A, E | Unreachable> {
     return this.#encode(operation, payload).pipe(
-      Effect.flatMap((encoded) => this.#persist({ ask: operation.name, payload: encoded })),
+      Effect.flatMap((encoded) => this.#sendWithRetry({ ask: operation.name, payload: encoded })),
       Effect.flatMap((response) => this.#read(operation, response))
     )
   }
 
-  /** Asks for a change, and waits until the node has its result. If it cannot know that, it fails with `Unknown`. */
+  /** Requests a change and waits for its result. Fails with `Unknown` if the outcome cannot be determined. */
   run<P, A, E>(operation: Operation<P, A, E>, payload: P): Effect.Effect<A, E | Unreachable | Unknown> {
-    const begun = (key: number, encoded: unknown): Effect.Effect<Response, Unreachable> =>
+    const poll = (key: number, encoded: unknown): Effect.Effect<Response, Unreachable> =>
       Effect.flatMap(
-        this.#persist({ do: operation.name, payload: encoded, key, wait }),
-        (response) => "working" in response ? begun(key, encoded) : Effect.succeed(response)
+        this.#sendWithRetry({ do: operation.name, payload: encoded, key, wait }),
+        (response) => "working" in response ? poll(key, encoded) : Effect.succeed(response)
       )
-    // Once the request is sent, the change may happen, whatever becomes of the connection or of the node.
+    // Once the request is sent, the change may happen even if the connection or the node fails.
     const finished = (response: Response): Effect.Effect<A, E | Unreachable | Unknown> =>
       "not" in response && response.not === "known" ? Effect.fail(unknown) : this.#read(operation, response)
     return Effect.gen({ self: this }, function*() {
       const encoded = yield* this.#encode(operation, payload)
-      const opened = yield* this.#persist({ open: operation.name })
+      const opened = yield* this.#sendWithRetry({ open: operation.name })
       if (!("key" in opened)) return yield* this.#read(operation, opened)
-      return yield* finished(yield* Effect.mapError(begun(opened.key, encoded), () => unknown))
+      return yield* finished(yield* Effect.mapError(poll(opened.key, encoded), () => unknown))
     })
   }
 
@@ -68,46 +68,46 @@ export class Remote {
     })
   }
 
-  /** Repeats a request until there is a response, or until it is certain that the node cannot be asked. */
-  readonly #persist = Effect.fnUntraced({ self: this }, function*(request: Request) {
+  /** Retries a request until there is a response or the node is certainly unreachable. */
+  readonly #sendWithRetry = Effect.fnUntraced({ self: this }, function*(request: Request) {
     const text = encode(request)
     const clock = yield* Clock.Clock
     const attempts = new RetryPolicy()
-    let left = this.#patience
-    let error = new Unreachable({ node: this.#name, reason: "Silent", detail: silent })
+    let left = this.#timeout
+    let error = new Unreachable({ node: this.#name, reason: "Silent", detail: noResponse })
     while (left > 0) {
-      let begin = nowOf(clock)
-      const answer = yield* this.#endpoints.ask(this.#name, text, {
-        // Connecting has a time limit of its own, and does not count.
+      let start = nowOf(clock)
+      const result = yield* this.#endpoints.request(this.#name, text, {
+        // Connecting has its own timeout and is not counted.
         connect: Number.POSITIVE_INFINITY,
         limit: Math.min(left, attempts.limit("wait" in request ? request.wait : 0, text.length)),
-        patience: left,
-        onLeave: () => void (begin = nowOf(clock))
+        timeout: left,
+        onSend: () => void (start = nowOf(clock))
       })
-      if (typeof answer === "string") {
-        const response = decode(answer)
-        // A node without room for the request may have begun the change before.
+      if (typeof result === "string") {
+        const response = decode(result)
+        // A node that is at capacity may have started the change on an earlier attempt.
         const isFull = "do" in request && Option.exists(response, (each) => "not" in each && each.not === "now")
         if (Option.isSome(response) && !isFull) return response.value
-      } else if (answer.isCertain && answer.isSilent !== true) return yield* Effect.fail(answer.unreachable)
-      else if (answer.unreachable.reason !== "Silent") error = answer.unreachable
-      attempts.failed(typeof answer === "string" ? {} : answer)
-      yield* attempts.rest(1, left)
-      left -= nowOf(clock) - begin
+      } else if (result.isCertain && result.isTimeout !== true) return yield* Effect.fail(result.unreachable)
+      else if (result.unreachable.reason !== "Silent") error = result.unreachable
+      attempts.failed(typeof result === "string" ? {} : result)
+      yield* attempts.backOff(1, left)
+      left -= nowOf(clock) - start
     }
     return yield* Effect.fail(error)
   })
 
   #read<P, A, E>({ error, success }: Operation<P, A, E>, response: Response): Effect.Effect<A, E | Unreachable> {
     if ("not" in response) {
-      const [reason, detail] = refusals[response.not]
+      const [reason, detail] = rejections[response.not]
       return this.#fail(reason, detail)
     }
-    const foreign = () => this.#fail("Version", "its response makes no sense to this version")
-    if ("ok" in response) return Effect.catch(Schema.decodeUnknownEffect(success)(response.ok), foreign)
-    // Untested: only the types need it.
-    if (!("failed" in response)) return foreign()
-    return Effect.flatMap(Effect.catch(Schema.decodeUnknownEffect(error)(response.failed), foreign), Effect.fail)
+    const undecodable = () => this.#fail("Version", "this version cannot decode its response")
+    if ("ok" in response) return Effect.catch(Schema.decodeUnknownEffect(success)(response.ok), undecodable)
+    // Untested: only needed for type narrowing.
+    if (!("failed" in response)) return undecodable()
+    return Effect.flatMap(Effect.catch(Schema.decodeUnknownEffect(error)(response.failed), undecodable), Effect.fail)
   }
 
   #fail(reason: Unreachable["reason"], detail: string): Effect.Effect<never, Unreachable> {
@@ -117,11 +117,11 @@ export class Remote {
 
 const unknown = new Unknown({ position: undefined })
 
-const silent = "it is connected and does not answer. It may be stalled, or run an older version"
+const noResponse = "it is connected but does not respond. It may be stalled or running an older version"
 
-const refusals = {
-  understood: ["Version", "it runs a version that does not know this request"],
+const rejections = {
+  understood: ["Version", "it runs a version that does not support this request"],
   allowed: ["Forbidden", "its options forbid changes over the network"],
-  now: ["Full", "it works on too many requests of operators"],
+  now: ["Full", "it is handling too many operator requests"],
   known: ["Refused", "it was restarted"]
 } as const

@@ -1,4 +1,4 @@
-/** Serves the functions of a node to operators. */
+/** The handlers of a node's operator API. */
 import * as Effect from "effect/Effect"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Change } from "../../../engine/data/membership/Membership.ts"
@@ -9,7 +9,7 @@ import * as Text from "../../../shared/Text.ts"
 import type { Notes, Peer } from "../../../Transport.ts"
 import type { Alarm } from "../../driver/health/alarms.ts"
 import type { ChangeOptions } from "../../driver/requests/adminRequests.ts"
-import type { Piece, Wanted } from "../../driver/snapshots/snapshotExport.ts"
+import type { ExportedChunk, ChunkRequest } from "../../driver/snapshots/snapshotExport.ts"
 import type { BackupMade } from "../../lifecycle/adminActions.ts"
 import type { HistoryEvent } from "../../observability/history/eventHistory.ts"
 import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
@@ -20,7 +20,7 @@ import * as RequestServer from "./operatorServer.ts"
 
 type Changed = Effect.Effect<Index, NotLeader | MembershipError | Unknown | Fatal>
 
-/** The functions of a node that operators use. */
+/** The node functions exposed to operators. */
 export interface NodeFunctions {
   readonly status: Effect.Effect<Status>
   readonly peers: Effect.Effect<ReadonlyArray<Peer>>
@@ -33,19 +33,19 @@ export interface NodeFunctions {
   readonly leaders: Effect.Effect<ReadonlyArray<LeaderChange>>
   readonly transfer: (to: NodeId, by: string) => Effect.Effect<NodeId, NotLeader | TransferError | Fatal>
   readonly snapshot: Effect.Effect<Index, Unknown | Fatal>
-  readonly readSnapshot: (wanted: Wanted) => Effect.Effect<Piece, Unreachable>
+  readonly readSnapshot: (range: ChunkRequest) => Effect.Effect<ExportedChunk, Unreachable>
   readonly force: (plan: Operations.Forced, by: string) => Changed
   readonly clearAlarms: (kind: string | undefined, by: string) => Effect.Effect<ReadonlyArray<Alarm>>
 }
 
 const maxNameLength = 100
 
-/** The name comes into the log of the node, where a line break would begin another line. */
+/** Sanitizes an operator's name for log output, where a line break would start a new log line. */
 const nameOf = (by = "an operator"): string => by.slice(0, maxNameLength).replaceAll(/\p{Cc}/gu, "\ufffd")
 
 /**
- * Answers operators until the scope closes. Without `allowsChanges` it refuses requests that change something. It also
- * keeps the state to itself then, because clients may ask only what its queries tell.
+ * Serves operators until the scope closes. Without `allowsChanges` it rejects mutating requests. It then also rejects
+ * snapshot downloads, because clients may only read what the queries expose.
  */
 export const serve = (notes: Notes, node: NodeFunctions, allowsChanges: boolean) =>
   RequestServer.serve(notes, [
@@ -66,8 +66,8 @@ export const serve = (notes: Notes, node: NodeFunctions, allowsChanges: boolean)
     allowsChanges
       ? RequestServer.handle(
         Operations.readSnapshot,
-        (wanted) =>
-          Effect.map(node.readSnapshot(wanted), ({ bytes, snapshot }) => ({ snapshot, bytes: Text.toInstance(bytes) }))
+        (range) =>
+          Effect.map(node.readSnapshot(range), ({ bytes, snapshot }) => ({ snapshot, bytes: Text.toInstance(bytes) }))
       )
       : RequestServer.forbid(Operations.readSnapshot),
     RequestServer.handle(Operations.forceMembership, ({ by, ...plan }) => node.force(plan, nameOf(by))),

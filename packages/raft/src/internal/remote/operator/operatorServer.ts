@@ -1,4 +1,4 @@
-/** Answers the requests of operators on a node. */
+/** The RPC server for a node's operator API. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -11,7 +11,7 @@ import { maxRequestLength, Request, Response } from "../protocol/operatorMessage
 import * as RequestFraming from "../protocol/requestFraming.ts"
 import { LoadShedding } from "../server/loadShedding.ts"
 
-/** Runs an operation. It decodes the payload, and encodes the result for the response. */
+/** Runs an operation: decodes the payload and encodes the result. */
 export interface Handler {
   readonly name: string
   readonly changes: boolean
@@ -31,8 +31,8 @@ export const handle = <P, A, E>(
   return {
     name,
     changes,
-    run: (given) =>
-      Option.match(decode(given), {
+    run: (json) =>
+      Option.match(decode(json), {
         onNone: () => Effect.succeed(notUnderstood),
         onSome: (value) =>
           Effect.match(run(value), {
@@ -43,28 +43,28 @@ export const handle = <P, A, E>(
   }
 }
 
-/** Refuses an operation, because the options of the node forbid it. */
+/** Rejects an operation that the node's options forbid. */
 export const forbid = <P, A, E>({ changes, name }: Operation<P, A, E>): Handler => ({
   name,
   changes,
   run: () => Effect.succeed({ not: "allowed" })
 })
 
-/** The requests of operators that a node works on. Those of clients are counted apart, and take nothing from them. */
+/** The limits on concurrent operator requests. Client requests are counted separately and cannot use this capacity. */
 const limits = { maxRequests: 256, maxRequestBytes: 4 * maxRequestLength }
 
-/** How many keys of changes a node remembers. Operators ask for few changes in a day. */
+/** The number of change keys that a node retains. Operators make few changes per day. */
 const maxKeys = 64
 
 const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Request))
 const encode = Schema.encodeSync(Schema.fromJsonString(Response))
 
-/** Answers requests until the scope closes. Without `allowsChanges` it refuses requests that change something. */
+/** Serves requests until the scope closes. Without `allowsChanges` it rejects mutating requests. */
 export const serve = Effect.fnUntraced(
   function*(notes: Notes, handlers: ReadonlyArray<Handler>, allowsChanges: boolean) {
     const run = yield* FiberSet.makeRuntime<never, void, never>()
-    const budget = new LoadShedding(limits)
-    /** The response to each change, by its key. Undefined as long as the change has not begun. */
+    const limiter = new LoadShedding(limits)
+    /** The response to each change, by key. Undefined until the change has started. */
     const changes = new Map<number, Deferred.Deferred<Response> | undefined>()
     const find = (name: string, isChange: boolean) =>
       handlers.find((handler) => handler.name === name && handler.changes === isChange)
@@ -77,7 +77,7 @@ export const serve = Effect.fnUntraced(
         if (idle === undefined) return { not: "now" }
         changes.delete(idle[0])
       }
-      const key = yield* UniqueIds.drawNumber(`the change ${name}`)
+      const key = yield* UniqueIds.generateNumber(`the change ${name}`)
       changes.set(key, undefined)
       return { key }
     })
@@ -106,7 +106,7 @@ export const serve = Effect.fnUntraced(
     yield* RequestFraming.serve(notes, (text) => {
       const request = text.length > maxRequestLength ? Option.none() : decode(text)
       const response = Option.match(request, { onNone: () => Effect.succeed(notUnderstood), onSome: respond })
-      return Effect.map(budget.within(text.length, response, full), encode)
+      return Effect.map(limiter.within(text.length, response, full), encode)
     })
   }
 )

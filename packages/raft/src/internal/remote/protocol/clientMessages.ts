@@ -1,46 +1,46 @@
 /**
- * What clients outside of the cluster ask, and what members answer: JSON, the same over every transport.
+ * The client protocol: JSON requests from remote clients and responses from members, the same over every transport.
  *
- * A client may ask any member, and may ask twice. Its commands are numbered, and its queries change nothing.
+ * A client may send a request to any member, and may repeat it: commands have sequence numbers, and queries are
+ * read-only.
  */
 import * as Schema from "effect/Schema"
 import * as CompiledParsers from "../../service/codec/compiledParsers.ts"
 
-/** A number from 0 on. `Schema.Natural` makes about twenty calls for each, and every message has several of them. */
+/** A non-negative integer. `Schema.Natural` makes about twenty calls per value, and every message has several. */
 const Natural = Schema.declare((value): value is number => Number.isSafeInteger(value) && Number(value) >= 0)
 
-/** A service's command or query, with its payload as JSON. */
+/** A command or query of a service, with its payload as JSON. */
 const Call = Schema.Tuple([Schema.String, Schema.String, Schema.Unknown])
 export type Call = typeof Call.Type
 
-/** How many commands or queries one request carries at most. */
+/** The maximum number of commands or queries per request. */
 export const maxCalls = 256
 
 /**
- * A member answers a request for news at once if its `wait` is no longer than this, in milliseconds. Members of earlier
- * releases wait that long.
+ * A member responds to a poll immediately if its `wait` is at most this, in milliseconds. Older members wait the full
+ * time.
  */
 export const shortWait = 500
 
 /**
- * The version of these messages that the client understands. From 2 on that includes the outcomes `busy` and `absent`,
- * and outcomes of the first commands alone. Clients of earlier releases do not send it, and members of earlier releases
- * pass over it.
+ * The client's protocol version. Version 2 adds the outcomes `busy` and `absent`, and responses that cover only the
+ * leading commands. Older clients do not send it, and older members ignore it.
  */
 const Speaks = Schema.optionalKey(Natural)
 export const speaks = 2
 
 /**
- * The `membersAt` of the newest list of members that the client has. The response has a list only if the member knows a
- * newer one. Clients of earlier releases do not send it, and members of earlier releases pass over it.
+ * The `membersAt` of the client's newest member list. The response includes a list only if the member has a newer one.
+ * Older clients do not send it, and older members ignore it.
  */
 const Knows = Schema.optionalKey(Natural)
 
 /**
- * Commands of one session; see `Sessions.submit`. The member answers after `wait` milliseconds at the latest.
+ * Commands of one session; see `Sessions.submit`. The member responds within `wait` milliseconds.
  *
- * Without any command, and with `speaks`, the request opens the session: the response names it. Members of earlier
- * releases then answer without a name, and open it with the first command.
+ * With `speaks` and no commands, the request opens the session, and the response contains its ID. Older members respond
+ * without an ID, and open the session with the first command.
  */
 const RunCommands = Schema.Struct({
   do: Schema.Array(Call).check(Schema.isMaxLength(maxCalls)),
@@ -49,33 +49,34 @@ const RunCommands = Schema.Struct({
   first: Natural.check(Schema.isGreaterThan(0)),
   wait: Natural,
   /**
-   * Another member may have accepted some of the commands. A member that refuses one then withdraws its number, and
-   * answers once it knows which of the two has come into the log first. Members of earlier releases pass over it.
+   * Another member may have accepted some of the commands. A member that rejects one then cancels its sequence number,
+   * and responds once it knows whether the command or the cancellation reached the log first. Older members ignore this
+   * field.
    */
   isInDoubt: Schema.optionalKey(Schema.Literal(true)),
   speaks: Speaks,
   knows: Knows
 })
 
-/** Queries. The member answers from a state that contains at least the entry at `seen`. */
+/** Queries. The member serves them from a state that includes at least the entry at index `seen`. */
 const RunQueries = Schema.Struct({
   see: Call,
   /**
-   * Further queries with the same options. The response may have the outcomes of the first ones alone; the client then
-   * asks again for the others. Members of earlier releases pass over this field, and so answer `see` alone.
+   * Additional queries with the same options. The response may cover only the leading ones, and the client then resends
+   * the rest. Older members ignore this field and serve only `see`.
    */
   more: Schema.optionalKey(Schema.Array(Call).check(Schema.isMaxLength(maxCalls - 1))),
   seen: Natural,
   wait: Natural,
   consistency: Schema.optionalKey(Schema.Literals(["linearizable", "lease", "stale"])),
   maxAge: Schema.optionalKey(Natural),
-  /** The hash of the answer that the client has. The member answers once `see` has another answer. */
+  /** The hash of the client's current result. The member responds once the result of `see` differs. */
   unlike: Schema.optionalKey(Schema.String),
   speaks: Speaks,
   knows: Knows
 })
 
-/** A place in the history of a cluster; see `Place`. */
+/** A position in a cluster's change stream; see `Place`. */
 const Place = Schema.Struct({
   origin: Natural,
   term: Natural,
@@ -84,7 +85,7 @@ const Place = Schema.Struct({
 })
 
 /**
- * Asks for the changes of a service after a place. The member answers once there are some, or after `wait`
+ * A long poll for the changes of a service after a position. The member responds once there are any, or after `wait`
  * milliseconds.
  */
 const AwaitChanges = Schema.Struct({
@@ -95,9 +96,8 @@ const AwaitChanges = Schema.Struct({
 })
 
 /**
- * Several requests that wait for news, sent as one. The member answers once one of them has some, or after `wait`
- * milliseconds. A new request with the same `poll` ends the one before. Members of earlier releases do not understand
- * it.
+ * Several long polls in one request. The member responds once any of them has an update, or after `wait` milliseconds.
+ * A new request with the same `poll` ends the previous one. Older members do not support it.
  */
 const AwaitAny = Schema.Struct({
   any: Schema.Array(Schema.Union([RunQueries, AwaitChanges])).check(Schema.isMaxLength(maxCalls)),
@@ -106,7 +106,7 @@ const AwaitAny = Schema.Struct({
   knows: Knows
 })
 
-/** Asks for the members of the cluster. */
+/** Requests the member list. */
 const ListMembers = Schema.Struct({ who: Schema.Literal("members") })
 
 export const Request = Schema.Union([RunCommands, RunQueries, AwaitChanges, AwaitAny, ListMembers])
@@ -119,29 +119,29 @@ export type AwaitAny = typeof AwaitAny.Type
 /** The outcome of a command or query. */
 export type Outcome =
   | { readonly ok: unknown }
-  /** The command's own error. */
+  /** The command's declared error. */
   | { readonly refused: unknown }
-  /** The function threw, or the request makes no sense. */
+  /** The handler threw, or the request is invalid. */
   | { readonly died: string }
-  /** This member does not have the reply. Another one may. */
+  /** This member does not have the reply. Another member may. */
   | { readonly lost: true }
-  /** There was no outcome in time. */
+  /** No outcome was available in time. */
   | { readonly open: true }
   /**
-   * This member refuses the command. `busy` says when to try again, in milliseconds. `isWithdrawn` says that no other
-   * member has accepted it, nor ever will.
+   * This member rejected the command. `busy` is the retry delay in milliseconds. `isWithdrawn` means that no other
+   * member has accepted it or ever will.
    */
   | { readonly busy: number; readonly reason: string; readonly isWithdrawn?: true }
-  /** This member has no such command or query, or does not know a field of its payload. Another one may. */
+  /** This member does not support the command or query, or a field of its payload. Another member may. */
   | { readonly absent: string; readonly isWithdrawn?: true }
 
-/** Members of earlier releases say by a text that they lack a command or a query. */
-export const understood = (outcome: Outcome): Outcome =>
+/** Converts the `died` message by which older members report an unknown command or query to `absent`. */
+export const normalize = (outcome: Outcome): Outcome =>
   "died" in outcome && /^this member has no (command|query) /.test(outcome.died) ? { absent: outcome.died } : outcome
 
-/** Clients check many outcomes, and a union of schemas would take several times as long. */
+/** A custom guard, because clients validate many outcomes and a schema union is several times slower. */
 const Outcome = Schema.declare((value): value is Outcome => {
-  // Untested: without this line `in` throws, and the reader of the message refuses it as well.
+  // Untested: without this line `in` throws, and the message parser rejects the message anyway.
   if (typeof value !== "object" || value === null) return false
   return "ok" in value || "refused" in value || ("died" in value && typeof value.died === "string")
     || ("lost" in value && value.lost === true) || ("open" in value && value.open === true)
@@ -149,7 +149,7 @@ const Outcome = Schema.declare((value): value is Outcome => {
     || ("absent" in value && typeof value.absent === "string")
 })
 
-/** A change, with its payload and its reply as JSON; see `Replicated.Change`. */
+/** A change, with its payload and reply as JSON; see `Replicated.Change`. */
 const Change = Schema.Union([
   Schema.TaggedStruct("Applied", {
     tag: Schema.String,
@@ -165,46 +165,46 @@ export type Change = typeof Change.Type
 
 const Member = Schema.Struct({ id: Schema.String, address: Schema.String })
 
-const news = {
+const updateFields = {
   outcomes: Schema.optionalKey(Schema.Array(Outcome)),
-  /** The hash of the answer of a watched query. */
+  /** The hash of a watched query's result. */
   hash: Schema.optionalKey(Schema.String),
   changes: Schema.optionalKey(Schema.Array(Change)),
-  /** `changes` has all changes up to this place. */
+  /** `changes` is complete up to this position. */
   at: Schema.optionalKey(Place)
 }
-const News = Schema.Struct(news)
-export type News = typeof News.Type
+const Update = Schema.Struct(updateFields)
+export type Update = typeof Update.Type
 
 export const Response = Schema.Struct({
-  ...news,
-  /** What is new, with the place of the request in `any`. */
-  any: Schema.optionalKey(Schema.Array(Schema.Tuple([Natural, News]))),
-  /** Why the member did nothing. */
+  ...updateFields,
+  /** The updates, each with the index of its request in `any`. */
+  any: Schema.optionalKey(Schema.Array(Schema.Tuple([Natural, Update]))),
+  /** Why the member did not process the request. */
   not: Schema.optionalKey(Schema.Literals(["leader", "now", "session", "understood"])),
-  /** How long the client waits before it asks again, in milliseconds. */
+  /** The delay before the client retries, in milliseconds. */
   pause: Schema.optionalKey(Natural),
   detail: Schema.optionalKey(Schema.String),
   session: Schema.optionalKey(Natural),
-  /** The last entry that this member had applied. */
+  /** The member's last applied index. */
   seen: Natural,
   leader: Schema.optionalKey(Schema.String),
-  /** The number of the cluster; see `Place`. A cluster that was restored from a backup has another one. */
+  /** The cluster ID; see `Place`. It changes when the cluster is restored from a backup. */
   origin: Schema.optionalKey(Natural),
   members: Schema.optionalKey(Schema.Array(Member)),
-  /** The entry that last changed the members. */
+  /** The index of the latest membership change. */
   membersAt: Schema.optionalKey(Natural)
 })
 export type Response = typeof Response.Type
 
-/** Makes the function that reads a text. It returns undefined if the text is something else. */
+/** Creates a parser that returns undefined if the string does not match the schema. */
 const reader = <A>(schema: Schema.Codec<A, unknown>): (text: string) => A | undefined => {
   const is = CompiledParsers.guard(schema)
-  const isOne = (value: unknown): value is A => is(value)
+  const matches = (value: unknown): value is A => is(value)
   return (text) => {
     try {
       const value: unknown = JSON.parse(text)
-      return isOne(value) ? value : undefined
+      return matches(value) ? value : undefined
     } catch {
       return undefined
     }
@@ -214,5 +214,5 @@ const reader = <A>(schema: Schema.Codec<A, unknown>): (text: string) => A | unde
 export const readRequest = reader(Request)
 export const readResponse = reader(Response)
 
-/** Requests and responses consist of JSON alone, so nothing needs to be encoded. */
+/** Requests and responses are plain JSON, so they need no schema encoding. */
 export const write = (message: Request | Response): string => JSON.stringify(message)

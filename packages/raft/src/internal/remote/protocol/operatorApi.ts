@@ -1,6 +1,4 @@
-/**
- * What operators ask of a node over the network. The functions of `Raft` have the same names, arguments and results.
- */
+/** The operations of the operator API. They have the same names, arguments and results as the functions of `Raft`. */
 import * as Schema from "effect/Schema"
 import { Member } from "../../../engine/data/membership/Member.ts"
 import type { Change } from "../../../engine/data/membership/Membership.ts"
@@ -10,13 +8,13 @@ import { Membership } from "../../../MembershipCodec.ts"
 import { Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "../../../RaftError.ts"
 import type { Peer } from "../../../Transport.ts"
 import * as Alarms from "../../driver/health/alarms.ts"
-import type { Piece, Wanted } from "../../driver/snapshots/snapshotExport.ts"
+import type { ExportedChunk, ChunkRequest } from "../../driver/snapshots/snapshotExport.ts"
 import * as EventHistory from "../../observability/history/eventHistory.ts"
 import type { LeaderChange } from "../../observability/history/leaderHistory.ts"
 import * as Diagnostics from "../../observability/status/diagnostics.ts"
 import type { Status as NodeStatus } from "../../observability/status/status.ts"
 
-/** A function of a node: what it takes, its result and its errors. */
+/** A node operation, with the schemas of its payload, result and errors. */
 export interface Operation<P, A, E> {
   readonly name: string
   /** Whether it changes the node or the cluster. */
@@ -89,7 +87,9 @@ const Summary: Schema.Codec<Summarized, unknown> = Schema.Struct({
   lacks: Schema.optionalKey(Position)
 })
 
-/** A member as an operator describes it. Any text and number passes here, because the node says what is wrong. */
+/**
+ * A member as specified by an operator. Any string or number is accepted here, so that the node can report the error.
+ */
 const MemberInput = Schema.Struct({
   ...Member.fields,
   id: Schema.String,
@@ -106,7 +106,7 @@ const ChangeInput: Schema.Codec<Change, unknown> = Schema.Union([
   Schema.TaggedStruct("Replace", { members: Schema.Array(MemberInput), voters: Schema.Array(Schema.String) })
 ])
 
-/** The part of a plan of the last resort that the node needs. */
+/** The part of a disaster recovery plan that the node needs. */
 export type Forced = Pick<Plan, "last" | "membership" | "term"> & { readonly by?: string }
 
 const ChangeError = Schema.Union([NotLeader, MembershipError, Unknown, Fatal])
@@ -127,7 +127,7 @@ const operation = <P, A, E>(
 
 const nothing = Schema.Struct({})
 
-/** The operator who asks. */
+/** The name of the requesting operator. */
 const by = Schema.optionalKey(Schema.String)
 
 export const status = operation("status", false, nothing, Status, Schema.Never)
@@ -155,7 +155,7 @@ export const history = operation("history", false, nothing, Schema.Array(EventHi
 
 export const particulars = operation("particulars", false, nothing, Diagnostics.Json, Schema.Never)
 
-/** An operator has made a backup, and it is where it is kept. */
+/** Records that an operator has made a backup and stored it at its destination. */
 export const backedUp = operation(
   "backedUp",
   true,
@@ -197,8 +197,8 @@ export const clearAlarms = operation(
   Schema.Never
 )
 
-/** Also names the snapshot, which may be another one for each piece. */
-export const readSnapshot = operation<Wanted, Piece, Unreachable>(
+/** Reads a chunk of the snapshot. Each response identifies the snapshot, which may change between chunks. */
+export const readSnapshot = operation<ChunkRequest, ExportedChunk, Unreachable>(
   "readSnapshot",
   false,
   Schema.Struct({ offset: Schema.Natural, length: Schema.Natural }),

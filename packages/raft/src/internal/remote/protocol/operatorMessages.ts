@@ -1,25 +1,25 @@
 /**
- * The requests of operators, and the responses of nodes: JSON, in notes of a channel of their own.
+ * The operator protocol: JSON requests and responses on a dedicated side channel.
  *
- *     ask                                 ──►  ok or failed          a question, which may be asked twice
+ *     ask                                 ──►  ok or failed          a read, which may be repeated
  *     open                                ──►  key                   before a change
- *     do, with the key                    ──►  working               the change goes on
+ *     do, with the key                    ──►  working               the change is in progress
  *     do, with the same key, once more    ──►  ok or failed
  *
- * The node begins a change once for each key that it has given out, so the operator repeats the request until there is
- * a result. A node that was restarted meanwhile does not know the key.
+ * The key is an idempotency key: the node starts a change only once per key it has issued, so the operator repeats the
+ * request until there is a result. Keys do not survive a restart of the node.
  */
 import * as Schema from "effect/Schema"
 
-/** The longest payload, in characters. */
+/** The maximum payload length, in characters. */
 export const maxPayloadLength = 1024 * 1024
 
-/** The longest request: a payload with a name and a key. */
+/** The maximum request length: a payload plus a name and a key. */
 export const maxRequestLength = maxPayloadLength + 256
 
 const Name = Schema.String.check(Schema.isMaxLength(64))
 
-/** The node answers after `wait` milliseconds at the latest. */
+/** The maximum `wait`. The node responds within `wait` milliseconds. */
 const maxWait = 10_000
 
 export const Request = Schema.Union([
@@ -40,8 +40,8 @@ export const Response = Schema.Union([
   Schema.Struct({ key: Schema.Natural }),
   Schema.Struct({ working: Schema.Literal(true) }),
   /**
-   * Why the node did nothing: it does not understand the request, its options forbid changes over the network, it works
-   * on too many changes, or it does not know the key.
+   * Why the node did nothing: the request is unsupported, its options forbid changes over the network, it is handling
+   * too many changes, or the key is unknown.
    */
   Schema.Struct({ not: Schema.Literals(["understood", "allowed", "now", "known"]) })
 ])

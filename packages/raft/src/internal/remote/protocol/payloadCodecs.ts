@@ -1,9 +1,9 @@
-/** Encodes the payloads, replies and errors of a service for clients outside of the cluster. */
+/** JSON codecs for the payloads, replies and errors of a service, as exchanged with remote clients. */
 import * as Schema from "effect/Schema"
 import * as CompiledParsers from "../../service/codec/compiledParsers.ts"
 import type { Described } from "../../service/registry.ts"
 
-/** Both directions of one command or query. Each function throws if the value does not fit. */
+/** The codecs of one command or query. Each function throws if the value does not match the schema. */
 export interface Operation {
   /** Its name in the log, which differs from its tag if a node runs several services. */
   readonly name: string
@@ -22,7 +22,7 @@ const coderOf = (schema: Schema.Codec<unknown, unknown>): Coder => {
   return { encode: CompiledParsers.encoder(codec), decode: CompiledParsers.decoder(codec) }
 }
 
-/** Returns the commands and the queries of a service, by name. */
+/** Returns the commands and queries of a service, by tag. */
 export const of = ({ commands, prefix = "", queries }: Described) => {
   const all = (operations: Described["commands"]): ReadonlyMap<string, Operation> =>
     new Map(

@@ -1,9 +1,10 @@
 /**
- * Carries requests and responses as notes of a transport. This is the member's side; `noteEndpoints` is the client's.
+ * Frames requests and responses as side-channel messages, and serves them on a member. The client side is
+ * `transportEndpoints.ts`.
  *
- *     number 4 │ text
+ *     request number (4 bytes) │ UTF-8 body
  *
- * The client numbers its requests, and a response repeats the number of its request.
+ * The client numbers its requests, and each response echoes the number.
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -14,28 +15,28 @@ const numberBytes = 4
 
 export const encode = (number: number, text: string): Uint8Array => {
   const body = Text.encode(text)
-  const note = new Uint8Array(numberBytes + body.length)
-  new DataView(note.buffer).setUint32(0, number)
-  note.set(body, numberBytes)
-  return note
+  const message = new Uint8Array(numberBytes + body.length)
+  new DataView(message.buffer).setUint32(0, number)
+  message.set(body, numberBytes)
+  return message
 }
 
-export const decode = (note: Uint8Array): readonly [number: number, text: string] | undefined => {
+export const decode = (message: Uint8Array): readonly [number: number, text: string] | undefined => {
   try {
-    return [new DataView(note.buffer, note.byteOffset).getUint32(0), Text.decode(note.subarray(numberBytes))]
+    return [new DataView(message.buffer, message.byteOffset).getUint32(0), Text.decode(message.subarray(numberBytes))]
   } catch {
     return undefined
   }
 }
 
-/** Answers the requests that arrive, until the scope closes. `answer` limits how many it works on. */
-export const serve = Effect.fnUntraced(function*(notes: Notes, answer: (request: string) => Effect.Effect<string>) {
+/** Serves incoming requests until the scope closes. `handle` is responsible for limiting concurrency. */
+export const serve = Effect.fnUntraced(function*(notes: Notes, handle: (request: string) => Effect.Effect<string>) {
   const fibers = yield* FiberSet.make()
   const run = yield* FiberSet.runtime(fibers)()
-  notes.listen((note, from) => {
-    const request = decode(note)
+  notes.listen((message, from) => {
+    const request = decode(message)
     if (request === undefined) return
     const [number, text] = request
-    run(Effect.map(answer(text), (response) => void notes.send(from, encode(number, response))))
+    run(Effect.map(handle(text), (response) => void notes.send(from, encode(number, response))))
   })
 })

@@ -1,4 +1,4 @@
-/** Answers the requests of clients outside of the cluster, on any member. */
+/** Serves the requests of remote clients on any member. */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Log from "../../../engine/data/Log.ts"
@@ -13,45 +13,45 @@ import * as CommandHandler from "./commandHandler.ts"
 import { type Limits, LoadShedding } from "./loadShedding.ts"
 import * as LongPollHandler from "./longPollHandler.ts"
 import * as QueryHandler from "./queryHandler.ts"
-import { type Form, writeWithin } from "./responseLimits.ts"
+import { type Truncation, writeWithin } from "./responseLimits.ts"
 import { SentResults } from "./sentResults.ts"
 
 type Options = CommandHandler.Options & QueryHandler.Options & LongPollHandler.Options
 
-/** What the server needs of its node. */
-export interface Host extends Omit<Options, "services" | "polls" | "told"> {
+/** The node functions that the server needs. */
+export interface Host extends Omit<Options, "services" | "polls" | "sent"> {
   readonly state: () => State
   readonly limits: Limits
   readonly clock: Clock.Clock
-  /** Whether the node has no current state, so that another member should be asked for news. */
+  /** Whether the node's state is not current, so that clients should poll another member. */
   readonly isCutOff: () => boolean
 }
 
-/** The way on which a request came. */
-export interface Line {
-  /** How many bytes a response can have. */
+/** The channel on which a request arrived. */
+export interface Channel {
+  /** The maximum response size in bytes. */
   readonly maxBytes: number
-  /** Whether the server that has accepted the request accepts no more. */
+  /** Whether the server that accepted the request is shutting down. */
   readonly isClosing: () => boolean
-  /** The services as the clients on this way see them. By default they may use everything. */
+  /** The services as exposed to clients on this channel. By default, clients may use everything. */
   readonly services?: Options["services"]
 }
 
-/** A response without the fields that all responses have. */
+/** A response without the fields common to all responses. */
 type ResponseBody = Omit<Response, "seen" | "leader" | "origin">
 
 type Members = Pick<Response, "members" | "membersAt">
 
 /**
- * How long every response to a client of an earlier release has the list of members after a change, in milliseconds.
- * Such a client asks for the list once a minute. An operator may replace all members within less time.
+ * How long after a membership change every response to an older client includes the member list, in milliseconds. Such
+ * clients request the list once a minute, and an operator may replace all members faster than that.
  */
-const newsOfMembers = 60_000
+const announceMembersFor = 60_000
 
 const none: Members = {}
 
-/** The members of the cluster, and when they have changed. */
-class MemberNews {
+/** The member list for responses, and the time of its last change. */
+class MemberList {
   readonly #clock: Clock.Clock
   #membership: Membership | undefined
   #list: Members = none
@@ -61,19 +61,19 @@ class MemberNews {
     this.#clock = clock
   }
 
-  /** Returns the members. */
+  /** Returns the member list. */
   list({ log }: State): Members {
     const membership = Log.membership(log)
     if (membership !== this.#membership) {
       this.#membership = membership
-      this.#until = nowOf(this.#clock) + newsOfMembers
+      this.#until = nowOf(this.#clock) + announceMembersFor
       const members = reachable(membership).map(({ address, id }) => ({ id, address }))
       this.#list = { members, membersAt: Log.changeIndex(log) }
     }
     return this.#list
   }
 
-  /** Returns the members if a client may not know them yet. `known` is the change that it knows. */
+  /** Returns the member list if the client's may be outdated. `known` is the client's latest membership index. */
   for(known: Index | undefined, state: State): Members {
     const list = this.list(state)
     if (known !== undefined) return (list.membersAt ?? 0) > known ? list : none
@@ -83,52 +83,52 @@ class MemberNews {
   }
 }
 
-/** The longest time that a request waits at a member, in milliseconds. */
-const longestWait = 10_000
+/** The maximum time that a member holds a request, in milliseconds. */
+const maxWait = 10_000
 
-/** How long a client waits before it repeats a request for which the member has no room, in milliseconds. */
-const pauseOfFull = 200
+/** The retry delay for a request rejected because the member is at capacity, in milliseconds. */
+const retryWhenFull = 200
 
-/** How long a client waits before it asks another member for news. In an outage no member has any. */
-const pauseOfCutOff = 100
+/** The delay before a client polls another member. During an outage no member has updates. */
+const retryWhenPartitioned = 100
 
-const full: ResponseBody = { not: "now", pause: pauseOfFull, detail: "this member works on too many requests" }
+const full: ResponseBody = { not: "now", pause: retryWhenFull, detail: "this member is handling too many requests" }
 
-const open: Line = { maxBytes: Number.POSITIVE_INFINITY, isClosing: () => false }
+const defaultChannel: Channel = { maxBytes: Number.POSITIVE_INFINITY, isClosing: () => false }
 
 export class RequestServer {
-  /** The services of the node, by name. */
+  /** The node's services, by ID. */
   readonly services: Options["services"]
   readonly #host: Host
   readonly #options: Omit<Options, "services">
-  readonly #budget: LoadShedding
-  readonly #members: MemberNews
+  readonly #limiter: LoadShedding
+  readonly #members: MemberList
 
   constructor(host: Host, services: ReadonlyArray<Described>) {
     this.#host = host
-    this.#budget = new LoadShedding(host.limits)
-    this.#members = new MemberNews(host.clock)
+    this.#limiter = new LoadShedding(host.limits)
+    this.#members = new MemberList(host.clock)
     const all = services.map((described) => [described.id, { described, ...Operations.of(described) }] as const)
     this.services = new Map(all)
-    this.#options = { ...host, polls: new Map(), told: new SentResults() }
+    this.#options = { ...host, polls: new Map(), sent: new SentResults() }
   }
 
-  /** Answers a request. Never fails: what is wrong with it is in the response. */
-  readonly answer = (text: string, line: Line = open): Effect.Effect<string> =>
+  /** Handles a request. Never fails: errors are reported in the response. */
+  readonly answer = (text: string, channel: Channel = defaultChannel): Effect.Effect<string> =>
     Effect.suspend(() => {
       const request = readRequest(text)
-      const body = this.#budget.within(text.length, this.#respond(request, line), full)
-      return Effect.map(body, (body) => this.#write(body, line, request))
+      const body = this.#limiter.within(text.length, this.#respond(request, channel), full)
+      return Effect.map(body, (body) => this.#write(body, channel, request))
     })
 
-  #write(body: ResponseBody, { maxBytes }: Line, request: Request | undefined): string {
+  #write(body: ResponseBody, { maxBytes }: Channel, request: Request | undefined): string {
     const { applied, feed } = this.#host
     const state = this.#host.state()
     const form = formOf(request)
     const known = request !== undefined && "knows" in request ? request.knows : undefined
     const response = {
       ...this.#members.for(known, state),
-      ...explained(body, { applied: applied(), commit: state.commit }, form),
+      ...withReason(body, { applied: applied(), commit: state.commit }, form),
       seen: applied(),
       origin: feed.recent.originOf(),
       ...(state.leader !== undefined && { leader: state.leader })
@@ -136,47 +136,49 @@ export class RequestServer {
     return writeWithin(response, maxBytes, form)
   }
 
-  #respond(request: Request | undefined, line: Line): Effect.Effect<ResponseBody> {
+  #respond(request: Request | undefined, channel: Channel): Effect.Effect<ResponseBody> {
     if (request === undefined) {
-      return Effect.succeed({ not: "understood", detail: "this is not a request of effect-raft" })
+      return Effect.succeed({ not: "understood", detail: "this is not an effect-raft request" })
     }
     if ("who" in request) return Effect.sync(() => this.#members.list(this.#host.state()))
-    const limit = Math.min(request.wait, longestWait)
-    const options = { ...this.#options, services: line.services ?? this.services }
-    if ("do" in request) return CommandHandler.answer(options, request, limit)
-    if ("any" in request) return this.#hold(LongPollHandler.any(options, request, limit), line)
-    if ("tell" in request) return this.#hold(LongPollHandler.changes(options, request, limit), line)
+    const limit = Math.min(request.wait, maxWait)
+    const options = { ...this.#options, services: channel.services ?? this.services }
+    if ("do" in request) return CommandHandler.handle(options, request, limit)
+    if ("any" in request) return this.#hold(LongPollHandler.any(options, request, limit), channel)
+    if ("tell" in request) return this.#hold(LongPollHandler.changes(options, request, limit), channel)
     return request.unlike === undefined
-      ? QueryHandler.answer(options, request, limit)
-      : this.#hold(LongPollHandler.another(options, request, limit), line)
+      ? QueryHandler.handle(options, request, limit)
+      : this.#hold(LongPollHandler.nextResult(options, request, limit), channel)
   }
 
   /**
-   * Waits for news, as long as this member can have any. It answers early if it is cut off from the cluster, or if the
-   * server that has accepted the request is closing. Then the client asks another member.
+   * Holds a long poll. Responds early if this member is partitioned from the cluster, or if the server that accepted
+   * the request is shutting down. The client then fails over.
    */
-  #hold(news: Effect.Effect<ResponseBody>, { isClosing }: Line): Effect.Effect<ResponseBody> {
+  #hold(poll: Effect.Effect<ResponseBody>, { isClosing }: Channel): Effect.Effect<ResponseBody> {
     const { deadlines, isCutOff } = this.#host
     return Effect.map(
-      deadlines.hold(news, () => isClosing() || isCutOff()),
-      (body) => body ?? (isClosing() ? { not: "now" } : { not: "leader", pause: pauseOfCutOff })
+      deadlines.hold(poll, () => isClosing() || isCutOff()),
+      (body) => body ?? (isClosing() ? { not: "now" } : { not: "leader", pause: retryWhenPartitioned })
     )
   }
 }
 
-/** Says why there is no outcome, if this node still applies its log. Another member may answer a query. */
-const explained = (
+/**
+ * Adds a reason if there are no outcomes because this node is still applying its log. Another member may serve a query.
+ */
+const withReason = (
   body: ResponseBody,
   { applied, commit }: { readonly applied: Index; readonly commit: Index },
-  { isChange }: Form
+  { isChange }: Truncation
 ): ResponseBody => {
   const { outcomes = [] } = body
   if (applied >= commit || outcomes.length === 0 || !outcomes.every((outcome) => "open" in outcome)) return body
-  const detail = `it still applies its log, and has come to entry ${applied} of ${commit}`
-  return isChange ? { ...body, detail } : { not: "now", pause: pauseOfFull, detail }
+  const detail = `it is still applying its log, and has reached entry ${applied} of ${commit}`
+  return isChange ? { ...body, detail } : { not: "now", pause: retryWhenFull, detail }
 }
 
-const formOf = (request: Request | undefined): Form => {
+const formOf = (request: Request | undefined): Truncation => {
   const isChange = request !== undefined && "do" in request
   return { isChange, needsAll: isChange && request.speaks === undefined }
 }

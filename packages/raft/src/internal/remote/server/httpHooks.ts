@@ -1,11 +1,11 @@
 /**
- * Does what the route of a program cannot do, or easily forgets, for a request over HTTP.
+ * HTTP handling that a custom route cannot do or easily omits: graceful shutdown and CORS.
  *
- * An HTTP server closes before the node behind it, and first waits for its open requests. Nothing tells a route of it.
- * And a browser keeps an answer from the page of another member unless a header allows it. The core imports only stable
- * modules of Effect, and those for HTTP are not. So this module finds the request among the services of the fiber, and
- * looks for what Node's server has. With another server it finds nothing, and then the node answers open requests only
- * when it stops itself.
+ * An HTTP server closes before its node, and first waits for open requests, without notifying routes. And a browser
+ * hides a response from a page served by another member unless a CORS header allows it. The core imports only stable
+ * Effect modules, which the HTTP modules are not. So this module finds the request in the fiber's context and probes it
+ * for the fields of Node's server. With any other server it finds nothing, and the node completes open requests only
+ * when it stops.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -22,7 +22,7 @@ const fieldOf = (value: unknown, ...path: ReadonlyArray<string>): unknown =>
 
 const hostOf = (url: string): string | undefined => /^https?:\/\/(\[[^\]]*\]|[^/:]*)/i.exec(url)?.[1]?.toLowerCase()
 
-/** Sets a header, unless the response has begun, as that of a route that streams. */
+/** Sets a header, unless the headers were already sent, as by a streaming route. */
 const putHeader = (response: unknown, name: string, value: string): void => {
   const setHeader = fieldOf(response, "setHeader")
   if (typeof setHeader === "function" && fieldOf(response, "headersSent") !== true) {
@@ -31,8 +31,8 @@ const putHeader = (response: unknown, name: string, value: string): void => {
 }
 
 /**
- * The server lets a page read the response if the page comes from the host that it asks, by whatever port. If the route
- * sets the header itself, that value replaces this one.
+ * Allows a page to read the response if its origin has the same host as the request, on any port. A header set by the
+ * route overrides this one.
  */
 const allowPage = (response: unknown): void => {
   const origin = fieldOf(response, "req", "headers", "origin")
@@ -45,8 +45,8 @@ const allowPage = (response: unknown): void => {
 }
 
 /**
- * Answers a request, and tells the work whether the server of this request is closing. If so, closes the connection
- * after the response: the client would send its next request on it, and the server would wait for that one, too.
+ * Runs `work` with a function that reports whether the request's server is closing. If it is, closes the connection
+ * after the response. Otherwise the client would reuse the connection, and the server would wait for that request too.
  */
 export const during = <A>(work: (isClosing: () => boolean) => Effect.Effect<A>): Effect.Effect<A> =>
   Effect.contextWith((context: Context.Context<never>) => {
@@ -56,8 +56,8 @@ export const during = <A>(work: (isClosing: () => boolean) => Effect.Effect<A>):
     const isClosing = () => fieldOf(server, "listening") === false
     return Effect.tap(work(isClosing), () =>
       Effect.sync(() => {
-        // HTTP/2 has no such header, and its server closes its connections by itself.
-        const isOne = fieldOf(response, "req", "httpVersionMajor") === 1
-        if (isOne && isClosing()) putHeader(response, "connection", "close")
+        // HTTP/2 has no such header, and its server closes connections itself.
+        const isHttp1 = fieldOf(response, "req", "httpVersionMajor") === 1
+        if (isHttp1 && isClosing()) putHeader(response, "connection", "close")
       }))
   })

@@ -1,16 +1,16 @@
 /**
- * Limits what a node works on for others.
+ * Load shedding: limits the remote requests that a node handles concurrently.
  *
- * A request beyond the limit gets its answer at once, and does nothing. So the one who asks learns that the node is
- * full, and does not wait in vain.
+ * A request over the limit is rejected immediately and has no effect, so the sender finds out that the node is at
+ * capacity without waiting for a timeout.
  */
 import * as Effect from "effect/Effect"
 import type * as BatchLimits from "../../primitives/batchLimits.ts"
-import { hasRoom } from "../../primitives/batchLimits.ts"
+import { hasCapacity } from "../../primitives/batchLimits.ts"
 
 export interface Limits {
   readonly maxRequests: number
-  /** How many bytes all requests may have, unless there is only one. */
+  /** The maximum total size of all requests, in bytes. A single request may exceed it. */
   readonly maxRequestBytes: number
 }
 
@@ -23,10 +23,10 @@ export class LoadShedding {
     this.#limits = { count: maxRequests, bytes: maxRequestBytes }
   }
 
-  /** Does the work for a request of `bytes`, or returns `refusal` if there is no room for it. */
-  within<A>(bytes: number, work: Effect.Effect<A>, refusal: A): Effect.Effect<A> {
+  /** Runs `work` for a request of size `bytes`, or returns `rejection` if the node is at capacity. */
+  within<A>(bytes: number, work: Effect.Effect<A>, rejection: A): Effect.Effect<A> {
     return Effect.suspend(() => {
-      if (!hasRoom(this.#limits, this.#requests, this.#bytes, bytes)) return Effect.succeed(refusal)
+      if (!hasCapacity(this.#limits, this.#requests, this.#bytes, bytes)) return Effect.succeed(rejection)
       this.#requests++
       this.#bytes += bytes
       return Effect.ensuring(

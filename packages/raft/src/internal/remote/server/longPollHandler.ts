@@ -1,4 +1,4 @@
-/** Holds the requests of clients that want to be told, until there is something new. */
+/** Holds the long polls of remote clients until there is an update. */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
@@ -8,7 +8,7 @@ import type { Place } from "../../commands/changes/changeBuffer.ts"
 import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as ChangeStream from "../../service/watch/changeStream.ts"
-import type { Last, WatchScheduler } from "../../service/watch/watchScheduler.ts"
+import type { VersionedResult, WatchScheduler } from "../../service/watch/watchScheduler.ts"
 import {
   type AwaitAny,
   type AwaitChanges,
@@ -16,15 +16,15 @@ import {
   type RunQueries,
   shortWait
 } from "../protocol/clientMessages.ts"
-import { queryOf, refusalOf, type ServedService } from "./queryHandler.ts"
+import { queryOf, rejectionOf, type ServedService } from "./queryHandler.ts"
 import { fitting } from "./responseLimits.ts"
 import type { SentResults } from "./sentResults.ts"
 
 export interface Options {
   readonly feed: ChangeNotifier
-  /** Ends the requests of each poll that are open. */
+  /** For each poll ID, the function that ends its open request. */
   readonly polls: Map<string, () => void>
-  readonly told: SentResults
+  readonly sent: SentResults
   readonly applied: () => Index
   readonly watches: WatchScheduler
   readonly services: ReadonlyMap<string, ServedService>
@@ -32,39 +32,39 @@ export interface Options {
 
 type ResponseBody = Omit<Response, "seen" | "leader">
 
-/** How long a request of a poll that this member refuses stays open, in milliseconds. */
-const pause = 50
+/** How long a rejected request within a poll stays open, in milliseconds. */
+const rejectDelay = 50
 
-/** How long a response waits for more news, in milliseconds. So it tells all that one command has changed. */
-const gathering = 1
+/** How long a response waits for further updates, in milliseconds, so that it includes all that one command changed. */
+const coalesceDelay = 1
 
-const refuse = (pause?: number): ResponseBody => ({ not: "now", ...(pause !== undefined && { pause }) })
+const reject = (pause?: number): ResponseBody => ({ not: "now", ...(pause !== undefined && { pause }) })
 
-/** Waits until a query has another answer than the one that the client has: the one whose hash is `unlike`. */
-export const another = Effect.fnUntraced(function*(
+/** Waits until a query's result differs from the client's current one, whose hash is `unlike`. */
+export const nextResult = Effect.fnUntraced(function*(
   options: Options,
   request: RunQueries,
   limit: number
 ): Effect.fn.Return<ResponseBody> {
-  const { told, watches } = options
+  const { sent, watches } = options
   const { consistency, maxAge, see, seen, unlike } = request
   const found = yield* Effect.exit(Effect.sync(() => queryOf(options.services, see)))
-  if (Exit.isFailure(found)) return refusalOf(found.cause)
+  if (Exit.isFailure(found)) return rejectionOf(found.cause)
   const { encode, query } = found.value
-  if (seen > options.applied() && consistency === "stale") return refuse(50)
-  const next = (last: Last): Effect.Effect<Encoded | undefined, RequestError> => {
-    const answer = encodeOnce(last, encode)
-    if (answer.hash !== unlike && !told.has(query, last.revision, unlike)) {
-      told.add(query, last.revision, answer.hash)
-      return Effect.succeed(answer)
+  if (seen > options.applied() && consistency === "stale") return reject(50)
+  const next = (last: VersionedResult): Effect.Effect<Encoded | undefined, RequestError> => {
+    const result = encodeOnce(last, encode)
+    if (result.hash !== unlike && !sent.has(query, last.revision, unlike)) {
+      sent.add(query, last.revision, result.hash)
+      return Effect.succeed(result)
     }
     return limit <= shortWait ? Effect.undefined : Effect.flatMap(watches.next(query, last), next)
   }
   const first = Effect.flatMap(watches.first(query, { consistency, maxAge }), next)
   const exit = yield* Effect.exit(Effect.timeoutOption(first, limit))
-  if (Exit.isFailure(exit)) return refusalOf(exit.cause)
-  const answer = Option.getOrUndefined(exit.value)
-  return answer === undefined ? { outcomes: [{ open: true }] } : { outcomes: [{ ok: answer.ok }], hash: answer.hash }
+  if (Exit.isFailure(exit)) return rejectionOf(exit.cause)
+  const result = Option.getOrUndefined(exit.value)
+  return result === undefined ? { outcomes: [{ open: true }] } : { outcomes: [{ ok: result.ok }], hash: result.hash }
 })
 
 /** Waits for changes of a service. */
@@ -75,13 +75,13 @@ export const changes = Effect.fnUntraced(function*(
 ): Effect.fn.Return<ResponseBody> {
   const service = services.get(tell)
   const source = service?.described.changes
-  // Another member may run a later release.
-  if (source === undefined) return refuse(1000)
+  // Another member may run a newer version.
+  if (source === undefined) return reject(1000)
   let at = after
-  const passed = (place: Place) => void (at = place)
+  const onProgress = (position: Place) => void (at = position)
   const hold = limit <= shortWait ? 0 : limit
-  const exit = yield* Effect.exit(Effect.timeoutOption(ChangeStream.next(source, after, passed), hold))
-  if (Exit.isFailure(exit)) return refuse()
+  const exit = yield* Effect.exit(Effect.timeoutOption(ChangeStream.next(source, after, onProgress), hold))
+  if (Exit.isFailure(exit)) return reject()
   const page = Option.getOrElse(exit.value, () => ({ changes: [], at }))
   const changes = page.changes.map((change) => {
     if (change._tag !== "Applied") return change
@@ -92,70 +92,70 @@ export const changes = Effect.fnUntraced(function*(
   return { changes, ...(page.at !== undefined && { at: page.at }) }
 })
 
-/** Also without any change the client learns how far this member has looked. It goes on from there. */
-const isNews = ({ changes, outcomes = [] }: ResponseBody): boolean =>
+/** Even an empty page is an update: it reports how far this member has scanned, and the client resumes from there. */
+const isUpdate = ({ changes, outcomes = [] }: ResponseBody): boolean =>
   changes !== undefined || outcomes.some((outcome) => !("open" in outcome))
 
-/** Waits until one of several requests has something new. */
+/** Waits until any of several requests has an update. */
 export const any = Effect.fnUntraced(function*(
   options: Options,
   { any: requests, poll }: AwaitAny,
   limit: number
 ): Effect.fn.Return<ResponseBody> {
   const { polls } = options
-  const answers: Array<readonly [place: number, answer: ResponseBody]> = []
-  const news = Latch.makeUnsafe()
+  const results: Array<readonly [index: number, result: ResponseBody]> = []
+  const updated = Latch.makeUnsafe()
   const isShort = limit <= shortWait
-  const wait = Effect.fnUntraced(function*(request: RunQueries | AwaitChanges, place: number) {
-    const answer = yield* "tell" in request ? changes(options, request, limit) : another(options, request, limit)
-    // The others still get their news before the client asks another member.
-    if (answer.not !== undefined) yield* Effect.sleep(answer.pause ?? pause)
-    if (answer.not === undefined && !isNews(answer)) return
-    answers.push([place, answer])
-    // A client that does not wait hears of all requests at once.
-    if (!isShort) news.openUnsafe()
+  const wait = Effect.fnUntraced(function*(request: RunQueries | AwaitChanges, index: number) {
+    const result = yield* "tell" in request ? changes(options, request, limit) : nextResult(options, request, limit)
+    // Let the other requests receive their updates before the client fails over.
+    if (result.not !== undefined) yield* Effect.sleep(result.pause ?? rejectDelay)
+    if (result.not === undefined && !isUpdate(result)) return
+    results.push([index, result])
+    // A short poll returns the updates of all requests together.
+    if (!isShort) updated.openUnsafe()
   })
-  const end = () => void news.openUnsafe()
+  const end = () => void updated.openUnsafe()
   polls.get(poll)?.()
   polls.set(poll, end)
-  const first = Effect.andThen(news.await, Effect.sleep(gathering))
+  const first = Effect.andThen(updated.await, Effect.sleep(coalesceDelay))
   yield* Effect.raceFirst(Effect.forEach(requests, wait, { concurrency: "unbounded", discard: true }), first).pipe(
     Effect.ensuring(Effect.sync(() => polls.get(poll) === end && polls.delete(poll)))
   )
-  const refusal = answers.find(([, { not }]) => not !== undefined)?.[1].not
-  // What does not fit is still news when the client asks again.
-  const told = fitting(answers.filter(([, { not }]) => not === undefined))
-  return { any: told, ...(refusal !== undefined && { not: refusal }) }
+  const rejection = results.find(([, { not }]) => not !== undefined)?.[1].not
+  // Updates that do not fit are delivered on the next poll.
+  const sent = fitting(results.filter(([, { not }]) => not === undefined))
+  return { any: sent, ...(rejection !== undefined && { not: rejection }) }
 })
 
-/** The answer of a query, as JSON. */
+/** A query result as JSON. */
 interface Encoded {
   readonly ok: unknown
   readonly hash: string
 }
 
-type Encode = (answer: unknown) => unknown
+type Encode = (result: unknown) => unknown
 
-/** What each query has answered. Many clients may watch the same one. */
+/** Cached encodings of each query's results, because many clients may watch the same query. */
 const encoded = new WeakMap<Encode, WeakMap<object, Encoded>>()
 
-const encodeOnce = ({ answer }: Last, encode: Encode): Encoded => {
-  if (typeof answer !== "object" || answer === null) return withHash(encode(answer))
+const encodeOnce = ({ value: result }: VersionedResult, encode: Encode): Encoded => {
+  if (typeof result !== "object" || result === null) return withHash(encode(result))
   const known = encoded.get(encode) ?? new WeakMap<object, Encoded>()
-  // Quicker: the next client need not wait until the answer is encoded again.
+  // Quicker: the result is not encoded again for the next client.
   encoded.set(encode, known)
-  const found = known.get(answer) ?? withHash(encode(answer))
+  const found = known.get(result) ?? withHash(encode(result))
   // Quicker: for the same reason.
-  known.set(answer, found)
+  known.set(result, found)
   return found
 }
 
-/** Two different answers are very unlikely to share their hash. */
+/** A non-cryptographic hash. Collisions between different results are very unlikely. */
 const withHash = (ok: unknown): Encoded => {
   const text = JSON.stringify(ok) ?? ""
   let [low, high] = [0x811c9dc5, 0x1000193]
-  for (let place = 0; place < text.length; place++) {
-    const code = text.charCodeAt(place)
+  for (let index = 0; index < text.length; index++) {
+    const code = text.charCodeAt(index)
     low = Math.imul(low ^ code, 0x01000193)
     high = Math.imul(high ^ (code + low), 0x85ebca6b)
   }

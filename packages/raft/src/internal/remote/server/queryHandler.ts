@@ -1,8 +1,8 @@
 /**
- * Answers the queries of a request on a member.
+ * Handles a remote client's queries on a member.
  *
- * All of them share one read of the log's index. If some take long, the response has the outcomes of the first ones
- * alone, and the client asks again for the others. So an answer does not wait for slow queries.
+ * All queries of a request share one read index. If some are slow, the response covers only the leading ones, and the
+ * client resends the rest. So a result never waits for slow queries.
  */
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -11,7 +11,7 @@ import * as Exit from "effect/Exit"
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import { Busy, NotLeader } from "../../../RaftError.ts"
 import { nowOf } from "../../../shared/Monotonic.ts"
-import type { Question, Reads } from "../../driver/requests/reads.ts"
+import type { ReadRequest, Reads } from "../../driver/requests/reads.ts"
 import type { Deadlines } from "../../primitives/deadlines.ts"
 import { messageOf } from "../../primitives/defects.ts"
 import type { Described } from "../../service/registry.ts"
@@ -19,37 +19,37 @@ import type { Call, Outcome, Response, RunQueries } from "../protocol/clientMess
 import type * as Operations from "../protocol/payloadCodecs.ts"
 import { fillsWith, fitting, sizeOf } from "./responseLimits.ts"
 
-/** A service of this node, for clients outside of the cluster. */
+/** A service of this node, as served to remote clients. */
 export type ServedService = { readonly described: Described } & ReturnType<typeof Operations.of>
 
 export interface Options {
   readonly deadlines: Deadlines
-  readonly reads: Pick<Reads, "ask" | "giveUp">
+  readonly reads: Pick<Reads, "submit" | "cancel">
   readonly applied: () => Index
   readonly services: ReadonlyMap<string, ServedService>
 }
 
 /** How long the first outcome may wait for the others, in milliseconds. */
-const longestDelay = 20
+const maxDelay = 20
 
-/** Why a request has no outcomes. */
-export const refusalOf = (cause: Cause.Cause<unknown>): Pick<Response, "not" | "pause" | "outcomes"> => {
+/** Converts a failure to the response that explains it. */
+export const rejectionOf = (cause: Cause.Cause<unknown>): Pick<Response, "not" | "pause" | "outcomes"> => {
   const error = Cause.squash(cause)
   if (error instanceof NotLeader) return { not: "leader" }
   if (error instanceof Busy) return { not: "now", pause: Math.ceil(error.retryAfter) }
   return Cause.hasDies(cause) ? { outcomes: [{ died: messageOf(error) }] } : { not: "now" }
 }
 
-/** A query for the state machine, and how to encode its answer. */
+/** A query for the state machine, and the encoder for its result. */
 interface Query {
   readonly query: { readonly tag: string; readonly payload: unknown }
-  readonly encode: (answer: unknown) => unknown
+  readonly encode: (handle: unknown) => unknown
 }
 
-/** This member does not have a command or query. Another one may run a release that has it. */
+/** This member does not have a command or query. Another member may run a version that does. */
 export class Absent extends Error {}
 
-/** Throws if this member does not have the query, or if the payload does not fit. */
+/** Throws if this member does not have the query, or if the payload does not match its schema. */
 export const queryOf = (services: Options["services"], [service, tag, payload]: Call): Query => {
   const operation = services.get(service)?.queries.get(tag)
   if (operation === undefined) throw new Absent(`this member has no query ${service}.${tag}`)
@@ -59,15 +59,15 @@ export const queryOf = (services: Options["services"], [service, tag, payload]: 
   }
 }
 
-type ResponseBody = ReturnType<typeof refusalOf>
+type ResponseBody = ReturnType<typeof rejectionOf>
 
-/** The queries of one request, and what is known of them. */
+/** The queries of one request, and their outcomes so far. */
 class QueryBatch {
   private readonly options: Options
   private readonly calls: ReadonlyArray<Call>
   private readonly outcomes: Array<Outcome | undefined>
-  private readonly questions: Array<Question> = []
-  private refusal: ResponseBody | undefined
+  private readonly requests: Array<ReadRequest> = []
+  private rejection: ResponseBody | undefined
 
   constructor(options: Options, calls: ReadonlyArray<Call>) {
     this.options = options
@@ -75,58 +75,58 @@ class QueryBatch {
     this.outcomes = calls.map(() => undefined)
   }
 
-  /** Asks all queries, and calls `finish` once the client should have its response. */
-  ask(
+  /** Starts all queries, and calls `finish` when the response should be sent. */
+  start(
     { consistency = "linearizable", maxAge = Number.POSITIVE_INFINITY, speaks }: RunQueries,
     now: () => number,
     finish: () => void
   ) {
     let left = this.calls.length
-    let begin: number | undefined
+    let start: number | undefined
     const fills = fillsWith(this.outcomes)
-    const settle = (place: number, outcome: Outcome | undefined): void => {
-      this.outcomes[place] = outcome
+    const settle = (index: number, outcome: Outcome | undefined): void => {
+      this.outcomes[index] = outcome
       left--
-      begin ??= now()
-      if (left === 0 || fills() || now() - begin > longestDelay) finish()
+      start ??= now()
+      if (left === 0 || fills() || now() - start > maxDelay) finish()
     }
-    this.calls.forEach((call, place) => {
-      const question = this.read(call, speaks, (outcome) => settle(place, outcome))
-      if (question === undefined) return
-      this.questions.push(question)
-      this.options.reads.ask(question, { consistency, maxAge })
+    this.calls.forEach((call, index) => {
+      const request = this.read(call, speaks, (outcome) => settle(index, outcome))
+      if (request === undefined) return
+      this.requests.push(request)
+      this.options.reads.submit(request, { consistency, maxAge })
     })
   }
 
-  giveUp(): void {
-    for (const question of this.questions) this.options.reads.giveUp(question)
+  cancel(): void {
+    for (const request of this.requests) this.options.reads.cancel(request)
   }
 
-  /** The outcomes of the first queries, or why there are none. */
+  /** The outcomes of the leading queries, or the reason why there are none. */
   get known(): ResponseBody {
     const first: Array<Outcome> = []
     for (const outcome of this.outcomes) {
       if (outcome === undefined) break
       first.push(outcome)
     }
-    return first.length > 0 ? { outcomes: fitting(first, sizeOf) } : this.refusal ?? { outcomes: [{ open: true }] }
+    return first.length > 0 ? { outcomes: fitting(first, sizeOf) } : this.rejection ?? { outcomes: [{ open: true }] }
   }
 
-  /** Makes the question for the state machine. Returns undefined if the query makes no sense. */
+  /** Builds the read request for the state machine. Returns undefined if the query is invalid. */
   private read(
     call: Call,
     speaks: RunQueries["speaks"],
     settle: (outcome: Outcome | undefined) => void
-  ): Question | undefined {
+  ): ReadRequest | undefined {
     try {
       const { encode, query } = queryOf(this.options.services, call)
       return {
         query,
         answer: (exit) => {
           if (Exit.isSuccess(exit)) return settle(outcomeOf(encode, exit.value))
-          const refusal = refusalOf(exit.cause)
-          this.refusal ??= refusal
-          settle(refusal.outcomes?.[0])
+          const rejection = rejectionOf(exit.cause)
+          this.rejection ??= rejection
+          settle(rejection.outcomes?.[0])
         }
       }
     } catch (error) {
@@ -144,15 +144,15 @@ const outcomeOf = (encode: Query["encode"], value: unknown): Outcome => {
   }
 }
 
-/** Answers after `wait` milliseconds at the latest. */
-export const answer = (options: Options, request: RunQueries, wait: number): Effect.Effect<ResponseBody> =>
+/** Responds within `wait` milliseconds. */
+export const handle = (options: Options, request: RunQueries, wait: number): Effect.Effect<ResponseBody> =>
   Clock.clockWith((clock) => {
     const { consistency, more = [], see, seen } = request
     if (seen > options.applied() && consistency === "stale") return Effect.succeed({ not: "now", pause: 50 })
     const batch = new QueryBatch(options, [see, ...more])
     const now = () => nowOf(clock)
-    return options.deadlines.wait(wait, (finish) => batch.ask(request, now, finish)).pipe(
-      Effect.ensuring(Effect.sync(() => batch.giveUp())),
+    return options.deadlines.wait(wait, (finish) => batch.start(request, now, finish)).pipe(
+      Effect.ensuring(Effect.sync(() => batch.cancel())),
       Effect.map(() => batch.known)
     )
   })

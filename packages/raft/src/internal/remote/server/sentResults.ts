@@ -1,45 +1,43 @@
 /**
- * Remembers which answers of watched queries this member has told since the state last changed.
+ * Tracks the results of watched queries that this member has sent since the state last changed.
  *
- * A query may use the time, and then each request finds another answer. To a client that has an answer for the same
- * state this is no news. Otherwise it would ask again and again.
+ * A query that uses the time returns a different result on every request. That is not an update for a client that
+ * already has a result for the same state; treating it as one would make the client poll in a tight loop.
  */
 import * as MutableHashMap from "effect/MutableHashMap"
 import * as Option from "effect/Option"
-import type { Question } from "../../service/localQueries.ts"
+import type { QueryRequest } from "../../service/localQueries.ts"
 
-interface Told {
+interface Sent {
   readonly revision: number
   readonly hashes: Set<string>
 }
 
-/**
- * How many queries are remembered, and how many answers of each. A client gets one more answer if its own is forgotten.
- */
-const [maxQueries, maxAnswers] = [1024, 64]
+/** The maximum number of queries tracked, and of results per query. An eviction costs a client one redundant result. */
+const [maxQueries, maxResults] = [1024, 64]
 
 export class SentResults {
-  private readonly queries = MutableHashMap.empty<Question, Told>()
+  private readonly queries = MutableHashMap.empty<QueryRequest, Sent>()
 
-  /** Whether a client was told the answer with this hash while the state had this revision. */
-  has(question: Question, revision: number, hash: string | undefined): boolean {
-    const told = this.find(question, revision)
-    return told !== undefined && hash !== undefined && told.hashes.has(hash)
+  /** Whether the result with this hash was sent to a client at this state revision. */
+  has(query: QueryRequest, revision: number, hash: string | undefined): boolean {
+    const sent = this.find(query, revision)
+    return sent !== undefined && hash !== undefined && sent.hashes.has(hash)
   }
 
-  add(question: Question, revision: number, hash: string): void {
-    const told = this.find(question, revision)
-    if (told !== undefined) {
-      if (told.hashes.size >= maxAnswers) told.hashes.clear()
-      told.hashes.add(hash)
+  add(query: QueryRequest, revision: number, hash: string): void {
+    const sent = this.find(query, revision)
+    if (sent !== undefined) {
+      if (sent.hashes.size >= maxResults) sent.hashes.clear()
+      sent.hashes.add(hash)
       return
     }
     if (MutableHashMap.size(this.queries) >= maxQueries) MutableHashMap.clear(this.queries)
-    MutableHashMap.set(this.queries, question, { revision, hashes: new Set([hash]) })
+    MutableHashMap.set(this.queries, query, { revision, hashes: new Set([hash]) })
   }
 
-  private find(question: Question, revision: number): Told | undefined {
-    const told = Option.getOrUndefined(MutableHashMap.get(this.queries, question))
-    return told?.revision === revision ? told : undefined
+  private find(query: QueryRequest, revision: number): Sent | undefined {
+    const sent = Option.getOrUndefined(MutableHashMap.get(this.queries, query))
+    return sent?.revision === revision ? sent : undefined
   }
 }

@@ -1,12 +1,12 @@
 /**
- * Encodes and decodes the commands of a typed service for the log, and its state for snapshots.
+ * Codecs of a typed service: commands for the log, and state for snapshots.
  *
- * Both are JSON, derived from the schemas: people can read it, and it does not depend on the version of this library. A
- * command is `[tag, payload]`. Payloads from the log are checked by their schema.
+ * Both formats are JSON derived from the schemas, so they are human-readable and independent of the library version. A
+ * command is `[tag, payload]`. Payloads read from the log are validated against their schema.
  *
- * A command of another release may be unknown here, or have a payload that does not fit. A node that skipped it would
- * no longer have the state of the others. So decoding throws `Unsupported`, and the node applies nothing more. Bytes
- * that no release has written cause an ordinary error.
+ * A command written by another version of the service may be unknown here, or have an incompatible payload. Skipping it
+ * would make this node diverge, so decoding throws `Unsupported` and the node stops applying entries. Bytes that no
+ * version could have written cause an ordinary error.
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
@@ -25,17 +25,19 @@ import * as FastCommandCodec from "./fastCommandCodec.ts"
 import { idOf, isTrusted, isUnbounded, partsOf } from "./schemaAst.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
-// Describes how a schema writes its values. Members compare their states only if both have the same description: the
-// next release of a service may write an equal state in another way.
+// Schema fingerprints. Members compare their states only if their fingerprints match, because another version of the
+// service may encode an equal state differently.
 
-/** Describes the JSON of a schema, and its collections: two of them may have the same JSON in another order. */
-const describe = (schema: Schema.Codec<unknown, unknown>): string =>
+/**
+ * Fingerprints a schema's JSON shape and collection types. Two collection types may order the same JSON differently.
+ */
+const fingerprint = (schema: Schema.Codec<unknown, unknown>): string =>
   `${jsonOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast, [])} ${typesOf(schema.ast, new Set()).join()}`
 
-/** `above` are the schemas around this one: it may contain itself. */
-const jsonOf = (ast: SchemaAST.AST, above: ReadonlyArray<SchemaAST.AST>): string => {
-  if (above.includes(ast)) return `^${above.indexOf(ast)}`
-  const all = (parts: ReadonlyArray<SchemaAST.AST>) => parts.map((part) => jsonOf(part, [...above, ast])).join()
+/** `ancestors` are the enclosing schemas, used to detect recursion. */
+const jsonOf = (ast: SchemaAST.AST, ancestors: ReadonlyArray<SchemaAST.AST>): string => {
+  if (ancestors.includes(ast)) return `^${ancestors.indexOf(ast)}`
+  const all = (parts: ReadonlyArray<SchemaAST.AST>) => parts.map((part) => jsonOf(part, [...ancestors, ast])).join()
   switch (ast._tag) {
     case "Objects":
       return `{${ast.propertySignatures.map(({ name }) => JSON.stringify(String(name))).join()}:${all(partsOf(ast))}}`
@@ -44,7 +46,7 @@ const jsonOf = (ast: SchemaAST.AST, above: ReadonlyArray<SchemaAST.AST>): string
     case "Union":
       return `(${all(ast.types)})`
     case "Suspend":
-      return jsonOf(ast.thunk(), above)
+      return jsonOf(ast.thunk(), ancestors)
     case "Literal":
       return JSON.stringify(String(ast.literal))
     default:
@@ -64,7 +66,7 @@ type Codec = Schema.Codec<unknown, unknown>
 interface Definition {
   readonly state: Codec
   readonly commands: Readonly<Record<string, { readonly payload: Codec }>>
-  /** Names a command for the caller, with its service. */
+  /** Returns the display name of a command, including its service. */
   readonly nameOf?: (tag: string) => string
 }
 
@@ -72,8 +74,8 @@ export interface Codecs {
   readonly encodeCommand: (tag: string, payload: unknown) => string
   readonly decodeCommand: (text: string) => readonly [tag: string, payload: unknown]
   /**
-   * Decodes the command that stands in the bytes from `start` to `end`, if it has only numbers and booleans. Returns
-   * undefined if `decodeCommand` must do it. Saves the text, and half of the time.
+   * Fast path: decodes the command in `bytes[start, end)` if its payload has only numbers and booleans. Avoids building
+   * a string, and takes half the time. Returns undefined if the caller must fall back to `decodeCommand`.
    */
   readonly readCommand: (
     bytes: Uint8Array,
@@ -81,65 +83,65 @@ export interface Codecs {
     end: number
   ) => readonly [tag: string, payload: unknown] | undefined
   /**
-   * Decodes a payload that another program has sent for the log. Throws `Unsupported` if it has something that this
-   * release does not know, and a `TypeError` if it can never come into the log.
+   * Validates and decodes a payload that another process sent for the log. Throws `Unsupported` if it uses a command or
+   * field unknown to this version, and a `TypeError` if it can never be appended.
    */
   readonly acceptPayload: (tag: string, json: unknown) => unknown
-  /** Returns the command with a payload that `acceptPayload` has accepted, as the log stores it. */
+  /** Encodes a command for the log from a payload that passed `acceptPayload`. */
   readonly writeAccepted: (tag: string, json: unknown) => string
-  /** Returns the name of a command in the log; undefined if it is none. */
+  /** Returns the tag of an encoded command, or undefined if the bytes are not a command. */
   readonly tagOf: (command: Uint8Array) => string | undefined
   /**
-   * Returns why a new state would not come back from a snapshot as it is; undefined if it would. Calls `onInvalid` if
-   * it fails a check of its schema.
+   * Returns why a new state would not round-trip through a snapshot, or undefined if it would. Calls `onInvalid` if the
+   * state fails a schema check.
    */
   readonly checkState: Check
-  /** Corrects what `checkState` has reported as `unsettled`. */
-  readonly settle: StripUnknownFields.Settle
-  /** How the state is written in a snapshot. */
-  readonly state: ChunkPlan.Form
-  /** Describes how the state is written. */
-  readonly stateForm: string
+  /** Strips the fields that `checkState` reported with `hasUnknownField`. */
+  readonly stripUnknown: StripUnknownFields.Strip
+  /** The chunk plan for writing the state to a snapshot. */
+  readonly state: ChunkPlan.Plan
+  /** The fingerprint of the state's encoding. */
+  readonly stateFingerprint: string
 }
 
-/** The log or the snapshot was written by a release whose commands or state this one does not know. */
+/** The log or snapshot was written by a version of the service whose commands or state this version cannot read. */
 export class Unsupported extends Error {}
 
 interface Command {
   readonly tag: string
-  /** Quicker than `JSON`, for payloads of numbers and booleans. */
-  readonly plain: FastCommandCodec.FastCommandCodec | undefined
+  /** Faster than `JSON` for payloads of numbers and booleans. */
+  readonly fast: FastCommandCodec.FastCommandCodec | undefined
   readonly name: string
   readonly encode: (payload: unknown) => unknown
   readonly decode: CompiledParsers.Parse
   readonly isTrusted: boolean
-  /** Finds numbers that would arrive as texts, and the other way round; undefined if there can be none. */
+  /** Detects numbers that would be decoded as strings and vice versa. Undefined if the schema rules that out. */
   readonly test: RoundTripCheck.Test | undefined
-  /** Payloads can be nested as deeply as the caller likes. */
+  /** Whether the schema allows arbitrarily deep payloads. */
   readonly isUnbounded: boolean
 }
 
-/** Returns the beginning of a command's JSON. To look this up is faster than to parse the name of each command. */
+/** Returns the prefix of a command's JSON. Looking up the prefix is faster than parsing each tag. */
 const headOf = (tag: string): string => `[${JSON.stringify(tag)},`
 
-/** Parses a command whose head is unknown, for example because its tag contains a comma. */
+/** Slow path for a command whose prefix is not recognized, for example because its tag contains a comma. */
 export const parse = (text: string): readonly [tag: string, payload: unknown] => {
   const json: unknown = JSON.parse(text)
-  if (!Array.isArray(json) || json.length !== 2) throw new Error("the log holds an entry that is not a command")
+  if (!Array.isArray(json) || json.length !== 2) throw new Error("the log contains an entry that is not a command")
   const [tag, payload]: ReadonlyArray<unknown> = json
-  if (typeof tag !== "string") throw new Error("the log holds a command without a name")
+  if (typeof tag !== "string") throw new Error("the log contains a command without a name")
   return [tag, payload]
 }
 
 const unknown = (tag: string): Unsupported =>
   new Unsupported(
-    `this release has no command ${tag}. Start the node with a release that has it; ` +
+    `this version has no command ${tag}. Start the node with a version that has it; ` +
       `a command can be removed once no node's log contains it`
   )
 
-/** Says in whose payload there is a field of another release, and where. */
+/** Formats the message for an unknown field, with the command name and the path. */
 const unknownField = (name: string, { message }: StrictDecoder.UnknownField): string =>
-  `the payload of ${name} has a field that this release does not know: ${message}`
+  `the payload of ${name} has a field unknown to this version: ${message}`
 
 const decodePayload = ({ decode, tag }: Command, json: unknown): unknown => {
   try {
@@ -148,10 +150,10 @@ const decodePayload = ({ decode, tag }: Command, json: unknown): unknown => {
     if (isExhaustion(error)) throw error
     throw new Unsupported(
       error instanceof StrictDecoder.UnknownField
-        ? `${unknownField(tag, error)}. Start the node with a release that has it; ` +
+        ? `${unknownField(tag, error)}. Start the node with a version that has it; ` +
           `a field can be removed once no node's log contains it`
-        : `the payload of ${tag} does not fit its schema (${lineOf(error)}). ` +
-          `Start the node with a release that accepts it, for example with an optional field`
+        : `the payload of ${tag} does not match its schema (${lineOf(error)}). ` +
+          `Start the node with a version that accepts it, for example with an optional field`
     )
   }
 }
@@ -159,12 +161,12 @@ const decodePayload = ({ decode, tag }: Command, json: unknown): unknown => {
 const acceptPayload = (command: Command | undefined, tag: string, json: unknown): unknown => {
   if (command === undefined) throw unknown(tag)
   const { decode, isUnbounded, name } = command
-  if (isUnbounded && isTooDeep(json)) throw new TypeError(`the payload of ${name} is refused: ${tooDeep}`)
+  if (isUnbounded && isTooDeep(json)) throw new TypeError(`the payload of ${name} is rejected: ${tooDeep}`)
   try {
     return decode(json)
   } catch (cause) {
     if (cause instanceof StrictDecoder.UnknownField) throw new Unsupported(unknownField(name, cause))
-    throw new TypeError(`the payload of ${name} does not fit its schema: ${lineOf(cause)}`, { cause })
+    throw new TypeError(`the payload of ${name} does not match its schema: ${lineOf(cause)}`, { cause })
   }
 }
 
@@ -172,15 +174,15 @@ const encodePayload = ({ encode, name }: Command, payload: unknown): unknown => 
   try {
     return encode(payload)
   } catch (cause) {
-    throw new TypeError(`the payload of ${name} does not fit its schema: ${lineOf(cause)}`, { cause })
+    throw new TypeError(`the payload of ${name} does not match its schema: ${lineOf(cause)}`, { cause })
   }
 }
 
-/** Throws if nodes could not read the payload back from the log. Then nothing is written. */
+/** Throws, before anything is written, if nodes could not decode the payload from the log. */
 const encodeCommand = (command: Command | undefined, tag: string, payload: unknown): string => {
   if (command === undefined) throw new Error(`the service has no command ${tag}`)
-  const plain = command.plain?.write(payload)
-  if (plain !== undefined) return plain
+  const fast = command.fast?.write(payload)
+  if (fast !== undefined) return fast
   if (command.isUnbounded && isTooDeep(payload)) {
     throw new TypeError(`the payload of ${command.name} was not written to the log: ${tooDeep}`)
   }
@@ -195,7 +197,7 @@ const encodeCommand = (command: Command | undefined, tag: string, payload: unkno
     return text
   } catch (cause) {
     throw new TypeError(
-      `the payload of ${command.name} was not written to the log, for its schema could not read it there: ${
+      `the payload of ${command.name} was not written to the log, because its schema cannot decode it: ${
         lineOf(cause)
       }`,
       { cause }
@@ -206,14 +208,14 @@ const encodeCommand = (command: Command | undefined, tag: string, payload: unkno
 export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Codecs => {
   const byTag = new Map<string, Command>()
   const byHead = new Map<string, Command>()
-  /** The plain command that was read last. */
+  /** The command most recently decoded by the fast path. */
   let last: Command | undefined
   for (const [tag, { payload }] of Object.entries(commands)) {
     const codec = Schema.toCodecJson(payload)
     const head = headOf(tag)
     const command = {
       tag,
-      plain: FastCommandCodec.make(head, payload),
+      fast: FastCommandCodec.make(head, payload),
       name: nameOf(tag),
       encode: CompiledParsers.encoder(codec),
       decode: StrictDecoder.decoder(payload),
@@ -224,7 +226,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
     byTag.set(tag, command)
     byHead.set(head, command)
   }
-  const plain = [...byTag.values()].filter((command) => command.plain !== undefined)
+  const fast = [...byTag.values()].filter((command) => command.fast !== undefined)
   return {
     encodeCommand: (tag, payload) => encodeCommand(byTag.get(tag), tag, payload),
     decodeCommand: (text) => {
@@ -239,11 +241,11 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       return [tag, decodePayload(command, payload)]
     },
     readCommand: (bytes, start, end) => {
-      // Quicker: most commands have the name of the one before.
-      const again = last?.plain?.read(bytes, start, end)
-      if (last !== undefined && again !== undefined) return [last.tag, again]
-      for (const command of plain) {
-        const payload = command.plain?.read(bytes, start, end)
+      // Quicker: most commands have the same tag as the previous one.
+      const repeated = last?.fast?.read(bytes, start, end)
+      if (last !== undefined && repeated !== undefined) return [last.tag, repeated]
+      for (const command of fast) {
+        const payload = command.fast?.read(bytes, start, end)
         if (payload === undefined) continue
         last = command
         return [command.tag, payload]
@@ -251,7 +253,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       return undefined
     },
     acceptPayload: (tag, json) => acceptPayload(byTag.get(tag), tag, json),
-    writeAccepted: (tag, json) => byTag.get(tag)?.plain?.write(json) ?? JSON.stringify([tag, json]),
+    writeAccepted: (tag, json) => byTag.get(tag)?.fast?.write(json) ?? JSON.stringify([tag, json]),
     tagOf: (command) => {
       try {
         return parse(Text.decode(command))[0]
@@ -260,8 +262,8 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       }
     },
     checkState: StateCheck.make(state.ast),
-    settle: StripUnknownFields.make(state.ast),
+    stripUnknown: StripUnknownFields.make(state.ast),
     state: ChunkPlan.make(state.ast),
-    stateForm: describe(state)
+    stateFingerprint: fingerprint(state)
   }
 }

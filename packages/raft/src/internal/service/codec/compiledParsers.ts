@@ -1,10 +1,9 @@
 /**
- * Makes plain functions that decode and encode by a schema.
+ * Compiles schemas into plain decode and encode functions.
  *
- * Every node decodes every command, so this is a large part of the cost of a command. Effect has a compiler for
- * schemas, and marks it unstable. So this module loads the compiler at run time. Until it is loaded, and where it is
- * missing or may not generate code, Effect interprets the schemas: results and errors are the same, but it takes
- * longer.
+ * Every node decodes every command, so decoding is a large part of a command's cost. Effect's schema compiler is marked
+ * unstable, so this module loads it at run time. Until it has loaded, or if it is missing or code generation is
+ * forbidden, Effect interprets the schemas. Results and errors are the same, only slower.
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
@@ -12,7 +11,7 @@ import * as SchemaIssue from "effect/SchemaIssue"
 import * as SchemaParser from "effect/SchemaParser"
 
 type Codec = Schema.Codec<unknown, unknown>
-/** Decodes or encodes. */
+/** A decode or encode function. */
 export type Parse = (input: unknown, options?: SchemaAST.ParseOptions) => unknown
 
 const compile = async ({ ast }: Codec): Promise<void> => {
@@ -20,7 +19,7 @@ const compile = async ({ ast }: Codec): Promise<void> => {
   enable(ast)
 }
 
-/** Makes the function that decodes. It throws a `SchemaError`, which names the place of the first fault. */
+/** Creates a decoder. It throws a `SchemaError` with the path of the first issue. */
 export const decoder = (schema: Codec): Parse => {
   let parse: Parse = SchemaParser.decodeUnknownSync(schema)
   const parseCompiled = () => {
@@ -36,7 +35,7 @@ export const decoder = (schema: Codec): Parse => {
   }
 }
 
-/** Makes the function that tells whether a value has the type of the schema and passes its checks. */
+/** Creates a guard that tests whether a value has the schema's type and passes its checks. */
 export const guard = (schema: Codec): (input: unknown) => boolean => {
   const typed = Schema.toType(schema)
   let is: (input: unknown) => boolean = SchemaParser.is(typed)
@@ -47,5 +46,5 @@ export const guard = (schema: Codec): (input: unknown) => boolean => {
   return (input) => is(input)
 }
 
-/** Makes the function that encodes. */
+/** Creates an encoder. */
 export const encoder = (schema: Codec): Parse => decoder(Schema.flip(schema))

@@ -1,8 +1,8 @@
 /**
- * Bounds how deeply the values of a schema are nested.
+ * Limits the nesting depth of values.
  *
- * Each level takes some of the stack when a value is checked, written and read. How much stack there is differs between
- * nodes, and so would the command at which they fail. The bound is far below that, and the same on every node.
+ * Validating, encoding and decoding use stack space for each level. Stack size differs between nodes, so they would
+ * overflow on different commands. This limit is far below any stack size and the same on every node.
  */
 import { isCollection } from "./isCollection.ts"
 
@@ -10,7 +10,7 @@ const maxLevels = 1000
 
 export const tooDeep = `it is nested more than ${maxLevels} levels deep, or contains itself`
 
-/** Tells whether a value has more levels than the bound. It uses no stack. */
+/** Returns whether a value exceeds the depth limit. Iterative, so it cannot overflow the stack. */
 export const isTooDeep = (value: unknown): boolean => {
   const path: Array<Iterator<unknown>> = []
   let current = childrenOf(value)
@@ -20,10 +20,10 @@ export const isTooDeep = (value: unknown): boolean => {
       current = path.pop()
       continue
     }
-    const below = childrenOf(child)
-    if (below === undefined) continue
+    const grandchildren = childrenOf(child)
+    if (grandchildren === undefined) continue
     if (path.push(current) >= maxLevels) return true
-    current = below
+    current = grandchildren
   }
   return false
 }

@@ -1,9 +1,9 @@
 /**
- * Writes and reads commands whose payloads have only numbers and booleans, by generated functions.
+ * Generated encoders and decoders for commands whose payloads have only numbers and booleans.
  *
- * `JSON.stringify` and `JSON.parse` cost more for such a payload than the rest of what a node does with its command.
- * The text is the same. The reader takes it from the bytes of the log as it is. It knows only what the writer writes,
- * and leaves everything else to `JSON.parse`.
+ * For such payloads, `JSON.stringify` and `JSON.parse` cost more than all other work a node does for the command. The
+ * output is identical JSON. The reader works directly on the log's bytes, accepts only what the writer produces, and
+ * leaves everything else to `JSON.parse`.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -12,11 +12,11 @@ import * as CompiledParsers from "./compiledParsers.ts"
 import { isTrusted } from "./schemaAst.ts"
 
 export interface FastCommandCodec {
-  /** Returns the command with this payload. Returns undefined if the payload does not fit its schema. */
+  /** Encodes the command. Returns undefined if the payload does not match its schema. */
   readonly write: (payload: unknown) => string | undefined
   /**
-   * Returns the payload of the command that stands in the bytes from `start` to `end`. Returns undefined if `write`
-   * would not have written it so, for example because it is another command.
+   * Decodes the payload of the command in `bytes[start, end)`. Returns undefined if `write` would not have produced
+   * these bytes, for example because they hold a different command.
    */
   readonly read: (bytes: Uint8Array, start: number, end: number) => object | undefined
 }
@@ -27,21 +27,21 @@ interface Field {
 }
 
 /**
- * `head` is what stands before the payload. Returns undefined if the payload has other fields or is not its own JSON,
- * or if the program may not generate code.
+ * `head` is the JSON that precedes the payload. Returns undefined if the payload has other field types, differs from
+ * its JSON encoding, or if code generation is forbidden.
  */
 export const make = (head: string, schema: Schema.Codec<unknown, unknown>): FastCommandCodec | undefined => {
   const fields = isTrusted(schema.ast) ? fieldsOf(Schema.toEncoded(Schema.toCodecJson(schema)).ast) : undefined
   if (fields === undefined || fields.length === 0) return undefined
-  const fits = CompiledParsers.guard(schema)
+  const isValid = CompiledParsers.guard(schema)
   try {
     const write = writer(head, fields)
     const read = reader(head, fields)
     return {
-      write: (payload) => fits(payload) ? write(payload) : undefined,
+      write: (payload) => isValid(payload) ? write(payload) : undefined,
       read: (bytes, start, end) => {
         const payload = read(bytes, start, end)
-        return payload !== undefined && fits(payload) ? payload : undefined
+        return payload !== undefined && isValid(payload) ? payload : undefined
       }
     }
   } catch {
@@ -52,58 +52,58 @@ export const make = (head: string, schema: Schema.Codec<unknown, unknown>): Fast
 const fieldsOf = (ast: SchemaAST.AST): ReadonlyArray<Field> | undefined => {
   if (ast._tag !== "Objects" || ast.indexSignatures.length > 0) return undefined
   const fields = ast.propertySignatures.flatMap(({ name, type }) =>
-    typeof name === "string" && keepsItsPlace(name) && !SchemaAST.isOptional(type) && isPlain(type)
+    typeof name === "string" && keepsKeyOrder(name) && !SchemaAST.isOptional(type) && isPlain(type)
       ? [{ name, isNumber: type._tag === "Number" }]
       : []
   )
   return fields.length === ast.propertySignatures.length ? fields : undefined
 }
 
-/** JavaScript puts numbers before all other names, and `__proto__` is no field. */
-const keepsItsPlace = (name: string): boolean => !/^\d+$|^__proto__$/.test(name)
+/** JavaScript orders integer keys before all other keys, and `__proto__` is not an ordinary field. */
+const keepsKeyOrder = (name: string): boolean => !/^\d+$|^__proto__$/.test(name)
 
 const isPlain = ({ _tag }: SchemaAST.AST): boolean => _tag === "Number" || _tag === "Boolean"
 
-/** What stands before the value of a field. */
-const leadOf = (head: string, { name }: Field, place: number): string =>
-  `${place === 0 ? `${head}{` : ","}${JSON.stringify(name)}:`
+/** The JSON that precedes a field's value. */
+const prefixOf = (head: string, { name }: Field, index: number): string =>
+  `${index === 0 ? `${head}{` : ","}${JSON.stringify(name)}:`
 
 const writer = (head: string, fields: ReadonlyArray<Field>) => {
-  const parts = fields.map((field, place) =>
-    `${JSON.stringify(leadOf(head, field, place))} + payload[${JSON.stringify(field.name)}]`
+  const parts = fields.map((field, index) =>
+    `${JSON.stringify(prefixOf(head, field, index))} + payload[${JSON.stringify(field.name)}]`
   )
   return generate<(payload: unknown) => string>(["payload"], `return ${parts.join(" + ")} + "}]"`)
 }
 
-/** Whole numbers of so many digits are exact. Others are left to `JSON.parse`. */
-const mostDigits = 15
+/** Integers with at most this many digits are exact. Other numbers are left to `JSON.parse`. */
+const maxDigits = 15
 
-/** Tests whether the bytes go on with something else than this text. */
+/** Generates an expression that is true if the next bytes differ from `text`. */
 const differsFrom = (text: string): string =>
-  Array.from(Text.encode(text), (byte, place) => `bytes[at + ${place}] !== ${byte}`).join(" || ")
+  Array.from(Text.encode(text), (byte, index) => `bytes[at + ${index}] !== ${byte}`).join(" || ")
 
-const readNumber = (place: number): string => `
+const readNumber = (index: number): string => `
   isNegative = bytes[at] === 45
   if (isNegative) at++
   from = at
-  let v${place} = 0
-  for (let byte = bytes[at]; byte >= 48 && byte <= 57; byte = bytes[++at]) v${place} = v${place} * 10 + byte - 48
-  if (at === from || at > from + ${mostDigits} || (bytes[from] === 48 && (at > from + 1 || isNegative))) return
-  if (isNegative) v${place} = -v${place}`
+  let v${index} = 0
+  for (let byte = bytes[at]; byte >= 48 && byte <= 57; byte = bytes[++at]) v${index} = v${index} * 10 + byte - 48
+  if (at === from || at > from + ${maxDigits} || (bytes[from] === 48 && (at > from + 1 || isNegative))) return
+  if (isNegative) v${index} = -v${index}`
 
-const readBoolean = (place: number): string => `
-  const v${place} = bytes[at] === 116
-  if (v${place} ? ${differsFrom("true")} : ${differsFrom("false")}) return
-  at += v${place} ? 4 : 5`
+const readBoolean = (index: number): string => `
+  const v${index} = bytes[at] === 116
+  if (v${index} ? ${differsFrom("true")} : ${differsFrom("false")}) return
+  at += v${index} ? 4 : 5`
 
 const reader = (head: string, fields: ReadonlyArray<Field>): FastCommandCodec["read"] => {
-  const steps = fields.map((field, place) => {
-    const lead = leadOf(head, field, place)
+  const steps = fields.map((field, index) => {
+    const prefix = prefixOf(head, field, index)
     return `
-  if (${differsFrom(lead)}) return
-  at += ${Text.encode(lead).length}${field.isNumber ? readNumber(place) : readBoolean(place)}`
+  if (${differsFrom(prefix)}) return
+  at += ${Text.encode(prefix).length}${field.isNumber ? readNumber(index) : readBoolean(index)}`
   })
-  const values = fields.map(({ name }, place) => `${JSON.stringify(name)}: v${place}`)
+  const values = fields.map(({ name }, index) => `${JSON.stringify(name)}: v${index}`)
   return generate<FastCommandCodec["read"]>(
     ["bytes", "at", "end"],
     `let from = 0, isNegative = false${steps.join("")}
@@ -111,5 +111,5 @@ const reader = (head: string, fields: ReadonlyArray<Field>): FastCommandCodec["r
   )
 }
 
-/** Nothing but names of fields comes from outside, and they stand in the code as texts of JSON. */
+/** Field names are the only external input, and they are embedded in the code as JSON string literals. */
 const generate = <F>(parameters: ReadonlyArray<string>, body: string): F => new Function(...parameters, body) as F

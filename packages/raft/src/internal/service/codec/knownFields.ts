@@ -1,19 +1,19 @@
-/** Tells quickly that a value has no field that its schema does not know. */
+/** Fast test that a value has no fields unknown to its schema. */
 import * as SchemaAST from "effect/SchemaAST"
 import { idOf } from "./schemaAst.ts"
 
-/** Returns `false` also if it cannot tell. */
+/** Conservative: also returns `false` if the result cannot be determined. */
 export type Test = (json: unknown) => boolean
 
 const isObject = (json: unknown): json is Readonly<Record<string, unknown>> => typeof json === "object" && json !== null
 
-/** A value without fields. */
-const isPlain: Test = (json) => !isObject(json)
+/** A primitive, which has no fields. */
+const isPrimitive: Test = (json) => !isObject(json)
 
 const always: Test = () => true
 const never: Test = () => false
 
-/** Makes the test for a schema of JSON, or of values that are JSON themselves. */
+/** Creates the test for a JSON schema, or for a schema whose values are already JSON. */
 export const make = (ast: SchemaAST.AST): Test => {
   switch (ast._tag) {
     case "String":
@@ -24,7 +24,7 @@ export const make = (ast: SchemaAST.AST): Test => {
     case "Literal":
     case "Enum":
     case "TemplateLiteral":
-      return isPlain
+      return isPrimitive
     case "Any":
       return always
     case "Declaration":
@@ -42,7 +42,7 @@ export const make = (ast: SchemaAST.AST): Test => {
   }
 }
 
-/** The tests of recursive schemas, by what they stand for. */
+/** Cached tests for recursive schemas, keyed by the resolved AST. */
 const recursive = new WeakMap<SchemaAST.AST, Test>()
 
 const ofSuspend = ({ thunk }: SchemaAST.Suspend): Test => (json) => {
@@ -56,7 +56,7 @@ const ofStruct = ({ propertySignatures }: SchemaAST.Objects): Test => {
   const fields = new Map<PropertyKey, Test>(propertySignatures.map(({ name, type }) => [name, make(type)]))
   return (json) => {
     if (!isObject(json)) return false
-    // `Reflect.get` would take longer than all the rest.
+    // `Reflect.get` here would cost more than the rest of the test.
     for (const name in json) if (fields.get(name)?.(json[name]) !== true) return false
     return true
   }
@@ -73,12 +73,12 @@ const ofArray = ({ elements, rest }: SchemaAST.Arrays): Test => {
   const [first, ...others] = rest.map(make)
   if (others.length > 0) return never
   const own = elements.map(make)
-  return (json) => Array.isArray(json) && json.every((member, place) => (own[place] ?? first)?.(member) === true)
+  return (json) => Array.isArray(json) && json.every((member, index) => (own[index] ?? first)?.(member) === true)
 }
 
-/** The schema takes one of the types that fit. So each of them must know the fields. */
+/** The schema may pick any matching member, so every candidate must declare all the fields. */
 const ofUnion = ({ types }: SchemaAST.Union): Test => {
-  const all = types.map((type) => ({ canTake: canTake(type), test: make(type) }))
+  const all = types.map((type) => ({ canTake: mayMatch(type), test: make(type) }))
   return (json) => {
     if (!isObject(json)) return true
     const possible = all.filter((each) => each.canTake(json))
@@ -86,8 +86,8 @@ const ofUnion = ({ types }: SchemaAST.Union): Test => {
   }
 }
 
-/** Returns `false` only for objects that do not fit the type: a field is missing, or a literal is another one. */
-const canTake = (ast: SchemaAST.AST): (json: object) => boolean => {
+/** Returns `false` only for objects that cannot match the type: a field is missing or a literal differs. */
+const mayMatch = (ast: SchemaAST.AST): (json: object) => boolean => {
   if (ast._tag === "Arrays") return Array.isArray
   if (ast._tag !== "Objects") return ["Any", "Declaration", "Suspend", "Union"].includes(ast._tag) ? always : never
   const required = ast.propertySignatures.filter(({ type }) => !SchemaAST.isOptional(type))

@@ -1,8 +1,8 @@
 /**
- * Decodes JSON of the log and of snapshots, and refuses what this release would lose.
+ * Decodes JSON from the log and from snapshots, and rejects fields unknown to this version of the service.
  *
- * Schemas pass over fields that they do not have. A node that did so would lose what another release has written, and
- * would no longer have the state of the others.
+ * Schemas normally ignore undeclared fields. A node that did so would drop data written by another version and diverge
+ * from the other nodes.
  */
 import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
@@ -12,14 +12,14 @@ import * as CompiledParsers from "./compiledParsers.ts"
 import * as KnownFields from "./knownFields.ts"
 import { isTransparent } from "./schemaAst.ts"
 
-/** Says that JSON fits a schema, and has a field that the schema does not know. The message says where. */
+/** The JSON matches the schema but has an undeclared field. The message contains the field's path. */
 export class UnknownField extends Error {}
 
 /**
- * Makes the function that decodes the JSON of a schema. It gives what `parse` gives, or throws `UnknownField`.
+ * Creates a decoder that returns the result of `parse` or throws `UnknownField`.
  *
- * Most JSON passes a quick test of its fields. It is important for values that are nested deeply, because to decode
- * them strictly takes more of the stack.
+ * Most JSON passes a fast field test and skips the strict decode. That matters for deeply nested values, because strict
+ * decoding uses more stack.
  */
 export const decoder = (
   schema: Schema.Codec<unknown, unknown>,
@@ -35,16 +35,16 @@ export const decoder = (
     try {
       strict(json, { ...options, onExcessProperty: "error" })
     } catch (error) {
-      // A transformation of the schema may itself add fields that the type does not have.
-      if (comesBack(json, () => encode(value, options))) return value
+      // A schema transformation may itself add fields that the type does not declare.
+      if (roundTrips(json, () => encode(value, options))) return value
       throw isExhaustion(error) ? error : new UnknownField(lineOf(error))
     }
     return value
   }
 }
 
-/** Whether a value has all that was in the JSON. */
-const comesBack = (json: unknown, encode: () => unknown): boolean => {
+/** Whether re-encoding the value reproduces the JSON. */
+const roundTrips = (json: unknown, encode: () => unknown): boolean => {
   try {
     return Equal.equals(JSON.parse(JSON.stringify(encode())), json)
   } catch {

@@ -1,13 +1,13 @@
 /**
- * Writes JSON as text, and refuses what would be read back as something else.
+ * Strict JSON serialization: rejects values that would not round-trip.
  *
- * `JSON.stringify` writes -0 as 0 and NaN as null, leaves out undefined and functions, and writes whatever an object's
- * `toJSON` returns. A state that holds such values would not be the same after a restart.
+ * `JSON.stringify` writes -0 as 0 and NaN as null, drops undefined and functions, and uses an object's `toJSON`. A
+ * state with such values would differ after a restart.
  */
 
 /**
- * Returns a text from which `JSON.parse` gives an equal value. If there is none, throws a `TypeError` with the path of
- * the fault.
+ * Returns a string that `JSON.parse` turns back into an equal value. If there is none, throws a `TypeError` with the
+ * path of the offending value.
  */
 export const write = (json: unknown): string => {
   const found = inspect(json)
@@ -16,20 +16,20 @@ export const write = (json: unknown): string => {
   throw new TypeError(`${found.path || "the value"} is ${found.what}, which JSON cannot represent`)
 }
 
-interface Fault {
+interface Problem {
   readonly path: string
   readonly what: string
 }
 
-type Found = "plain" | "negative zero" | Fault
+type Inspection = "plain" | "negative zero" | Problem
 
-const within = (name: string | number, { path, what }: Fault): Fault => {
+const within = (name: string | number, { path, what }: Problem): Problem => {
   const own = typeof name === "number" ? `[${name}]` : name
   return { path: path === "" || path.startsWith("[") ? own + path : `${own}.${path}`, what }
 }
 
-/** Looks for values that `JSON.stringify` changes. */
-export const inspect = (json: unknown): Found => {
+/** Finds values that `JSON.stringify` would alter. */
+export const inspect = (json: unknown): Inspection => {
   if (typeof json === "string" || typeof json === "boolean" || json === null) return "plain"
   if (typeof json === "number") {
     if (json !== 0) return Number.isFinite(json) ? "plain" : { path: "", what: String(json) }
@@ -42,23 +42,23 @@ export const inspect = (json: unknown): Found => {
 
 const isPlainObject = (value: object): boolean => {
   const prototype: unknown = Object.getPrototypeOf(value)
-  // The last test is for plain objects of another realm.
+  // The last condition covers plain objects from another realm.
   return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null
 }
 
-const inspectArray = (members: ReadonlyArray<unknown>): Found => {
-  let result: Found = "plain"
-  for (let place = 0; place < members.length; place++) {
-    const found = inspect(members[place])
+const inspectArray = (members: ReadonlyArray<unknown>): Inspection => {
+  let result: Inspection = "plain"
+  for (let index = 0; index < members.length; index++) {
+    const found = inspect(members[index])
     if (found === "plain") continue
-    if (found !== "negative zero") return within(place, found)
+    if (found !== "negative zero") return within(index, found)
     result = found
   }
   return result
 }
 
-const inspectObject = (fields: object): Found => {
-  let result: Found = "plain"
+const inspectObject = (fields: object): Inspection => {
+  let result: Inspection = "plain"
   for (const [name, field] of Object.entries(fields)) {
     const found = inspect(field)
     if (found === "plain") continue
@@ -68,7 +68,7 @@ const inspectObject = (fields: object): Found => {
   return result
 }
 
-/** Writes JSON in which -0 stays -0. */
+/** Serializes JSON, preserving -0. */
 const writeExactly = (json: unknown): string => {
   if (Object.is(json, -0)) return "-0"
   if (Array.isArray(json)) return `[${json.map(writeExactly).join(",")}]`

@@ -1,9 +1,8 @@
 /**
- * Codecs between values and JSON that write and read every value of the right type, whether or not it passes the checks
- * of its schema.
+ * JSON codecs that encode and decode every value of the right type, even if it fails its schema's checks.
  *
- * To TypeScript a `Schema.Int` is a number, so a handler can return a state that fails a check. The caller has the
- * reply by then, so the state must survive a restart. Fields that the schema does not know are refused all the same.
+ * To TypeScript a `Schema.Int` is just a number, so a handler can return a state that fails a check. The caller already
+ * has the reply by then, so the state must survive a restart. Unknown fields are still rejected.
  */
 import * as Schema from "effect/Schema"
 import { isExhaustion } from "../resourceErrors.ts"
@@ -12,12 +11,14 @@ import { hasOverlap } from "./schemaAst.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
 export interface Codec {
-  /** Gives JSON, in objects and arrays. */
+  /** Returns a JSON value, not a string. */
   readonly encode: (value: unknown) => unknown
   readonly decode: (json: unknown) => unknown
 }
 
-/** Tries without the checks if it fails with them. The error of the first attempt says more. */
+/**
+ * Retries with checks disabled if parsing fails. If that fails too, throws the first error, which is more informative.
+ */
 export const retryUnchecked = (parse: CompiledParsers.Parse): (input: unknown) => unknown => (input) => {
   try {
     return parse(input)
@@ -32,8 +33,8 @@ export const retryUnchecked = (parse: CompiledParsers.Parse): (input: unknown) =
 }
 
 /**
- * Makes a parser take that member of a union which has all fields of a value. If there is none, it takes the first one
- * that fits, as schemas do.
+ * Makes a parser prefer the union member that declares all of a value's fields. If there is none, it takes the first
+ * matching member, as schemas normally do.
  */
 export const closestIn = (
   schema: Schema.Codec<unknown, unknown>,

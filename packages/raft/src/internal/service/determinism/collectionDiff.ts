@@ -1,10 +1,10 @@
 /**
- * Finds the members of a collection that were not in an earlier one.
+ * Finds the elements of a collection that were not in its previous version.
  *
- * A `HashMap` has no function for that, and to compare all members takes too long for every command. Two maps share the
- * tree nodes that did not change, so this module compares tree nodes. These are not part of Effect's public API. If
- * another version of Effect changes them, this module finds no new members, and the members are tested only when the
- * next snapshot is written. `changes.test.ts` notices that.
+ * `HashMap` has no diff function, and comparing all elements on every command is too slow. Two versions of a map share
+ * their unchanged tree nodes, so this module compares tree nodes. Those are not part of Effect's public API. If another
+ * Effect version changes them, this module finds no new elements, and elements are checked only when the next snapshot
+ * is written. `changes.test.ts` detects that.
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
@@ -15,10 +15,10 @@ import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { empty, SortedMap } from "../../sortedMap/sortedMap.ts"
 import type { Kind } from "../snapshot/chunkPlan.ts"
 
-/** A new member, and the one that was in its place before, if that is known. Members of maps are pairs. */
+/** A new element and the element it replaced, if known. Map elements are key-value pairs. */
 type Change = readonly [before: unknown, after: unknown]
 
-/** Returns the new members of `after`; undefined if it is no such collection. */
+/** Returns the new elements of `after`, or undefined if it is not a collection of this kind. */
 export const changesOf = (kind: Kind, before: unknown, after: unknown): Iterable<Change> | undefined => {
   switch (kind) {
     case "Array":
@@ -54,7 +54,7 @@ type AnyMap = HashMap.HashMap<unknown, unknown>
 const inHashMap = (before: AnyMap | undefined, after: AnyMap): ReadonlyArray<Change> => {
   const changes: Array<Change> = []
   for (const { key, replaced, value } of newLeaves(before, after)) {
-    // If another member has moved, the old value is elsewhere.
+    // If the entry moved within the tree, the old value must be looked up.
     const old = before === undefined || replaced !== undefined
       ? replaced?.value
       : Option.getOrUndefined(HashMap.get(before, key))
@@ -72,7 +72,7 @@ function* inHashSet(before: AnySet | undefined, after: AnySet): Generator<Change
   }
 }
 
-/** A member, and the one with the same key that was in its place, if there was one. */
+/** An entry, and the entry with the same key that it replaced in this slot, if any. */
 interface Leaf {
   readonly key: unknown
   readonly value: unknown
@@ -82,9 +82,7 @@ interface Leaf {
 const isLeaf = (node: unknown): node is Leaf =>
   typeof node === "object" && node !== null && "key" in node && "value" in node
 
-/**
- * A node with others below it. `children` has one place for each of 32 slots, or `bitmap` says which of them are there.
- */
+/** An inner tree node. Either `children` has all 32 slots, or `bitmap` marks the slots that are present. */
 interface Inner {
   readonly children: ReadonlyArray<unknown>
   readonly bitmap?: unknown
@@ -95,16 +93,16 @@ const isInner = (node: unknown): node is Inner =>
 
 const slots = 32
 
-/** Returns what a node has in each slot. */
+/** Returns a node's children indexed by slot. */
 const slotsOf = ({ bitmap, children }: Inner): ReadonlyArray<unknown> => {
   if (typeof bitmap !== "number") return children
   const found: Array<unknown> = []
-  let place = 0
-  for (let slot = 0; slot < slots; slot++) found.push((bitmap & (1 << slot)) === 0 ? undefined : children[place++])
+  let index = 0
+  for (let slot = 0; slot < slots; slot++) found.push((bitmap & (1 << slot)) === 0 ? undefined : children[index++])
   return found
 }
 
-/** Returns the members in the nodes of `after` that `before` does not have. */
+/** Returns the entries in those tree nodes of `after` that are not shared with `before`. */
 const newLeaves = (before: unknown, after: unknown): ReadonlyArray<Leaf> => {
   const found: Array<Leaf> = []
   const rootOf = (map: unknown) => Predicate.hasProperty(map, "_root") ? map._root : undefined
@@ -112,10 +110,10 @@ const newLeaves = (before: unknown, after: unknown): ReadonlyArray<Leaf> => {
   return found
 }
 
-/** Adds the members below `after` that are not below `before`, which had the same slot. */
+/** Collects the entries under `after` that are not under `before`, the previous node in the same slot. */
 const collect = (before: unknown, after: unknown, found: Array<Leaf>): void => {
   if (!isInner(after)) return addLeaf(before, after, found)
-  // Without children, `before` is a single member. It has moved down if another one has come into its slot.
+  // `before` is a single entry. It moved down a level if another entry was added to its slot.
   if (!isInner(before)) {
     for (const child of after.children) if (child !== before && child !== undefined) collect(before, child, found)
   } else if (before.bitmap === after.bitmap) compare(before.children, after.children, found)
@@ -123,8 +121,8 @@ const collect = (before: unknown, after: unknown, found: Array<Leaf>): void => {
 }
 
 /**
- * Nearly all children are the same. Unlike `===`, `Object.is` then reads nothing of them: each would have to come from
- * the main memory.
+ * Nearly all children are identical. Unlike `===`, `Object.is` then does not dereference them, which avoids a cache
+ * miss for each.
  */
 const compare = (before: ReadonlyArray<unknown>, after: ReadonlyArray<unknown>, found: Array<Leaf>): void => {
   const { length } = after

@@ -1,4 +1,4 @@
-/** Tests the values of collections, structs and unions part by part, and passes over the parts that did not change. */
+/** Incremental round-trip check for collections, structs and unions: skips the parts that did not change. */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -11,22 +11,22 @@ import { changesOf } from "./collectionDiff.ts"
 import * as RoundTripCheck from "./roundTripCheck.ts"
 
 /**
- * Returns why a part of `after` that is new since `before` would not come back from a snapshot; undefined if all would.
- * Calls `onInvalid` with the reason if a part would come back, but fails a check of its schema.
+ * Returns why a part of `after` that changed since `before` would not round-trip through a snapshot, or undefined if
+ * all would. Calls `onInvalid` with the reason if a part round-trips but fails a schema check.
  */
-export type Check = (before: unknown, after: unknown, onInvalid: (why: string) => void) => string | undefined
+export type Check = (before: unknown, after: unknown, onInvalid: (reason: string) => void) => string | undefined
 
-/** Makes the check of a part. */
+/** Creates the check for a child schema. */
 type Make = (ast: SchemaAST.AST) => Check
 
-/** Whether the values of a type can have any number of members. */
+/** Whether values of a type can have an unbounded number of elements. */
 export const canGrow = (ast: SchemaAST.AST): boolean =>
   ast._tag !== "Suspend" && (
     (ast._tag === "Objects" && ast.indexSignatures.length > 0) || (ast._tag === "Arrays" && ast.rest.length > 0)
     || kindOf(ast) !== undefined || partsOf(ast).some(canGrow)
   )
 
-/** Makes the check of a type; undefined if its values must be tested as a whole. */
+/** Creates the incremental check for a type, or returns undefined if its values must be checked as a whole. */
 export const checkParts = (ast: SchemaAST.AST, make: Make): Check | undefined => {
   if (ast._tag === "Declaration") return canGrow(ast) ? ofDeclaration(ast, make) : undefined
   if (ast.encoding !== undefined) return undefined
@@ -40,7 +40,7 @@ const isObject = (value: unknown): value is object => typeof value === "object" 
 const within = (name: string, found: string | undefined): string | undefined =>
   found === undefined ? undefined : `${name}: ${found}`
 
-/** Returns the first fault that one of the functions finds. */
+/** Returns the first problem that `find` reports. */
 const firstOf = <A>(all: Iterable<A>, find: (each: A) => string | undefined): string | undefined => {
   for (const each of all) {
     const found = find(each)
@@ -56,21 +56,21 @@ interface Field {
 }
 
 /**
- * Small fields that are tested quickly are tested together, and each other one only if it has changed. Small ones stand
- * in a struct for that, so that the reason names the path.
+ * Small fields that always round-trip are checked together, and every other field only if it changed. A small field is
+ * wrapped in a struct for the check, so that the reason includes its path.
  */
 const ofStruct = ({ propertySignatures }: SchemaAST.Objects, make: Make): Check | undefined => {
   if (propertySignatures.some(({ name }) => typeof name !== "string")) return undefined
-  const isQuick = ({ type }: SchemaAST.PropertySignature) => RoundTripCheck.isQuick(type) && !canGrow(type)
-  // It gets the whole struct. The other fields are tested below.
+  const isSimple = ({ type }: SchemaAST.PropertySignature) => RoundTripCheck.alwaysRoundTrips(type) && !canGrow(type)
+  // This test receives the whole struct. The other fields are checked below.
   const known = propertySignatures.map((each) =>
-    isQuick(each) ? each : new SchemaAST.PropertySignature(each.name, Schema.Any.ast)
+    isSimple(each) ? each : new SchemaAST.PropertySignature(each.name, Schema.Any.ast)
   )
-  const testQuick = RoundTripCheck.make(
-    new SchemaAST.Objects(propertySignatures.filter(isQuick), []),
+  const testSimple = RoundTripCheck.make(
+    new SchemaAST.Objects(propertySignatures.filter(isSimple), []),
     KnownFields.make(new SchemaAST.Objects(known, []))
   )
-  const fields = propertySignatures.filter((each) => !isQuick(each)).map((signature): Field => {
+  const fields = propertySignatures.filter((each) => !isSimple(each)).map((signature): Field => {
     const [name, isOptional] = [String(signature.name), SchemaAST.isOptional(signature.type)]
     if (canGrow(signature.type)) {
       const check = make(signature.type)
@@ -80,12 +80,12 @@ const ofStruct = ({ propertySignatures }: SchemaAST.Objects, make: Make): Check 
     return { name, isOptional, check: (_, value, onInvalid) => test({ [name]: value }, onInvalid) }
   })
   return (before, after, onInvalid) => {
-    if (!isObject(after)) return "is no struct"
+    if (!isObject(after)) return "is not a struct"
     const [old, value] = [Object(before), Object(after)]
     return firstOf(fields, ({ check, isOptional, name }) => {
       if (!Object.hasOwn(value, name)) return isOptional ? undefined : `${name}: is missing`
       return value[name] === old[name] ? undefined : check(old[name], value[name], onInvalid)
-    }) ?? testQuick(after, onInvalid)
+    }) ?? testSimple(after, onInvalid)
   }
 }
 
@@ -93,12 +93,12 @@ const ofRecord = ({ indexSignatures, propertySignatures }: SchemaAST.Objects, ma
   const [signature, ...others] = indexSignatures
   if (signature === undefined || others.length + propertySignatures.length > 0) return undefined
   const { parameter, type } = signature
-  // Where names have an encoding or a pattern, two of them may be written alike.
+  // If keys have an encoding or a pattern, two keys may encode to the same string.
   if (parameter._tag !== "String" || parameter.encoding !== undefined) return undefined
   const testName = parameter.checks === undefined ? undefined : RoundTripCheck.make(parameter)
   const check = make(type)
   return (before, after, onInvalid) => {
-    if (!isObject(after)) return "is no record"
+    if (!isObject(after)) return "is not a record"
     const [old, record] = [Object(before), Object(after)]
     return firstOf(Object.keys(record), (name) => {
       if (record[name] === old[name]) return undefined
@@ -107,9 +107,7 @@ const ofRecord = ({ indexSignatures, propertySignatures }: SchemaAST.Objects, ma
   }
 }
 
-/**
- * An array, perhaps with members of their own type at its beginning, as a tuple or an array that is never empty has.
- */
+/** An array, optionally with leading elements of their own type, as in a tuple or a non-empty array. */
 const ofArray = ({ elements, rest }: SchemaAST.Arrays, make: Make): Check | undefined => {
   const [others, ...last] = rest
   if (last.length > 0 || elements.some(SchemaAST.isOptional)) return undefined
@@ -117,17 +115,17 @@ const ofArray = ({ elements, rest }: SchemaAST.Arrays, make: Make): Check | unde
   const { length } = checks
   const check = others === undefined ? undefined : make(others)
   return (before, after, onInvalid) => {
-    if (!Array.isArray(after)) return "is no Array"
-    if (after.length < length || (check === undefined && after.length > length)) return `has ${after.length} members`
+    if (!Array.isArray(after)) return "is not an Array"
+    if (after.length < length || (check === undefined && after.length > length)) return `has ${after.length} elements`
     const old: ReadonlyArray<unknown> = Array.isArray(before) ? before : []
-    const found = firstOf(checks.entries(), ([place, each]) => each(old[place], after[place], onInvalid))
+    const found = firstOf(checks.entries(), ([index, each]) => each(old[index], after[index], onInvalid))
     if (found !== undefined || check === undefined) return found
     const changes = length === 0 ? newMembers(old, after) : newMembers(old.slice(length), after.slice(length))
     return firstOf(changes, ([one, other]) => check(one, other, onInvalid))
   }
 }
 
-/** A type whose values are objects, besides texts, numbers and the like: their JSON is never mistaken for another's. */
+/** A union of object types and scalars. The JSON of an object is never confused with that of a scalar. */
 const ofUnion = (union: SchemaAST.Union, make: Make): Check | undefined => {
   const [type, ...others] = union.types.filter((each) => !isScalar(each))
   if (type === undefined) return undefined
@@ -140,7 +138,7 @@ const ofUnion = (union: SchemaAST.Union, make: Make): Check | undefined => {
   const structs = types.map((each) => each._tag === "Objects" && each.encoding === undefined ? each : structOf(each))
   const tag = tagOf(structs, false)
   if (tag === undefined) return undefined
-  const checks = new Map<unknown, Check>(types.map((each, place) => [tag.tags[place], make(each)]))
+  const checks = new Map<unknown, Check>(types.map((each, index) => [tag.tags[index], make(each)]))
   return (before, after, onInvalid) =>
     (checks.get(Object(after)[tag.name]) ?? ((_, value) => test(value, onInvalid)))(before, after, onInvalid)
 }
@@ -160,7 +158,7 @@ const ofDeclaration = (ast: SchemaAST.Declaration, make: Make): Check | undefine
   const check = second === undefined ? make(first) : ofPair(RoundTripCheck.make(first), make(second))
   return (before, after, onInvalid) => {
     const changes = changesOf(kind, before, after)
-    return changes === undefined ? `is no ${kind}` : firstOf(changes, ([old, one]) => check(old, one, onInvalid))
+    return changes === undefined ? `is not a ${kind}` : firstOf(changes, ([old, one]) => check(old, one, onInvalid))
   }
 }
 
@@ -170,7 +168,7 @@ const ofPair = (testKey: RoundTripCheck.Test, check: Check): Check => (before, a
 }
 
 const ofOption = (check: Check): Check => (before, after, onInvalid) => {
-  if (!Option.isOption(after)) return "is no Option"
+  if (!Option.isOption(after)) return "is not an Option"
   const old = Option.isOption(before) ? Option.getOrUndefined(before) : undefined
   return Option.isSome(after) ? check(old, after.value, onInvalid) : undefined
 }
@@ -181,7 +179,7 @@ const ofClass = (ast: SchemaAST.Declaration, struct: SchemaAST.Objects, make: Ma
   const check = make(struct)
   const { length } = struct.propertySignatures
   return (before, after, onInvalid) =>
-    // An instance may have fields that are not written.
+    // An instance may have fields that are not encoded.
     isInstance(after) && Object.keys(Object(after)).length <= length
       ? check(before, after, onInvalid)
       : test(after, onInvalid)

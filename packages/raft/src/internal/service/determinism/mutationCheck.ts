@@ -1,45 +1,45 @@
 /**
- * Notices functions that change the state they are given, instead of returning a new one.
+ * Detects handlers that mutate their state argument instead of returning a new state.
  *
- * Such a change is in a snapshot that is being written although its entry comes later, and it stays if the command then
- * throws. After a restart the node would have another state than the others. To compare every state takes too long, so
- * this module looks at the first calls of each command and query, while the state is still small.
+ * A mutation leaks into a snapshot that is still being written for an earlier entry, and it persists if the command
+ * then throws. The node would diverge after a restart. Comparing every state is too slow, so only the first calls of
+ * each command and query are checked, while the state is still small.
  */
 import * as StreamingEncoder from "../snapshot/streamingEncoder.ts"
 
-/** So many calls of each function are watched. */
-const calls = 3
+/** The number of calls checked per handler. */
+const checkedCalls = 3
 
-/** The most characters of JSON that a watched state may have, about. */
-const mostLength = 8 * 1024
+/** The approximate maximum size of a checked state, in JSON characters. */
+const maxLength = 8 * 1024
 
 export class MutationCheck {
   private readonly encode: (state: unknown) => Iterable<Uint8Array>
   private readonly watched = new Map<string, number>()
 
-  /** `encode` gives the same bytes for the same state. */
+  /** `encode` must be deterministic. */
   constructor(encode: (state: unknown) => Iterable<Uint8Array>) {
     this.encode = encode
   }
 
   /**
-   * Call it before the function `name` gets the state. Returns a function that tells whether the state has changed
-   * since; undefined if nobody watches this call.
+   * Call this before passing the state to the handler `name`. Returns a function that reports whether the state has
+   * been mutated since, or undefined if this call is not checked.
    */
   watch(name: string, state: unknown): (() => boolean) | undefined {
     const count = this.watched.get(name) ?? 0
-    if (count >= calls) return undefined
+    if (count >= checkedCalls) return undefined
     this.watched.set(name, count + 1)
-    if (StreamingEncoder.lengthOf(state, mostLength) >= mostLength) return undefined
-    const before = this.textOf(state)
-    return () => this.textOf(state) !== before
+    if (StreamingEncoder.lengthOf(state, maxLength) >= maxLength) return undefined
+    const before = this.serialize(state)
+    return () => this.serialize(state) !== before
   }
 
-  private textOf(state: unknown): string {
+  private serialize(state: unknown): string {
     try {
-      return [...this.encode(state)].map((piece) => piece.join()).join()
+      return [...this.encode(state)].map((chunk) => chunk.join()).join()
     } catch {
-      return "a state that no snapshot can hold"
+      return "a state that cannot be stored in a snapshot"
     }
   }
 }

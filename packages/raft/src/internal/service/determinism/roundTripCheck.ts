@@ -1,8 +1,8 @@
 /**
- * Tests whether a value comes back from a snapshot as it is.
+ * Round-trip check: tests whether a value is restored unchanged from a snapshot.
  *
- * Every new part of a state is tested, so most values must pass quickly: `isQuick` finds the schemas whose values
- * always come back. Values of all other schemas are written, read back and compared.
+ * Every changed part of a state is checked, so the common case must be fast. `alwaysRoundTrips` identifies schemas that
+ * need no round trip. Values of other schemas are encoded, decoded and compared.
  */
 import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
@@ -17,28 +17,28 @@ import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 
 /**
- * Returns why a value would not come back, or undefined if it does. Calls `onInvalid` if it would, but fails a check of
- * its schema, and with `unsettled` if it would come back without a part that the schema does not know.
+ * Returns why a value would not round-trip, or undefined if it does. Calls `onInvalid` if it round-trips but fails a
+ * schema check, or with `hasUnknownField` if it would lose a field that the schema does not declare.
  */
-export type Test = (value: unknown, onInvalid: (why: string) => void) => string | undefined
+export type Test = (value: unknown, onInvalid: (reason: string) => void) => string | undefined
 
 /** See `stripUnknownFields.ts`. */
-export const unsettled = "it has a field that the schema does not know"
+export const hasUnknownField = "it has a field that the schema does not declare"
 
-/** `isSettled` tells quickly that a value has no field that the schema does not know. */
-export const make = (ast: SchemaAST.AST, isSettled = KnownFields.make(ast)): Test => {
-  const alwaysComesBack = isQuick(ast)
+/** `hasOnlyKnownFields` is a fast test that a value has no undeclared fields. */
+export const make = (ast: SchemaAST.AST, hasOnlyKnownFields = KnownFields.make(ast)): Test => {
+  const skipsRoundTrip = alwaysRoundTrips(ast)
   const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
   const codec = UncheckedCodec.make(schema)
   const isValid = CompiledParsers.guard(schema)
   const typed = CompiledParsers.decoder(Schema.toType(schema))
   const withoutExcess = UncheckedCodec.retryUnchecked(UncheckedCodec.closestIn(schema, typed))
-  const isOpen = isUnbounded(ast)
+  const needsDepthCheck = isUnbounded(ast)
   return (value, onInvalid) => {
-    if (isOpen && isTooDeep(value)) return tooDeep
+    if (needsDepthCheck && isTooDeep(value)) return tooDeep
     const passes = isValid(value)
-    if (alwaysComesBack && passes) {
-      if (!isSettled(value)) onInvalid(unsettled)
+    if (skipsRoundTrip && passes) {
+      if (!hasOnlyKnownFields(value)) onInvalid(hasUnknownField)
       return undefined
     }
     try {
@@ -46,10 +46,10 @@ export const make = (ast: SchemaAST.AST, isSettled = KnownFields.make(ast)): Tes
         withoutExcess(value)
         onInvalid(whyInvalid(typed, value))
       }
-      const back = codec.decode(JSON.parse(StrictJson.write(codec.encode(value))))
-      // Fields that the schema does not have are left out on both sides.
-      const change = findChange(withoutExcess(value), back, "")
-      if (change === undefined && !isSettled(value) && !hasSameFields(value, back)) onInvalid(unsettled)
+      const restored = codec.decode(JSON.parse(StrictJson.write(codec.encode(value))))
+      // Undeclared fields are dropped on both sides of the comparison.
+      const change = findChange(withoutExcess(value), restored, "")
+      if (change === undefined && !hasOnlyKnownFields(value) && !hasSameFields(value, restored)) onInvalid(hasUnknownField)
       return change
     } catch (error) {
       if (isExhaustion(error)) throw error
@@ -58,35 +58,35 @@ export const make = (ast: SchemaAST.AST, isSettled = KnownFields.make(ast)): Tes
   }
 }
 
-/** Returns the first part that would change, with its path. */
-const findChange = (value: unknown, back: unknown, path: string): string | undefined => {
-  if (Equal.equals(value, back)) return undefined
-  if (isPlain(value) && isPlain(back)) {
-    for (const name of new Set([...Object.keys(value), ...Object.keys(back)])) {
+/** Describes the first part that would change, with its path. */
+const findChange = (value: unknown, restored: unknown, path: string): string | undefined => {
+  if (Equal.equals(value, restored)) return undefined
+  if (isPlain(value) && isPlain(restored)) {
+    for (const name of new Set([...Object.keys(value), ...Object.keys(restored)])) {
       const found = findChange(
         Reflect.get(value, name),
-        Reflect.get(back, name),
+        Reflect.get(restored, name),
         path === "" ? name : `${path}.${name}`
       )
       if (found !== undefined) return found
     }
   }
-  return `${path === "" ? "" : `${path}: `}${show(value)} would come back as ${show(back)}`
+  return `${path === "" ? "" : `${path}: `}${show(value)} would be restored as ${show(restored)}`
 }
 
-/** Whether a value has no fields but those that have come back for it. */
-const hasSameFields = (value: unknown, back: unknown): boolean => {
-  if (!isPlain(value) || !isPlain(back)) return true
+/** Whether the round trip preserved all fields of a value. */
+const hasSameFields = (value: unknown, restored: unknown): boolean => {
+  if (!isPlain(value) || !isPlain(restored)) return true
   const names = Object.keys(value)
-  return names.length === Object.keys(back).length
-    && names.every((name) => hasSameFields(Reflect.get(value, name), Reflect.get(back, name)))
+  return names.length === Object.keys(restored).length
+    && names.every((name) => hasSameFields(Reflect.get(value, name), Reflect.get(restored, name)))
 }
 
 const isPlain = (value: unknown): value is object =>
   Array.isArray(value)
   || typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
 
-/** Returns the fault that a parser finds in a value. */
+/** Returns the error that a parser reports for a value. */
 export const whyInvalid = (parse: CompiledParsers.Parse, value: unknown): string => {
   try {
     parse(value)
@@ -97,22 +97,22 @@ export const whyInvalid = (parse: CompiledParsers.Parse, value: unknown): string
 }
 
 const show = (value: unknown): string => {
-  if (typeof value === "string") return "a text"
+  if (typeof value === "string") return "a string"
   if (typeof value !== "object" || value === null) return String(value)
   return Array.isArray(value) ? "an array" : `a value of type ${value.constructor?.name ?? "object"}`
 }
 
-/** Whether all valid values of a schema come back, so that they need not be written to be tested. */
-export const isQuick = (ast: SchemaAST.AST): boolean => {
+/** Whether all valid values of a schema round-trip, so that they need not be encoded to be checked. */
+export const alwaysRoundTrips = (ast: SchemaAST.AST): boolean => {
   if (ast.encoding !== undefined) return false
   switch (ast._tag) {
     case "Objects":
-      return ast.indexSignatures.length === 0 && ast.propertySignatures.every(({ type }) => isQuick(type))
+      return ast.indexSignatures.length === 0 && ast.propertySignatures.every(({ type }) => alwaysRoundTrips(type))
     case "Arrays":
-      return ast.rest.length <= 1 && ast.rest.every(isQuick)
-        && ast.elements.every((element) => isQuick(element) && !SchemaAST.isOptional(element))
+      return ast.rest.length <= 1 && ast.rest.every(alwaysRoundTrips)
+        && ast.elements.every((element) => alwaysRoundTrips(element) && !SchemaAST.isOptional(element))
     case "Union":
-      return ast.types.every(isQuick) && isClear(ast)
+      return ast.types.every(alwaysRoundTrips) && isUnambiguous(ast)
     case "Literal":
       return typeof ast.literal === "string"
     default:
@@ -120,21 +120,21 @@ export const isQuick = (ast: SchemaAST.AST): boolean => {
   }
 }
 
-/** The members must differ in their JSON, or be JSON themselves: then each value is read as what it is. */
-const isClear = ({ types }: SchemaAST.Union): boolean => {
+/** A union is unambiguous if its members differ in their JSON, or are already JSON. */
+const isUnambiguous = ({ types }: SchemaAST.Union): boolean => {
   const kinds = types.flatMap(kindsOf)
   return types.every(isJson) || new Set(kinds).size === kinds.length
     || tagOf(types.map((type) => type._tag === "Objects" ? type : undefined)) !== undefined
 }
 
-/** The types of JSON that the values can have. */
+/** The JSON types that the values can have. */
 const kindsOf = (ast: SchemaAST.AST): ReadonlyArray<string> => {
   if (ast._tag === "Union") return ast.types.flatMap(kindsOf)
   if (ast._tag === "Number") return isJson(ast) ? ["Number"] : ["Number", "String"]
   return [ast._tag === "Undefined" ? "Null" : ast._tag === "Literal" ? "String" : ast._tag]
 }
 
-/** Whether the JSON of each value is the value itself. Where NaN is allowed, it is written as a text. */
+/** Whether every value is its own JSON encoding. Where NaN is allowed, it is encoded as a string. */
 const isJson = (ast: SchemaAST.AST): boolean => {
   if (ast._tag === "Union") return ast.types.every(isJson)
   if (ast._tag === "Number") {

@@ -1,15 +1,15 @@
 /**
- * Refuses a state whose schema loses values: a snapshot is JSON, and in some unions two values have the same JSON.
+ * Rejects a lossy state schema. Snapshots are JSON, and in some unions two different values have the same JSON.
  *
- * In `Union([String, Date])` a date is written as a text and read back as one; in `optional(NullOr(…))` undefined
- * becomes null. After a restart, a node would then answer differently from the others. So this module tries example
- * values with each member of a union.
+ * In `Union([String, Date])` a date is encoded as a string and decoded as one; in `optional(NullOr(…))` undefined
+ * becomes null. A node would then diverge after a restart. This module round-trips sample values through each union
+ * member.
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
 import * as RoundTripCheck from "./roundTripCheck.ts"
 
-/** Throws an error that names the first field whose values would not all come back from a snapshot. */
+/** Throws an error that names the first field whose values do not all round-trip through a snapshot. */
 export const check = (service: string, state: SchemaAST.AST): void => {
   const found = find(Schema.toType(Schema.make(state)).ast, "", new Set())
   if (found === undefined) return
@@ -20,13 +20,13 @@ export const check = (service: string, state: SchemaAST.AST): void => {
 }
 
 /**
- * Whether a payload can have a number for which another type of a union has the same JSON: `NaN` is written as the text
- * "NaN".
+ * Whether a payload has a union in which a number and another type share a JSON encoding: `NaN` is encoded as the
+ * string "NaN".
  */
 export const confusesNumbers = (payload: SchemaAST.AST): boolean =>
   find(Schema.toType(Schema.make(payload)).ast, "", new Set(), [Number.NaN, "NaN"]) !== undefined
 
-interface Fault {
+interface Problem {
   readonly path: string
   readonly what: string
 }
@@ -36,7 +36,7 @@ const find = (
   path: string,
   seen: Set<SchemaAST.AST>,
   values: ReadonlyArray<unknown> = examples
-): Fault | undefined => {
+): Problem | undefined => {
   if (seen.has(ast)) return undefined
   seen.add(ast)
   if (ast._tag === "Union") {
@@ -84,8 +84,8 @@ const tryMembers = (union: SchemaAST.Union, values: ReadonlyArray<unknown>): str
 }
 
 /**
- * Values whose JSON another type may have as well. `NaN` is left out: unions of numbers and texts are common, and a
- * command that puts `NaN` there is refused.
+ * Values whose JSON may collide with that of another type. `NaN` is omitted because unions of numbers and strings are
+ * common; a command that stores `NaN` in one is rejected.
  */
 const examples: ReadonlyArray<unknown> = [
   undefined,

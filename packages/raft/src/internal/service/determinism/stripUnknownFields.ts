@@ -1,9 +1,9 @@
 /**
- * Leaves out of a new state what a snapshot would not hold: fields that the schema does not know.
+ * Strips fields that the schema does not declare from a new state, because a snapshot would drop them.
  *
- * They pass the checks of TypeScript, for example if a command puts its whole payload into the state. A node that has
- * restored a snapshot would answer `Object.keys(state)` in another way than the others. So each node corrects such a
- * state at once.
+ * Such fields pass type checking, for example when a command stores its whole payload in the state. A node restored
+ * from a snapshot would then get a different `Object.keys(state)` than the other nodes. So every node strips them
+ * immediately.
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
@@ -18,56 +18,56 @@ import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { type Kind, kindOf } from "../snapshot/chunkPlan.ts"
 import { changesOf } from "./collectionDiff.ts"
 import { canGrow, type Check } from "./incrementalCheck.ts"
-import { unsettled } from "./roundTripCheck.ts"
+import { hasUnknownField } from "./roundTripCheck.ts"
 
-/** Returns `after`, or a corrected copy. What is the same object as in `before` was corrected before. */
-export type Settle = (before: unknown, after: unknown) => unknown
+/** Returns `after`, or a copy without unknown fields. Objects shared with `before` were already stripped. */
+export type Strip = (before: unknown, after: unknown) => unknown
 
 interface Checks {
   readonly checkState: Check
-  readonly settle: Settle
+  readonly stripUnknown: Strip
 }
 
-/** Checks the new states of one service. What it has found out about the newest one stands in its fields. */
-export class Gate {
+/** Validates the new states of one service. Its fields hold the findings for the most recent state. */
+export class StateValidator {
   readonly #checks: Checks
-  #isSettled = true
-  /** Why a snapshot cannot hold the state; undefined if it can. */
-  fault: string | undefined
-  /** Why the state fails a check of its schema; undefined if it passes them. */
+  #hasOnlyKnownFields = true
+  /** Why the state cannot be stored in a snapshot; undefined if it can. */
+  error: string | undefined
+  /** Why the state fails a schema check; undefined if it passes. */
   invalid: string | undefined
 
   constructor(checks: Checks) {
     this.#checks = checks
   }
 
-  /** Returns the state as it is kept. That is `before` if there is a `fault`. */
+  /** Returns the state to keep, which is `before` if `error` is set. */
   accept(before: unknown, after: unknown): unknown {
-    this.#isSettled = true
+    this.#hasOnlyKnownFields = true
     this.invalid = undefined
-    this.fault = this.#checks.checkState(before, after, this.#note)
-    if (this.fault !== undefined) return before
-    return this.#isSettled ? after : this.#checks.settle(before, after)
+    this.error = this.#checks.checkState(before, after, this.#onInvalid)
+    if (this.error !== undefined) return before
+    return this.#hasOnlyKnownFields ? after : this.#checks.stripUnknown(before, after)
   }
 
-  readonly #note = (why: string): void => {
-    if (why === unsettled) this.#isSettled = false
-    else this.invalid = why
+  readonly #onInvalid = (reason: string): void => {
+    if (reason === hasUnknownField) this.#hasOnlyKnownFields = false
+    else this.invalid = reason
   }
 }
 
-export const make = (ast: SchemaAST.AST): Settle => {
-  const settle = (canGrow(ast) ? ofParts(ast) : undefined) ?? ofWhole(ast)
-  return (before, after) => before === after ? after : settle(before, after)
+export const make = (ast: SchemaAST.AST): Strip => {
+  const strip = (canGrow(ast) ? ofParts(ast) : undefined) ?? ofWhole(ast)
+  return (before, after) => before === after ? after : strip(before, after)
 }
 
-/** Writes a value and reads it back. */
-const ofWhole = (ast: SchemaAST.AST): Settle => {
+/** Strips by encoding and decoding the whole value. */
+const ofWhole = (ast: SchemaAST.AST): Strip => {
   const codec = UncheckedCodec.make(Schema.make<Schema.Codec<unknown, unknown>>(ast))
   return (_, after) => codec.decode(JSON.parse(StrictJson.write(codec.encode(after))))
 }
 
-const ofParts = (ast: SchemaAST.AST): Settle | undefined => {
+const ofParts = (ast: SchemaAST.AST): Strip | undefined => {
   const struct = structOf(ast)
   if (struct !== undefined) return ofClass(make(struct))
   if (ast.encoding !== undefined) return undefined
@@ -80,53 +80,53 @@ const ofParts = (ast: SchemaAST.AST): Settle | undefined => {
   return kind === undefined ? undefined : ofCollection(kind, make(second ?? first))
 }
 
-const ofClass = (settle: Settle): Settle => (before, after) => {
-  const fields = settle(before, after)
+const ofClass = (strip: Strip): Strip => (before, after) => {
+  const fields = strip(before, after)
   return Reflect.construct(Object(after).constructor, [fields, { disableChecks: true }])
 }
 
-const ofOption = (settle: Settle): Settle => (before, after) =>
+const ofOption = (strip: Strip): Strip => (before, after) =>
   Option.isOption(after)
-    ? Option.map(after, (value) => settle(Option.isOption(before) ? Option.getOrUndefined(before) : undefined, value))
+    ? Option.map(after, (value) => strip(Option.isOption(before) ? Option.getOrUndefined(before) : undefined, value))
     : after
 
-const ofUnion = ({ types }: SchemaAST.Union): Settle => {
-  const all = types.map((type) => ({ is: CompiledParsers.guard(Schema.make(type)), settle: make(type) }))
-  return (before, after) => all.find(({ is }) => is(after))?.settle(before, after) ?? after
+const ofUnion = ({ types }: SchemaAST.Union): Strip => {
+  const all = types.map((type) => ({ is: CompiledParsers.guard(Schema.make(type)), strip: make(type) }))
+  return (before, after) => all.find(({ is }) => is(after))?.strip(before, after) ?? after
 }
 
-const ofObject = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): Settle => {
-  const fields = new Map<PropertyKey, Settle>(propertySignatures.map(({ name, type }) => [name, make(type)]))
+const ofObject = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): Strip => {
+  const fields = new Map<PropertyKey, Strip>(propertySignatures.map(({ name, type }) => [name, make(type)]))
   const [others] = indexSignatures.map(({ type }) => make(type))
   return (before, after) => {
     const [old, value] = [Object(before), Object(after)]
     return Object.fromEntries(
       Object.keys(value).flatMap((name) => {
-        const settle = fields.get(name) ?? others
-        return settle === undefined ? [] : [[name, settle(old[name], value[name])]]
+        const strip = fields.get(name) ?? others
+        return strip === undefined ? [] : [[name, strip(old[name], value[name])]]
       })
     )
   }
 }
 
-/** Corrects the members that are new. */
-const ofCollection = (kind: Kind, settle: Settle): Settle => (before, after) => {
+/** Strips only the new elements. */
+const ofCollection = (kind: Kind, strip: Strip): Strip => (before, after) => {
   const changes = [...changesOf(kind, before, after) ?? []]
   const isMap = HashMap.isHashMap(after) || after instanceof Map || SortedMap.isSortedMap(after)
-  if (isMap) return withEntries(after, changes.map(([old, entry]) => settleEntry(settle, old, entry)))
-  const members = new Map(changes.map(([old, member]) => [member, settle(old, member)]))
+  if (isMap) return withEntries(after, changes.map(([old, entry]) => stripEntry(strip, old, entry)))
+  const members = new Map(changes.map(([old, member]) => [member, strip(old, member)]))
   const replace = (member: unknown) => members.has(member) ? members.get(member) : member
   if (Array.isArray(after)) return after.map(replace)
   if (HashSet.isHashSet(after)) return HashSet.map(after, replace)
   return after instanceof Set ? new Set(Array.from(after, replace)) : after
 }
 
-/** A member of a map. */
+/** A map entry. */
 type Entry = readonly [key: unknown, value: unknown]
 
-const settleEntry = (settle: Settle, before: unknown, entry: unknown): Entry => {
+const stripEntry = (strip: Strip, before: unknown, entry: unknown): Entry => {
   const [key, value]: ReadonlyArray<unknown> = Array.isArray(entry) ? entry : []
-  return [key, settle(Array.isArray(before) ? before[1] : undefined, value)]
+  return [key, strip(Array.isArray(before) ? before[1] : undefined, value)]
 }
 
 const withEntries = (map: Iterable<unknown>, entries: ReadonlyArray<Entry>): unknown => {

@@ -1,9 +1,9 @@
 /**
- * How the JSON of a state is cut into portions: which parts of a schema can hold so much that they are written and read
- * a few members at a time.
+ * The chunk plan of a state: the parts of its schema that can grow large, and so are encoded and decoded a few elements
+ * at a time.
  *
- * These are arrays, sets, maps and records, at any depth below structs, maps, arrays, `NullOr` and `optional`. A part
- * with an encoding of its own is one value (`Whole`): its JSON need not be that of its members.
+ * These are arrays, sets, maps and records, at any depth under structs, maps, arrays, `NullOr` and `optional`. A part
+ * with a custom encoding is a single value (`Whole`), because its JSON need not consist of its elements' JSON.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
@@ -11,59 +11,59 @@ import { schemaId } from "../../sortedMap/sortedMap.ts"
 import { idOf } from "../codec/schemaAst.ts"
 import { type Codec, make as makeCodec } from "../codec/uncheckedCodec.ts"
 
-export type Form = Whole | Members | Entries | Pair | Fields | Perhaps
+export type Plan = Whole | Members | Entries | Pair | Fields | Nullable
 
-/** One value, which is written and read at once. */
+/** A value that is encoded and decoded in one step. */
 export interface Whole {
   readonly _tag: "Whole"
   readonly codec: Codec
 }
 
-/** An array, a set or a map. Its JSON is an array of its members. */
+/** An array, set or map. Its JSON is an array of its elements. */
 export interface Members {
   readonly _tag: "Members"
   readonly kind: Kind
-  /** Encodes and decodes an array of some of the members. */
+  /** The codec for a batch of elements. */
   readonly codec: Codec
-  readonly member: Form
+  readonly member: Plan
 }
 
 /** A record. */
 export interface Entries {
   readonly _tag: "Entries"
-  /** Encodes and decodes a record of some of the entries. */
+  /** The codec for a batch of entries. */
   readonly codec: Codec
-  readonly value: Form
+  readonly value: Plan
 }
 
-/** A member of a map. */
+/** A map entry. */
 export interface Pair {
   readonly _tag: "Pair"
   readonly key: Codec
-  readonly value: Form
+  readonly value: Plan
 }
 
-/** A struct. Its fields are in the order of the schema. */
+/** A struct, with its fields in schema order. */
 export interface Fields {
   readonly _tag: "Fields"
   readonly names: ReadonlyArray<string>
-  /** Encodes and decodes the struct without its large fields. */
+  /** The codec for the struct without its large fields. */
   readonly small: Codec
-  readonly large: ReadonlyMap<string, Form>
+  readonly large: ReadonlyMap<string, Plan>
   /** The large fields that are not optional. */
   readonly required: ReadonlyArray<string>
 }
 
-/** A large value, or null or undefined. */
-export interface Perhaps {
+/** A large value that may be null or undefined. */
+export interface Nullable {
   readonly _tag: "Perhaps"
-  readonly nothing: Codec
-  readonly value: Form
+  readonly nullish: Codec
+  readonly value: Plan
 }
 
 export type Kind = "Array" | "HashMap" | "ReadonlyMap" | "SortedMap" | "HashSet" | "ReadonlySet"
 
-/** The collections by the names of their schemas. */
+/** Collection kinds by schema representation ID. */
 const kinds: ReadonlyMap<unknown, Kind> = new Map([
   ["effect/schema/HashMap", "HashMap"],
   ["effect/schema/ReadonlyMap", "ReadonlyMap"],
@@ -72,10 +72,10 @@ const kinds: ReadonlyMap<unknown, Kind> = new Map([
   ["effect/schema/ReadonlySet", "ReadonlySet"]
 ])
 
-/** Returns the kind of collection that a declaration stands for. */
+/** Returns the collection kind of a schema, if it has one. */
 export const kindOf = (ast: SchemaAST.AST): Kind | undefined => {
   if (ast._tag === "Arrays") {
-    // An array that is never empty has one element of the same type before the others.
+    // A non-empty array has one leading element of the same type as the rest.
     const isUniform = ast.rest.length === 1 && ast.elements.every((element) => element === ast.rest[0])
     return isUniform ? "Array" : undefined
   }
@@ -86,15 +86,15 @@ const codecOf = (ast: SchemaAST.AST): Codec => makeCodec(Schema.make<Schema.Code
 
 const whole = (ast: SchemaAST.AST): Whole => ({ _tag: "Whole", codec: codecOf(ast) })
 
-/** Finds the form of the JSON that a schema gives. */
-export const make = (ast: SchemaAST.AST): Form => {
+/** Creates the chunk plan for a schema. */
+export const make = (ast: SchemaAST.AST): Plan => {
   if (ast.encoding !== undefined) return whole(ast)
-  if (ast._tag === "Union") return makePerhaps(ast) ?? whole(ast)
+  if (ast._tag === "Union") return makeNullable(ast) ?? whole(ast)
   if (ast._tag === "Objects") return (isRecord(ast) ? makeEntries(ast) : makeFields(ast)) ?? whole(ast)
   return makeMembers(ast) ?? whole(ast)
 }
 
-const makeMembers = (ast: SchemaAST.AST): Form | undefined => {
+const makeMembers = (ast: SchemaAST.AST): Plan | undefined => {
   const kind = kindOf(ast)
   if (kind === undefined) return undefined
   const [first, second] = ast._tag === "Arrays" ? ast.rest : ast._tag === "Declaration" ? ast.typeParameters : []
@@ -110,22 +110,22 @@ const arrayOf = (member: SchemaAST.AST) => new SchemaAST.Arrays(false, [], [memb
 const isRecord = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): boolean =>
   propertySignatures.length === 0 && indexSignatures.length === 1
 
-const makeEntries = (ast: SchemaAST.Objects): Form | undefined => {
+const makeEntries = (ast: SchemaAST.Objects): Plan | undefined => {
   const [signature] = ast.indexSignatures
-  // With another schema for the names, they have checks or an encoding.
+  // Any other key schema has checks or an encoding.
   if (signature === undefined || signature.parameter !== Schema.String.ast) return undefined
   return { _tag: "Entries", codec: codecOf(ast), value: make(signature.type) }
 }
 
-const makeFields = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): Form | undefined => {
+const makeFields = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): Plan | undefined => {
   if (indexSignatures.length > 0) return undefined
   const names: Array<string> = []
-  const large = new Map<string, Form>()
+  const large = new Map<string, Plan>()
   for (const { name, type } of propertySignatures) {
     if (typeof name !== "string") return undefined
     names.push(name)
-    const form = make(type)
-    if (form._tag !== "Whole") large.set(name, form)
+    const plan = make(type)
+    if (plan._tag !== "Whole") large.set(name, plan)
   }
   if (large.size === 0) return undefined
   const small = new SchemaAST.Objects(propertySignatures.filter(({ name }) => !large.has(String(name))), [])
@@ -139,14 +139,14 @@ const makeFields = ({ indexSignatures, propertySignatures }: SchemaAST.Objects):
   }
 }
 
-/** `NullOr`, `UndefinedOr` or `optional` of something large. */
-const makePerhaps = (ast: SchemaAST.Union): Form | undefined => {
-  const isNothing = ({ _tag }: SchemaAST.AST) => _tag === "Null" || _tag === "Undefined"
-  const [value, ...others] = ast.types.filter((type) => !isNothing(type))
+/** `NullOr`, `UndefinedOr` or `optional` of a large value. */
+const makeNullable = (ast: SchemaAST.Union): Plan | undefined => {
+  const isNullish = ({ _tag }: SchemaAST.AST) => _tag === "Null" || _tag === "Undefined"
+  const [value, ...others] = ast.types.filter((type) => !isNullish(type))
   if (value === undefined || others.length > 0) return undefined
-  const form = make(value)
-  const nothing = new SchemaAST.Union(ast.types.filter(isNothing))
-  return form._tag === "Whole"
+  const plan = make(value)
+  const nullish = new SchemaAST.Union(ast.types.filter(isNullish))
+  return plan._tag === "Whole"
     ? undefined
-    : { _tag: "Perhaps", nothing: codecOf(nothing), value: form }
+    : { _tag: "Perhaps", nullish: codecOf(nullish), value: plan }
 }

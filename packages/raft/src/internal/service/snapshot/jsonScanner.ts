@@ -1,8 +1,9 @@
 /**
- * JSON that arrives piece by piece: finds where values end, so that `JSON.parse` reads them a few at a time.
+ * Incremental JSON scanner: finds value boundaries in chunked input, so that `JSON.parse` can read a few values at a
+ * time.
  *
- * Generators read from it. They yield `"more"` when they need the next piece, and `"pause"` after each portion of work,
- * so that the caller can let others run.
+ * Readers are generators. They yield `"more"` when they need the next chunk, and `"pause"` after each unit of work so
+ * that the caller can let other fibers run.
  */
 import * as Text from "../../../shared/Text.ts"
 
@@ -21,41 +22,41 @@ const malformed = (expected: string) => new SyntaxError(`the JSON of a snapshot 
 
 export class JsonScanner {
   private bytes = new Uint8Array(0)
-  /** The bytes from here to `end` have arrived and are not read yet. */
+  /** The bytes from here to `end` are buffered but not yet consumed. */
   private start = 0
   private end = 0
   private isComplete = false
-  /** `scan` has looked at the bytes up to here. */
+  /** The offset that `scan` has reached. */
   private scanned = 0
-  /** How many brackets are open there. */
+  /** The number of open brackets at that offset. */
   private depth = 0
-  /** Whether that place is inside a text. */
-  private isInText = false
-  /** The end of the last whole member that was found; undefined if there is none yet. */
-  private whole: number | undefined
+  /** Whether that offset is inside a string. */
+  private isInString = false
+  /** The end of the last complete element found, if any. */
+  private elementEnd: number | undefined
 
-  /** Adds the next piece. `undefined` says that there are no more. */
-  push(piece: Uint8Array | undefined): void {
-    if (piece === undefined) {
+  /** Appends the next chunk. `undefined` marks the end of the input. */
+  push(chunk: Uint8Array | undefined): void {
+    if (chunk === undefined) {
       this.isComplete = true
       return
     }
     const length = this.end - this.start
-    if (this.end + piece.length > this.bytes.length) {
-      const needed = length + piece.length
+    if (this.end + chunk.length > this.bytes.length) {
+      const needed = length + chunk.length
       const target = 2 * needed > this.bytes.length ? new Uint8Array(2 * needed) : this.bytes
       target.set(this.bytes.subarray(this.start, this.end))
       this.bytes = target
       this.scanned -= this.start
-      if (this.whole !== undefined) this.whole -= this.start
+      if (this.elementEnd !== undefined) this.elementEnd -= this.start
       this.start = 0
       this.end = length
     }
-    this.bytes.set(piece, this.end)
-    this.end += piece.length
+    this.bytes.set(chunk, this.end)
+    this.end += chunk.length
   }
 
-  /** Returns the next byte that is no space, without reading it. */
+  /** Returns the next non-whitespace byte without consuming it. */
   *peek(): Reading<number> {
     for (;;) {
       while (this.start < this.end) {
@@ -63,23 +64,23 @@ export class JsonScanner {
         if (!isSpace(byte)) return byte
         this.start++
       }
-      if (this.isComplete) throw malformed("more text")
+      if (this.isComplete) throw malformed("more input")
       yield "more"
     }
   }
 
-  /** Tells whether the text goes on with these ASCII characters, without reading them. */
+  /** Returns whether the input continues with these ASCII characters, without consuming them. */
   *startsWith(text: string): Reading<boolean> {
     yield* this.peek()
     while (this.end - this.start < text.length && !this.isComplete) yield "more"
     if (this.end - this.start < text.length) return false
-    for (let place = 0; place < text.length; place++) {
-      if (this.bytes[this.start + place] !== text.charCodeAt(place)) return false
+    for (let index = 0; index < text.length; index++) {
+      if (this.bytes[this.start + index] !== text.charCodeAt(index)) return false
     }
     return true
   }
 
-  /** Reads one character that must come next, such as a bracket. */
+  /** Consumes the next character, which must be one of `characters`. */
   *expect(...characters: ReadonlyArray<string>): Reading<string> {
     const found = String.fromCharCode(yield* this.peek())
     if (!characters.includes(found)) throw malformed(`${characters.join(" or ")} instead of ${found}`)
@@ -87,11 +88,11 @@ export class JsonScanner {
     return found
   }
 
-  /** Checks that only spaces are left. */
+  /** Checks that only whitespace remains. */
   *finish(): Reading<void> {
     for (;;) {
       while (this.start < this.end) {
-        if (!isSpace(this.bytes[this.start] ?? 0)) throw malformed("nothing more")
+        if (!isSpace(this.bytes[this.start] ?? 0)) throw malformed("the end of the input")
         this.start++
       }
       if (this.isComplete) return
@@ -99,7 +100,7 @@ export class JsonScanner {
     }
   }
 
-  /** Reads one value, or one name of an object, and returns its text. */
+  /** Consumes one value or object key, and returns its JSON. */
   *value(): Reading<string> {
     this.rewind()
     while (!this.scan(0)) {
@@ -110,52 +111,52 @@ export class JsonScanner {
   }
 
   /**
-   * Reads members of the innermost open bracket, and returns their text: about `least` bytes, or all up to the closing
-   * bracket. Returns undefined, and reads nothing, if the next member has more than `most` bytes.
+   * Consumes elements of the innermost open bracket and returns their JSON: about `minBytes`, or everything up to the
+   * closing bracket. Returns undefined and consumes nothing if the next element exceeds `maxBytes`.
    */
-  *members(least: number, most: number): Reading<string | undefined> {
+  *members(minBytes: number, maxBytes: number): Reading<string | undefined> {
     if (closes(yield* this.peek())) throw malformed("a value after the comma")
     this.rewind()
-    while (!this.scan(least)) {
+    while (!this.scan(minBytes)) {
       if (this.isComplete) throw malformed("the end of a value")
-      if (this.end - this.start >= most) return this.whole === undefined ? undefined : this.take(this.whole)
+      if (this.end - this.start >= maxBytes) return this.elementEnd === undefined ? undefined : this.take(this.elementEnd)
       yield "more"
     }
     return this.take(this.scanned)
   }
 
   /**
-   * Scans the innermost open bracket until it closes, or up to the first comma behind `least` bytes. With 0 it also
-   * stops at a colon. Returns false if more bytes must arrive first.
+   * Scans the innermost open bracket until it closes, or up to the first comma after `minBytes`. With 0 it also stops
+   * at a colon. Returns false if more input is needed.
    */
-  private scan(least: number): boolean {
+  private scan(minBytes: number): boolean {
     const { bytes, end } = this
     while (this.scanned < end) {
-      if (this.isInText) {
-        if (!this.skipText()) return false
+      if (this.isInString) {
+        if (!this.skipString()) return false
         continue
       }
       const byte = bytes[this.scanned] ?? 0
-      if (byte === quote) this.isInText = true
+      if (byte === quote) this.isInString = true
       else if (opens(byte)) this.depth++
       else if (this.depth > 0) {
         if (closes(byte)) this.depth--
-      } else if (closes(byte) || (byte === colon && least === 0)) return true
+      } else if (closes(byte) || (byte === colon && minBytes === 0)) return true
       else if (byte === comma) {
-        if (this.scanned - this.start >= least) return true
-        this.whole = this.scanned
+        if (this.scanned - this.start >= minBytes) return true
+        this.elementEnd = this.scanned
       }
       this.scanned++
     }
     return false
   }
 
-  /** Scans again from the first byte that is not read yet. */
+  /** Restarts the scan at the first unconsumed byte. */
   private rewind(): void {
     this.scanned = this.start
     this.depth = 0
-    this.isInText = false
-    this.whole = undefined
+    this.isInString = false
+    this.elementEnd = undefined
   }
 
   private skip(): void {
@@ -170,8 +171,8 @@ export class JsonScanner {
     return text
   }
 
-  /** Moves behind the end of the open text. Returns false if that end has not arrived yet. */
-  private skipText(): boolean {
+  /** Advances past the end of the current string. Returns false if the end is not buffered yet. */
+  private skipString(): boolean {
     const found = this.bytes.indexOf(quote, this.scanned)
     if (found < 0 || found >= this.end) {
       this.scanned = this.end
@@ -180,7 +181,7 @@ export class JsonScanner {
     let escapes = 0
     while (this.bytes[found - 1 - escapes] === backslash) escapes++
     this.scanned = found + 1
-    this.isInText = escapes % 2 === 1
+    this.isInString = escapes % 2 === 1
     return true
   }
 }

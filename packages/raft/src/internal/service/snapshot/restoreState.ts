@@ -1,6 +1,4 @@
-/**
- * Reads the state of a typed service from the bytes of a snapshot, as they arrive.
- */
+/** Restores the state of a typed service from a stream of snapshot chunks. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { SnapshotUnsupported } from "../../../StateMachine.ts"
@@ -11,37 +9,37 @@ import { isExhaustion } from "../resourceErrors.ts"
 import type { StateCodec } from "../upgrade/stateMigrations.ts"
 import { JsonScanner } from "./jsonScanner.ts"
 
-/** Dies of `SnapshotUnsupported` if the snapshot of the service `id` does not fit. */
+/** Dies with `SnapshotUnsupported` if the snapshot is incompatible with the service `id`. */
 export const restoreFrom = <E>(
   id: string,
   snapshots: StateCodec,
-  pieces: Stream.Stream<Uint8Array, E>
+  chunks: Stream.Stream<Uint8Array, E>
 ): Effect.Effect<unknown, E> =>
   Effect.catchDefect(
-    readPieces(snapshots, pieces),
+    readChunks(snapshots, chunks),
     (defect) => Effect.die(isExhaustion(defect) ? defect : unsupported(id, defect))
   )
 
 const unsupported = (id: string, defect: unknown): SnapshotUnsupported => {
   const reason = lineOf(defect)
   if (defect instanceof Unsupported) {
-    return new SnapshotUnsupported({ detail: `${id}: the snapshot does not fit this release: ${reason}` })
+    return new SnapshotUnsupported({ detail: `${id}: the snapshot is incompatible with this version: ${reason}` })
   }
   const what = defect instanceof UnknownField
-    ? `the state in the snapshot has a field that this release does not know: ${reason}`
-    : `the snapshot does not fit the schema of the state (${reason})`
+    ? `the state in the snapshot has a field unknown to this version: ${reason}`
+    : `the snapshot does not match the state schema (${reason})`
   return new SnapshotUnsupported({
     detail: `${id}: ${what}. ` +
-      `Start the node with the release that wrote it, or with one that names the earlier state in toLayer`
+      `Start the node with the version that wrote it, or with one that lists the earlier state in toLayer`
   })
 }
 
-/** Lets other fibers run after each portion. */
-const readPieces = Effect.fnUntraced(function*<E>(snapshots: StateCodec, pieces: Stream.Stream<Uint8Array, E>) {
+/** Yields to other fibers after each unit of work. */
+const readChunks = Effect.fnUntraced(function*<E>(snapshots: StateCodec, chunks: Stream.Stream<Uint8Array, E>) {
   const source = new JsonScanner()
   const reading = snapshots.decode(source)
-  const proceed = Effect.fnUntraced(function*(piece: Uint8Array | undefined) {
-    source.push(piece)
+  const proceed = Effect.fnUntraced(function*(chunk: Uint8Array | undefined) {
+    source.push(chunk)
     let step = reading.next()
     while (step.value === "pause" && step.done !== true) {
       yield* Effect.yieldNow
@@ -49,6 +47,6 @@ const readPieces = Effect.fnUntraced(function*<E>(snapshots: StateCodec, pieces:
     }
     return step
   })
-  yield* Stream.runForEach(pieces, proceed)
+  yield* Stream.runForEach(chunks, proceed)
   return (yield* proceed(undefined)).value
 })

@@ -1,6 +1,6 @@
 /**
- * Decodes a state from JSON that arrives piece by piece: a few members of a collection at a time, so that no step takes
- * long and the text is never in memory as a whole.
+ * Streaming state decoder. It decodes a few collection elements at a time, so that no step blocks for long and the
+ * whole JSON is never in memory.
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
@@ -8,39 +8,39 @@ import * as SortedMap from "../../../SortedMap.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
 import { UnknownField } from "../codec/strictDecoder.ts"
 import type { Codec } from "../codec/uncheckedCodec.ts"
-import type { Entries, Fields, Form, Kind, Members, Pair } from "./chunkPlan.ts"
+import type { Entries, Fields, Plan, Kind, Members, Pair } from "./chunkPlan.ts"
 import type { JsonScanner, Reading } from "./jsonScanner.ts"
 
-/** Members are decoded together once their text has this many bytes. See `pieceLength` in `streamingEncoder.ts`. */
+/** Elements are decoded in batches of about this many bytes. See `chunkLength` in `streamingEncoder.ts`. */
 const batchBytes = 8 * 1024
 
-/** So many members are added to a collection at once. To add one to a `HashSet` takes a kilobyte of new memory. */
-const mostAdded = 50
+/** The maximum number of elements added to a collection per step. Each `HashSet` insertion allocates a kilobyte. */
+const maxAddedPerStep = 50
 
-/** A member is read part by part once this many bytes of it have arrived. */
+/** An element is itself streamed once this many of its bytes are buffered. */
 const largeBytes = 128 * 1024
 
-/** Reads one value of the form. */
-export function* read(form: Form, source: JsonScanner): Reading<unknown> {
-  switch (form._tag) {
+/** Decodes one value according to its chunk plan. */
+export function* read(plan: Plan, source: JsonScanner): Reading<unknown> {
+  switch (plan._tag) {
     case "Whole":
-      return yield* readWhole(form.codec, source)
+      return yield* readWhole(plan.codec, source)
     case "Perhaps":
       return (yield* source.peek()) === letterN
-        ? yield* readWhole(form.nothing, source)
-        : yield* read(form.value, source)
+        ? yield* readWhole(plan.nullish, source)
+        : yield* read(plan.value, source)
     case "Pair":
-      return yield* readPair(form, source)
+      return yield* readPair(plan, source)
     case "Members":
-      return yield* readMembers(form, source)
+      return yield* readMembers(plan, source)
     case "Entries":
-      return yield* readEntries(form, source)
+      return yield* readEntries(plan, source)
     case "Fields":
-      return yield* readFields(form, source)
+      return yield* readFields(plan, source)
   }
 }
 
-/** The first letter of null. */
+/** The first letter of `null`. */
 const letterN = 0x6e
 
 function* readWhole(codec: Codec, source: JsonScanner): Reading<unknown> {
@@ -65,12 +65,12 @@ function* readMembers({ codec, kind, member }: Members, source: JsonScanner): Re
     function*(text) {
       const members = codec.decode(JSON.parse(`[${text}]`))
       if (!Array.isArray(members)) return
-      for (let start = 0; start < members.length; start += mostAdded) {
+      for (let start = 0; start < members.length; start += maxAddedPerStep) {
         if (start > 0) yield "pause"
-        collection.add(members.slice(start, start + mostAdded))
+        collection.add(members.slice(start, start + maxAddedPerStep))
       }
     },
-    canBeCut(member)
+    canBeSplit(member)
       ? function*() {
         collection.add([yield* read(member, source)])
       }
@@ -90,7 +90,7 @@ function* readEntries({ codec, value }: Entries, source: JsonScanner): Reading<u
         define(record, name, member)
       }
     },
-    canBeCut(value)
+    canBeSplit(value)
       ? function*() {
         const name = yield* readName(source)
         define(record, name, yield* read(value, source))
@@ -100,10 +100,10 @@ function* readEntries({ codec, value }: Entries, source: JsonScanner): Reading<u
   return record
 }
 
-const canBeCut = (form: Form): boolean =>
-  form._tag !== "Whole" && !(form._tag === "Pair" && form.value._tag === "Whole")
+const canBeSplit = (plan: Plan): boolean =>
+  plan._tag !== "Whole" && !(plan._tag === "Pair" && plan.value._tag === "Whole")
 
-/** An ordinary assignment to `__proto__` would change the prototype. */
+/** A plain assignment to `__proto__` would change the prototype. */
 const define = (record: object, name: string, value: unknown): void => {
   Object.defineProperty(record, name, { value, configurable: true, enumerable: true, writable: true })
 }
@@ -111,11 +111,11 @@ const define = (record: object, name: string, value: unknown): void => {
 function* readName(source: JsonScanner): Reading<string> {
   const name: unknown = JSON.parse(yield* source.value())
   yield* source.expect(":")
-  if (typeof name !== "string") throw new SyntaxError("the JSON of a snapshot is malformed: a name is not a text")
+  if (typeof name !== "string") throw new SyntaxError("the JSON of a snapshot is malformed: a key is not a string")
   return name
 }
 
-/** Reads members up to the closing bracket: the text of many at a time, and each large one by `readOne`. */
+/** Reads elements up to the closing bracket: small ones in batches, and each large one with `readOne`. */
 function* inBatches(
   source: JsonScanner,
   end: string,
@@ -123,16 +123,16 @@ function* inBatches(
   readOne: (() => Reading<void>) | undefined
 ): Reading<void> {
   if (yield* isEmpty(source, end)) return
-  const most = readOne === undefined ? Number.POSITIVE_INFINITY : largeBytes
+  const maxBytes = readOne === undefined ? Number.POSITIVE_INFINITY : largeBytes
   for (let next = ","; next !== end; next = yield* source.expect(",", end)) {
-    const text = yield* source.members(batchBytes, most)
+    const text = yield* source.members(batchBytes, maxBytes)
     if (text !== undefined) yield* add(text)
     else if (readOne !== undefined) yield* readOne()
     yield "pause"
   }
 }
 
-/** Reads the closing bracket if it comes next. */
+/** Consumes the closing bracket if it is next. */
 function* isEmpty(source: JsonScanner, end: string): Reading<boolean> {
   if (String.fromCharCode(yield* source.peek()) !== end) return false
   yield* source.expect(end)
@@ -146,9 +146,9 @@ function* readFields({ large, required, small }: Fields, source: JsonScanner): R
   if (!(yield* isEmpty(source, "}"))) {
     for (let next = ","; next === ","; next = yield* source.expect(",", "}")) {
       const name = yield* readName(source)
-      const form = large.get(name)
-      if (form === undefined) others.push([name, JSON.parse(yield* source.value())])
-      else found.set(name, yield* within(name, read(form, source)))
+      const plan = large.get(name)
+      if (plan === undefined) others.push([name, JSON.parse(yield* source.value())])
+      else found.set(name, yield* within(name, read(plan, source)))
     }
   }
   const missing = required.find((name) => !found.has(name))
@@ -158,7 +158,7 @@ function* readFields({ large, required, small }: Fields, source: JsonScanner): R
   return value
 }
 
-/** Adds the name of the field to an error. */
+/** Adds the field name to any error. */
 function* within<A>(name: string, reading: Reading<A>): Reading<A> {
   try {
     return yield* reading
@@ -173,7 +173,7 @@ interface Collection {
   readonly end: () => unknown
 }
 
-/** The codec of a map gives pairs. */
+/** A map's codec returns key-value pairs. */
 type AnyPair = readonly [unknown, unknown]
 
 const collect = (kind: Kind): Collection => {
@@ -184,18 +184,18 @@ const collect = (kind: Kind): Collection => {
     }
     case "HashMap": {
       let map: HashMap.HashMap<unknown, unknown> | undefined
-      let isOpen = false
+      let isMutating = false
       const add = (members: ReadonlyArray<unknown>) => {
         if (map === undefined) {
           map = HashMap.fromIterable(members as ReadonlyArray<AnyPair>)
           return
         }
-        // From the second portion on, members are added in place, which is quicker.
-        if (!isOpen) map = HashMap.beginMutation(map)
-        isOpen = true
+        // From the second batch on, entries are added by mutation, which is faster.
+        if (!isMutating) map = HashMap.beginMutation(map)
+        isMutating = true
         for (const member of members) map = HashMap.set(map, ...(member as AnyPair))
       }
-      return { add, end: () => map === undefined ? HashMap.empty() : isOpen ? HashMap.endMutation(map) : map }
+      return { add, end: () => map === undefined ? HashMap.empty() : isMutating ? HashMap.endMutation(map) : map }
     }
     case "SortedMap": {
       let map = SortedMap.empty<Key, unknown>()

@@ -1,64 +1,65 @@
 /**
- * Encodes a state as JSON piece by piece, so that other fibers run in between and memory holds one piece at a time.
+ * Streaming state encoder. It produces JSON in chunks, so that other fibers can run in between and only one chunk is in
+ * memory at a time.
  *
- * It encodes the members of collections a few at a time, and a large member by itself. Joined, the pieces are the JSON
- * that the schema of the whole state gives.
+ * Small collection elements are encoded in batches, and large ones individually. The concatenated chunks equal the JSON
+ * that the state's schema would produce.
  */
 import * as Predicate from "effect/Predicate"
 import * as Text from "../../../shared/Text.ts"
 import { isCollection } from "../codec/isCollection.ts"
 import * as StrictJson from "../codec/strictJson.ts"
-import type { Entries, Fields, Form, Members } from "./chunkPlan.ts"
+import type { Entries, Fields, Plan, Members } from "./chunkPlan.ts"
 
-/** Produces the JSON of a value part by part, as the caller takes the parts. */
+/** Lazily produces the fragments of a value's JSON. */
 type Parts = Generator<string, void>
 
 /**
- * The least number of characters in a piece, except for the last one.
+ * The minimum length of every chunk but the last, in characters.
  *
- * Others run between two pieces. While V8 marks garbage, it holds the program for up to 5 ms each time that this has
- * allocated some 64 KiB, so a piece must not take much memory to encode.
+ * Other fibers run between chunks. While V8's garbage collector is marking, it pauses the process for up to 5 ms per 64
+ * KiB or so allocated, so encoding a chunk must allocate little.
  */
-const pieceLength = 8 * 1024
+const chunkLength = 8 * 1024
 
-/** Members are encoded together until they have about this many characters. */
+/** Elements are encoded in batches of about this many characters. */
 const batchLength = 8 * 1024
 
 /**
- * Makes the function that encodes values of the form, between `before` and `after`. A value must not change until its
- * last piece is taken.
+ * Creates an encoder for a chunk plan, which wraps its output in `before` and `after`. The value must not change until
+ * the last chunk has been consumed.
  */
-export const make = (form: Form, before = "", after = "") =>
+export const make = (plan: Plan, before = "", after = "") =>
   function*(value: unknown): Generator<Uint8Array, void> {
     let text = before
-    for (const part of write(form, value)) {
+    for (const part of write(plan, value)) {
       text += part
-      if (text.length < pieceLength) continue
+      if (text.length < chunkLength) continue
       yield Text.encode(text)
       text = ""
     }
     if (text + after !== "") yield Text.encode(text + after)
   }
 
-function* write(form: Form, value: unknown): Parts {
-  switch (form._tag) {
+function* write(plan: Plan, value: unknown): Parts {
+  switch (plan._tag) {
     case "Whole":
-      return yield StrictJson.write(form.codec.encode(value))
+      return yield StrictJson.write(plan.codec.encode(value))
     case "Perhaps":
-      if (value === null || value === undefined) return yield StrictJson.write(form.nothing.encode(value))
-      return yield* write(form.value, value)
+      if (value === null || value === undefined) return yield StrictJson.write(plan.nullish.encode(value))
+      return yield* write(plan.value, value)
     case "Pair": {
       const [key, member]: ReadonlyArray<unknown> = Array.isArray(value) ? value : []
-      yield `[${StrictJson.write(form.key.encode(key))},`
-      yield* write(form.value, member)
+      yield `[${StrictJson.write(plan.key.encode(key))},`
+      yield* write(plan.value, member)
       return yield "]"
     }
     case "Members":
-      return yield* writeMembers(form, value)
+      return yield* writeMembers(plan, value)
     case "Entries":
-      return yield* writeEntries(form, value)
+      return yield* writeEntries(plan, value)
     case "Fields":
-      return yield* writeFields(form, value)
+      return yield* writeFields(plan, value)
   }
 }
 
@@ -70,27 +71,27 @@ function* writeMembers({ codec, member }: Members, value: unknown): Parts {
   yield "]"
 }
 
-function* writeEntries({ codec, value: form }: Entries, value: unknown): Parts {
+function* writeEntries({ codec, value: plan }: Entries, value: unknown): Parts {
   const encode = (entries: ReadonlyArray<readonly [string, unknown]>) =>
     StrictJson.write(codec.encode(Object.fromEntries(entries)))
   function* writeOne([name, member]: readonly [string, unknown]): Parts {
     yield `${JSON.stringify(name)}:`
-    yield* write(form, member)
+    yield* write(plan, member)
   }
   yield "{"
-  yield* inBatches(entriesOf(value), encode, isWhole(form) ? undefined : writeOne)
+  yield* inBatches(entriesOf(value), encode, isWhole(plan) ? undefined : writeOne)
   yield "}"
 }
 
-/** Walks through the fields without an array of them all. */
+/** Iterates over the fields without building an array of all entries. */
 function* entriesOf(value: unknown): Generator<readonly [string, unknown], void> {
   const record = Object(value)
   for (const name of Object.keys(record)) yield [name, record[name]]
 }
 
-const isWhole = (form: Form): boolean => form._tag === "Whole" || (form._tag === "Pair" && form.value._tag === "Whole")
+const isWhole = (plan: Plan): boolean => plan._tag === "Whole" || (plan._tag === "Pair" && plan.value._tag === "Whole")
 
-/** Encodes small members together, and each large one by `writeOne`. The caller adds the brackets. */
+/** Encodes small elements in batches, and each large one with `writeOne`. The caller adds the brackets. */
 function* inBatches<A>(
   members: Iterable<A>,
   encode: (batch: ReadonlyArray<A>) => string,
@@ -125,28 +126,28 @@ function* writeFields({ large, names, small }: Fields, value: unknown): Parts {
   const others = Object(small.encode(value))
   let before = "{"
   for (const name of names) {
-    const form = large.get(name)
-    if (!Object.hasOwn(form === undefined ? others : fields, name)) continue
+    const plan = large.get(name)
+    if (!Object.hasOwn(plan === undefined ? others : fields, name)) continue
     yield `${before}${JSON.stringify(name)}:`
-    if (form === undefined) yield StrictJson.write(others[name])
-    else yield* write(form, fields[name])
+    if (plan === undefined) yield StrictJson.write(others[name])
+    else yield* write(plan, fields[name])
     before = ","
   }
   yield before === "{" ? "{}" : "}"
 }
 
-/** Estimates how many characters the JSON of a value has; stops at `most`. */
-export const lengthOf = (value: unknown, most: number, depth = maxDepth): number => {
+/** Estimates the length of a value's JSON in characters, stopping at `max`. */
+export const lengthOf = (value: unknown, max: number, depth = maxDepth): number => {
   if (typeof value === "string") return value.length + 3
   if (typeof value !== "object" || value === null || depth === 0) return 8
   if (ArrayBuffer.isView(value)) return value.byteLength * 2
   let length = 8
   for (const member of isCollection(value) ? value : Object.values(value)) {
-    length += 8 + lengthOf(member, most - length, depth - 1)
-    if (length >= most) return length
+    length += 8 + lengthOf(member, max - length, depth - 1)
+    if (length >= max) return length
   }
   return length
 }
 
-/** How many levels `lengthOf` looks at. A value may contain itself. */
+/** The depth limit of `lengthOf`, because a value may be cyclic. */
 const maxDepth = 32

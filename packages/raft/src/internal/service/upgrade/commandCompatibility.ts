@@ -1,12 +1,13 @@
 /**
- * Refuses a command that a member does not know, while the nodes of a cluster run two releases of a service.
+ * Rejects commands that some member does not support, during a rolling upgrade of a service.
  *
- * In the log, such a command would make each node of the earlier release wait for the next one (`strictDecoder.ts`). So
- * each node tells the others its commands and their fields, as an attribute. It is no promise: a member that this node
- * has not met counts as knowing everything, and so does one without room for the attribute. It waits if it does not.
+ * Such a command in the log would stall every node on the older version until it is upgraded (`strictDecoder.ts`). So
+ * each node advertises its commands and their fields in its peer metadata. This is best effort: a member that has not
+ * connected to this node, or has no space for the attribute, is assumed to support everything, and stalls if it does
+ * not.
  *
- * Fields have the names of the JSON. Earlier versions of this library know only the names in the code. So nodes tell
- * both, with a mark, and compare a field that has two names only with members that have the mark.
+ * Fields are identified by their JSON names. Older library versions know only the names used in code. So nodes
+ * advertise both, plus a marker, and compare a field with two names only against members that sent the marker.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -19,39 +20,39 @@ import { fieldsOf, nameOf as nameOfField, type Path, uses } from "./payloadField
 /** The fields of a payload. */
 export interface Fields {
   readonly inJson: ReadonlyArray<Path>
-  /** The names in the code, as earlier versions of this library find them. */
+  /** The names used in code, as older library versions derive them. */
   readonly inCode: ReadonlyArray<string>
 }
 
-/** The commands of a node, with the fields of their payloads. */
+/** A node's commands, with their payload fields. */
 export type Commands = ReadonlyMap<string, Fields>
 
-/** What a member has told of its commands. Null stands for all fields: there was no room for their names. */
-type Told = Readonly<Record<string, ReadonlyArray<string> | null>>
+/** The commands that a member advertises. Null means all fields: there was no space for their names. */
+type Advertised = Readonly<Record<string, ReadonlyArray<string> | null>>
 
-/** Something that a member does not know: a field of a command, or the whole command. */
+/** A command, or a field of a command, that a member does not support. */
 interface Gap {
   readonly tag: string
   readonly field: Path
   readonly member: string
-  /** The member has its services in another order. */
-  readonly isMistaken?: boolean
+  /** The member lists its services in a different order. */
+  readonly isMisordered?: boolean
 }
 
 const attribute = "effect-raft/commands"
 
-/** Says that the fields have their names of the JSON, too. */
-const mark = ["effect-raft/fields", "json"] as const
+/** Marks that the advertised fields include their JSON names. */
+const marker = ["effect-raft/fields", "json"] as const
 
 /**
- * How many characters the commands and the user's own attributes may have together. Transports carry 4 KiB of
+ * The maximum combined length of the commands and the user's attributes, in characters. Transports carry 4 KiB of
  * attributes.
  */
 const maxSize = 2048
 
-const ToldText = Schema.fromJsonString(Schema.Record(Schema.String, Schema.NullOr(Schema.Array(Schema.String))))
-const encode = Schema.encodeSync(ToldText)
-const decode = Schema.decodeUnknownOption(ToldText)
+const AdvertisedJson = Schema.fromJsonString(Schema.Record(Schema.String, Schema.NullOr(Schema.Array(Schema.String))))
+const encode = Schema.encodeSync(AdvertisedJson)
+const decode = Schema.decodeUnknownOption(AdvertisedJson)
 
 export const commandsOf = (
   commands: Readonly<Record<string, { readonly payload: Schema.Codec<unknown, unknown> }>>
@@ -68,18 +69,18 @@ const namesOf = ({ inCode, inJson }: Fields): ReadonlyArray<string> => [
 ]
 
 /**
- * Adds the commands to the attributes of a node: with their fields, without them, or not at all, whatever there is room
- * for.
+ * Adds the commands to a node's attributes: with their fields, without them, or not at all, depending on the space
+ * left.
  */
 export const withCommands = (
   commands: Commands,
   attributes: Readonly<Record<string, string>> = {}
 ): Readonly<Record<string, string>> => {
   const taken = Object.entries(attributes).reduce((sum, [key, value]) => sum + key.length + value.length, 0)
-  const tell = (of: (fields: Fields) => ReadonlyArray<string> | null) =>
+  const advertise = (of: (fields: Fields) => ReadonlyArray<string> | null) =>
     encode(Object.fromEntries([...commands].map(([tag, fields]) => [tag, of(fields)])))
-  const told = [tell(namesOf), tell(() => null)].find((text) => taken + text.length <= maxSize)
-  return told === undefined ? attributes : { ...attributes, [attribute]: told, [mark[0]]: mark[1] }
+  const advertised = [advertise(namesOf), advertise(() => null)].find((text) => taken + text.length <= maxSize)
+  return advertised === undefined ? attributes : { ...attributes, [attribute]: advertised, [marker[0]]: marker[1] }
 }
 
 export interface Options {
@@ -87,52 +88,51 @@ export interface Options {
   readonly first: string
   readonly commands: Commands
   readonly codecs: Pick<Codecs, "acceptPayload">
-  /** Names a command in sentences. */
+  /** Returns the display name of a command, for messages. */
   readonly nameOf: (tag: string) => string
 }
 
-/** A member, with what it has told of its commands. */
+/** A member and the commands it advertises. */
 interface Member {
   readonly id: string
-  readonly told: Told
-  /** Whether it tells the names that the fields have in the JSON. */
-  readonly tellsJson: boolean
+  readonly advertised: Advertised
+  /** Whether it advertises the JSON names of fields. */
+  readonly hasJsonNames: boolean
 }
 
 const memberOf = ({ attributes, id }: OtherMember): ReadonlyArray<Member> =>
   Option.match(decode(attributes[attribute]), {
     onNone: () => [],
-    onSome: (told) => [{ id, told, tellsJson: attributes[mark[0]] === mark[1] }]
+    onSome: (advertised) => [{ id, advertised, hasJsonNames: attributes[marker[0]] === marker[1] }]
   })
 
 /**
- * Finds what a member does not know of this node's commands. Commands of the first service have no prefix. If the
- * member has commands with the prefix of that service, its services are in another order. Then it knows none of the
- * commands.
+ * Finds this node's commands and fields that a member does not support. Commands of the first service have no prefix.
+ * If the member prefixes them, its services are in a different order, and it supports none of the commands.
  */
-const gapsOf = ({ id: member, tellsJson, told }: Member, { commands, first }: Options): ReadonlyArray<Gap> => {
-  const isMistaken = Object.keys(told).some((tag) => tag.startsWith(`${first}/`))
+const gapsOf = ({ id: member, hasJsonNames, advertised }: Member, { commands, first }: Options): ReadonlyArray<Gap> => {
+  const isMisordered = Object.keys(advertised).some((tag) => tag.startsWith(`${first}/`))
   return [...commands].flatMap(([tag, { inCode, inJson }]): ReadonlyArray<Gap> => {
-    if (isMistaken || !Object.hasOwn(told, tag)) return [{ tag, field: [], member, isMistaken }]
-    const known = told[tag]
-    const isLacking = (name: string) => known?.includes(name) === false && (tellsJson || inCode.includes(name))
+    if (isMisordered || !Object.hasOwn(advertised, tag)) return [{ tag, field: [], member, isMisordered }]
+    const known = advertised[tag]
+    const isLacking = (name: string) => known?.includes(name) === false && (hasJsonNames || inCode.includes(name))
     return inJson.filter((field) => isLacking(nameOfField(field))).map((field) => ({ tag, field, member }))
   })
 }
 
-/** Whether a member has something that this node does not know. */
-const knowsMore = ({ told }: Member, { commands }: Options): boolean =>
-  Object.entries(told).some(([tag, fields]) => {
+/** Whether a member supports a command or field that this node does not. */
+const supportsMore = ({ advertised }: Member, { commands }: Options): boolean =>
+  Object.entries(advertised).some(([tag, fields]) => {
     const own = commands.get(tag)
     const known = own && namesOf(own)
     return known === undefined || fields?.every((field) => known.includes(field)) === false
   })
 
-const sentenceOf = ({ field, isMistaken, member, tag }: Gap, { first, nameOf }: Options): string => {
+const reasonOf = ({ field, isMisordered, member, tag }: Gap, { first, nameOf }: Options): string => {
   const what = field.length === 0 ? nameOf(tag) : `the field ${nameOfField(field)} of ${nameOf(tag)}`
-  return isMistaken === true
-    ? `${what} is refused, because ${member} names ${first} behind another service. It must stay the first`
-    : `${what} is refused until ${member} runs a release of the service that has it`
+  return isMisordered === true
+    ? `${what} is rejected because ${member} lists ${first} after another service. It must remain the first`
+    : `${what} is rejected until ${member} runs a version of the service that has it`
 }
 
 export const make = (options: Options, others: ReadonlyArray<OtherMember>): CommandCheck => {
@@ -143,10 +143,10 @@ export const make = (options: Options, others: ReadonlyArray<OtherMember>): Comm
       const [tag, json] = parse(typeof command === "string" ? command : Text.decode(command))
       options.codecs.acceptPayload(tag, json)
       const gap = gaps.find((each) => each.tag === tag && uses(json, each.field))
-      return gap && { reason: sentenceOf(gap, options) }
+      return gap && { reason: reasonOf(gap, options) }
     } catch (error) {
       return { reason: messageOf(error), isFinal: !(error instanceof Unsupported) }
     }
   }
-  return { isUniform: gaps.length === 0 && !all.some((member) => knowsMore(member, options)), obstacle }
+  return { isUniform: gaps.length === 0 && !all.some((member) => supportsMore(member, options)), obstacle }
 }

@@ -1,37 +1,37 @@
 /**
- * The fields of a payload, at any depth: which ones a schema has, and whether a payload uses one of them.
+ * Lists the fields of a payload schema at any depth, and tests whether a payload uses a given field.
  *
- * Releases have the JSON in common. In the code a field may have another name, or stand in a class. So nodes compare
- * the fields of the JSON before a new one is used.
+ * Only the JSON is common to all versions of a service; in code, a field may be renamed or belong to a class. So nodes
+ * compare JSON fields before a new field is used.
  */
 import type * as SchemaAST from "effect/SchemaAST"
 
-/** The names on the way to a field. `each` stands for the members of an array or a record. */
+/** The path to a field. `wildcard` stands for the elements of an array or record. */
 export type Path = ReadonlyArray<string>
 
-const each = "*"
+const wildcard = "*"
 
 /**
- * Returns the paths of all fields. Does not look into declarations, and into a schema that contains itself only once.
- * Without `above`, the schemas around this one, it does not look behind `Schema.suspend`.
+ * Returns the paths of all fields. Skips declarations, and expands a recursive schema only once. Without `ancestors`,
+ * the enclosing schemas, it does not follow `Schema.suspend`.
  */
-export const fieldsOf = (ast: SchemaAST.AST, above?: ReadonlyArray<SchemaAST.AST>): ReadonlyArray<Path> => {
-  if (above?.includes(ast) === true) return []
-  const below = (name: string, type: SchemaAST.AST): ReadonlyArray<Path> =>
-    fieldsOf(type, above && [...above, ast]).map((path) => [name, ...path])
+export const fieldsOf = (ast: SchemaAST.AST, ancestors?: ReadonlyArray<SchemaAST.AST>): ReadonlyArray<Path> => {
+  if (ancestors?.includes(ast) === true) return []
+  const nested = (name: string, type: SchemaAST.AST): ReadonlyArray<Path> =>
+    fieldsOf(type, ancestors && [...ancestors, ast]).map((path) => [name, ...path])
   switch (ast._tag) {
     case "Objects": {
       const named = ast.propertySignatures.flatMap(({ name, type }) =>
-        typeof name === "string" ? [[name], ...below(name, type)] : []
+        typeof name === "string" ? [[name], ...nested(name, type)] : []
       )
-      return [...named, ...ast.indexSignatures.flatMap(({ type }) => below(each, type))]
+      return [...named, ...ast.indexSignatures.flatMap(({ type }) => nested(wildcard, type))]
     }
     case "Arrays":
-      return [...ast.elements, ...ast.rest].flatMap((type) => below(each, type))
+      return [...ast.elements, ...ast.rest].flatMap((type) => nested(wildcard, type))
     case "Union":
-      return ast.types.flatMap((type) => fieldsOf(type, above))
+      return ast.types.flatMap((type) => fieldsOf(type, ancestors))
     case "Suspend":
-      return above === undefined ? [] : fieldsOf(ast.thunk(), above)
+      return ancestors === undefined ? [] : fieldsOf(ast.thunk(), ancestors)
     default:
       return []
   }
@@ -39,11 +39,11 @@ export const fieldsOf = (ast: SchemaAST.AST, above?: ReadonlyArray<SchemaAST.AST
 
 export const nameOf = (path: Path): string => path.join(".")
 
-/** Tells whether the JSON of a payload has something in the field. */
+/** Returns whether the JSON of a payload has a value at the path. */
 export const uses = (json: unknown, [name, ...rest]: Path): boolean => {
   if (name === undefined) return true
   if (typeof json !== "object" || json === null) return false
-  return name === each
+  return name === wildcard
     ? Object.values(json).some((member) => uses(member, rest))
     : Object.hasOwn(json, name) && uses(Reflect.get(json, name), rest)
 }

@@ -1,8 +1,8 @@
 /**
- * The state of a service in a snapshot, and in the snapshots of earlier releases.
+ * The versioned snapshot format of a service's state, with migration from older versions.
  *
- * The first version of a state is plain JSON. A later one is wrapped in an object with its number, so that each release
- * recognizes what it reads: a schema may accept the JSON of another version and lose half of it.
+ * Version 1 of a state is plain JSON. Later versions are wrapped in an object with their version number, because a
+ * schema might otherwise accept the JSON of another version and silently drop data.
  */
 import * as Checksum from "../../../shared/Checksum.ts"
 import * as Text from "../../../shared/Text.ts"
@@ -10,27 +10,27 @@ import type { KeptState } from "../../../StateMachine.ts"
 import { lineOf, messageOf } from "../../primitives/defects.ts"
 import { type Codecs, Unsupported } from "../codec/codecs.ts"
 import { noState } from "../determinism/stateCheck.ts"
-import { Gate } from "../determinism/stripUnknownFields.ts"
+import { StateValidator } from "../determinism/stripUnknownFields.ts"
 import { isExhaustion } from "../resourceErrors.ts"
-import type { Form } from "../snapshot/chunkPlan.ts"
+import type { Plan } from "../snapshot/chunkPlan.ts"
 import type { JsonScanner, Reading } from "../snapshot/jsonScanner.ts"
 import * as StreamingDecoder from "../snapshot/streamingDecoder.ts"
 import * as StreamingEncoder from "../snapshot/streamingEncoder.ts"
 
-/** An earlier version of the state, and the function that makes the current state of it. */
-export interface Earlier {
-  readonly form: Form
+/** An older version of the state, and its migration to the current version. */
+export interface Migration {
+  readonly form: Plan
   readonly migrate: (state: unknown) => unknown
 }
 
 export interface StateCodec {
-  /** Encodes the state piece by piece, as the caller takes the pieces. */
+  /** Lazily encodes the state in chunks. */
   readonly encode: (state: unknown) => Iterable<Uint8Array>
-  /** Keeps a state, to compare it with that of other nodes. */
+  /** Retains a state for the divergence check. */
   readonly keep: (state: unknown) => KeptState
-  /** Decodes the state from pieces as they arrive. */
+  /** Decodes the state from chunks as they arrive. */
   readonly decode: (source: JsonScanner) => Reading<unknown>
-  /** Decodes the state, too, but leaves the bytes behind it to the caller. */
+  /** Like `decode`, but leaves any trailing bytes to the caller. */
   readonly read: (source: JsonScanner) => Reading<unknown>
 }
 
@@ -38,30 +38,30 @@ const opening = `{"effect-raft/state":`
 
 interface Service {
   readonly id: string
-  readonly codecs: Pick<Codecs, "checkState" | "settle" | "state" | "stateForm">
+  readonly codecs: Pick<Codecs, "checkState" | "stripUnknown" | "state" | "stateFingerprint">
 }
 
-/** `earlier` has one entry for each version before the current one, the first version first. */
+/** `earlier` has one entry per older version, oldest first. */
 export const make = (
   { codecs, id }: Service,
-  earlier: ReadonlyArray<Earlier>
+  earlier: ReadonlyArray<Migration>
 ): StateCodec => {
-  const { state: current, stateForm } = codecs
-  const pieces = earlier.length === 0
+  const { state: current, stateFingerprint } = codecs
+  const chunks = earlier.length === 0
     ? StreamingEncoder.make(current)
     : StreamingEncoder.make(current, `${opening}${earlier.length + 1},"value":`, "}")
   const versions = [...earlier, { form: current, migrate: (state: unknown) => state }]
   const newest = versions.length
-  const migrate = (earlier: Earlier, version: number, state: unknown): unknown => {
-    const what = `the function for version ${version} of the state in \`earlier\``
+  const migrate = (earlier: Migration, version: number, state: unknown): unknown => {
+    const what = `the migration for state version ${version} in \`earlier\``
     try {
-      const gate = new Gate(codecs)
-      const accepted = gate.accept(noState, earlier.migrate(state))
-      if (gate.fault === undefined) return accepted
-      throw new Unsupported(`${what} returned a state that does not fit: ${gate.fault}. Correct it in a new release`)
+      const validator = new StateValidator(codecs)
+      const accepted = validator.accept(noState, earlier.migrate(state))
+      if (validator.error === undefined) return accepted
+      throw new Unsupported(`${what} returned an invalid state: ${validator.error}. Fix it in a new version`)
     } catch (cause) {
       if (cause instanceof Unsupported || isExhaustion(cause)) throw cause
-      throw new Unsupported(`${what} threw: ${messageOf(cause)}. Correct it in a new release`, { cause })
+      throw new Unsupported(`${what} threw: ${messageOf(cause)}. Fix it in a new version`, { cause })
     }
   }
   function* read(source: JsonScanner): Reading<unknown> {
@@ -70,19 +70,19 @@ export const make = (
     const found = versions[version - 1]
     if (found === undefined) {
       throw new Unsupported(
-        `it has version ${version} of the state, and this release knows ${newest}. Start the node with a newer release`
+        `it has state version ${version}, but this node supports up to ${newest}. Start the node with a newer version`
       )
     }
     const state = yield* StreamingDecoder.read(found.form, source)
     if (isWrapped) yield* source.expect("}")
     return version === newest ? state : migrate(found, version, state)
   }
-  const form = `${Checksum.crc32(Text.encode(`${id} ${newest} ${stateForm}`))}`
+  const form = `${Checksum.crc32(Text.encode(`${id} ${newest} ${stateFingerprint}`))}`
   function* encode(state: unknown): Iterable<Uint8Array> {
     try {
-      yield* pieces(state)
+      yield* chunks(state)
     } catch (cause) {
-      throw new TypeError(`the state of ${id} cannot be written: ${lineOf(cause)}`, { cause })
+      throw new TypeError(`the state of ${id} cannot be encoded: ${lineOf(cause)}`, { cause })
     }
   }
   return {

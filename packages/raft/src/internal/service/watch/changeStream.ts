@@ -1,4 +1,4 @@
-/** Finds the changes of one service among those of its node, in order. */
+/** The ordered change stream of one service, filtered from the changes of its node. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
@@ -6,7 +6,7 @@ import type { Fatal } from "../../../RaftError.ts"
 import type { Event, Place } from "../../commands/changes/changeBuffer.ts"
 import type { ChangeNotifier } from "../../commands/changes/changeNotifier.ts"
 
-/** A change as consumers get it; see `Replicated.Change`. */
+/** A change as consumers receive it; see `Replicated.Change`. */
 export type Change =
   | {
     readonly _tag: "Applied"
@@ -19,44 +19,46 @@ export type Change =
   | { readonly _tag: "Due"; readonly at: Place; readonly now: number }
   | { readonly _tag: "Missed"; readonly at: Place }
 
-/** The most changes that a consumer gets at once. */
-const most = 256
+/** The maximum number of changes per page. */
+const pageSize = 256
 
-/** Changes after a place. They are complete up to `at`. */
+/** A page of changes, complete up to `at`. */
 export interface Page {
   readonly changes: ReadonlyArray<Change>
   readonly at: Place | undefined
 }
 
-/** Where a service finds its changes. */
+/** The source of a service's changes. */
 export interface Source {
   readonly feed: ChangeNotifier
-  /** Makes the change of an event; undefined if the service has nothing to tell of it. */
+  /** Converts an event to a change; undefined if it is not a change of this service. */
   readonly read: (event: Event) => Change | undefined
 }
 
-/** Waits for changes of the service after a place. Calls `passed` with each later place up to which there are none. */
+/**
+ * Waits for changes of the service after a position. Calls `onProgress` with each position reached without a change.
+ */
 export const next = (
   source: Source,
   after: Place | undefined,
-  passed: (at: Place) => void = () => {}
+  onProgress: (at: Place) => void = () => {}
 ): Effect.Effect<Page, Fatal> =>
   Effect.suspend(() => {
     const { feed, read } = source
     const { stopped, version } = feed
-    const page = feed.recent.read(after, most)
+    const page = feed.recent.read(after, pageSize)
     if (page._tag === "Missed") return Effect.succeed({ changes: [page], at: page.at })
     const changes = page.events.map(read).filter((change) => change !== undefined)
     if (changes.length > 0) return Effect.succeed({ changes, at: page.at })
-    passed(page.at)
-    if (page.isFull) return next(source, page.at, passed)
+    onProgress(page.at)
+    if (page.isFull) return next(source, page.at, onProgress)
     if (stopped !== undefined) return Effect.fail(stopped)
-    return Effect.flatMap(feed.changed(version), () => next(source, page.at, passed))
+    return Effect.flatMap(feed.changed(version), () => next(source, page.at, onProgress))
   })
 
-/** Makes a stream of pages. */
+/** Creates a stream of changes by fetching one page after another. */
 export const stream = <E>(
   after: Place | undefined,
-  turn: (from: Place | undefined) => Effect.Effect<Page, E>
+  nextPage: (from: Place | undefined) => Effect.Effect<Page, E>
 ): Stream.Stream<Change, E> =>
-  Stream.paginate(after, (from) => Effect.map(turn(from), ({ at, changes }) => [changes, Option.some(at)] as const))
+  Stream.paginate(after, (from) => Effect.map(nextPage(from), ({ at, changes }) => [changes, Option.some(at)] as const))

@@ -1,4 +1,4 @@
-/** Lets `Replicated.watch` and `Replicated.changes` find the streams of a client. */
+/** Associates a client with its streams, for `Replicated.watch` and `Replicated.changes`. */
 import type * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Place } from "../../commands/changes/changeBuffer.ts"
@@ -7,7 +7,7 @@ import * as Attachment from "../../primitives/attachment.ts"
 import type { Change } from "./changeStream.ts"
 import type { Watched } from "./watchStream.ts"
 
-/** The streams of a client, on a node or outside of the cluster. */
+/** The streams of a local or remote client. */
 export interface ClientStreams {
   readonly watch: (watched: Watched) => Stream.Stream<unknown, RequestError>
   readonly changes: (after: Place | undefined) => Stream.Stream<Change, RequestError>
@@ -15,22 +15,22 @@ export interface ClientStreams {
 
 type Queries = Readonly<Record<string, (payload: unknown, options: unknown) => Effect.Effect<unknown, RequestError>>>
 
-const newsOf = Attachment.make<ClientStreams>("News")
+const streamsOf = Attachment.make<ClientStreams>("News")
 
 /**
- * Gives a client its streams. They are no fields of it, because users choose the names of its fields: the commands and
- * queries.
+ * Attaches the streams to a client. They cannot be fields, because a client's field names are the user's command and
+ * query names.
  */
-export const attach = newsOf.attach
+export const attach = streamsOf.attach
 
-/** The answers of a query. A mock of a client, as tests have it, gives one answer, and the stream stays open. */
+/** Watches a query. For a mock client, the stream emits one result and stays open. */
 export const watch = (client: object, watched: Watched): Stream.Stream<unknown, RequestError> => {
   const { options, payload, tag } = watched
-  const ask = (client as Queries)[tag]
-  return newsOf.find(client)?.watch(watched) ??
-    Stream.concat(ask === undefined ? Stream.empty : Stream.fromEffect(ask(payload, options)), Stream.never)
+  const query = (client as Queries)[tag]
+  return streamsOf.find(client)?.watch(watched) ??
+    Stream.concat(query === undefined ? Stream.empty : Stream.fromEffect(query(payload, options)), Stream.never)
 }
 
-/** The changes of a service. A mock of a client has none. */
+/** Streams the changes of a service. A mock client has none. */
 export const changes = (client: object, after: Place | undefined): Stream.Stream<Change, RequestError> =>
-  newsOf.find(client)?.changes(after) ?? Stream.never
+  streamsOf.find(client)?.changes(after) ?? Stream.never

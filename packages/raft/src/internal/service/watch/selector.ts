@@ -1,25 +1,25 @@
-/** Queries that look at a part of the state. While that is the same, a watch need not run them again. */
+/** Selectors: a watch does not re-run a query while the part of the state that it selects is unchanged. */
 import * as Option from "effect/Option"
 import * as Attachment from "../../primitives/attachment.ts"
 
-/** Returns what a query looks at. */
-export type PartOf = (state: unknown, payload: unknown) => unknown
+/** Returns the part of the state that a query depends on. */
+export type Selector = (state: unknown, payload: unknown) => unknown
 
-const parts = Attachment.make<PartOf>("PartOf")
+const selectors = Attachment.make<Selector>("PartOf")
 
-/** Makes the function of a query that gets nothing but a part of the state, and its payload. */
+/** Creates a query handler that receives only the selected part of the state and the payload. */
 export const make = <State, Payload, Part, Reply>(
-  part: (state: State, payload: Payload) => Part,
-  answer: (part: Part, payload: Payload) => Reply
+  select: (state: State, payload: Payload) => Part,
+  handler: (select: Part, payload: Payload) => Reply
 ): (state: State, payload: Payload) => Reply => {
-  const query = (state: State, payload: Payload): Reply => answer(part(state, payload), payload)
-  // The function is only ever called as a query of the service for which the compiler has checked both.
-  return attach(query, part as PartOf)
+  const query = (state: State, payload: Payload): Reply => handler(select(state, payload), payload)
+  // The cast is safe: the function is only called as a query of the service it was type-checked against.
+  return attach(query, select as Selector)
 }
 
-export const { attach, find } = parts
+export const { attach, find } = selectors
 
-/** Whether nothing has changed between two parts. Members of arrays and options are compared one by one. */
+/** Whether two selected values are the same. Arrays and options are compared shallowly. */
 export const isSame = (before: unknown, after: unknown): boolean => {
   if (Object.is(before, after)) return true
   if (Option.isOption(before) && Option.isOption(after)) {
@@ -28,5 +28,5 @@ export const isSame = (before: unknown, after: unknown): boolean => {
       : Option.isNone(before) && Option.isNone(after)
   }
   return Array.isArray(before) && Array.isArray(after) && before.length === after.length
-    && before.every((member, place) => Object.is(member, after[place]))
+    && before.every((member, index) => Object.is(member, after[index]))
 }

@@ -1,11 +1,11 @@
 /**
- * All queries that are watched on a node.
+ * Schedules the re-evaluation of all watched queries on a node.
  *
- * One of those who wait for another answer works for all of them: after a change it lets the state machine answer the
- * queries again, and wakes those who have news. The others sleep on. When it leaves, another one takes over.
+ * One waiting watcher acts as the worker for all. After a change it re-runs the queries and wakes only the watchers
+ * whose result changed. When the worker leaves, another watcher takes over.
  *
- * The queries are answered in rounds. A round begins after a change, and asks each query that has no answer since then.
- * It is over once `unasked` is empty. Long rounds are done in parts, so consumers come and go in the middle of one.
+ * Queries are re-run in rounds. A round starts after a change, runs each query that has not run since, and ends when
+ * `remaining` is empty. Long rounds are split into time slices, so watchers can join and leave mid-round.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -18,101 +18,101 @@ import type { ReadOptions } from "../../driver/requests/reads.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
-import { type Again, type Answered, nothing, type Question, Review } from "../localQueries.ts"
+import { type Rerun, type QueryResult, noResult, type QueryRequest, RerunBatch } from "../localQueries.ts"
 
 export interface Options {
   readonly consistency?: ReadOptions["consistency"] | undefined
   readonly maxAge?: number | undefined
 }
 
-/** What a watch needs of a node. `read` takes a `Review` for the state machine of a typed service. */
+/** The node functions that a watch needs. `read` accepts a `RerunBatch` for the state machine of a typed service. */
 export interface Node {
   readonly feed: ChangeNotifier
-  readonly read: (question: unknown, options?: Options) => Effect.Effect<unknown, RequestError>
+  readonly read: (request: unknown, options?: Options) => Effect.Effect<unknown, RequestError>
 }
 
-/** An answer, with the version of the state that it belongs to. */
-export interface Last extends Answered {
-  /** The version of the feed before the question was asked. */
+/** A query result with the version of the state it belongs to. */
+export interface VersionedResult extends QueryResult {
+  /** The change notifier's version before the query ran. */
   readonly version: number
 }
 
-/** About how many bytes of answers are kept for those who ask the same. Each also takes `overhead`. */
+/** The approximate capacity of the result cache, in bytes. Each result also counts `overhead`. */
 const maxRecentBytes = 16 * 1024 * 1024
 const overhead = 100
 
-/** Lets the state machine answer a question once its state is as fresh as `options` say. */
-const ask = (
+/** Runs a query once the state satisfies the consistency in `options`. */
+const runQuery = (
   { feed, read }: Node,
   options: Options,
-  answer: (again: Again) => Answered
-): Effect.Effect<Last, RequestError> =>
+  run: (rerun: Rerun) => QueryResult
+): Effect.Effect<VersionedResult, RequestError> =>
   Effect.suspend(() => {
     const { version } = feed
-    let answered = nothing
-    const review = new Review((again) => {
-      answered = answer(again)
+    let result = noResult
+    const review = new RerunBatch((rerun) => {
+      result = run(rerun)
     })
-    return Effect.map(read(review, options), () => ({ ...answered, version }))
+    return Effect.map(read(review, options), () => ({ ...result, version }))
   })
 
-/** Asks on behalf of a consumer that has the answer `last`, and again if the node has too much to do. */
-export const askPatiently = (
+/** Re-runs a query for a consumer whose latest result is `last`, retrying while the node is `Busy`. */
+export const rerunWithRetry = (
   node: Node,
-  question: Question,
-  last: Answered,
+  request: QueryRequest,
+  last: QueryResult,
   maxAge?: number
-): Effect.Effect<Last, RequestError> =>
+): Effect.Effect<VersionedResult, RequestError> =>
   Effect.catchTag(
-    ask(node, { consistency: "stale", maxAge }, (again) => again(question, last)),
+    runQuery(node, { consistency: "stale", maxAge }, (rerun) => rerun(request, last)),
     "Busy",
-    ({ retryAfter }) => Effect.delay(Effect.suspend(() => askPatiently(node, question, last, maxAge)), retryAfter)
+    ({ retryAfter }) => Effect.delay(Effect.suspend(() => rerunWithRetry(node, request, last, maxAge)), retryAfter)
   )
 
-/** One who waits for another answer. */
+/** A consumer waiting for a new result. */
 interface Watcher {
-  news: Exit.Exit<Last> | undefined
-  /** Undefined until it sleeps. */
+  update: Exit.Exit<VersionedResult> | undefined
+  /** Undefined until the watcher sleeps. */
   wake: (() => void) | undefined
 }
 
-/** A query, and those who have its newest answer and wait for another one. */
+/** A query, and the watchers that have its latest result and are waiting for a new one. */
 interface Query {
-  readonly question: Question
-  last: Last
+  readonly request: QueryRequest
+  last: VersionedResult
   readonly watchers: Set<Watcher>
 }
 
-/** So many watchers are woken before the node does something else. */
-const mostAtOnce = 32
+/** The maximum number of watchers woken before yielding. */
+const maxWakeBatch = 32
 
-/** After so many nanoseconds of queries the node does something else. */
-const longestTurn = 1_000_000n
+/** How long queries may run before yielding, in nanoseconds. */
+const timeSlice = 1_000_000n
 
-/** To read the clock can take longer than a quick query. So this happens after so many of them at most. */
-const mostUnmeasured = 8
+/** The maximum number of queries between clock reads, which can cost more than a fast query. */
+const maxUnmeasured = 8
 
-/** After a round the node rests from it for so many times as long, and for so many milliseconds at most. */
-const rest = { share: 9, longest: 200 }
+/** The delay after a round: `factor` times the round's duration, up to `max` milliseconds. */
+const cooldown = { factor: 9, max: 200 }
 
 export class WatchScheduler {
   private readonly node: Node
-  private readonly queries = MutableHashMap.empty<Question, Query>()
-  /** Those that were not asked yet in this round. Empty between two rounds. */
-  private readonly unasked = new Set<Query>()
-  /** The version of the feed when the newest round began, and before its queries were last asked. */
+  private readonly queries = MutableHashMap.empty<QueryRequest, Query>()
+  /** The queries not yet run in this round. Empty between rounds. */
+  private readonly remaining = new Set<Query>()
+  /** The change notifier's version at the start of the latest round, and before its queries last ran. */
   private version = -1
-  private asked = -1
-  /** So many queries run before the clock is read. */
+  private lastRunVersion = -1
+  /** The number of queries to run before the next clock read. */
   private unmeasured = 1
-  /** How long the queries have taken since the node last rested from them, in nanoseconds. */
-  private worked = 0n
-  /** Those who have news, and may still sleep. */
-  private readonly informed = new Set<Watcher>()
-  /** The one who works for all. */
+  /** The time spent in queries since the last cooldown, in nanoseconds. */
+  private busyNanos = 0n
+  /** Watchers that have an update and may still be asleep. */
+  private readonly notified = new Set<Watcher>()
+  /** The watcher that runs the queries for all. */
   private worker: Watcher | undefined
-  /** What was answered last, for those who ask the same. */
-  private readonly recent = MutableHashMap.empty<Question, Last>()
+  /** A cache of recent results, shared by identical queries. */
+  private readonly recent = MutableHashMap.empty<QueryRequest, VersionedResult>()
   private recentBytes = 0
 
   constructor(node: Node) {
@@ -120,194 +120,194 @@ export class WatchScheduler {
   }
 
   /**
-   * Returns an answer that is as fresh as `options` say. All who ask between two batches of the log share one run of
-   * the query. After the next batch it runs again, also on the same state, because it may use the time of the cluster.
+   * Returns the first result, with the consistency in `options`. All callers between two applied batches share one run
+   * of the query. It runs again after the next batch, even on the same state, because it may use the cluster time.
    */
-  first(question: Question, options: Options): Effect.Effect<Last, RequestError> {
+  first(request: QueryRequest, options: Options): Effect.Effect<VersionedResult, RequestError> {
     const { feed } = this.node
-    return ask(this.node, options, (again) => {
+    return runQuery(this.node, options, (rerun) => {
       const { version } = feed
-      const known = Option.getOrUndefined(MutableHashMap.get(this.recent, question))
+      const known = Option.getOrUndefined(MutableHashMap.get(this.recent, request))
       if (known?.version === version) return known
-      const last = { ...again(question, nothing), version }
-      this.remember(question, last)
+      const last = { ...rerun(request, noResult), version }
+      this.cache(request, last)
       return last
     })
   }
 
-  private remember(question: Question, last: Last): void {
-    const bytes = overhead + weightOf(last.answer)
+  private cache(request: QueryRequest, last: VersionedResult): void {
+    const bytes = overhead + weightOf(last.value)
     if (this.recentBytes + bytes > maxRecentBytes) {
       MutableHashMap.clear(this.recent)
       this.recentBytes = 0
     }
     this.recentBytes += bytes
-    MutableHashMap.set(this.recent, question, last)
+    MutableHashMap.set(this.recent, request, last)
   }
 
-  /** Returns the next answer that differs from `last`. */
-  next(question: Question, last: Last): Effect.Effect<Last, RequestError> {
+  /** Returns the next result that differs from `last`. */
+  next(request: QueryRequest, last: VersionedResult): Effect.Effect<VersionedResult, RequestError> {
     return Effect.suspend(() => {
-      const known = Option.getOrUndefined(MutableHashMap.get(this.queries, question))
-      if (known === undefined && this.hasMissed(last)) return this.catchUp(question, last)
-      if (known !== undefined && last.revision > known.last.revision) this.learn(known, last)
-      // Without watchers it is forgotten: they all have news.
-      const query = known !== undefined && known.watchers.size > 0 ? known : this.add(question, last)
-      if (!Equal.equals(query.last.answer, last.answer)) return Effect.succeed(query.last)
-      const watcher: Watcher = { news: undefined, wake: undefined }
+      const known = Option.getOrUndefined(MutableHashMap.get(this.queries, request))
+      if (known === undefined && this.hasMissed(last)) return this.catchUp(request, last)
+      if (known !== undefined && last.revision > known.last.revision) this.record(known, last)
+      // A query without watchers has been removed, because all of them received an update.
+      const query = known !== undefined && known.watchers.size > 0 ? known : this.add(request, last)
+      if (!Equal.equals(query.last.value, last.value)) return Effect.succeed(query.last)
+      const watcher: Watcher = { update: undefined, wake: undefined }
       query.watchers.add(watcher)
       return Effect.ensuring(this.wait(watcher), Effect.sync(() => this.leave(query, watcher)))
     })
   }
 
-  private add(question: Question, last: Last): Query {
-    const query: Query = { question, last, watchers: new Set() }
+  private add(request: QueryRequest, last: VersionedResult): Query {
+    const query: Query = { request, last, watchers: new Set() }
     if (MutableHashMap.isEmpty(this.queries)) this.version = last.version
-    MutableHashMap.set(this.queries, question, query)
-    // It takes part in the round that is under way.
-    if (this.unasked.size > 0) this.unasked.add(query)
+    MutableHashMap.set(this.queries, request, query)
+    // Join the round in progress.
+    if (this.remaining.size > 0) this.remaining.add(query)
     return query
   }
 
-  /** Whether no round will ask for what has changed since an answer. */
-  private hasMissed({ version }: Last): boolean {
+  /** Whether the state changed after a result and no round will pick up that change. */
+  private hasMissed({ version }: VersionedResult): boolean {
     const { feed } = this.node
-    // Quicker: if this says so too often, consumers ask by themselves.
-    return version !== feed.version && this.version === feed.version && this.unasked.size === 0
+    // Quicker: a false positive only makes consumers run the query themselves.
+    return version !== feed.version && this.version === feed.version && this.remaining.size === 0
   }
 
-  private catchUp(question: Question, last: Last): Effect.Effect<Last, RequestError> {
+  private catchUp(request: QueryRequest, last: VersionedResult): Effect.Effect<VersionedResult, RequestError> {
     return Effect.flatMap(
-      askPatiently(this.node, question, last),
-      (now) => Equal.equals(now.answer, last.answer) ? this.next(question, now) : Effect.succeed(now)
+      rerunWithRetry(this.node, request, last),
+      (now) => Equal.equals(now.value, last.value) ? this.next(request, now) : Effect.succeed(now)
     )
   }
 
-  /** Waits for news. If no other watcher works for all, this one does. */
-  private wait(watcher: Watcher): Effect.Effect<Last, RequestError> {
+  /** Waits for an update, acting as the worker if there is none. */
+  private wait(watcher: Watcher): Effect.Effect<VersionedResult, RequestError> {
     return Effect.suspend(() => {
       this.worker ??= watcher
       const isWorking = this.worker === watcher
-      // Quicker: otherwise those who have news would wake each other, one by one.
-      if (watcher.news !== undefined && !(isWorking && this.informed.size > 0)) return watcher.news
-      return Effect.flatMap(isWorking ? this.turn : this.sleep(watcher), () => this.wait(watcher))
+      // Quicker: otherwise watchers with updates would wake each other one at a time.
+      if (watcher.update !== undefined && !(isWorking && this.notified.size > 0)) return watcher.update
+      return Effect.flatMap(isWorking ? this.iterate : this.sleep(watcher), () => this.wait(watcher))
     })
   }
 
   private sleep(watcher: Watcher): Effect.Effect<void> {
     return Effect.callback((resume) => {
-      // Untested: something can only have changed if the fiber has made room for others since `wait` looked.
-      if (watcher.news !== undefined || this.worker === watcher) return resume(Effect.void)
+      // Untested: this can only be true if the fiber yielded after the check in `wait`.
+      if (watcher.update !== undefined || this.worker === watcher) return resume(Effect.void)
       watcher.wake = () => resume(Effect.void)
     })
   }
 
-  /** One turn of the worker. */
-  private readonly turn: Effect.Effect<void, RequestError> = Clock.clockWith((clock) => {
+  /** One iteration of the worker. */
+  private readonly iterate: Effect.Effect<void, RequestError> = Clock.clockWith((clock) => {
     const { feed, read } = this.node
-    if (this.informed.size > 0) return this.wakeSome()
-    this.asked = feed.version
-    if (this.unasked.size === 0) {
-      const pause = this.pause()
-      if (pause > 0) return Effect.sleep(pause)
+    if (this.notified.size > 0) return this.wakeSome()
+    this.lastRunVersion = feed.version
+    if (this.remaining.size === 0) {
+      const delay = this.delay()
+      if (delay > 0) return Effect.sleep(delay)
       if (this.version === feed.version) return feed.changed(this.version)
       this.version = feed.version
-      for (const query of MutableHashMap.values(this.queries)) this.unasked.add(query)
+      for (const query of MutableHashMap.values(this.queries)) this.remaining.add(query)
     }
-    const review = read(new Review((again) => this.review(again, clock)), { consistency: "stale" })
+    const review = read(new RerunBatch((rerun) => this.review(rerun, clock)), { consistency: "stale" })
     return Effect.andThen(Effect.yieldNow, Effect.asVoid(review)).pipe(
       Effect.catchTag("Busy", ({ retryAfter }) => Effect.sleep(retryAfter))
     )
   })
 
   private wakeSome(): Effect.Effect<void> {
-    let left = mostAtOnce
-    for (const watcher of this.informed) {
-      this.informed.delete(watcher)
+    let left = maxWakeBatch
+    for (const watcher of this.notified) {
+      this.notified.delete(watcher)
       watcher.wake?.()
       if (--left === 0) break
     }
     return Effect.yieldNow
   }
 
-  /** Returns how long to rest before the next round. */
-  private pause(): number {
-    const pause = Math.min(rest.longest, rest.share * Number(this.worked / 1_000_000n))
-    if (pause > 0) this.worked = 0n
-    return pause
+  /** Returns the delay before the next round. */
+  private delay(): number {
+    const delay = Math.min(cooldown.max, cooldown.factor * Number(this.busyNanos / 1_000_000n))
+    if (delay > 0) this.busyNanos = 0n
+    return delay
   }
 
-  /** Answers queries for as long as the node can be without other work. */
-  private review(again: Again, clock: Clock.Clock): void {
-    const begin = clock.monotonicTimeNanosUnsafe()
-    const end = begin + longestTurn
-    let now = begin
+  /** Runs queries for one time slice. */
+  private review(rerun: Rerun, clock: Clock.Clock): void {
+    const start = clock.monotonicTimeNanosUnsafe()
+    const end = start + timeSlice
+    let now = start
     let left = this.unmeasured
-    for (const query of this.unasked) {
-      this.unasked.delete(query)
-      // Quicker: consumers come back during a round, and need not be asked for again.
+    for (const query of this.remaining) {
+      this.remaining.delete(query)
+      // Quicker: consumers that rejoin during a round already have a current result.
       if (query.last.version >= this.version) continue
-      this.answer(query, again)
-      // Quicker: otherwise the clock is read after each query.
+      this.evaluate(query, rerun)
+      // Quicker: otherwise the clock is read after every query.
       if (--left > 0) continue
       const last = now
       now = clock.monotonicTimeNanosUnsafe()
-      // Quicker: the clock is not read each time.
-      this.unmeasured = now - last > longestTurn / 10n ? 1 : Math.min(mostUnmeasured, 2 * this.unmeasured)
+      // Quicker: fewer clock reads.
+      this.unmeasured = now - last > timeSlice / 10n ? 1 : Math.min(maxUnmeasured, 2 * this.unmeasured)
       left = this.unmeasured
       if (now > end) break
     }
-    this.worked += now - begin
+    this.busyNanos += now - start
   }
 
-  private answer(query: Query, again: Again): void {
+  private evaluate(query: Query, rerun: Rerun): void {
     try {
-      this.learn(query, { ...again(query.question, query.last), version: this.asked })
+      this.record(query, { ...rerun(query.request, query.last), version: this.lastRunVersion })
     } catch (defect) {
-      this.inform(query, Exit.die(defect))
+      this.notify(query, Exit.die(defect))
     }
   }
 
-  /** Informs those who watch a query if it has another answer. */
-  private learn(query: Query, now: Last): void {
-    const { answer } = query.last
-    if (Equal.equals(now.answer, answer)) {
-      // Quicker: an equal answer stays the same object for the next comparison.
-      query.last = { ...now, answer }
+  /** Records a result, and notifies the query's watchers if it changed. */
+  private record(query: Query, now: VersionedResult): void {
+    const { value } = query.last
+    if (Equal.equals(now.value, value)) {
+      // Quicker: keeping the same object makes the next equality check cheap.
+      query.last = { ...now, value }
       return
     }
-    this.remember(query.question, now)
-    this.inform(query, Exit.succeed(now))
+    this.cache(query.request, now)
+    this.notify(query, Exit.succeed(now))
   }
 
-  private inform(query: Query, news: Exit.Exit<Last>): void {
+  private notify(query: Query, update: Exit.Exit<VersionedResult>): void {
     for (const watcher of query.watchers) {
-      watcher.news = news
-      this.informed.add(watcher)
+      watcher.update = update
+      this.notified.add(watcher)
     }
     query.watchers.clear()
-    this.forget(query)
+    this.remove(query)
   }
 
-  private forget(query: Query): void {
-    this.unasked.delete(query)
-    MutableHashMap.remove(this.queries, query.question)
+  private remove(query: Query): void {
+    this.remaining.delete(query)
+    MutableHashMap.remove(this.queries, query.request)
   }
 
   private leave(query: Query, watcher: Watcher): void {
     const { watchers } = query
-    this.informed.delete(watcher)
-    if (watchers.delete(watcher) && watchers.size === 0) this.forget(query)
-    // Untested: another one could take over at any time.
+    this.notified.delete(watcher)
+    if (watchers.delete(watcher) && watchers.size === 0) this.remove(query)
+    // Untested: another watcher could safely take over at any time.
     if (this.worker !== watcher) return
-    this.worker = firstOf(this.informed) ?? firstOf(firstOf(MutableHashMap.values(this.queries))?.watchers)
+    this.worker = firstOf(this.notified) ?? firstOf(firstOf(MutableHashMap.values(this.queries))?.watchers)
     this.worker?.wake?.()
   }
 }
 
 const attached = Attachment.make<WatchScheduler>("Watches")
 
-/** Returns what watches a node. Programs on the node and clients outside of the cluster share it. */
+/** Returns a node's scheduler, which local and remote clients share. */
 export const of = (node: Node): WatchScheduler => {
   const watches = attached.find(node.feed) ?? new WatchScheduler(node)
   attached.attach(node.feed, watches)

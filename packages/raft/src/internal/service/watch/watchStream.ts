@@ -1,17 +1,17 @@
 /**
- * Answers a query again whenever its answer changes.
+ * A stream that emits a query's result whenever it changes.
  *
- * The consumer pulls. While it does not ask, the node computes no answers for it. So the consumer misses the answers in
- * between.
+ * The stream is pull-based. The node computes no results while the consumer is not pulling, so intermediate results are
+ * skipped.
  */
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Stream from "effect/Stream"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
-import type { Question } from "../localQueries.ts"
+import type { QueryRequest } from "../localQueries.ts"
 import * as WatchScheduler from "./watchScheduler.ts"
 
-/** A query whose answers are wanted again and again. */
+/** A watched query. */
 export interface Watched {
   readonly tag: string
   readonly payload: unknown
@@ -19,53 +19,50 @@ export interface Watched {
 }
 
 export interface Node extends WatchScheduler.Node {
-  /** Shared by all who watch the node. */
+  /** Shared by all watches on the node. */
   readonly watches?: WatchScheduler.WatchScheduler
 }
 
 /**
- * With `maxAge` a watch also checks at intervals that the state is fresh enough. This is the shortest interval, in
- * milliseconds.
+ * With `maxAge`, a watch also checks the staleness bound periodically. This is the minimum interval, in milliseconds.
  */
-const shortestLook = 100
+const minPollInterval = 100
 
-/**
- * The answers of a query. The first one is as fresh as `options` say. The others are read from the state of this node.
- */
-export const answers = (
+/** The results of a query. The first has the consistency in `options`; later ones are read from this node's state. */
+export const results = (
   { watches, ...node }: Node,
   { options = {}, payload = {}, tag }: Watched
 ): Stream.Stream<unknown, RequestError> => {
-  const question = { tag, payload }
+  const request = { tag, payload }
   const { maxAge = Number.POSITIVE_INFINITY } = options
-  const all = watches ?? new WatchScheduler.WatchScheduler(node)
-  const another = (last: WatchScheduler.Last): Effect.Effect<WatchScheduler.Last, RequestError> =>
-    maxAge === Number.POSITIVE_INFINITY ? all.next(question, last) : look(node, question, last, maxAge)
-  const start: WatchScheduler.Last | undefined = undefined
-  return Stream.unfold<WatchScheduler.Last | undefined, unknown, RequestError, never>(
+  const scheduler = watches ?? new WatchScheduler.WatchScheduler(node)
+  const nextResult = (last: WatchScheduler.VersionedResult): Effect.Effect<WatchScheduler.VersionedResult, RequestError> =>
+    maxAge === Number.POSITIVE_INFINITY ? scheduler.next(request, last) : poll(node, request, last, maxAge)
+  const start: WatchScheduler.VersionedResult | undefined = undefined
+  return Stream.unfold<WatchScheduler.VersionedResult | undefined, unknown, RequestError, never>(
     start,
     (last) =>
       Effect.map(
-        last === undefined ? all.first(question, options) : another(last),
-        (now) => [now.answer, now] as const
+        last === undefined ? scheduler.first(request, options) : nextResult(last),
+        (now) => [now.value, now] as const
       )
   )
 }
 
-/** Asks at intervals, and after changes, until there is another answer. */
-const look = (
+/** Re-runs the query periodically and after each change, until its result differs. */
+const poll = (
   node: WatchScheduler.Node,
-  question: Question,
-  last: WatchScheduler.Last,
+  request: QueryRequest,
+  last: WatchScheduler.VersionedResult,
   maxAge: number
-): Effect.Effect<WatchScheduler.Last, RequestError> => {
-  const news = Effect.timeoutOption(node.feed.changed(last.version), Math.max(maxAge, shortestLook))
-  const again = Effect.andThen(news, WatchScheduler.askPatiently(node, question, last, maxAge))
+): Effect.Effect<WatchScheduler.VersionedResult, RequestError> => {
+  const changed = Effect.timeoutOption(node.feed.changed(last.version), Math.max(maxAge, minPollInterval))
+  const rerun = Effect.andThen(changed, WatchScheduler.rerunWithRetry(node, request, last, maxAge))
   return Effect.flatMap(
-    again,
+    rerun,
     (now) =>
-      Equal.equals(now.answer, last.answer)
-        ? look(node, question, { ...now, answer: last.answer }, maxAge)
+      Equal.equals(now.value, last.value)
+        ? poll(node, request, { ...now, value: last.value }, maxAge)
         : Effect.succeed(now)
   )
 }
