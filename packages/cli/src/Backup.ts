@@ -1,6 +1,7 @@
 /**
- * `effect-raft backup` for the directory of a node.
+ * The `effect-raft backup` subcommand, limited to a node's data directory.
  *
+ * @stability experimental
  * @since 0.1.0
  */
 import * as Command from "effect/cli/Command"
@@ -9,12 +10,14 @@ import * as Backup from "./internal/backup/backup.ts"
 const { ask, directory } = Backup.parameters
 
 /**
- * @deprecated `Program.command` has a `backup` that also reads from a running cluster.
+ * The `backup` subcommand for a local data directory.
+ *
+ * @deprecated Use the `backup` subcommand of `Program.command`, which can also read from a running cluster.
  * @category commands
  * @since 0.1.0
  */
 export const command = Command.make(
   "backup",
   { directory, file: Backup.file, ask },
-  ({ ask, directory, file }) => Backup.ofDirectory(directory, ask, { pattern: file, keep: undefined })
+  ({ ask, directory, file }) => Backup.fromDirectory(directory, ask, { pattern: file, keep: undefined })
 )

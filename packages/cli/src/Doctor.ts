@@ -1,6 +1,7 @@
 /**
- * `effect-raft doctor`: shows and checks the storage of a node, and says what to do if it is damaged.
+ * The `effect-raft doctor` subcommand: inspects a node's storage, verifies its checksums and suggests recovery steps.
  *
+ * @stability experimental
  * @since 0.1.0
  */
 import * as Inspection from "@effect-raft/storage/Inspection"
@@ -17,6 +18,8 @@ import * as Progress from "./internal/terminal/progress.ts"
 import * as Table from "./internal/terminal/table.ts"
 
 /**
+ * The `doctor` subcommand.
+ *
  * @category commands
  * @since 0.1.0
  */
@@ -24,44 +27,44 @@ export const command = Command.make(
   "doctor",
   {
     directory: Paths.argument("directory").pipe(
-      Argument.withDescription("The directory of one node, or its database")
+      Argument.withDescription("Data directory or database file of a node")
     ),
     json: Flag.Boolean("json").pipe(
-      Flag.withDescription("Print everything as one JSON object"),
+      Flag.withDescription("Print the report as one JSON object"),
       Flag.withDefault(false)
     )
   },
   Effect.fnUntraced(function*({ directory, json }) {
     const report = yield* Progress.during(
       Inspection.inspect(directory),
-      Effect.succeed(`checking every checksum in ${directory}`)
+      Effect.succeed(`verifying checksums in ${directory}`)
     )
     yield* Output.print(json, print(report), withAdvice(report))
-    if (!isSound(report)) return yield* new Failure({ code: 1 })
+    if (!isIntact(report)) return yield* new Failure({ code: 1 })
   })
 ).pipe(
-  Command.withShortDescription("Check the directory of a node"),
+  Command.withShortDescription("Check a node's data directory for corruption"),
   Command.withDescription(
-    "Shows the contents of a node's directory and checks every checksum. Changes nothing. The node may be running. "
-      + "Exit code 0: everything is sound. 1: something is damaged. 2: there is nothing to check."
+    "Prints the contents of a node's data directory and verifies every checksum. Read-only; the node may be running. "
+      + "Exit codes: 0 intact, 1 corruption found, 2 nothing to check."
   ),
   Command.withExamples([
     { command: "effect-raft doctor /var/lib/kv", description: "Check a node" },
-    { command: "effect-raft doctor --json /var/lib/kv", description: "The same, for a program" }
+    { command: "effect-raft doctor --json /var/lib/kv", description: "Print the report as JSON" }
   ])
 )
 
-const isSound = ({ damage, isRestorationInterrupted }: Inspection.Report): boolean =>
+const isIntact = ({ damage, isRestorationInterrupted }: Inspection.Report): boolean =>
   damage.length === 0 && !isRestorationInterrupted
 
 const withAdvice = (report: Inspection.Report) => ({
   ...report,
-  isSound: isSound(report),
+  isSound: isIntact(report),
   advice: CorruptionAdvice.of(report)
 })
 
 /**
- * Formats the report as text.
+ * Formats an inspection report for the terminal.
  *
  * @category conversions
  * @since 0.1.0
@@ -70,7 +73,7 @@ export const print = (report: Inspection.Report): string =>
   [
     ...headline(report),
     "",
-    ...Table.print(facts(report)),
+    ...Table.print(summaryRows(report)),
     "",
     ...Table.print(report.files.map(fileRow)),
     ...(report.files.length === 0 ? [] : [""]),
@@ -78,19 +81,19 @@ export const print = (report: Inspection.Report): string =>
   ].join("\n")
 
 const headline = ({ directory, owner }: Inspection.Report): ReadonlyArray<string> => [
-  owner === undefined ? "A node whose name is not readable" : `Node ${owner.node} of cluster ${owner.cluster}`,
+  owner === undefined ? "Unknown node (ID is unreadable)" : `Node ${owner.node} of cluster ${owner.cluster}`,
   directory
 ]
 
 type Row = readonly [name: string, ...cells: ReadonlyArray<string>]
 
-const facts = (report: Inspection.Report): ReadonlyArray<Row> => {
+const summaryRows = (report: Inspection.Report): ReadonlyArray<Row> => {
   const { entries, hardState: { term, votedFor }, membership: { members, voters }, owner, snapshot } = report
   const memberRow = ({ address, id }: { readonly id: string; readonly address: string }) =>
-    `${id} at ${address}${voters.includes(id) ? "" : ", does not vote"}`
+    `${id} at ${address}${voters.includes(id) ? "" : " (non-voter)"}`
   return [
-    ["disk", owner === undefined ? "unknown" : `incarnation ${owner.incarnation}`],
-    ["term", `${term}, ${votedFor === undefined ? "has not voted in it" : `voted for ${votedFor}`}`],
+    ["disk", owner === undefined ? "unknown" : `ID (incarnation) ${owner.incarnation}`],
+    ["term", `${term}, ${votedFor === undefined ? "no vote cast" : `voted for ${votedFor}`}`],
     [
       "snapshot",
       snapshot === undefined
@@ -98,8 +101,8 @@ const facts = (report: Inspection.Report): ReadonlyArray<Row> => {
         : `up to entry ${snapshot.index} of term ${snapshot.term}, ${FormatUnits.bytes(snapshot.size)}`
     ],
     ["log", entries === undefined ? "no entries" : range(entries)],
-    ...(members.length === 0 ? ["none known"] : members.map(memberRow))
-      .map((text, place): Row => [place === 0 ? "members" : "", text])
+    ...(members.length === 0 ? ["unknown"] : members.map(memberRow))
+      .map((text, index): Row => [index === 0 ? "members" : "", text])
   ]
 }
 
@@ -114,28 +117,28 @@ const fileRow = ({ bytes, entries, format, name }: Inspection.LogFile): Row => [
   name,
   FormatUnits.bytes(bytes),
   `format ${format}`,
-  entries === undefined ? "no entries that count" : range(entries)
+  entries === undefined ? "no live entries" : range(entries)
 ]
 
 const verdict = (report: Inspection.Report): ReadonlyArray<string> => {
   const { damage, isUnfinished } = report
-  const unfinished = "The last write is incomplete. After a crash this is normal, and no data is lost; "
-    + "without a crash, check the disk."
-  const rest = isUnfinished ? [unfinished] : []
+  const tornWrite = "The log ends with a torn write. This is normal after a crash, and no data is lost; "
+    + "if there was no crash, check the disk."
+  const warnings = isUnfinished ? [tornWrite] : []
   const advice = CorruptionAdvice.of(report)
   if (report.isRestorationInterrupted) {
-    return ["INCOMPLETE: the restoration of this node was interrupted. Run `effect-raft restore` again."]
+    return ["INCOMPLETE: the restore of this node was interrupted. Run `effect-raft restore` again."]
   }
-  if (advice === undefined) return ["Sound: every checksum is right.", ...rest]
+  if (advice === undefined) return ["OK: all checksums are valid.", ...warnings]
   const { meaning, steps } = advice
   return [
-    ...rest,
-    ...damage.flatMap(({ detail, offset, path }) => [`DAMAGED at byte ${offset} of ${path}`, `  ${detail}`]),
+    ...warnings,
+    ...damage.flatMap(({ detail, offset, path }) => [`CORRUPT at byte ${offset} of ${path}`, `  ${detail}`]),
     "",
-    "What it means",
+    "Impact",
     `  ${meaning}`,
     "",
-    "What to do",
-    ...steps.map((step, place) => `  ${place + 1}. ${step}`)
+    "Recovery steps",
+    ...steps.map((step, index) => `  ${index + 1}. ${step}`)
   ]
 }

@@ -1,6 +1,7 @@
 /**
- * `effect-raft last-resort`: lets the survivors continue when a majority of a cluster is lost for good.
+ * The `effect-raft last-resort` subcommand: offline disaster recovery after permanent quorum loss.
  *
+ * @stability experimental
  * @since 0.1.0
  */
 import * as Survival from "@effect-raft/storage/Survival"
@@ -21,6 +22,8 @@ import * as Output from "./internal/terminal/output.ts"
 import { commandLine } from "./internal/terminal/shellQuote.ts"
 
 /**
+ * The `last-resort` subcommand.
+ *
  * @category commands
  * @since 0.1.0
  */
@@ -28,64 +31,64 @@ export const command = Command.make(
   "last-resort",
   {
     directories: Paths.argument("directory").pipe(
-      Argument.withDescription("The directories or databases of all survivors. Their nodes must be stopped"),
+      Argument.withDescription("Data directories or database files of all survivors. The nodes must be stopped"),
       Argument.atLeast(1)
     ),
     also: Flag.String("also").pipe(
       Flag.withMetavar("SUMMARY"),
-      Flag.withDescription("A survivor on another machine: the text that this command printed there"),
+      Flag.withDescription("Summary of a survivor on another machine, as printed by this command there"),
       Flag.atLeast(0)
     ),
     dryRun: Flag.Boolean("dry-run").pipe(
-      Flag.withDescription("Show the plan and change nothing, as without flags"),
+      Flag.withDescription("Print the plan without applying it (the default)"),
       Flag.withDefault(false)
     ),
     carryOut: Flag.Boolean("carry-out").pipe(
-      Flag.withDescription("Do it, and do not ask. Without this flag nothing is changed"),
+      Flag.withDescription("Apply the plan without confirmation. Without this flag nothing is changed"),
       Flag.withDefault(false)
     )
   },
   Effect.fnUntraced(function*({ also, carryOut, directories, dryRun }) {
-    const here = yield* Effect.forEach(
+    const local = yield* Effect.forEach(
       directories,
       (directory) => Effect.map(Survival.summarize(directory), (summary) => ({ directory, summary }))
     )
-    const elsewhere = yield* Effect.forEach(also, (text) => Effect.fromResult(decode(text)))
-    const summaries = [...here.map(({ summary }) => summary), ...elsewhere]
+    const remote = yield* Effect.forEach(also, (text) => Effect.fromResult(decode(text)))
+    const summaries = [...local.map(({ summary }) => summary), ...remote]
     const plan = LastResort.plan(summaries)
     if (typeof plan === "string") return yield* nothingChanged(plan)
     yield* Output.say(PrintPlan.print(plan))
-    const place = here.find(({ summary }) => summary.id === plan.leader)?.directory
+    const leaderDirectory = local.find(({ summary }) => summary.id === plan.leader)?.directory
     if (dryRun || !carryOut) {
-      const tokens = here.map(({ summary }) => encode(summary))
-      const elsewhere = commandOf(["DIRECTORY"], [...tokens, ...also])
-      return yield* Output.say(printNext(plan, place, `${commandOf(directories, also)} --carry-out`, elsewhere))
+      const tokens = local.map(({ summary }) => encode(summary))
+      const remote = commandOf(["DIRECTORY"], [...tokens, ...also])
+      return yield* Output.say(printNext(plan, leaderDirectory, `${commandOf(directories, also)} --carry-out`, remote))
     }
-    if (place === undefined) {
-      return yield* nothingChanged(`do this on the machine of ${plan.leader}, which has most of the log`)
+    if (leaderDirectory === undefined) {
+      return yield* nothingChanged(`run this command on the machine of ${plan.leader}, which has the most up-to-date log`)
     }
     yield* Effect.mapError(
-      Survival.carryOut(plan, place),
+      Survival.carryOut(plan, leaderDirectory),
       (error) =>
         error._tag === "StorageError" || error._tag === "NotAStorage"
           ? error
-          : new Failure({ code: 1, sentence: `${plan.leader} could not take the lead: ${error.message}` })
+          : new Failure({ code: 1, sentence: `${plan.leader} failed to become leader: ${error.message}` })
     )
     yield* Output.say(
-      `Done. Start ${plan.leader} on its directory. It leads alone. Then start the other survivors, and add
-new members with new names and empty disks.`
+      `Done. Start ${plan.leader} on its data directory; it is now the only voter. Then start the other survivors, and add
+new members with new IDs and empty disks.`
     )
   })
 ).pipe(
-  Command.withShortDescription("Continue without a lost majority"),
+  Command.withShortDescription("Recover from permanent quorum loss (offline)"),
   Command.withDescription(
-    "When a majority of the members is lost for good, the survivors can continue without it. Acknowledged commands may be "
-      + "lost. Make sure that the lost nodes cannot come back. Without flags it shows the plan and ends. While the nodes run, "
-      + "use `effect-raft recover`."
+    "Disaster recovery: forces a new membership on the survivors after permanent quorum loss. Acknowledged commands "
+      + "may be lost. Make sure that the lost nodes cannot rejoin. By default only prints the plan. If the survivors "
+      + "are running, use `effect-raft recover`."
   ),
   Command.withExamples([
-    { command: "effect-raft last-resort /var/lib/kv", description: "Show what would happen" },
-    { command: "effect-raft last-resort /var/lib/kv --carry-out", description: "Do it" }
+    { command: "effect-raft last-resort /var/lib/kv", description: "Print the plan" },
+    { command: "effect-raft last-resort /var/lib/kv --carry-out", description: "Apply the plan" }
   ])
 )
 
@@ -97,7 +100,7 @@ const Token = Schema.fromJsonString(Schema.Struct({
   membership: Schema.String
 }))
 
-/** One word that a shell takes as it is. */
+/** Encodes a summary as a single token that needs no shell quoting. */
 const encode = ({ membership, ...summary }: LastResort.Summary): string => {
   const text = Buffer.from(MembershipCodec.encode(membership)).toString()
   return Buffer.from(Schema.encodeSync(Token)({ ...summary, membership: text })).toString("base64url")
@@ -108,7 +111,7 @@ const decode = (text: string): Result.Result<LastResort.Summary, Failure> => {
   const membership = token && MembershipCodec.decode(Buffer.from(token.membership))
   return token === undefined || membership === undefined
     ? Result.fail(
-      new Failure({ code: 2, sentence: `--also ${text} is not what this command prints for another machine` })
+      new Failure({ code: 2, sentence: `--also ${text} is not a valid summary. Use the value that this command printed on the other machine` })
     )
     : Result.succeed({ ...token, membership })
 }
@@ -118,18 +121,18 @@ const commandOf = (directories: ReadonlyArray<string>, also: ReadonlyArray<strin
 
 const printNext = (
   { leader }: LastResort.Plan,
-  place: string | undefined,
+  leaderDirectory: string | undefined,
   command: string,
-  elsewhere: string
+  remote: string
 ): string =>
   [
     "",
-    "Nothing was changed. Have members survived on other machines, too? Then stop their nodes, and run this on one of those",
-    "machines, with the directory of its node:",
-    `  ${elsewhere}`,
+    "Nothing was changed. If members have survived on other machines, stop them and run this command on one of those",
+    "machines, with that node's data directory:",
+    `  ${remote}`,
     "",
-    place === undefined
-      ? `Once all survivors are named, do it on the machine of ${leader}.`
-      : "If these are all survivors, do it:",
-    ...(place === undefined ? [] : [`  ${command}`])
+    leaderDirectory === undefined
+      ? `Once all survivors are listed, apply the plan on the machine of ${leader}.`
+      : "If there are no other survivors, apply the plan:",
+    ...(leaderDirectory === undefined ? [] : [`  ${command}`])
   ].join("\n")

@@ -1,6 +1,7 @@
 /**
- * `effect-raft release`: puts the files of an earlier release beside those of today, for tests that compare the two.
+ * The `effect-raft release` subcommand: checks out an older version of the application for compatibility tests.
  *
+ * @stability experimental
  * @since 0.1.0
  */
 import * as Argument from "effect/cli/Argument"
@@ -12,24 +13,26 @@ import * as CopyRelease from "./internal/release/copyRelease.ts"
 import * as Output from "./internal/terminal/output.ts"
 
 /**
+ * The `release` subcommand.
+ *
  * @category commands
  * @since 0.1.0
  */
 export const command = Command.make(
   "release",
-  { tag: Argument.String("tag").pipe(Argument.withDescription("The tag of the release that runs now, or a commit")) },
+  { tag: Argument.String("tag").pipe(Argument.withDescription("Git tag or commit of the deployed version")) },
   Effect.fnUntraced(function*({ tag }) {
-    const here = realpathSync(process.cwd())
-    const { built, folder, hash } = yield* CopyRelease.make(tag, here)
-    yield* Output.say(`${relative(here, folder)} has the files of ${tag}, commit ${hash.slice(0, 10)}`)
+    const cwd = realpathSync(process.cwd())
+    const { built, folder, hash } = yield* CopyRelease.make(tag, cwd)
+    yield* Output.say(`Checked out ${tag} (commit ${hash.slice(0, 10)}) into ${relative(cwd, folder)}`)
     if (built.length === 0) return
-    yield* Output.complain(`${built.join(", ")}: as built today, because git has only the sources of ${tag}`)
+    yield* Output.complain(`${built.join(", ")}: using the current build, because git has only the sources of ${tag}`)
   })
 ).pipe(
-  Command.withShortDescription("Put the files of an earlier release into .releases"),
+  Command.withShortDescription("Check out an older version into .releases"),
   Command.withDescription(
-    "Puts the files of a tag into .releases, where they find the installed packages. A test compares them with the next "
-      + "release: see ReleaseTest of @effect-raft/testing. git ignores the folder."
+    "Checks out a tag into .releases (ignored by git) and links it to the installed packages, so that a test can "
+      + "compare it with the next version. See ReleaseTest in @effect-raft/testing."
   ),
-  Command.withExamples([{ command: "effect-raft release v12", description: "Put the files of v12 into .releases/v12" }])
+  Command.withExamples([{ command: "effect-raft release v12", description: "Check out v12 into .releases/v12" }])
 )

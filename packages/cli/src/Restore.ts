@@ -1,6 +1,7 @@
 /**
- * `effect-raft restore`: makes the directories of a new cluster from a backup.
+ * The `effect-raft restore` subcommand: creates the data directories of a new cluster from a backup.
  *
+ * @stability experimental
  * @since 0.1.0
  */
 import * as Backup from "@effect-raft/storage/Backup"
@@ -21,44 +22,46 @@ import * as Progress from "./internal/terminal/progress.ts"
 import { commandLine } from "./internal/terminal/shellQuote.ts"
 
 const flags = {
-  file: Paths.argument("file").pipe(Argument.withDescription("The backup")),
+  file: Paths.argument("file").pipe(Argument.withDescription("Backup file")),
   directory: Paths.argument("directory").pipe(
     Argument.withDescription(
-      "Each member gets a subdirectory with its name. With --only, this is the member's own directory"
+      "Parent directory, with one subdirectory per member ID. With --only, that member's data directory"
     )
   ),
   cluster: Flag.String("cluster").pipe(
     Flag.withMetavar("NAME"),
-    Flag.withDescription("The new cluster's name, which must differ from the old cluster's")
+    Flag.withDescription("Name of the new cluster. Must differ from the old name")
   ),
   members: Flag.String("members").pipe(
     Flag.withMetavar("ID=HOST:PORT,…"),
     Flag.withDescription(
-      "All members of the new cluster, the same list for each. Each of them votes: learners, witnesses, priorities and "
-        + "metadata are not restored"
+      "All members of the new cluster; use the same list for every member. All become voters: learners, witnesses, "
+        + "priorities and metadata are not restored"
     )
   ),
   only: Flag.String("only").pipe(
     Flag.withMetavar("ID"),
-    Flag.withDescription("Make only the directory of this member, on its own machine"),
+    Flag.withDescription("Restore only this member, on its own machine"),
     Flag.optional
   ),
   restoration: Flag.Int("restoration").pipe(
     Flag.withMetavar("NUMBER"),
-    Flag.withDescription("With --only, for every member after the first: the number that the first run printed"),
+    Flag.withDescription("Restore ID printed by the first --only run. Pass it for every further member"),
     Flag.optional
   ),
   storage: Flag.Literals("storage", ["file", "sqlite"]).pipe(
-    Flag.withDescription("The storage of the nodes: files, or one SQLite database, node.db"),
+    Flag.withDescription("Storage backend: files, or one SQLite database (node.db)"),
     Flag.withDefault("file")
   ),
   dryRun: Flag.Boolean("dry-run").pipe(
-    Flag.withDescription("Check everything and change nothing"),
+    Flag.withDescription("Validate without writing anything"),
     Flag.withDefault(false)
   )
 }
 
 /**
+ * The `restore` subcommand.
+ *
  * @category commands
  * @since 0.1.0
  */
@@ -66,92 +69,92 @@ export const command = Command.make(
   "restore",
   flags,
   Effect.fnUntraced(function*({ directory, dryRun, file, ...rest }) {
-    const members = yield* Effect.fromResult(MemberList.parse(rest.members)).pipe(Effect.mapError(misused))
+    const members = yield* Effect.fromResult(MemberList.parse(rest.members)).pipe(Effect.mapError(usageError))
     const only = Option.getOrUndefined(rest.only)
     if (Option.isSome(rest.restoration) && only === undefined) {
-      return yield* misused("--restoration needs --only")
+      return yield* usageError("--restoration requires --only")
     }
     const restoration = Option.getOrUndefined(rest.restoration) ?? (yield* Random.nextIntBetween(1, 1_000_000_000))
     const cluster: Restoration.Cluster = { name: rest.cluster, members, restoration }
 
     const backup = yield* Backup.open(file)
     const ids = only === undefined ? members.map(({ id }) => id) : [only]
-    const odd = only === undefined ? ids.find((id) => !isFileName(id)) : undefined
-    if (odd !== undefined) return yield* misused(`${JSON.stringify(odd)} cannot be the name of a directory: use --only`)
-    const places = yield* Effect.forEach(ids, (id) =>
+    const invalidId = only === undefined ? ids.find((id) => !isFileName(id)) : undefined
+    if (invalidId !== undefined) return yield* usageError(`${JSON.stringify(invalidId)} is not a valid directory name: use --only`)
+    const targets = yield* Effect.forEach(ids, (id) =>
       Effect.gen(function*() {
-        const place = only === undefined ? join(directory, id) : directory
+        const path = only === undefined ? join(directory, id) : directory
         const plan = yield* Restoration.plan(backup.description, cluster, id)
-        // All directories are checked before the first one is changed.
-        yield* Restoration.assertEmpty(place)
-        return { id, directory: place, plan }
+        // Check all directories before writing to any of them.
+        yield* Restoration.assertEmpty(path)
+        return { id, directory: path, plan }
       }))
     if (!dryRun) {
-      const writing = Restoration.inDirectories(backup, places, rest.storage)
+      const writing = Restoration.inDirectories(backup, targets, rest.storage)
       yield* Progress.during(
         writing,
-        Effect.succeed(`writing ${FormatUnits.of(places.length, "directory", "directories")}`)
+        Effect.succeed(`writing ${FormatUnits.of(targets.length, "directory", "directories")}`)
       )
     }
-    yield* Output.say(print(backup.description, cluster, places, dryRun))
+    yield* Output.say(print(backup.description, cluster, targets, dryRun))
     yield* Output.say(dryRun ? "Nothing was changed." : printNext(cluster, rest.storage))
     const isFirst = only !== undefined && Option.isNone(rest.restoration)
-    if (isFirst && !dryRun) yield* Output.say(forOthers({ file, directory, storage: rest.storage }, cluster, only))
+    if (isFirst && !dryRun) yield* Output.say(printRemainingCommands({ file, directory, storage: rest.storage }, cluster, only))
   }, Effect.scoped)
 ).pipe(
-  Command.withShortDescription("Make a new cluster from a backup"),
+  Command.withShortDescription("Restore a backup into a new cluster"),
   Command.withDescription(
-    "Makes the directories of a new cluster from a backup. The new cluster has another name, so that nodes of the old "
-      + "cluster cannot join it."
+    "Creates the data directories of a new cluster from a backup. The new cluster must have a different name, so that "
+      + "nodes of the old cluster cannot join it."
   ),
   Command.withExamples([
     {
       command:
         "effect-raft restore monday.backup data --cluster kv-2 --members n1=10.0.0.1:7101,n2=10.0.0.2:7101,n3=10.0.0.3:7101",
-      description: "data/n1, data/n2 and data/n3, each to be moved to its machine"
+      description: "Create data/n1, data/n2 and data/n3; then move each to its machine"
     },
     {
       command: "effect-raft restore monday.backup /var/lib/kv --cluster kv-2 --members … --only n1",
-      description: "On the machine of n1; it prints what to run on the others"
+      description: "Restore n1 on its machine, and print the commands for the other members"
     }
   ])
 )
 
-/** Whether the id is a name in a directory, and not a path that leads out of it. */
+/** Whether the ID is a plain file name that cannot escape the parent directory. */
 const isFileName = (id: string): boolean => ![".", ".."].includes(id) && !/[/\\\0]/.test(id)
 
-const misused = (sentence: string) => new Failure({ code: 2, sentence })
+const usageError = (message: string) => new Failure({ code: 2, sentence: message })
 
 const print = (
   { cluster: old, index, madeAt, size, term }: Backup.Description,
   { name }: Restoration.Cluster,
-  places: ReadonlyArray<{ readonly id: string; readonly directory: string }>,
+  targets: ReadonlyArray<{ readonly id: string; readonly directory: string }>,
   isDryRun: boolean
 ): string =>
   [
-    `${isDryRun ? "This would make" : "Made"} cluster ${name} from ${old} as of entry ${index} of term ${term}, ${
+    `${isDryRun ? "Would restore" : "Restored"} cluster ${name} from ${old} at entry ${index}, term ${term} (${
       FormatUnits.bytes(size)
-    }, backed up at ${madeAt}:`,
-    ...places.map(({ directory, id }) => `  ${id}  ${directory}`)
+    }, backed up at ${madeAt}):`,
+    ...targets.map(({ directory, id }) => `  ${id}  ${directory}`)
   ].join("\n")
 
 const printNext = ({ name }: Restoration.Cluster, storage: Restoration.Kind): string =>
   [
-    `Start each node on its directory, with its id and the cluster name ${name}. The directory contains the members.`,
-    ...(storage === "sqlite" ? ["The nodes need `SqliteStorage` with the file `node.db` in their directory."] : []),
-    `Give clients, and the settings of \`effect-raft\`, the name ${name}, too.`
+    `Start each node on its data directory, with its ID and cluster name ${name}. The directory stores the membership.`,
+    ...(storage === "sqlite" ? ["Configure each node with `SqliteStorage` and the file `node.db` in its directory."] : []),
+    `Also set the cluster name to ${name} in clients and in the \`effect-raft\` settings.`
   ].join("\n")
 
-/** The commands for the other members. The number in them makes all members one cluster. */
-const forOthers = (
+/** The restore commands for the remaining members. The shared restore ID puts them all in the same cluster. */
+const printRemainingCommands = (
   { directory, file, storage }: Record<"directory" | "file", string> & { readonly storage: Restoration.Kind },
   { members, name, restoration }: Restoration.Cluster,
-  done: string
+  restoredId: string
 ) => {
   const shared = ["--cluster", name, "--members", MemberList.format(members), "--storage", storage]
-  const commands = members.filter(({ id }) => id !== done).map(({ id }) =>
+  const commands = members.filter(({ id }) => id !== restoredId).map(({ id }) =>
     commandLine("effect-raft", "restore", file, directory, ...shared, "--only", id, "--restoration", `${restoration}`)
   )
-  return ["For the others, with the same backup, on their machines:", ...commands.map((command) => `  ${command}`)]
+  return ["Run these on the other members' machines, with the same backup:", ...commands.map((command) => `  ${command}`)]
     .join("\n")
 }

@@ -1,5 +1,5 @@
 /**
- * The command `effect-raft`, and its parts for other command lines.
+ * The `effect-raft` command, and its subcommands for use in other CLIs.
  *
  * @since 0.1.0
  */

@@ -1,4 +1,4 @@
-/** Makes directories of nodes on the real disk, damages them, and runs `effect-raft` on them. */
+/** Creates node data directories on the real disk, corrupts them, and runs `effect-raft` on them. */
 import { Program } from "@effect-raft/cli"
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
@@ -13,7 +13,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
 
-/** A directory that is removed when the scope closes. */
+/** A temporary directory that is removed when the scope closes. */
 export const temporary = Effect.acquireRelease(
   Effect.sync(() => mkdtempSync(join(tmpdir(), "effect-raft-"))),
   (directory) => Effect.sync(() => rmSync(directory, { recursive: true, force: true }))
@@ -29,15 +29,15 @@ const write = (parts: Partial<StorageWrite>): StorageWrite => ({
   ...parts
 })
 
-/** The files of `n1` after twelve entries of 16 KiB, with a snapshot up to the fourth. */
+/** Writes the storage of `n1`: twelve 16 KiB entries and a snapshot at index 4. */
 export const fill = (directory: string, ids: ReadonlyArray<string>) =>
-  Effect.provide(filling(ids), FileStorage.layer({ directory, segmentBytes: 65_536 }))
+  Effect.provide(populate(ids), FileStorage.layer({ directory, segmentBytes: 65_536 }))
 
-/** The same data in one database. */
+/** Writes the same data to a SQLite database. */
 export const fillDatabase = (directory: string, ids: ReadonlyArray<string>) =>
-  Effect.provide(filling(ids), SqliteStorage.layer({ file: join(directory, "node.db") }))
+  Effect.provide(populate(ids), SqliteStorage.layer({ file: join(directory, "node.db") }))
 
-const filling = Effect.fnUntraced(function*(ids: ReadonlyArray<string>) {
+const populate = Effect.fnUntraced(function*(ids: ReadonlyArray<string>) {
   const membership = Membership.make(ids.map((id) => ({ id, address: `${id}:7101` })))
   const storage = yield* Storage
   yield* storage.open({ cluster: "kv", node: "n1", incarnation: 7 })
@@ -47,32 +47,32 @@ const filling = Effect.fnUntraced(function*(ids: ReadonlyArray<string>) {
     yield* storage.write([write({ entries: Entries.commands(index, 2, [Buffer.from(text)]) })])
     if (index !== 4) continue
     yield* storage.takeSnapshot(index, Stream.succeed(state))
-    const place = { index, term: 2, membership }
-    yield* storage.write([write({ snapshot: { ...place, size: state.length, checksum: crc32(state) } })])
+    const position = { index, term: 2, membership }
+    yield* storage.write([write({ snapshot: { ...position, size: state.length, checksum: crc32(state) } })])
   }
 })
 
-/** The files whose names end like this, oldest first. */
+/** The files with this suffix, oldest first. */
 export const filesOf = (directory: string, suffix: string): ReadonlyArray<string> =>
   readdirSync(directory).filter((name) => name.endsWith(suffix)).sort()
 
 /**
- * Changes the byte at `place`, or the first byte of a text, in the oldest of these files that has it. Returns the
- * file's name.
+ * Flips a bit at `target` (an offset, or the start of a string) in the oldest matching file, and returns the file's
+ * name.
  */
-export const damage = (directory: string, suffix: string, place: number | string): string => {
+export const corrupt = (directory: string, suffix: string, target: number | string): string => {
   for (const name of filesOf(directory, suffix)) {
     const bytes = readFileSync(join(directory, name))
-    const offset = typeof place === "number" ? place : bytes.indexOf(place)
+    const offset = typeof target === "number" ? target : bytes.indexOf(target)
     if (offset < 0) continue
     bytes[offset] = (bytes[offset] ?? 0) ^ 0x01
     writeFileSync(join(directory, name), bytes)
     return name
   }
-  throw new Error(`${place} is in no ${suffix}`)
+  throw new Error(`no ${suffix} file contains ${target}`)
 }
 
-/** Runs a command line. Returns its exit code, and what it has printed since the last one. */
+/** Runs the CLI and returns its exit code and output. */
 export const effectRaft = Effect.fnUntraced(function*(...args: ReadonlyArray<string>) {
   const [out, err] = [yield* TestConsole.logLines, yield* TestConsole.errorLines]
   const code = yield* Effect.provide(Program.run(args), NodeServices.layer)

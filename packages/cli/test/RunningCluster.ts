@@ -1,4 +1,4 @@
-/** Nodes in memory and in virtual time, and `effect-raft` with a line to them. */
+/** An in-memory cluster in virtual time, with `effect-raft` connected to it. */
 import { Program } from "@effect-raft/cli"
 import { NodeServices } from "@effect/platform-node"
 import { ConfigProvider, Effect, Layer, Option, References } from "effect"
@@ -8,20 +8,20 @@ import { TestConsole, TestTerminal } from "effect/testing"
 import * as TestNodes from "../../raft/test/TestNodes.ts"
 import * as Connect from "../src/internal/connection/connect.ts"
 
-/** The same elections at each run, without log lines between the output of the commands. */
+/** Makes elections deterministic, and disables logging so that only command output is captured. */
 export const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.provideService(TestNodes.seeded(effect), References.MinimumLogLevel, "None")
 
 export interface Options extends TestNodes.Options {
-  /** Those that the environment names. The default are all founders. */
-  readonly named?: ReadonlyArray<string>
+  /** The nodes listed in `RAFT_members`. Default: all initial members. */
+  readonly seeds?: ReadonlyArray<string>
 }
 
 export const make = Effect.fnUntraced(function*(options: Options = {}) {
   const nodes = yield* TestNodes.make(options)
   yield* nodes.awaitLeader
-  const named = options.named ?? options.ids ?? ["n1", "n2", "n3"]
-  const environment = ConfigProvider.fromEnvRecord({ RAFT_members: named.map((id) => `${id}=${id}:1`).join() })
+  const seeds = options.seeds ?? options.ids ?? ["n1", "n2", "n3"]
+  const environment = ConfigProvider.fromEnvRecord({ RAFT_members: seeds.map((id) => `${id}=${id}:1`).join() })
 
   const provided = <A, E, R>(effect: Effect.Effect<A, E, R>, stdio: Partial<Stdio.Stdio>) =>
     effect.pipe(
@@ -33,7 +33,7 @@ export const make = Effect.fnUntraced(function*(options: Options = {}) {
       Effect.provideService(Connect.Network, Layer.succeed(Transport, Transport.of({ join: nodes.network.join })))
     )
 
-  /** Runs a command, with a person at the terminal if `typed` is given. */
+  /** Runs a command. If `typed` is given, stdin is a terminal with that input. */
   const run = Effect.fnUntraced(function*(args: ReadonlyArray<string>, typed?: string) {
     const [out, err] = [yield* TestConsole.logLines, yield* TestConsole.errorLines]
     const running = Effect.gen(function*() {
@@ -51,13 +51,13 @@ export const make = Effect.fnUntraced(function*(options: Options = {}) {
     }
   })
 
-  /** Begins a command that does not end by itself. */
-  const begin = (args: ReadonlyArray<string>, stdio: Partial<Stdio.Stdio> = {}) =>
+  /** Forks a long-running command. */
+  const fork = (args: ReadonlyArray<string>, stdio: Partial<Stdio.Stdio> = {}) =>
     Effect.forkScoped(provided(Program.run(args), stdio), { startImmediately: true })
 
-  /** Does what a command does with its line to the nodes. */
+  /** Runs `use` with a connection to the cluster, as a command would. */
   const within = <A, E, R>(use: (cluster: Connect.Cluster) => Effect.Effect<A, E, R>) =>
     provided(Connect.using({ nodes: Option.none(), cluster: Option.none(), settings: Option.none() }, use), {})
 
-  return { ...nodes, within, effectRaft: (...args: ReadonlyArray<string>) => run(args), type: run, begin }
+  return { ...nodes, within, effectRaft: (...args: ReadonlyArray<string>) => run(args), type: run, fork }
 })

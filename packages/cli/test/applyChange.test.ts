@@ -5,7 +5,7 @@ import { TestClock } from "effect/testing"
 import * as ApplyChange from "../src/internal/membership/applyChange.ts"
 import * as FakeNode from "./FakeNode.ts"
 
-it.effect("a repeated change names the members that the command saw first", () =>
+it.effect("a retried change expects the membership index seen before the first attempt", () =>
   Effect.gen(function*() {
     const expected: Array<number | undefined> = []
     let membershipIndex = 3
@@ -15,7 +15,7 @@ it.effect("a repeated change names the members that the command saw first", () =
         changeMembership: (_, options) =>
           Effect.suspend(() => {
             expected.push(options?.expected)
-            // The leader is lost, and its successor has another membership.
+            // The leader fails, and the next leader has a different membership.
             membershipIndex = 5
             return expected.length === 1 ? Effect.fail(new Unknown({ position: undefined })) : Effect.succeed(6)
           })
@@ -30,11 +30,11 @@ it.effect("a repeated change names the members that the command saw first", () =
     assert.deepStrictEqual(expected, [3, 3])
   }))
 
-it.effect("a change is tried again after what may pass by itself, and after nothing else", () =>
+it.effect("a change is retried only after transient errors", () =>
   Effect.gen(function*() {
     const unreachable = (reason: Unreachable["reason"]) => new Unreachable({ node: "n1", reason, detail: "" })
-    const refused = (reason: MembershipError["reason"]) => new MembershipError({ reason, detail: "" })
-    /** How often a change is asked for that fails with these errors at first. */
+    const rejected = (reason: MembershipError["reason"]) => new MembershipError({ reason, detail: "" })
+    /** The number of attempts for a change that first fails with these errors. */
     const attempts = Effect.fnUntraced(
       function*(...errors: ReadonlyArray<Unreachable | MembershipError | NotLeader | Unknown>) {
         let count = 0
@@ -52,16 +52,16 @@ it.effect("a change is tried again after what may pass by itself, and after noth
       }
     )
     const unknown = new Unknown({ position: undefined })
-    const passing = ["Absent", "Silent", "Refused"] as const
+    const transient = ["Absent", "Silent", "Refused"] as const
     for (const error of [
-      ...passing.map(unreachable),
-      refused("Pending"),
-      refused("Stale"),
+      ...transient.map(unreachable),
+      rejected("Pending"),
+      rejected("Stale"),
       new NotLeader({ leader: "n2" })
     ]) {
       assert.strictEqual(yield* attempts(error), 2, String(error))
     }
-    for (const error of [unreachable("Secret"), refused("Invalid")]) assert.strictEqual(yield* attempts(error), 1)
-    // The first attempt may be what has changed the members since.
-    assert.strictEqual(yield* attempts(unknown, refused("Stale")), 2)
+    for (const error of [unreachable("Secret"), rejected("Invalid")]) assert.strictEqual(yield* attempts(error), 1)
+    // The first attempt may itself have changed the membership, so `Stale` is not retried.
+    assert.strictEqual(yield* attempts(unknown, rejected("Stale")), 2)
   }))

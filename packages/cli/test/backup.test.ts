@@ -7,12 +7,12 @@ import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from
 import { createServer } from "node:http"
 import { join } from "node:path"
 import { programOf } from "../../../test/programs.ts"
-import { damage, effectRaft, fill, temporary } from "./Directory.ts"
+import { corrupt, effectRaft, fill, temporary } from "./Directory.ts"
 
 const ids = ["n1", "n2", "n3"]
 const members = ids.map((id) => `${id}=${id}-new:7101`).join()
 
-/** The directory of a node, a backup of it, and an empty directory. */
+/** A temporary root with a node's data directory and a backup of it. */
 const backedUp = Effect.gen(function*() {
   const root = yield* temporary
   const [directory, file] = [join(root, "n1"), join(root, "kv.backup")]
@@ -22,7 +22,7 @@ const backedUp = Effect.gen(function*() {
   return { root, directory, file, out }
 })
 
-/** An application that gives this answer when it is asked for a snapshot. */
+/** An HTTP server that returns this response to a snapshot request. */
 const application = (status: number, body: string) =>
   Effect.map(
     Effect.acquireRelease(
@@ -41,73 +41,73 @@ const application = (status: number, body: string) =>
   )
 
 describe("effect-raft backup", () => {
-  it.effect("prints how far the backup goes, and what the disk has beyond it", () =>
+  it.effect("prints the backup's index and the number of later entries on disk", () =>
     Effect.gen(function*() {
       const { file, out } = yield* backedUp
 
       assert.strictEqual(
         out,
-        `${file} holds cluster kv as of entry 4 of term 2, from node n1: 100.0 kB. `
-          + "8 entries on this disk come after that and cannot be in it, for they may not be committed."
+        `Backup of cluster kv saved to ${file} (entry 4, term 2, node n1, 100.0 kB). `
+          + "It excludes 8 later entries on this disk, which may be uncommitted."
       )
     }))
 
-  it.effect("asks the application for a snapshot first, and requires the one that it was told", () =>
+  it.effect("with --ask, requests a snapshot first and requires the returned index", () =>
     Effect.gen(function*() {
       const { directory, root } = yield* backedUp
       const file = join(root, "more.backup")
-      const ask = Effect.fnUntraced(function*(status: number, body: string) {
+      const backupWithResponse = Effect.fnUntraced(function*(status: number, body: string) {
         const url = yield* application(status, body)
         const { code, err } = yield* effectRaft("backup", directory, file, "--ask", url)
         return [code, err.replace(url, "URL")]
       })
 
-      assert.deepStrictEqual(yield* ask(503, "busy"), [
+      assert.deepStrictEqual(yield* backupWithResponse(503, "busy"), [
         2,
-        "Nothing was backed up, because URL took no snapshot. It answered 503: busy\n"
-        + "If the cluster has no leader, use `effect-raft snapshot ID` first, and leave out --ask"
+        "Nothing was backed up: URL did not take a snapshot. It returned 503: busy\n"
+        + "If the cluster has no leader, run `effect-raft snapshot ID` first and omit --ask"
       ])
-      assert.strictEqual((yield* ask(200, "fine"))[0], 2)
-      assert.deepStrictEqual(yield* ask(200, `{"index":5}`), [
+      assert.strictEqual((yield* backupWithResponse(200, "fine"))[0], 2)
+      assert.deepStrictEqual(yield* backupWithResponse(200, `{"index":5}`), [
         2,
-        `${directory}: its newest snapshot ends with entry 4, and entry 5 must be in it. Check that --ask names the node of this directory`
+        `${directory}: its latest snapshot ends at entry 4, but the backup must include entry 5. Check that --ask points to the node that owns this directory`
       ])
       assert.isFalse(existsSync(file))
-      assert.deepStrictEqual(yield* ask(200, `{"index":4}`), [0, ""])
+      assert.deepStrictEqual(yield* backupWithResponse(200, `{"index":4}`), [0, ""])
       assert.isTrue(existsSync(file))
     }))
 })
 
-/** Runs the program in a shell. Returns what it wrote. */
-const program = (...args: ReadonlyArray<string>) =>
+/** Spawns the CLI as a child process with piped output. */
+const spawnCli = (...args: ReadonlyArray<string>) =>
   spawn(process.execPath, [programOf("effect-raft"), ...args], { stdio: ["ignore", "pipe", "pipe"] })
 
-const codeOf = (child: ReturnType<typeof program>) =>
+const codeOf = (child: ReturnType<typeof spawnCli>) =>
   Effect.callback<number | null>((resume) => void child.once("close", (code) => resume(Effect.succeed(code))))
 
-describe("effect-raft backup into a pipe", () => {
-  it.effect("writes the backup and nothing else", () =>
+describe("effect-raft backup to stdout", () => {
+  it.effect("writes only the backup to stdout, and the summary to stderr", () =>
     Effect.gen(function*() {
       const { directory, file, root } = yield* backedUp
       const piped = join(root, "piped.backup")
-      const child = program("backup", directory, "-")
-      const pieces: Array<Buffer> = []
+      const child = spawnCli("backup", directory, "-")
+      const chunks: Array<Buffer> = []
       const words: Array<Buffer> = []
-      child.stdout.on("data", (piece) => pieces.push(piece))
-      child.stderr.on("data", (piece) => words.push(piece))
+      child.stdout.on("data", (chunk) => chunks.push(chunk))
+      child.stderr.on("data", (chunk) => words.push(chunk))
 
       assert.strictEqual(yield* codeOf(child), 0)
 
-      writeFileSync(piped, Buffer.concat(pieces))
-      assert.match(Buffer.concat(words).toString(), /^The output holds cluster kv as of entry 4/m)
+      writeFileSync(piped, Buffer.concat(chunks))
+      assert.match(Buffer.concat(words).toString(), /^Backup of cluster kv saved to stdout \(entry 4/m)
       const [one, other] = yield* Effect.forEach([file, piped], Backup.open)
       assert.deepStrictEqual({ ...other?.description, madeAt: "" }, { ...one?.description, madeAt: "" })
     }))
 
-  it.effect("fails with a message if the reader ends too early", () =>
+  it.effect("fails if the reader closes the pipe early", () =>
     Effect.gen(function*() {
       const { directory } = yield* backedUp
-      const child = program("backup", directory, "-")
+      const child = spawnCli("backup", directory, "-")
       child.stdout.destroy()
 
       assert.strictEqual(yield* codeOf(child), 1)
@@ -115,7 +115,7 @@ describe("effect-raft backup into a pipe", () => {
 })
 
 describe("effect-raft restore", () => {
-  it.effect("makes a directory for each member, or prints what it would do", () =>
+  it.effect("creates a directory per member, and writes nothing with --dry-run", () =>
     Effect.gen(function*() {
       const { file, root } = yield* backedUp
       const target = join(root, "new")
@@ -123,14 +123,14 @@ describe("effect-raft restore", () => {
 
       const dry = yield* effectRaft(...args, "--dry-run")
       assert.strictEqual(dry.code, 0)
-      assert.match(dry.out, /^This would make cluster kv-2 from kv as of entry 4 of term 2/)
+      assert.match(dry.out, /^Would restore cluster kv-2 from kv at entry 4, term 2/)
       assert.match(dry.out, /\nNothing was changed\.$/)
       assert.isFalse(existsSync(target))
 
       const { code, out } = yield* effectRaft(...args)
       assert.strictEqual(code, 0)
-      assert.match(out, /^Made cluster kv-2 from kv/)
-      assert.include(out, "Give clients, and the settings of `effect-raft`, the name kv-2, too.")
+      assert.match(out, /^Restored cluster kv-2 from kv/)
+      assert.include(out, "Also set the cluster name to kv-2 in clients and in the `effect-raft` settings.")
       assert.notInclude(out, "SqliteStorage")
       assert.deepStrictEqual(readdirSync(target).sort(), ids)
       const [one, two] = yield* Effect.forEach(["n1", "n2"], (id) => Inspection.inspect(join(target, id)))
@@ -141,7 +141,7 @@ describe("effect-raft restore", () => {
       assert.deepStrictEqual([again.code, again.err.startsWith(`${join(target, "n1")} is not empty: `)], [2, true])
     }))
 
-  it.effect("makes SQLite files on request, and accepts a backup of one", () =>
+  it.effect("restores to SQLite with --storage sqlite, and the result can be backed up", () =>
     Effect.gen(function*() {
       const { file, root } = yield* backedUp
       const target = join(root, "new")
@@ -150,7 +150,7 @@ describe("effect-raft restore", () => {
       const { code, out } = yield* effectRaft(...args)
 
       assert.strictEqual(code, 0)
-      assert.include(out, "The nodes need `SqliteStorage` with the file `node.db`")
+      assert.include(out, "Configure each node with `SqliteStorage` and the file `node.db`")
       assert.deepStrictEqual(readdirSync(join(target, "n2")), ["node.db", "node.db-lock"])
       const { damage, owner, snapshot } = yield* Inspection.inspect(join(target, "n2"))
       assert.deepStrictEqual([damage, owner?.cluster, snapshot?.index], [[], "kv-2", 4])
@@ -160,7 +160,7 @@ describe("effect-raft restore", () => {
       assert.isTrue(stateIn(next).equals(stateIn(file)))
     }))
 
-  it.effect("accepts a list of members with blanks", () =>
+  it.effect("accepts whitespace in the member list", () =>
     Effect.gen(function*() {
       const { file, root } = yield* backedUp
       const target = join(root, "new")
@@ -179,24 +179,24 @@ describe("effect-raft restore", () => {
       assert.deepStrictEqual(readdirSync(target).sort(), ids)
     }))
 
-  it.effect("prints commands that a shell understands, whatever the names of the files", () =>
+  it.effect("shell-quotes the commands that it prints", () =>
     Effect.gen(function*() {
       const { file, root } = yield* backedUp
-      const [odd, target] = [join(root, "it's monday.backup"), join(root, "a $HOME")]
-      renameSync(file, odd)
+      const [oddName, target] = [join(root, "it's monday.backup"), join(root, "a $HOME")]
+      renameSync(file, oddName)
 
       const args = ["--cluster", "kv 2", "--members", members, "--only", "n1"]
-      const { out } = yield* effectRaft("restore", odd, target, ...args)
+      const { out } = yield* effectRaft("restore", oddName, target, ...args)
 
       const command = out.split("\n").find((line) => line.startsWith("  effect-raft ")) ?? ""
       const words = execFileSync("sh", [
         "-c",
         `effect_raft() { printf '%s\\n' "$@"; }; ${command.replace("effect-raft", "effect_raft")}`
       ])
-      assert.deepStrictEqual(`${words}`.split("\n").slice(0, 5), ["restore", odd, target, "--cluster", "kv 2"])
+      assert.deepStrictEqual(`${words}`.split("\n").slice(0, 5), ["restore", oddName, target, "--cluster", "kv 2"])
     }))
 
-  it.effect("makes one cluster in several runs, if each gets the values that the first has printed", () =>
+  it.effect("restores one cluster across several --only runs that use the printed commands", () =>
     Effect.gen(function*() {
       const { file, root } = yield* backedUp
       const first = join(root, "first")
@@ -205,57 +205,57 @@ describe("effect-raft restore", () => {
       const { out } = yield* effectRaft("restore", file, first, ...args, "--only", "n1")
       const commands = [...out.matchAll(/^ {2}effect-raft (restore .*)$/gm)].map((match) => (match[1] ?? "").split(" "))
       assert.strictEqual(commands.length, 2)
-      const places = [first]
-      for (const [place, command] of commands.entries()) {
-        const directory = join(root, `next-${place}`)
+      const directories = [first]
+      for (const [index, command] of commands.entries()) {
+        const directory = join(root, `next-${index}`)
         const { code } = yield* effectRaft(...command.map((part) => (part === first ? directory : part)))
         assert.strictEqual(code, 0)
-        places.push(directory)
+        directories.push(directory)
       }
 
-      const reports = yield* Effect.forEach(places, Inspection.inspect)
+      const reports = yield* Effect.forEach(directories, Inspection.inspect)
       const disks = reports.map(({ owner }) => owner?.incarnation)
       for (const { membership } of reports) {
         assert.deepStrictEqual(membership.members.map(({ incarnation }) => incarnation), disks)
       }
     }))
 
-  it.effect("prints one sentence for each error", () =>
+  it.effect("prints a one-line message for each error", () =>
     Effect.gen(function*() {
       const { file, root } = yield* backedUp
       const target = join(root, "new")
-      const fails = Effect.fnUntraced(function*(code: number, sentence: RegExp, ...args: ReadonlyArray<string>) {
+      const fails = Effect.fnUntraced(function*(code: number, message: RegExp, ...args: ReadonlyArray<string>) {
         const found = yield* effectRaft("restore", file, target, ...args)
         assert.deepStrictEqual([found.code, found.out], [code, ""])
-        assert.match(found.err, sentence)
+        assert.match(found.err, message)
         assert.notInclude(found.err, "\n")
         assert.isFalse(existsSync(target))
       })
-      const named = ["--cluster", "kv-2", "--members"]
+      const clusterFlags = ["--cluster", "kv-2", "--members"]
 
       yield* fails(
         2,
-        /the backup is of cluster kv: a new one needs a name of its own/,
+        /the backup is of cluster kv: choose a different name/,
         "--cluster",
         "kv",
         "--members",
         members
       )
-      yield* fails(2, /"n2" is none/, ...named, "n1=host:1,n2")
-      yield* fails(2, /"host" is no address/, ...named, "n1=host")
-      yield* fails(2, /two members are at host:1/, ...named, "n1=host:1,n2=host:1")
-      yield* fails(2, /two members are called n1/, ...named, "n1=host:1,n1=host:2")
-      yield* fails(2, /n9 is none of the members/, ...named, members, "--only", "n9")
-      yield* fails(2, /--restoration needs --only/, ...named, members, "--restoration", "3")
-      yield* fails(2, /the name of the cluster has 0 bytes/, "--cluster", "", "--members", members)
-      yield* fails(2, /the name of the cluster has 300 bytes/, "--cluster", "c".repeat(300), "--members", members)
-      yield* fails(2, /the name of a member has 256 bytes/, ...named, `${"n".repeat(256)}=host:1`)
-      yield* fails(2, /"\.\.\/out" cannot be the name of a directory/, ...named, "../out=host:1")
-      yield* fails(2, /"\.\." cannot be the name of a directory/, ...named, "..=host:1")
-      yield* fails(2, /other nodes cannot dial 0\.0\.0\.0:1/, ...named, "n1=0.0.0.0:1")
-      damage(root, ".backup", "statestate")
-      yield* fails(1, /its checksum is wrong/, ...named, members)
-      damage(root, ".backup", 1)
-      yield* fails(1, /it is no backup/, ...named, members)
+      yield* fails(2, /but got "n2"/, ...clusterFlags, "n1=host:1,n2")
+      yield* fails(2, /"host" is not a valid address/, ...clusterFlags, "n1=host")
+      yield* fails(2, /two members have the address host:1/, ...clusterFlags, "n1=host:1,n2=host:1")
+      yield* fails(2, /two members have the id n1/, ...clusterFlags, "n1=host:1,n1=host:2")
+      yield* fails(2, /n9 is not in the member list/, ...clusterFlags, members, "--only", "n9")
+      yield* fails(2, /--restoration requires --only/, ...clusterFlags, members, "--restoration", "3")
+      yield* fails(2, /the name of the cluster is 0 bytes long/, "--cluster", "", "--members", members)
+      yield* fails(2, /the name of the cluster is 300 bytes long/, "--cluster", "c".repeat(300), "--members", members)
+      yield* fails(2, /the name of a member is 256 bytes long/, ...clusterFlags, `${"n".repeat(256)}=host:1`)
+      yield* fails(2, /"\.\.\/out" is not a valid directory name/, ...clusterFlags, "../out=host:1")
+      yield* fails(2, /"\.\." is not a valid directory name/, ...clusterFlags, "..=host:1")
+      yield* fails(2, /other nodes cannot dial 0\.0\.0\.0:1/, ...clusterFlags, "n1=0.0.0.0:1")
+      corrupt(root, ".backup", "statestate")
+      yield* fails(1, /checksum mismatch/, ...clusterFlags, members)
+      corrupt(root, ".backup", 1)
+      yield* fails(1, /it is not an effect-raft backup/, ...clusterFlags, members)
     }))
 })

@@ -1,4 +1,4 @@
-/** Tests the file that operators send to those who look for a fault. */
+/** Tests the support bundle. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readdirSync, readFileSync, statSync } from "node:fs"
@@ -7,7 +7,7 @@ import * as TestNodes from "../../raft/test/TestNodes.ts"
 import { temporary } from "./Directory.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
-it.effect("effect-raft bundle has all that each member tells, and why the others do not answer", () =>
+it.effect("effect-raft bundle includes each reachable member's diagnostics and reports unreachable members", () =>
   RunningCluster.seeded(Effect.gen(function*() {
     const cluster = yield* RunningCluster.make()
     const { id } = yield* cluster.awaitLeader
@@ -18,12 +18,12 @@ it.effect("effect-raft bundle has all that each member tells, and why the others
 
     const { code, err, out } = yield* cluster.effectRaft("bundle", path)
 
-    assert.deepStrictEqual([code, out], [0, `${path} has what 2 members tell.`])
+    assert.deepStrictEqual([code, out], [0, `Diagnostics of 2 members saved to ${path}.`])
     assert.match(err, new RegExp(`^${other}: `))
     assert.strictEqual(statSync(path).mode & 0o777, 0o600)
     const bundle = JSON.parse(readFileSync(path, "utf8"))
-    assert.include(bundle.verdict, `${other} was stopped. If one more voter fails`)
-    assert.include(bundle.summary[0], `${id} leads cluster raft`)
+    assert.include(bundle.verdict, `${other} was stopped. One more voter failure`)
+    assert.include(bundle.summary[0], `Cluster raft: leader ${id},`)
     assert.deepStrictEqual(Object.keys(bundle.members).sort(), ["n1", "n2", "n3"].filter((each) => each !== other))
     const { explain, history, leaders, particulars, peers, status, summary } = bundle.members[id]
     assert.strictEqual(status.id, id)
@@ -37,7 +37,7 @@ it.effect("effect-raft bundle has all that each member tells, and why the others
     assert.strictEqual(particulars.metrics.is_leader, 1)
     assert.strictEqual(particulars.metrics["alarms{kind=\"disk\"}"], 0)
 
-    // It replaces nothing.
+    // An existing file is not overwritten.
     assert.strictEqual((yield* cluster.effectRaft("bundle", path)).code, 2)
     assert.deepStrictEqual(readdirSync(directory), ["kv.json"])
   })))

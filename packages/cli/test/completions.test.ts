@@ -1,4 +1,4 @@
-/** Tests what Bash completes after `effect-raft`. */
+/** Tests Bash completion for `effect-raft`. */
 import { NodeServices } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -14,14 +14,14 @@ const temporary = Effect.acquireRelease(
   (directory) => Effect.sync(() => rmSync(directory, { recursive: true, force: true }))
 )
 
-/** Completes the last word, as a shell with the script does. */
+/** Completes the last word, as Bash does with the completion script loaded. */
 const complete = `COMP_WORDS=(effect-raft "$@"); COMP_CWORD=$#; COMP_LINE="effect-raft $*"; COMP_POINT=\${#COMP_LINE}
 _effect_raft effect-raft "\${COMP_WORDS[-1]}" "\${COMP_WORDS[-2]}"; printf '%s\\n' "\${COMPREPLY[@]}"`
 
 const hasBash = process.platform !== "win32" && spawnSync("bash", ["--version"]).error === undefined
 
-describe.runIf(hasBash)("the completion for Bash", () => {
-  it.effect("has files and directories where a command takes one", () =>
+describe.runIf(hasBash)("Bash completion", () => {
+  it.effect("completes files and directories for path arguments", () =>
     Effect.gen(function*() {
       const directory = yield* temporary
       mkdirSync(join(directory, "node"))

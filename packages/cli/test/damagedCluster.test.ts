@@ -7,38 +7,38 @@ import * as Recover from "../src/internal/recovery/recover.ts"
 import * as FakeNode from "./FakeNode.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
-/** A cluster that has stopped, in which these disks have lost their last entry. The others in the list run again. */
-const damaged = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, harmed: ReadonlyArray<string>) {
+/** A stopped cluster in which the disks of `corrupted` have lost their last entry. */
+const corruptCluster = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, corrupted: ReadonlyArray<string>) {
   const cluster = yield* RunningCluster.make({ ids })
   yield* TestClock.adjust(1000)
   for (const id of ids) yield* cluster.stop(id)
-  for (const id of harmed) {
+  for (const id of corrupted) {
     const disk = cluster.disks.get(id) ?? assert.fail(`${id} has no disk`)
     MemoryStorage.damage(disk, disk.recovered.log.last)
   }
   return cluster
 })
 
-describe("effect-raft recover, when disks are damaged", () => {
+describe("effect-raft recover with corrupt disks", () => {
   const { seeded } = RunningCluster
 
-  it.effect("lets a sound node lead and repair the others, although a majority answers", () =>
+  it.effect("makes an intact node the leader, which repairs the others, even though a majority is reachable", () =>
     seeded(Effect.gen(function*() {
-      const { awaitLeader, disks, effectRaft, start } = yield* damaged(["n1", "n2", "n3"], ["n1", "n2"])
+      const { awaitLeader, disks, effectRaft, start } = yield* corruptCluster(["n1", "n2", "n3"], ["n1", "n2"])
       for (const id of ["n1", "n2", "n3"]) yield* start(id)
       yield* TestClock.adjust(5000)
 
       const { code, err, out } = yield* effectRaft("recover", "--yes")
 
       assert.strictEqual(code, 0, err)
-      assert.strictEqual(out, "n3 leads. The other survivors vote once they have caught up.")
+      assert.strictEqual(out, "n3 is the leader. The other survivors become voters once they have caught up.")
       assert.include(
         err,
-        "n3 has most of the log, up to entry 2, and would lead. Survivors: n1, n2, n3.\nNo member is given"
+        "New leader: n3 (most up-to-date log, last index 2). Survivors: n1, n2, n3.\nNo member will be removed"
       )
-      assert.include(err, "Disks that have lost a part of the log: n1, n2.")
+      assert.include(err, "Members that lost log entries: n1, n2.")
       assert.include(err, "No acknowledged command is lost.")
-      assert.notInclude(err, "These do not answer")
+      assert.notInclude(err, "Unreachable nodes")
       assert.strictEqual((yield* awaitLeader).id, "n3")
       yield* TestClock.adjust(5000)
       assert.deepStrictEqual([...disks.values()].map((disk) => disk.damaged), [undefined, undefined, undefined])
@@ -50,39 +50,39 @@ describe("effect-raft recover, when disks are damaged", () => {
 
   it.effect.each(
     [
-      ["goes on with two nodes, of which one is damaged", ["n1", "n2", "n3"], "n2", "n3", "Given up for good: n1."],
-      ["keeps what the disk of an only node still has", ["n1"], "n1", "n1", "Acknowledged commands may be lost"]
+      ["recovers from two survivors, one of them corrupt", ["n1", "n2", "n3"], "n2", "n3", "Members to remove permanently: n1."],
+      ["keeps the remaining data of a single-node cluster", ["n1"], "n1", "n1", "Acknowledged commands may be lost"]
     ] as const
-  )("%s", ([, ids, harmed, leader, sentence]) =>
+  )("%s", ([, ids, corrupted, leader, message]) =>
     seeded(Effect.gen(function*() {
-      const { awaitLeader, effectRaft, start } = yield* damaged(ids, [harmed])
-      for (const id of new Set([harmed, leader])) yield* start(id)
+      const { awaitLeader, effectRaft, start } = yield* corruptCluster(ids, [corrupted])
+      for (const id of new Set([corrupted, leader])) yield* start(id)
       yield* TestClock.adjust(5000)
 
       const { code, err } = yield* effectRaft("recover", "--yes")
 
       assert.strictEqual(code, 0, err)
-      assert.include(err, sentence)
+      assert.include(err, message)
       assert.strictEqual((yield* awaitLeader).id, leader)
     })))
 })
 
-it.effect("effect-raft recover gives up no node that answers, and does not tell what it has", () =>
+it.effect("effect-raft recover does not remove a reachable node that returns no log summary", () =>
   Effect.gen(function*() {
-    const silence = new Unreachable({ node: "n2", reason: "Silent", detail: "it has not answered in time" })
-    const cluster = FakeNode.clusterOf((id) => FakeNode.make(id, id === "n2" ? { summary: Effect.fail(silence) } : {}))
-    const answers = new Map(["n1", "n2"].map((id) => [id, FakeNode.statusOf(id)]))
-    const survey = {
+    const timedOut = new Unreachable({ node: "n2", reason: "Silent", detail: "it has not answered in time" })
+    const cluster = FakeNode.clusterOf((id) => FakeNode.make(id, id === "n2" ? { summary: Effect.fail(timedOut) } : {}))
+    const responses = new Map(["n1", "n2"].map((id) => [id, FakeNode.statusOf(id)]))
+    const poll = {
       cluster: "raft",
       members: FakeNode.membership.members,
       leader: undefined,
-      answers,
-      silent: new Map()
+      responses,
+      unreachable: new Map()
     }
 
-    const { code, sentence } = yield* Effect.flip(Recover.planOf(cluster, survey))
+    const { code, sentence: message } = yield* Effect.flip(Recover.planOf(cluster, poll))
 
     assert.strictEqual(code, 2)
-    assert.include(sentence, "Nothing was changed: n2 answers, and has not told what it has. Run this again.")
-    assert.include(sentence, "it has not answered in time")
+    assert.include(message, "Nothing was changed: n2 is reachable but returned no log summary. Run the command again.")
+    assert.include(message, "it has not answered in time")
   }))

@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { ConfigProvider, Effect } from "effect"
 import * as EnvFile from "../src/internal/connection/envFile.ts"
 
-it.effect("a file of settings means what Docker and systemd take it for, and has the comments of a shell", () =>
+it.effect("an env file keeps # inside values like Docker and systemd, and strips comments like a shell", () =>
   Effect.gen(function*() {
     const cases: ReadonlyArray<readonly [line: string, value: string]> = [
       ["a=k3GF#LxVb", "k3GF#LxVb"],
@@ -26,9 +26,9 @@ it.effect("a file of settings means what Docker and systemd take it for, and has
     }
   }))
 
-it("a comment behind a secret is doubtful", () => {
+it("a comment after a secret produces a warning", () => {
   for (const line of ["RAFT_TCP_secret=k3GF # old", "export RAFT_TCP_clientSecret=\"k3\" #x"]) {
-    assert.match(EnvFile.doubtOf(`a=1\n${line}`) ?? "", /^what follows the # behind RAFT_TCP_(s|clientS)ecret /)
+    assert.match(EnvFile.warningOf(`a=1\n${line}`) ?? "", /^the text after # in RAFT_TCP_(s|clientS)ecret /)
   }
   for (const line of [
     "RAFT_TCP_secret=k3#GF",
@@ -36,6 +36,6 @@ it("a comment behind a secret is doubtful", () => {
     "RAFT_members=n1=a:1 # ours",
     "RAFT_TCP_secret=k3\r\n\r\n# b"
   ]) {
-    assert.isUndefined(EnvFile.doubtOf(line), line)
+    assert.isUndefined(EnvFile.warningOf(line), line)
   }
 })

@@ -6,7 +6,7 @@ import { Context, Effect, Layer } from "effect"
 import { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { join } from "node:path"
-import { damage, effectRaft, filesOf, fill, fillDatabase, temporary } from "./Directory.ts"
+import { corrupt, effectRaft, filesOf, fill, fillDatabase, temporary } from "./Directory.ts"
 
 const three = ["n1", "n2", "n3"]
 
@@ -15,7 +15,7 @@ const databaseIn = ({ directory }: { readonly directory: string }) =>
 
 describe("effect-raft last-resort", () => {
   it.effect.each([["files", fill], ["a database", fillDatabase]] as const)(
-    "shows what it would do, and lets the survivor lead alone, in %s",
+    "prints the plan, and with --carry-out makes the survivor the only voter (%s)",
     ([, fillIt]) =>
       Effect.gen(function*() {
         const directory = join(yield* temporary, "it's n1")
@@ -25,9 +25,9 @@ describe("effect-raft last-resort", () => {
         const shown = yield* effectRaft("last-resort", directory)
 
         assert.strictEqual(shown.code, 0, shown.err)
-        assert.include(shown.out, "n1 has most of the log, up to entry 12, and would lead. Survivors: n1.")
-        assert.include(shown.out, "Given up for good: n2, n3.")
-        assert.include(shown.out, "Certainly committed: up to entry 4.\n8 later entries may not have been committed")
+        assert.include(shown.out, "New leader: n1 (most up-to-date log, last index 12). Survivors: n1.")
+        assert.include(shown.out, "Members to remove permanently: n2, n3.")
+        assert.include(shown.out, "Known to be committed: up to entry 4.\n8 later entries may be uncommitted")
         assert.include(shown.out, "Acknowledged commands may be lost")
         assert.include(shown.out, `effect-raft last-resort '${directory.replace("'", `'\\''`)}' --carry-out`)
         assert.deepStrictEqual(yield* effectRaft("last-resort", directory, "--dry-run"), shown)
@@ -37,17 +37,17 @@ describe("effect-raft last-resort", () => {
         const done = yield* TestClock.withLive(effectRaft("last-resort", directory, "--carry-out"))
 
         assert.strictEqual(done.code, 0, done.err)
-        assert.include(done.out, "Start n1 on its directory. It leads alone.")
+        assert.include(done.out, "Start n1 on its data directory; it is now the only voter.")
         const { damage, entries, membership, snapshot } = yield* Inspection.inspect(directory)
         assert.deepStrictEqual([membership.voters, damage], [["n1"], []])
         assert.deepStrictEqual(snapshot, before.snapshot)
         assert.isAtLeast(entries?.last ?? 0, 13)
         const again = yield* effectRaft("last-resort", directory)
-        assert.include(again.err, "a majority of the voters is left")
+        assert.include(again.err, "a quorum of voters remains")
       })
   )
 
-  it.effect("compares survivors of several machines, by what it prints on each", () =>
+  it.effect("compares survivors on several machines through their printed summaries", () =>
     Effect.gen(function*() {
       const directory = join(yield* temporary, "n1")
       yield* fill(directory, ["n1", "n2", "n3", "n4", "n5"])
@@ -60,15 +60,15 @@ describe("effect-raft last-resort", () => {
 
       assert.strictEqual(code, 0)
       assert.include(out, "Survivors: n1, n2.")
-      assert.include(out, "Given up for good: n3, n4, n5.")
+      assert.include(out, "Members to remove permanently: n3, n4, n5.")
       assert.include(out, `--also ${other} --carry-out`)
       assert.include(out, `  effect-raft last-resort DIRECTORY --also ${token} --also ${other}\n`)
-      assert.include((yield* effectRaft("last-resort", directory, "--also", token)).err, "a survivor is named twice")
-      assert.include((yield* effectRaft("last-resort", directory, "--also", "n2")).err, "--also n2 is not what")
+      assert.include((yield* effectRaft("last-resort", directory, "--also", token)).err, "a survivor is listed twice")
+      assert.include((yield* effectRaft("last-resort", directory, "--also", "n2")).err, "--also n2 is not a valid summary")
     }))
 
   it.effect.each([["files", fill, FileStorage.layer], ["a database", fillDatabase, databaseIn]] as const)(
-    "says that the node still runs, on %s",
+    "fails if the node is still running (%s)",
     ([, fillIt, layerOf]) =>
       Effect.gen(function*() {
         const directory = join(yield* temporary, "n1")
@@ -76,23 +76,23 @@ describe("effect-raft last-resort", () => {
         const running = yield* Layer.build(layerOf({ directory }))
         yield* Context.get(running, Storage).open({ cluster: "kv", node: "n1", incarnation: 7 })
 
-        // It waits for a node that is still closing.
+        // Live clock: the command first waits in case the node is shutting down.
         const { code, err } = yield* TestClock.withLive(effectRaft("last-resort", directory, "--carry-out"))
 
         assert.strictEqual(code, 2)
-        assert.match(err, /^Nothing was changed: \S+n1\S* is in use. Stop the node that runs on it first$/)
+        assert.match(err, /^Nothing was changed: \S+n1\S* is in use. Stop the node that is using it first$/)
       })
   )
 
-  it.effect("takes no damaged directory for a survivor", () =>
+  it.effect("rejects a corrupt directory as a survivor", () =>
     Effect.gen(function*() {
       const directory = join(yield* temporary, "n1")
       yield* fill(directory, three)
-      damage(directory, filesOf(directory, ".wal")[0] ?? "", "entry 2.")
+      corrupt(directory, filesOf(directory, ".wal")[0] ?? "", "entry 2.")
 
       const { code, err } = yield* effectRaft("last-resort", directory)
 
       assert.strictEqual(code, 2)
-      assert.include(err, "it is damaged, so it cannot be a survivor")
+      assert.include(err, "it is corrupt, so it cannot be used for offline disaster recovery")
     }))
 })

@@ -1,42 +1,42 @@
-/** What operators are told of a request that has failed, and which exit code programs get. */
+/** Tests the message and exit code for each failed request. */
 import { assert, it } from "@effect/vitest"
 import { Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "effect-raft/RaftError"
 import { NoLeader } from "../src/internal/connection/findLeader.ts"
 import * as NodeError from "../src/internal/connection/nodeError.ts"
 import { Failure } from "../src/internal/terminal/failure.ts"
 
-const silent = new Unreachable({ node: "n1", reason: "Silent", detail: "it does not answer" })
-const noLeader = (isAnswered: boolean, leader?: Unreachable) => new NoLeader({ silent: [silent], isAnswered, leader })
-const refused = (reason: MembershipError["reason"]) => new MembershipError({ reason, detail: "n9 is no member" })
+const timedOut = new Unreachable({ node: "n1", reason: "Silent", detail: "it does not answer" })
+const noLeader = (anyResponded: boolean, leader?: Unreachable) => new NoLeader({ unreachable: [timedOut], anyResponded, leader })
+const rejected = (reason: MembershipError["reason"]) => new MembershipError({ reason, detail: "n9 is no member" })
 
-const nothing = /^Nothing was changed: /
-const doubt = /^It is not known whether this has happened, or still will.* Run the command again/
+const unchanged = /^Nothing was changed: /
+const unknown = /^The outcome is unknown: the request may have taken effect, or still may.* Run the command again/
 
-/** An error, and what it means: alone, and after an earlier attempt whose outcome is not known. */
+/** Each error with its expected exit code and message: alone, and after an earlier attempt with an unknown outcome. */
 const cases: ReadonlyArray<
   readonly [error: NodeError.Any, alone: readonly [1 | 2, RegExp], open: readonly [1 | 2, RegExp]]
 > = [
-  [new Unknown({ position: undefined }), [1, doubt], [1, doubt]],
+  [new Unknown({ position: undefined }), [1, unknown], [1, unknown]],
   [new Fatal({ reason: "Storage", cause: "no disk" }), [1, /stopped .*no disk/], [1, /stopped .*no disk/]],
-  [new NotLeader({ leader: "n2" }), [2, nothing], [1, /, because .*n2 does\. Run/]],
-  [silent, [2, /^Nothing was changed: n1 cannot be asked: it does not answer/], [1, doubt]],
-  [noLeader(true), [2, /changed: the cluster has no leader\. `effect-raft status` tells more/], [1, doubt]],
-  [noLeader(false), [2, /changed: no node answers\.\n +n1 +it does not answer/], [1, doubt]],
-  [noLeader(true, silent), [2, /changed: n1 leads, and does not answer: it does not answer/], [1, doubt]],
-  [refused("Pending"), [2, /changed: n9 is no member/], [1, doubt]],
-  [refused("Invalid"), [2, /changed: n9 is no member/], [2, /changed: n9 is no member/]],
-  [refused("Stale"), [2, /changed: somebody else/], [2, /changed: somebody else/]],
-  [new TransferError({ reason: "Timeout" }), [1, /^leadership was not handed over/], [1, doubt]],
-  [new TransferError({ reason: "Superseded" }), [1, /^leadership was not handed over/], [1, doubt]],
-  [new TransferError({ reason: "NotVoter" }), [2, nothing], [1, doubt]],
+  [new NotLeader({ leader: "n2" }), [2, unchanged], [1, /, because .*the leader is n2\. Run/]],
+  [timedOut, [2, /^Nothing was changed: request to n1 failed: it does not answer/], [1, unknown]],
+  [noLeader(true), [2, /changed: the cluster has no leader\. Run `effect-raft status` for details/], [1, unknown]],
+  [noLeader(false), [2, /changed: no node is reachable\.\n +n1 +it does not answer/], [1, unknown]],
+  [noLeader(true, timedOut), [2, /changed: leader n1 is unreachable: it does not answer/], [1, unknown]],
+  [rejected("Pending"), [2, /changed: n9 is no member/], [1, unknown]],
+  [rejected("Invalid"), [2, /changed: n9 is no member/], [2, /changed: n9 is no member/]],
+  [rejected("Stale"), [2, /changed: another operator/], [2, /changed: another operator/]],
+  [new TransferError({ reason: "Timeout" }), [1, /^leadership transfer failed/], [1, unknown]],
+  [new TransferError({ reason: "Superseded" }), [1, /^leadership transfer failed/], [1, unknown]],
+  [new TransferError({ reason: "NotVoter" }), [2, unchanged], [1, unknown]],
   [new Failure({ code: 2, sentence: "no" }), [2, /^no$/], [2, /^no$/]]
 ]
 
-it("a command says that nothing was changed only if that is certain", () => {
+it("a command reports that nothing was changed only if that is certain", () => {
   for (const [error, ...expected] of cases) {
-    for (const [place, [code, sentence]] of expected.entries()) {
-      const failure = NodeError.toFailure(error, place === 1)
-      assert.match(failure.sentence ?? "", sentence)
+    for (const [index, [code, message]] of expected.entries()) {
+      const failure = NodeError.toFailure(error, index === 1)
+      assert.match(failure.sentence ?? "", message)
       assert.strictEqual(failure.code, code, failure.sentence)
     }
   }

@@ -1,4 +1,4 @@
-/** Tests what becomes of the output when nobody can read it, and of text that a terminal would obey. */
+/** Tests write errors on stdout and the escaping of control characters. */
 import { assert, describe, it } from "@effect/vitest"
 import { Console, Effect, Fiber } from "effect"
 import { spawnSync } from "node:child_process"
@@ -8,15 +8,15 @@ import * as Output from "../src/internal/terminal/output.ts"
 
 const main = programOf("effect-raft")
 
-describe("the output of a command", () => {
-  it.skipIf(!existsSync("/dev/full"))("is an error if it cannot be written", () => {
+describe("command output", () => {
+  it.skipIf(!existsSync("/dev/full"))("exits with code 1 if stdout cannot be written", () => {
     const full = openSync("/dev/full", "w")
     const { status, stderr } = spawnSync(process.execPath, [main, "--help"], { stdio: ["ignore", full, "pipe"] })
     assert.strictEqual(status, 1)
-    assert.match(String(stderr), /the output could not be written: ENOSPC/)
+    assert.match(String(stderr), /failed to write output: ENOSPC/)
   })
 
-  it.effect("has no text that a terminal would obey", () =>
+  it.effect("replaces control characters", () =>
     Effect.gen(function*() {
       const lines: Array<unknown> = []
       const log = (...words: ReadonlyArray<unknown>) => void lines.push(...words)
@@ -29,7 +29,7 @@ describe("the output of a command", () => {
       assert.deepStrictEqual(lines, ["\ufffd[31mred", "a\ufffdb", "\ufffd1m"])
     }))
 
-  it.effect("ends a command that goes on by itself once nobody reads it", () =>
+  it.effect("stops a long-running command when the reader closes stdout", () =>
     Effect.gen(function*() {
       const fiber = yield* Effect.forkChild(Output.readerIsGone, { startImmediately: true })
       assert.isUndefined(fiber.pollUnsafe())

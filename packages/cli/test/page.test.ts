@@ -1,4 +1,4 @@
-/** Tests the page that shows operators their cluster. */
+/** Tests the cluster dashboard. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
 import { HttpRouter } from "effect/http"
@@ -13,7 +13,7 @@ import * as Events from "../src/internal/diagnostics/events.ts"
 import type { MemberReport, StatusReport } from "../src/internal/diagnostics/statusReport.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
-const member = (id: string, more: Partial<MemberReport> = {}): MemberReport => ({
+const member = (id: string, overrides: Partial<MemberReport> = {}): MemberReport => ({
   id,
   address: `${id}:1`,
   isVoter: true,
@@ -26,10 +26,10 @@ const member = (id: string, more: Partial<MemberReport> = {}): MemberReport => (
   release: null,
   version: null,
   notes: [],
-  ...more
+  ...overrides
 })
 
-const reportOf = (more: Partial<StatusReport> = {}): StatusReport => ({
+const reportOf = (overrides: Partial<StatusReport> = {}): StatusReport => ({
   cluster: "kv",
   leader: "n1",
   term: 1,
@@ -40,48 +40,48 @@ const reportOf = (more: Partial<StatusReport> = {}): StatusReport => ({
   unreachable: {},
   absentLeader: null,
   reasons: {},
-  ...more
+  ...overrides
 })
 
-describe("the sentence of the page", () => {
+describe("the health summary", () => {
   const alarm = (kind: string) => ({ kind, about: "n2", message: `about the ${kind}`, since: 5, nodes: ["n2"] })
-  const silent = member("n3", { role: null, notes: ["n3 was stopped (2026-12-24 12:40:11Z)"] })
+  const stoppedMember = member("n3", { role: null, notes: ["n3 was stopped (2026-12-24 12:40:11Z)"] })
   const [one, two] = [member("n1"), member("n2")]
 
-  it("names what is worst", () => {
+  it("reports the most severe problem", () => {
     const cases: ReadonlyArray<readonly [Partial<StatusReport>, string]> = [
-      [{}, "good: All is well: n1 leads, and all 3 members answer."],
-      [{ members: [one] }, "good: All is well: n1 leads."],
-      [{ members: [one, member("n2", { lag: 20_000 })] }, "poor: n2 lags far behind."],
+      [{}, "good: Healthy: n1 is the leader and all 3 members are reachable."],
+      [{ members: [one] }, "good: Healthy: n1 is the leader."],
+      [{ members: [one, member("n2", { lag: 20_000 })] }, "poor: n2 is lagging far behind."],
       [
         { alarms: [alarm("command"), alarm("room"), alarm("state"), alarm("disk")] },
-        "poor: about the state. There are 3 more."
+        "poor: about the state. 3 more alarms."
       ],
-      [{ alarms: [alarm("later"), alarm("command")] }, "poor: about the command. There is 1 more."],
+      [{ alarms: [alarm("later"), alarm("command")] }, "poor: about the command. 1 more alarm."],
       [
-        { members: [one, two, silent], alarms: [alarm("state")] },
-        "poor: n3 was stopped. If one more voter fails, nothing can be written."
+        { members: [one, two, stoppedMember], alarms: [alarm("state")] },
+        "poor: n3 was stopped. One more voter failure will cause quorum loss."
       ],
-      [{ members: [one, two, member("n3"), { ...silent, isVoter: false }] }, "poor: n3 was stopped."],
+      [{ members: [one, two, member("n3"), { ...stoppedMember, isVoter: false }] }, "poor: n3 was stopped."],
       [
-        { members: [one, two, member("n4"), silent, { ...silent, id: "n5" }] },
-        "poor: n3 and n5 do not answer. If one more voter fails, nothing can be written."
+        { members: [one, two, member("n4"), stoppedMember, { ...stoppedMember, id: "n5" }] },
+        "poor: n3 and n5 are unreachable. One more voter failure will cause quorum loss."
       ],
       [
         { leader: null, reasons: { n2: ["only 1 of 3 voters answers"] } },
-        "bad: There is no leader, so nothing can be written: only 1 of 3 voters answers."
+        "bad: There is no leader, so writes are unavailable: only 1 of 3 voters answers."
       ],
-      [{ leader: null, absentLeader: "n1" }, "bad: n1 leads, as others say, and does not answer."],
-      [{ leader: null, members: [silent] }, "bad: No node answers."]
+      [{ leader: null, absentLeader: "n1" }, "bad: Reported leader n1 is unreachable."],
+      [{ leader: null, members: [stoppedMember] }, "bad: No node is reachable."]
     ]
-    for (const [more, said] of cases) {
-      const { grade, sentence } = HealthSummary.of(reportOf(more))
-      assert.strictEqual(`${grade}: ${sentence}`, said)
+    for (const [overrides, expected] of cases) {
+      const { grade, message } = HealthSummary.of(reportOf(overrides))
+      assert.strictEqual(`${grade}: ${message}`, expected)
     }
   })
 })
 
-it("what several nodes tell, or have done alike, is one event", () => {
+it("duplicate events from several nodes are merged", () => {
   const event = (at: number, node: string, by?: string) => ({
     at,
     node,
@@ -95,20 +95,20 @@ it("what several nodes tell, or have done alike, is one event", () => {
   assert.strictEqual(Events.merge([[started], [event(5, "n2")]]).length, 2)
 })
 
-describe("the axis of the page", () => {
+describe("the timeline", () => {
   const event = (at: number, kind: string) => ({ at, node: "n2", kind, message: kind })
-  const spans = (events: Timeline.Past["events"], answers: boolean, leaders: Timeline.Past["leaders"] = []) =>
-    Timeline.spansOf("n2", { events, leaders }, { from: 100, to: 200 }, answers)
+  const spans = (events: Timeline.History["events"], isReachable: boolean, leaders: Timeline.History["leaders"] = []) =>
+    Timeline.spansOf("n2", { events, leaders }, { from: 100, to: 200 }, isReachable)
       .map(({ from, kind, to }) => `${kind} ${from}-${to}`)
 
-  it("shows when a member ran, led, and was gone", () => {
+  it("shows when a member was running, the leader, or down", () => {
     assert.deepStrictEqual(spans([], true), ["runs 100-200"])
     assert.deepStrictEqual(spans([], false), [])
     const stopped = [event(50, "started"), event(120, "stopped"), event(130, "crashed"), event(130, "started")]
     assert.deepStrictEqual(spans(stopped, true), ["runs 100-120", "stopped 120-130", "runs 130-200"])
     assert.deepStrictEqual(spans([event(150, "started")], true), ["runs 150-200"])
     assert.deepStrictEqual(spans([event(150, "lost")], false), ["runs 100-150", "lost 150-200"])
-    // Its return was not recorded.
+    // The member is reachable again, but no event recorded its return.
     assert.deepStrictEqual(spans([event(150, "lost")], true), ["runs 100-150", "runs 150-200"])
     const leaders = [{ leader: "n2", term: 1, since: 10 }, { leader: "n1", term: 2, since: 180 }]
     assert.deepStrictEqual(spans([event(150, "failed")], false, leaders), [
@@ -122,7 +122,7 @@ describe("the axis of the page", () => {
 describe("effect-raft page", () => {
   const content = (report: StatusReport): Page.Content => ({
     report,
-    past: {
+    history: {
       leaders: [{ leader: "n1", term: 1, since: 5, reason: "</style><b>" }],
       events: [{ at: 5, node: "n1", kind: "changed", message: "\"><img src=x>", by: "<script>ann</script>" }]
     },
@@ -130,7 +130,7 @@ describe("effect-raft page", () => {
     now: 2000
   })
 
-  it("shows names and messages as text, wherever they stand", () => {
+  it("escapes names and messages everywhere on the page", () => {
     const evil = "\"><script>alert('1')</script>&amp;"
     const alarm = { kind: "disk", about: evil, message: evil, since: 5, nodes: [evil] }
     const members = [member(evil, { address: evil, version: evil, notes: [evil] })]
@@ -142,54 +142,54 @@ describe("effect-raft page", () => {
     assert.include(page, "30 entries/s")
   })
 
-  it("answers only browsers that ask this machine by its own name, and only questions", async () => {
+  it("serves only GET / with a loopback Host header", async () => {
     const { dispose, handler } = HttpRouter.toWebHandler(PageServer.route(() => "<p>the page</p>"), {
       disableLogger: true
     })
-    const ask = async (host: string, path = "/", method = "GET") =>
+    const request = async (host: string, path = "/", method = "GET") =>
       handler(new Request(`http://x${path}`, { method, headers: { host } }))
     for (const host of ["127.0.0.1:7180", "localhost:7180", "localhost"]) {
-      const response = await ask(host)
+      const response = await request(host)
       assert.deepStrictEqual([response.status, await response.text()], [200, "<p>the page</p>"])
       assert.match(response.headers.get("content-security-policy") ?? "", /^default-src 'none'; style-src 'sha256-/)
     }
     for (const host of ["evil.example", "localhost.evil.example", "127.0.0.1.evil.example:7180", "", "10.0.0.1"]) {
-      assert.strictEqual((await ask(host)).status, 403, host)
+      assert.strictEqual((await request(host)).status, 403, host)
     }
-    assert.strictEqual((await ask("localhost", "/", "POST")).status, 404)
-    assert.strictEqual((await ask("localhost", "/other")).status, 404)
+    assert.strictEqual((await request("localhost", "/", "POST")).status, 404)
+    assert.strictEqual((await request("localhost", "/other")).status, 404)
     await dispose()
   })
 
-  it.effect("shows a running cluster, also while a member is gone", () =>
+  it.effect("shows a running cluster before and after a member stops", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()
       const { id } = yield* cluster.awaitLeader
       const other = id === "n1" ? "n2" : "n1"
-      const looking = cluster.within(Effect.fnUntraced(function*(line) {
-        const look = PageServer.watch(line)
-        const before = yield* look
+      const rendering = cluster.within(Effect.fnUntraced(function*(connection) {
+        const refresh = PageServer.watch(connection)
+        const before = yield* refresh
         yield* cluster.stop(other)
-        return [before, yield* look]
+        return [before, yield* refresh]
       }))
-      const [before, after] = yield* yield* TestNodes.result(looking)
-      assert.include(before, `All is well: ${id} leads, and all 3 members answer.`)
+      const [before, after] = yield* yield* TestNodes.result(rendering)
+      assert.include(before, `Healthy: ${id} is the leader and all 3 members are reachable.`)
       assert.include(after, `${other} was stopped`)
     })))
 
-  it.effect("serves it on this machine, and refuses a port that is in use", () =>
+  it.effect("listens on localhost, and fails if the port is in use", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()
       const [port = 0] = yield* freePorts(1)
-      yield* cluster.begin(["page", "--port", `${port}`])
+      yield* cluster.fork(["page", "--port", `${port}`])
       const lines = yield* TestNodes.until(
         Effect.map(TestConsole.logLines, (all) => Option.liftPredicate(all, (all) => all.length > 0))
       )
-      assert.deepStrictEqual(lines, [`http://127.0.0.1:${port} shows the cluster, until Ctrl-C`])
+      assert.deepStrictEqual(lines, [`Serving the dashboard at http://127.0.0.1:${port} (Ctrl-C to stop)`])
       const page = yield* Effect.promise(async () => (await fetch(`http://127.0.0.1:${port}`)).text())
-      assert.include(page, "All is well")
+      assert.include(page, "Healthy")
 
       const { code, err } = yield* cluster.effectRaft("page", "--port", `${port}`)
-      assert.deepStrictEqual([code, err], [2, `127.0.0.1:${port} is in use. Give another --port`])
+      assert.deepStrictEqual([code, err], [2, `127.0.0.1:${port} is in use. Choose another --port`])
     })))
 })

@@ -1,4 +1,4 @@
-/** What the commands conclude from the answers of several nodes. */
+/** Tests how commands combine the responses of several nodes. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import type { Membership } from "effect-raft/engine"
@@ -14,49 +14,49 @@ import * as StatusReport from "../src/internal/diagnostics/statusReport.ts"
 import * as CatchUp from "../src/internal/membership/catchUp.ts"
 import * as FakeNode from "./FakeNode.ts"
 
-const refusal = (node: string) => new Unreachable({ node, reason: "Absent", detail: "nobody listens" })
+const absent = (node: string) => new Unreachable({ node, reason: "Absent", detail: "nobody listens" })
 
-/** A cluster whose nodes have these statuses. The others do not answer. */
+/** A cluster whose nodes have these statuses. All other nodes are unreachable. */
 const clusterOf = (nodes: Readonly<Record<string, Partial<RaftStatus>>>) =>
   FakeNode.clusterOf((id) => {
     const status = nodes[id]
     return FakeNode.make(id, {
-      status: status === undefined ? Effect.fail(refusal(id)) : Effect.succeed(FakeNode.statusOf(id, status)),
-      readSnapshot: Effect.fail(refusal(id)),
+      status: status === undefined ? Effect.fail(absent(id)) : Effect.succeed(FakeNode.statusOf(id, status)),
+      readSnapshot: Effect.fail(absent(id)),
       snapshot: Effect.succeed(7)
     })
   })
 
 const membersOf = (...roles: ReadonlyArray<"voter" | "learner">): RaftStatus["members"] =>
-  roles.map((role, place) => ({ id: `n${place + 1}`, address: `n${place + 1}`, role }))
+  roles.map((role, index) => ({ id: `n${index + 1}`, address: `n${index + 1}`, role }))
 
-describe("a survey", () => {
-  it.effect("believes the leader of the newest term, and calls its predecessor a follower", () =>
+describe("polling the nodes", () => {
+  it.effect("picks the leader with the highest term, and shows a deposed leader as a follower", () =>
     Effect.gen(function*() {
-      const survey = yield* PollNodes.make(clusterOf({
+      const poll = yield* PollNodes.make(clusterOf({
         n1: { term: 1, role: "leader", members: membersOf("voter") },
         n2: { term: 3, role: "leader", members: membersOf("voter", "voter", "learner") },
         n3: { term: 2, role: "follower" }
       }))
-      const { leader, members, term } = StatusReport.make(survey, undefined, {})
+      const { leader, members, term } = StatusReport.make(poll, undefined, {})
       assert.deepStrictEqual([leader, term], ["n2", 3])
       assert.deepStrictEqual(members.map(({ role }) => role), ["follower", "leader", "learner"])
     }))
 
-  it.effect("has the newest members without a leader, and names the leader of the newest term", () =>
+  it.effect("without a leader, uses the latest membership and the leader reported in the highest term", () =>
     Effect.gen(function*() {
-      const survey = yield* PollNodes.make(clusterOf({
+      const poll = yield* PollNodes.make(clusterOf({
         n1: { term: 2, role: "follower", leader: "n9", membershipIndex: 3 },
         n2: { term: 3, role: "candidate", leader: "n3", membershipIndex: 4, members: membersOf("voter", "voter") }
       }))
-      const { absentLeader, leader, members, unreachable } = StatusReport.make(survey, undefined, {})
+      const { absentLeader, leader, members, unreachable } = StatusReport.make(poll, undefined, {})
       assert.deepStrictEqual([leader, absentLeader], [null, "n3"])
       assert.deepStrictEqual(members.map(({ id, role }) => [id, role]), [["n1", "follower"], ["n2", "candidate"]])
       assert.deepStrictEqual(unreachable, { n3: "nobody listens" })
     }))
 })
 
-it("a report notes what is not as usual with a member", () => {
+it("a status report notes each member's unusual conditions", () => {
   const membership: Membership.Membership = {
     ...FakeNode.membership,
     promoting: ["n3"],
@@ -70,30 +70,30 @@ it("a report notes what is not as usual with a member", () => {
     members: [{ ...view, id: "n3", snapshot: { stored: 1000, size: 2000 } }]
   }
   const statuses = ["n1", "n2", "n3"].map((id) => FakeNode.statusOf(id, id === "n2" ? { damage: "lost some" } : {}))
-  const survey: PollNodes.PollNodes = {
+  const poll: PollNodes.PollNodes = {
     cluster: "kv",
     leader: statuses[0],
     members: membership.members.map((member) => ({ ...member, isWitness: member.id === "n2" })),
-    answers: new Map(statuses.slice(0, 2).map((status) => [status.id, status])),
-    // The first one has answered at another address.
-    silent: new Map(["n3", "n1"].map((id) => [id, refusal(id)]))
+    responses: new Map(statuses.slice(0, 2).map((status) => [status.id, status])),
+    // n1 failed at one address but responded at another.
+    unreachable: new Map(["n3", "n1"].map((id) => [id, absent(id)]))
   }
   const { members, unreachable } = StatusReport.make(
-    survey,
+    poll,
     { explanation, membership, versions: new Map([["n2", "1.4"]]) },
     {}
   )
   assert.deepStrictEqual(members.map(({ notes }) => notes), [
     [],
-    ["lost some", "leaves once the new members have caught up"],
-    ["nobody listens", "has 1.0 kB of a snapshot of 2.0 kB", "will vote once it has caught up"]
+    ["lost some", "will be removed once the new members have caught up"],
+    ["nobody listens", "received 1.0 kB of a 2.0 kB snapshot", "will be promoted once it has caught up"]
   ])
   assert.deepStrictEqual(members.map(({ role }) => role), ["leader", "witness", null])
   assert.deepStrictEqual(Object.keys(unreachable), ["n1", "n3"])
   assert.deepStrictEqual(members.map(({ lag, version }) => [lag, version]), [[null, null], [null, "1.4"], [5, null]])
 })
 
-it.effect("progress names the node that answers in the place of a silent member", () =>
+it.effect("progress reports a different node at an unresponsive member's address", () =>
   Effect.gen(function*() {
     const member = { id: "n3", isVoter: false, match: 0, behind: 7, mode: "probe", heardAgo: 9000 } as const
     const explanation = {
@@ -104,12 +104,12 @@ it.effect("progress names the node that answers in the place of a silent member"
     }
     const cluster = FakeNode.clusterOf((id) => FakeNode.make(id, { explain: () => Effect.succeed(explanation) }))
     const detail = "n3 was dialled, and n4 answered"
-    const whySilent = () => Effect.succeed(new Unreachable({ node: "n3", reason: "Name", detail }))
-    assert.include(yield* CatchUp.tell({ ...cluster, whySilent }, "n3"), `${detail}: use the name of the node`)
-    assert.match((yield* CatchUp.tell(cluster, "n3")) ?? "", /Does it run, and at this address\?$/)
+    const probe = () => Effect.succeed(new Unreachable({ node: "n3", reason: "Name", detail }))
+    assert.include(yield* CatchUp.progressOf({ ...cluster, probe }, "n3"), `${detail}: use the ID of the node`)
+    assert.match((yield* CatchUp.progressOf(cluster, "n3")) ?? "", /Check that it is running at this address\.$/)
   }))
 
-it("an explanation says what members lack, if the leader knows it", () => {
+it("an explanation shows each member's lag if the leader has its log position", () => {
   const view = { isVoter: true, heardAgo: 900, refused: undefined, snapshot: undefined } as const
   const members = [
     { ...view, id: "n1", match: 0, behind: 7, mode: "probe" } as const,
@@ -118,13 +118,13 @@ it("an explanation says what members lack, if the leader knows it", () => {
   ]
   const log = { snapshot: 0, first: 1, commit: 7, last: 7 }
   assert.deepStrictEqual(Explain.print("n4", { state: "", log, reasons: [], members }).split("\n"), [
-    "n4 says:",
-    "  n1 has not told this leader yet which entries it has",
-    "  n2 lacks 4 of 7 entries. It last answered 900 ms ago"
+    "n4 reports:",
+    "  n1 has not yet reported its log position to this leader",
+    "  n2 is missing 4 of 7 entries. Last response: 900 ms ago"
   ])
 })
 
-it("progress tells how far a new member is, or that it does not answer", () => {
+it("progress reports how far a new member has caught up, or that it is unresponsive", () => {
   const view = { id: "n4", isVoter: false, match: 3, behind: 4, refused: undefined, snapshot: undefined } as const
   const print = (fields: Partial<Parameters<typeof CatchUp.print>[0]["members"][number]>) =>
     CatchUp.print({
@@ -137,12 +137,12 @@ it("progress tells how far a new member is, or that it does not answer", () => {
     })
   assert.strictEqual(print({}), "n4 has 3 of 7 entries")
   assert.strictEqual(print({ mode: "replicate", heardAgo: 9000 }), "n4 has 3 of 7 entries")
-  assert.match(print({ heardAgo: 2001 }) ?? "", /does not answer the leader/)
-  assert.strictEqual(print({ snapshot: { stored: 10, size: 2000 } }), "n4 has 10 bytes of a snapshot of 2.0 kB")
+  assert.match(print({ heardAgo: 2001 }) ?? "", /is not responding to the leader/)
+  assert.strictEqual(print({ snapshot: { stored: 10, size: 2000 } }), "n4 has received 10 bytes of a 2.0 kB snapshot")
   assert.isUndefined(print({ id: "n6" }))
 })
 
-it("what several nodes tell alike is listed once, since the first of them knew, in order", () => {
+it("identical alarms and leader changes are merged, with the earliest time, in order", () => {
   const alarm = { kind: "command", about: "n1", message: "it throws", since: 9 }
   const merged = AlarmTable.merge([
     { id: "n2", alarms: [alarm, { ...alarm, message: "newer", since: 12 }] },
@@ -163,18 +163,18 @@ it("what several nodes tell alike is listed once, since the first of them knew, 
   )
 })
 
-it.effect("a backup comes from the follower that is furthest, and from others if that one cannot give it", () =>
+it.effect("a backup tries the most up-to-date follower first, then the other nodes", () =>
   Effect.gen(function*() {
-    const askedOf = Effect.fnUntraced(function*(nodes: Readonly<Record<string, Partial<RaftStatus>>>) {
-      const asked: Array<string> = []
+    const nodesTried = Effect.fnUntraced(function*(nodes: Readonly<Record<string, Partial<RaftStatus>>>) {
+      const tried: Array<string> = []
       const { operator, ...cluster } = clusterOf(nodes)
       const node = (id: string) => {
         const found = operator.node(id)
-        return { ...found, snapshot: Effect.andThen(Effect.sync(() => void asked.push(id)), found.snapshot) }
+        return { ...found, snapshot: Effect.andThen(Effect.sync(() => void tried.push(id)), found.snapshot) }
       }
       const failing = RemoteBackup.read({ ...cluster, operator: { ...operator, node } }, undefined)
       yield* Effect.flip(Effect.scoped(failing))
-      return asked
+      return tried
     })
     const stopped = new Fatal({ reason: "Storage", cause: "no disk" })
     const members = FakeNode.membership.members.map((member) => ({
@@ -182,24 +182,24 @@ it.effect("a backup comes from the follower that is furthest, and from others if
       isWitness: member.id === "n3",
       role: "voter" as const
     }))
-    assert.deepStrictEqual(yield* askedOf({ n1: {}, n2: { applied: 7 }, n3: { applied: 8 } }), ["n3", "n2", "n1"])
-    assert.deepStrictEqual(yield* askedOf({ n1: { members }, n2: { stopped }, n3: {} }), ["n1"])
+    assert.deepStrictEqual(yield* nodesTried({ n1: {}, n2: { applied: 7 }, n3: { applied: 8 } }), ["n3", "n2", "n1"])
+    assert.deepStrictEqual(yield* nodesTried({ n1: { members }, n2: { stopped }, n3: {} }), ["n1"])
   }))
 
-it.effect("a backup is refused if it might lack something that was acknowledged", () =>
+it.effect("a backup fails if it could miss an acknowledged command", () =>
   Effect.gen(function*() {
-    const refused = Effect.fnUntraced(function*(named: string | undefined, nodes: Parameters<typeof clusterOf>[0]) {
-      const reading = Effect.flip(Effect.scoped(RemoteBackup.read(clusterOf(nodes), named)))
+    const failureOf = Effect.fnUntraced(function*(nodeId: string | undefined, nodes: Parameters<typeof clusterOf>[0]) {
+      const reading = Effect.flip(Effect.scoped(RemoteBackup.read(clusterOf(nodes), nodeId)))
       const fiber = yield* Effect.forkChild(reading, { startImmediately: true })
       yield* TestClock.adjust("11 seconds")
       const error = yield* Fiber.join(fiber)
       return error._tag === "Failure" ? [error.code, error.sentence] : []
     })
-    const [code, sentence] = yield* refused(undefined, { n1: {}, n2: { term: 2 }, n3: { term: 2 } })
+    const [code, message] = yield* failureOf(undefined, { n1: {}, n2: { term: 2 }, n3: { term: 2 } })
     assert.strictEqual(code, 2)
-    assert.include(sentence, "no majority answers")
-    assert.deepStrictEqual(yield* refused("n2", { n1: {}, n2: { applied: 5 } }), [
+    assert.include(message, "no quorum is reachable")
+    assert.deepStrictEqual(yield* failureOf("n2", { n1: {}, n2: { applied: 5 } }), [
       1,
-      "Nothing was backed up: n2 does not have entry 7 yet, which was acknowledged"
+      "Nothing was backed up: n2 has not yet applied acknowledged entry 7"
     ])
   }))

@@ -1,4 +1,4 @@
-/** Copies releases of projects as people have them, and runs what was copied. */
+/** Checks out older versions of typical project layouts, and runs the checked-out code. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
@@ -21,7 +21,7 @@ const write = (directory: string, files: Readonly<Record<string, string>>): void
   }
 }
 
-/** A repository that was released as `tag` with `before`, and then got `after`. */
+/** A repository with `before` committed and tagged as `tag`, and `after` committed on top. */
 const repository = Effect.fnUntraced(function*(
   before: Readonly<Record<string, string>>,
   after: Readonly<Record<string, string>>,
@@ -38,12 +38,12 @@ const repository = Effect.fnUntraced(function*(
   return root
 })
 
-/** Installs a package of the repository, or a foreign one. */
+/** Installs a workspace package from `source`, or else an external package. */
 const install = (root: string, project: string, name: string, source?: string): void => {
-  const place = join(root, project, "node_modules", name)
-  mkdirSync(dirname(place), { recursive: true })
-  if (source !== undefined) return symlinkSync(join(root, source), place)
-  write(place, {
+  const path = join(root, project, "node_modules", name)
+  mkdirSync(dirname(path), { recursive: true })
+  if (source !== undefined) return symlinkSync(join(root, source), path)
+  write(path, {
     "package.json": "{\"type\":\"module\",\"exports\":\"./index.js\"}",
     "index.js": "export const rate = 100"
   })
@@ -51,13 +51,13 @@ const install = (root: string, project: string, name: string, source?: string): 
 
 const run = (file: string): string => execFileSync(process.execPath, [file], { encoding: "utf8" }).trim()
 
-const refusal = (name: string, directory: string) =>
+const errorOf = (name: string, directory: string) =>
   Effect.map(Effect.flip(CopyRelease.make(name, directory)), ({ sentence }) => sentence ?? "")
 
-const shop = (says: string) => `import { rate } from "rates"\nconsole.log("${says}", rate)\n`
+const shop = (label: string) => `import { rate } from "rates"\nconsole.log("${label}", rate)\n`
 
 describe("effect-raft release", () => {
-  it.effect("copies a tag to where it finds the installed packages, and git sees nothing of it", () =>
+  it.effect("checks out a tag that resolves the installed packages and is ignored by git", () =>
     Effect.gen(function*() {
       const root = yield* repository(
         {
@@ -79,7 +79,7 @@ describe("effect-raft release", () => {
       )
       assert.strictEqual(git(root, "status", "--porcelain"), "")
 
-      // A second time, by a commit, and after the tag was moved.
+      // Repeat the checkout, then check out by commit, then after moving the tag.
       write(folder, { "src/Shop.ts": "console.log(\"as it was\")" })
       yield* CopyRelease.make("shop/v12", root)
       assert.strictEqual(run(join(folder, "src/Shop.ts")), "as it was")
@@ -89,7 +89,7 @@ describe("effect-raft release", () => {
       assert.strictEqual(run(join(folder, "src/Shop.ts")), "after 100")
     }).pipe(Effect.scoped))
 
-  it.effect("gives a project of a monorepo the other packages as they were", () =>
+  it.effect("resolves workspace packages of a monorepo to their tagged versions", () =>
     Effect.gen(function*() {
       const money = "{\"name\":\"money\",\"type\":\"module\",\"exports\":\"./index.ts\"}"
       const built =
@@ -118,7 +118,7 @@ describe("effect-raft release", () => {
       assert.match(git(root, "status", "--porcelain"), /^\?\? packages\/built\/dist\/$/)
     }).pipe(Effect.scoped))
 
-  it.effect("lets the paths of TypeScript lead to the files of the release", () =>
+  it.effect("resolves tsconfig paths within the checkout", () =>
     Effect.gen(function*() {
       const root = yield* repository(
         {
@@ -136,31 +136,31 @@ describe("effect-raft release", () => {
       assert.strictEqual(run(join(folder, "src/Shop.ts")), "euros @/More.ts")
     }).pipe(Effect.scoped))
 
-  it.effect("says why it cannot", () =>
+  it.effect("reports the reason for each failure", () =>
     Effect.gen(function*() {
       const root = yield* repository({ "a.ts": "1" }, { "a.ts": "2" })
       write(root, { "new/package.json": "{}", ".releases/mine/a.ts": "3" })
-      assert.match(yield* refusal("v13", root), /no tag or commit v13. Fetch it first: git fetch origin tag v13$/)
-      assert.match(yield* refusal("../v12", root), /cannot be the name of a folder/)
-      assert.match(yield* refusal("--all", root), /no tag or commit --all/)
-      assert.match(yield* refusal("v12", join(root, "new")), /v12 has no folder new. Run the command in .*, and import/)
+      assert.match(yield* errorOf("v13", root), /no tag or commit v13. Fetch it first: git fetch origin tag v13$/)
+      assert.match(yield* errorOf("../v12", root), /is not a valid directory name/)
+      assert.match(yield* errorOf("--all", root), /no tag or commit --all/)
+      assert.match(yield* errorOf("v12", join(root, "new")), /v12 has no directory new. Run the command in .*, and import/)
       git(root, "tag", "mine")
-      assert.match(yield* refusal("mine", root), /exists, and this command has not made it/)
+      assert.match(yield* errorOf("mine", root), /exists and was not created by this command/)
       assert.strictEqual(readFileSync(join(root, ".releases/mine/a.ts"), "utf8"), "3")
 
       const shallow = join(root, "../shallow-clone")
       yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(shallow, { recursive: true, force: true })))
       git(root, "clone", "--quiet", "--depth", "1", `file://${root}`, shallow)
-      const advice = yield* refusal("v12", shallow)
-      assert.match(advice, /it is shallow, as those of CI are. Fetch it first: git fetch --depth 1 origin tag v12$/)
+      const advice = yield* errorOf("v12", shallow)
+      assert.match(advice, /it is a shallow clone, as is common in CI\). Fetch it first: git fetch --depth 1 origin tag v12$/)
       git(shallow, ...advice.replace(/.*: git /, "").split(" "))
       assert.strictEqual(readFileSync(join((yield* CopyRelease.make("v12", shallow)).folder, "a.ts"), "utf8"), "1")
 
-      const alone = yield* temporary
-      assert.match(yield* refusal("v12", alone), /git says: not a git repository/)
+      const noRepository = yield* temporary
+      assert.match(yield* errorOf("v12", noRepository), /git: not a git repository/)
     }).pipe(Effect.scoped))
 
-  it.effect("needs git", () =>
+  it.effect("fails if git is not installed", () =>
     Effect.gen(function*() {
       const main = programOf("effect-raft")
       const { stderr, status } = yield* Effect.sync(() => {
@@ -175,6 +175,6 @@ describe("effect-raft release", () => {
           return error as { readonly status: number; readonly stderr: string }
         }
       })
-      assert.deepStrictEqual([status, stderr.trim()], [2, "Nothing was changed: git is not installed, or not in PATH"])
+      assert.deepStrictEqual([status, stderr.trim()], [2, "Nothing was changed: git is not installed or not in PATH"])
     }))
 })

@@ -12,7 +12,7 @@ import { temporary } from "./Directory.ts"
 import * as FakeNode from "./FakeNode.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
-/** The commands in a backup: the state of the test nodes is a list of them. */
+/** The commands in a backup. The test nodes' state is the list of applied commands. */
 const commandsIn = (file: string) =>
   Effect.scoped(Effect.gen(function*() {
     const { bytes } = yield* Backup.open(file)
@@ -26,8 +26,8 @@ const start = Effect.gen(function*() {
   return { ...cluster, raft, directory: yield* temporary }
 })
 
-describe("effect-raft backup, over the network", () => {
-  it.effect("has everything that was acknowledged, and prints one line", () =>
+describe("effect-raft backup over the network", () => {
+  it.effect("includes every acknowledged command, and prints one line", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const { directory, effectRaft, raft } = yield* start
       yield* raft.propose("one")
@@ -39,13 +39,13 @@ describe("effect-raft backup, over the network", () => {
       assert.deepStrictEqual([code, err], [0, ""])
       assert.match(
         out,
-        /^\S+monday\.backup holds cluster raft as of entry \d+ of term \d+, from node n\d: \d+ bytes\.$/
+        /^Backup of cluster raft saved to \S+monday\.backup \(entry \d+, term \d+, node n\d, \d+ bytes\)\.$/
       )
       assert.strictEqual(yield* commandsIn(file), `["one","two"]`)
       assert.deepStrictEqual(readdirSync(directory), ["monday.backup"])
     })))
 
-  it.effect("puts the time into the name, and keeps the newest of its own cluster", () =>
+  it.effect("timestamps the file name, and keeps the newest backups of the same cluster", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const { directory, effectRaft, raft } = yield* start
       const others = ["kv-monday.backup", "kv-2026-01-01T000000Z.backup", "kv-2026-01-01T000000Z.backup.txt"]
@@ -62,7 +62,7 @@ describe("effect-raft backup, over the network", () => {
       yield* run("one")
       writeFileSync(join(directory, "kv-1970-01-01T000000Z.backup.draft"), "left by a run that was killed")
       yield* run("two")
-      assert.match(yield* run("three"), / 1 older backup deleted\.$/)
+      assert.match(yield* run("three"), / Deleted 1 older backup\.$/)
 
       const left = readdirSync(directory).filter((name) => !others.includes(name))
       assert.strictEqual(left.length, 2, left.join())
@@ -71,12 +71,12 @@ describe("effect-raft backup, over the network", () => {
       assert.strictEqual(yield* commandsIn(join(directory, left[1] ?? "")), `["one","two","three"]`)
     })))
 
-  it.effect("asks the next node if one cannot take a snapshot", () =>
+  it.effect("tries the next node if one cannot take a snapshot", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const directory = yield* temporary
       const broken = new Set<string>()
-      const { awaitLeader, begin, effectRaft } = yield* RunningCluster.make({
-        // Fewer heartbeats in all these minutes.
+      const { awaitLeader, fork, effectRaft } = yield* RunningCluster.make({
+        // Long intervals reduce the heartbeats to simulate over several minutes.
         config: { electionTimeout: 5000, heartbeatInterval: 1000, quietHeartbeatInterval: 2000 },
         machine: (id, { snapshot, ...machine }) => ({
           ...machine,
@@ -93,19 +93,19 @@ describe("effect-raft backup, over the network", () => {
       broken.add(node)
       yield* raft.propose("two")
 
-      const running = yield* begin(["backup", second])
-      const alone = yield* begin(["backup", join(directory, "third.backup"), "--from", node])
+      const running = yield* fork(["backup", second])
+      const pinned = yield* fork(["backup", join(directory, "third.backup"), "--from", node])
 
       // Each waits five minutes for the snapshot.
-      const codes = Effect.timeout(Fiber.joinAll([running, alone]), "6 minutes")
+      const codes = Effect.timeout(Fiber.joinAll([running, pinned]), "6 minutes")
       assert.deepStrictEqual(yield* settle(codes, 1000), [0, 1])
       assert.strictEqual(yield* commandsIn(second), `["one","two"]`)
       assert.notStrictEqual((yield* Backup.describe(second)).node, node)
-      const sentence = `Nothing was backed up: ${node} has not finished its snapshot: the disk is full`
-      assert.include((yield* TestConsole.errorLines).join("\n"), sentence)
+      const message = `Nothing was backed up: ${node} did not finish its snapshot: the disk is full`
+      assert.include((yield* TestConsole.errorLines).join("\n"), message)
     })))
 
-  it.effect("deletes nothing if there is no new backup", () =>
+  it.effect("deletes nothing if the backup fails", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const { directory, effectRaft, stop } = yield* start
       const pattern = join(directory, "kv-{time}.backup")
@@ -124,10 +124,10 @@ describe("effect-raft backup, over the network", () => {
       assert.isTrue(readFileSync(join(directory, first)).equals(before))
     })))
 
-  it.effect("refuses what it cannot do, with one sentence", () =>
+  it.effect("rejects invalid arguments with a one-line message", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const { directory, effectRaft } = yield* start
-      const refuses = Effect.fnUntraced(function*(reason: RegExp, ...args: ReadonlyArray<string>) {
+      const rejects = Effect.fnUntraced(function*(reason: RegExp, ...args: ReadonlyArray<string>) {
         const { code, err, out } = yield* effectRaft("backup", ...args)
         assert.deepStrictEqual([code, out], [2, ""], err)
         assert.match(err, reason)
@@ -135,30 +135,30 @@ describe("effect-raft backup, over the network", () => {
       })
       const file = join(directory, "kv-{time}.backup")
 
-      yield* refuses(
-        /--keep deletes only files with the time in their names/,
+      yield* rejects(
+        /--keep deletes only timestamped files/,
         join(directory, "kv.backup"),
         "--keep",
         "2"
       )
-      yield* refuses(/at least 1/, file, "--keep", "0")
-      yield* refuses(/--keep needs the name of a file/, "-", "--keep", "2")
-      yield* refuses(/only in the name of the file/, join(directory, "{time}", "kv.backup"))
-      yield* refuses(/is a directory\. Name the file too/, directory)
-      yield* refuses(/there is no directory \S+missing$/, join(directory, "missing", "kv-{time}.backup"))
-      yield* refuses(/n9 cannot be asked/, file, "--from", "n9")
-      yield* refuses(/Leave out/, directory, file, "--from", "n1")
+      yield* rejects(/at least 1/, file, "--keep", "0")
+      yield* rejects(/--keep requires a file name/, "-", "--keep", "2")
+      yield* rejects(/only in the file name/, join(directory, "{time}", "kv.backup"))
+      yield* rejects(/is a directory\. Add an output file/, directory)
+      yield* rejects(/directory \S+missing does not exist$/, join(directory, "missing", "kv-{time}.backup"))
+      yield* rejects(/request to n9 failed/, file, "--from", "n9")
+      yield* rejects(/Omit either/, directory, file, "--from", "n1")
     })))
 })
 
-it.effect("a backup is good, also if the node does not hear of it", () =>
+it.effect("recording a backup completes even if the node does not support it, fails or hangs", () =>
   Effect.gen(function*() {
     const lost = new Unreachable({ node: "n1", reason: "Silent", detail: "it does not answer" })
     const description = { node: "n1", index: 5, size: 7 }
     for (const backedUp of [undefined, () => Effect.fail(lost), () => Effect.never]) {
       const node = FakeNode.make("n1", { ...(backedUp && { backedUp }) })
-      const telling = yield* Effect.forkChild(RemoteBackup.tell(FakeNode.clusterOf(() => node), description))
+      const recording = yield* Effect.forkChild(RemoteBackup.record(FakeNode.clusterOf(() => node), description))
       yield* TestClock.adjust(5000)
-      assert.isDefined(telling.pollUnsafe())
+      assert.isDefined(recording.pollUnsafe())
     }
   }))

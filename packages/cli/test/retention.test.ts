@@ -12,11 +12,11 @@ import { temporary } from "./Directory.ts"
 const state = Buffer.from("state")
 const membership = Membership.make([{ id: "n1", address: "n1" }])
 
-/** A directory in which backups of cluster `kv` are made, each followed by a `prune`. */
+/** A directory of backups of cluster `kv`, pruned after each new backup. */
 const makeSeries = Effect.fnUntraced(function*(keep: number) {
   const directory = yield* temporary
   const nameOf = (day: number) => `kv-2026-12-${String(day).padStart(2, "0")}T031500Z.backup`
-  /** A backup on this day of a month that ends with this entry. */
+  /** Adds a backup for this day of the month that ends at this index. */
   const add = Effect.fnUntraced(function*(day: number, index: number, term = 1) {
     const file = join(directory, nameOf(day))
     const snapshot = { index, term, membership, size: state.length, checksum: crc32(state) }
@@ -24,13 +24,13 @@ const makeSeries = Effect.fnUntraced(function*(keep: number) {
     yield* Backup.save(reading, file)
     return yield* Retention.prune(join(directory, "kv-{time}.backup"), keep, file)
   }, Effect.provide(NodeServices.layer))
-  /** The days whose backups are there. */
+  /** The days that still have a backup. */
   const days = () => readdirSync(directory).sort().map((name) => Number(name.slice(11, 13)))
   return { directory, nameOf, add, days }
 })
 
-describe("a series of backups", () => {
-  it.effect("keeps the newest", () =>
+describe("backup retention", () => {
+  it.effect("keeps the newest backups", () =>
     Effect.gen(function*() {
       const { add, days } = yield* makeSeries(3)
       for (const day of [1, 2, 3]) assert.strictEqual(yield* add(day, 100), 0)
@@ -39,7 +39,7 @@ describe("a series of backups", () => {
       assert.deepStrictEqual(days(), [3, 4, 5])
     }))
 
-  it.effect("keeps the newest of a cluster that was made anew under the same name, also when it overtakes the old one", () =>
+  it.effect("keeps the newest backups of a cluster recreated under the same name, also once its log overtakes the old one", () =>
     Effect.gen(function*() {
       const { add, days } = yield* makeSeries(3)
       for (const [day, index] of [[1, 900], [2, 901], [3, 902]] as const) yield* add(day, index)
@@ -52,23 +52,23 @@ describe("a series of backups", () => {
       assert.deepStrictEqual(days(), [8, 9, 10])
     }))
 
-  it.effect("keeps the newest after the clock was wrong for a night", () =>
+  it.effect("keeps the newest backups after the clock was temporarily wrong", () =>
     Effect.gen(function*() {
       const { add, days } = yield* makeSeries(2)
       for (const [day, index] of [[10, 10], [1, 20], [11, 30], [30, 40], [12, 50], [13, 60]] as const) {
         yield* add(day, index)
       }
-      // Nothing tells the one from the future from a newer one.
+      // A backup with a future timestamp cannot be distinguished from a newer one.
       assert.deepStrictEqual(days(), [12, 13, 30])
     }))
 
-  it.effect("deletes what killed runs have left, and nothing of a run that may be at work", () =>
+  it.effect("deletes the temporary files of killed runs, but not of a run that may be in progress", () =>
     Effect.gen(function*() {
       const { add, directory, nameOf } = yield* makeSeries(2)
-      const drafts = [2, 4].map((day) => `${nameOf(day)}.draft`)
+      const temporaries = [2, 4].map((day) => `${nameOf(day)}.draft`)
       yield* add(1, 900)
-      for (const name of drafts) writeFileSync(join(directory, name), "half of a backup")
+      for (const name of temporaries) writeFileSync(join(directory, name), "half of a backup")
       for (const [day, index] of [[3, 10], [5, 20]] as const) yield* add(day, index)
-      assert.deepStrictEqual(readdirSync(directory).filter((name) => name.endsWith(".draft")), drafts.slice(1))
+      assert.deepStrictEqual(readdirSync(directory).filter((name) => name.endsWith(".draft")), temporaries.slice(1))
     }))
 })

@@ -6,7 +6,7 @@ import * as FakeNode from "./FakeNode.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
 describe("effect-raft snapshot", () => {
-  it.effect("waits until the node has everything that was acknowledged", () =>
+  it.effect("waits until the node has applied every acknowledged command", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const { awaitLeader, effectRaft, get, network } = yield* RunningCluster.make()
       const { id: leader, raft } = yield* awaitLeader
@@ -24,11 +24,11 @@ describe("effect-raft snapshot", () => {
 
       const { code, err, out } = yield* Fiber.join(waiting)
       assert.strictEqual(code, 0, err)
-      assert.include(out, `${follower} has a snapshot up to entry ${commit}.`)
+      assert.include(out, `Snapshot taken on ${follower} at entry ${commit}.`)
       yield* Fiber.join(writing)
     })))
 
-  it.effect("gives up a node that never gets what was acknowledged", () =>
+  it.effect("times out if the node never catches up", () =>
     Effect.gen(function*() {
       const cluster = FakeNode.clusterOf((id) =>
         FakeNode.make(id, { status: Effect.succeed(FakeNode.statusOf(id, { applied: id === "n2" ? 5 : 7 })) })
@@ -40,10 +40,10 @@ describe("effect-raft snapshot", () => {
 
       const { code, sentence } = yield* Fiber.join(taking)
       assert.strictEqual(code, 1)
-      assert.strictEqual(sentence, "No snapshot was taken: n2 does not have entry 7 yet, which was acknowledged")
+      assert.strictEqual(sentence, "No snapshot was taken: n2 has not yet applied acknowledged entry 7")
     }))
 
-  it.effect("does not trust a leader whose successor may have acknowledged more", () =>
+  it.effect("ignores the commit index of a leader when a majority has a higher term", () =>
     Effect.gen(function*() {
       const clusterOf = (terms: Readonly<Record<string, number>>) =>
         FakeNode.clusterOf((id) =>
@@ -51,7 +51,7 @@ describe("effect-raft snapshot", () => {
         )
       const found = (terms: Readonly<Record<string, number>>) =>
         Effect.flatMap(
-          Effect.forkChild(Snapshot.acknowledged(clusterOf(terms)), { startImmediately: true }),
+          Effect.forkChild(Snapshot.confirmedCommitIndex(clusterOf(terms)), { startImmediately: true }),
           (fiber) => Effect.andThen(TestClock.adjust(5000), Fiber.join(fiber))
         )
 

@@ -12,47 +12,47 @@ import * as RunningCluster from "./RunningCluster.ts"
 const text = Effect.map(TestConsole.logLines, (lines) => lines.join("\n"))
 
 describe("effect-raft status --watch", () => {
-  it.effect("prints again when something has changed", () =>
+  it.effect("reprints the status when it changes", () =>
     RunningCluster.seeded(Effect.gen(function*() {
-      const { begin, effectRaft } = yield* RunningCluster.make()
-      yield* begin(["status", "--watch"])
+      const { fork, effectRaft } = yield* RunningCluster.make()
+      yield* fork(["status", "--watch"])
       yield* TestClock.adjust(5000)
-      assert.strictEqual((yield* text).split("leads cluster").length, 2)
+      assert.strictEqual((yield* text).split("Cluster raft: leader").length, 2)
 
       yield* effectRaft("add", "n4", "n4:1", "--learner")
       yield* TestClock.adjust(5000)
 
-      assert.match(yield* text, /leads cluster[^]*\n\n\S+ leads cluster[^]* n4 /)
+      assert.match(yield* text, /Cluster raft: leader[^]*\n\nCluster raft: leader[^]* n4 /)
     })))
 
-  it.effect("renews its lines on a terminal", () =>
+  it.effect("redraws in place on a terminal", () =>
     RunningCluster.seeded(Effect.gen(function*() {
-      const { begin, effectRaft } = yield* RunningCluster.make()
-      yield* begin(["status", "--watch"], { stdoutIsTerminal: Effect.succeed(true) })
+      const { fork, effectRaft } = yield* RunningCluster.make()
+      yield* fork(["status", "--watch"], { stdoutIsTerminal: Effect.succeed(true) })
       yield* TestClock.adjust(2000)
 
       yield* effectRaft("add", "n4", "n4:1", "--learner")
       yield* TestClock.adjust(5000)
 
-      // Up by six lines, and clear what is below.
+      // Cursor up six lines, then clear below.
       assert.include(yield* text, "\n\u001b[6F\u001b[J")
     })))
 
-  it.effect("prints names as text, and obeys nothing in them", () =>
+  it.effect("replaces control characters in names", () =>
     RunningCluster.seeded(Effect.gen(function*() {
-      const { begin, effectRaft } = yield* RunningCluster.make()
-      yield* begin(["status", "--watch", "--cluster", "k\u001b[2Jv"])
+      const { fork, effectRaft } = yield* RunningCluster.make()
+      yield* fork(["status", "--watch", "--cluster", "k\u001b[2Jv"])
       yield* TestClock.adjust(10_000)
-      assert.include(yield* text, "No node of cluster k\ufffd[2Jv answers")
+      assert.include(yield* text, "No node of cluster k\ufffd[2Jv is reachable")
 
       const { err } = yield* effectRaft("remove", "n\u001b[2J9")
       assert.strictEqual(err, "Nothing was changed: n\ufffd[2J9 is not a member")
     })))
 
-  it.effect("prints a line of JSON for each change", () =>
+  it.effect("prints one JSON line per change", () =>
     RunningCluster.seeded(Effect.gen(function*() {
-      const { begin } = yield* RunningCluster.make()
-      yield* begin(["status", "--watch", "--json"])
+      const { fork } = yield* RunningCluster.make()
+      yield* fork(["status", "--watch", "--json"])
       yield* TestClock.adjust(5000)
 
       const { cluster, members } = JSON.parse(yield* text)
@@ -60,27 +60,27 @@ describe("effect-raft status --watch", () => {
     })))
 })
 
-describe("a command that takes long", () => {
-  it.effect("renews one line of progress on a terminal, and clears it at the end", () =>
+describe("a long-running command", () => {
+  it.effect("updates one progress line on a terminal, and clears it on completion", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()
       const written: Array<string | Uint8Array> = []
-      const stderr = () => Sink.forEach((piece: string | Uint8Array) => Effect.sync(() => void written.push(piece)))
-      yield* cluster.begin(["add", "n4", "n4:1"], { stderr, stderrIsTerminal: Effect.succeed(true) })
+      const stderr = () => Sink.forEach((chunk: string | Uint8Array) => Effect.sync(() => void written.push(chunk)))
+      yield* cluster.fork(["add", "n4", "n4:1"], { stderr, stderrIsTerminal: Effect.succeed(true) })
       yield* TestClock.adjust(6000)
-      const silent = "n4 does not answer the leader. Does it run, and at this address? n4 is not connected"
-      assert.strictEqual(written.at(-1), `\r\u001b[K${silent}`)
+      const progress = "n4 is not responding to the leader. Check that it is running at this address. n4 is not connected"
+      assert.strictEqual(written.at(-1), `\r\u001b[K${progress}`)
 
       yield* cluster.start("n4")
       yield* TestClock.adjust(10_000)
 
       assert.strictEqual(written.at(-1), "\r\u001b[K")
-      assert.strictEqual(yield* text, "n4 is a member and votes.")
+      assert.strictEqual(yield* text, "Member n4 added as a voter.")
     })))
 })
 
-it("the status has columns for what a member tells, empty for members of earlier releases", () => {
-  const silent = { dataBytes: null, release: null, version: null }
+it("status shows optional columns when a member reports them, empty for older versions", () => {
+  const unreported = { dataBytes: null, release: null, version: null }
   const member = {
     address: "a:1",
     isVoter: true,
@@ -102,10 +102,10 @@ it("the status has columns for what a member tells, empty for members of earlier
     backup: null,
     reasons: {}
   }
-  const print = (...told: ReadonlyArray<Partial<StatusReport.MemberReport>>) =>
+  const print = (...reported: ReadonlyArray<Partial<StatusReport.MemberReport>>) =>
     StatusReport.print({
       ...report,
-      members: told.map((each, place) => ({ ...member, ...silent, id: `n${place}`, ...each }))
+      members: reported.map((each, index) => ({ ...member, ...unreported, id: `n${index}`, ...each }))
     })
 
   assert.match(print({}, {}), / lag\n/)
@@ -116,7 +116,7 @@ it("the status has columns for what a member tells, empty for members of earlier
   )
 })
 
-it.effect("the status shows what the nodes say of their programs and disks", () =>
+it.effect("status shows each node's version and disk usage", () =>
   RunningCluster.seeded(Effect.gen(function*() {
     const storage = (id: string, storage: Storage["Service"]) =>
       id === "n2" ? { ...storage, size: () => 4096 } : storage
@@ -127,7 +127,7 @@ it.effect("the status shows what the nodes say of their programs and disks", () 
     assert.deepStrictEqual(members.map(({ release }) => release), [release, release, release])
   })))
 
-it.effect("the status says why a member is silent, and when the last backup was made", () =>
+it.effect("status shows why a member is unreachable, and the time of the last backup", () =>
   RunningCluster.seeded(Effect.gen(function*() {
     const cluster = yield* RunningCluster.make()
     const { id } = yield* cluster.awaitLeader

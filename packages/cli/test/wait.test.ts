@@ -1,4 +1,4 @@
-/** Tests that scripts can wait for a cluster. */
+/** Tests `effect-raft wait`. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
@@ -6,30 +6,30 @@ import * as TestNodes from "../../raft/test/TestNodes.ts"
 import * as RunningCluster from "./RunningCluster.ts"
 
 describe("effect-raft wait", () => {
-  it.effect("ends once there is a leader, a member is ready, or all are", () =>
+  it.effect("returns once there is a leader, a member is ready, or all members are ready", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()
       const { id, raft } = yield* cluster.awaitLeader
       const other = id === "n1" ? "n2" : "n1"
       yield* raft.propose("one")
-      assert.deepInclude(yield* cluster.effectRaft("wait"), { code: 0, out: `${id} leads.`, err: "" })
-      // The flags of the cluster may stand before the command.
+      assert.deepInclude(yield* cluster.effectRaft("wait"), { code: 0, out: `${id} is the leader.`, err: "" })
+      // Connection flags may precede the subcommand.
       const before = yield* cluster.effectRaft(`--nodes=${id}=${id}:1`, "--cluster", "raft", "wait")
-      assert.deepInclude(before, { code: 0, out: `${id} leads.` })
-      assert.include((yield* cluster.effectRaft("wait", "--all")).out, `All members are ready, and ${id} leads.`)
+      assert.deepInclude(before, { code: 0, out: `${id} is the leader.` })
+      assert.include((yield* cluster.effectRaft("wait", "--all")).out, `All members are ready, and ${id} is the leader.`)
 
       yield* TestNodes.result(cluster.stop(other))
       const late = yield* cluster.effectRaft("wait", other, "--timeout", "2 s")
       assert.strictEqual(late.code, 1)
-      assert.match(late.err, new RegExp(`Not after 2 s: ${other} does not answer: `))
-      assert.match((yield* cluster.effectRaft("wait", "--all", "--timeout", "2s")).err, /Not after 2s: /)
+      assert.match(late.err, new RegExp(`Timed out after 2 s: ${other} is unreachable: `))
+      assert.match((yield* cluster.effectRaft("wait", "--all", "--timeout", "2s")).err, /Timed out after 2s: /)
 
       const start = yield* Effect.forkChild(Effect.delay(cluster.start(other), 5000))
-      assert.include((yield* cluster.effectRaft("wait", other)).out, `${other} is ready, and ${id} leads.`)
+      assert.include((yield* cluster.effectRaft("wait", other)).out, `${other} is ready, and ${id} is the leader.`)
       assert.isDefined(start.pollUnsafe())
     })))
 
-  it.effect("says what is missing, and refuses what makes no sense", () =>
+  it.effect("reports the unmet condition, and rejects invalid arguments", () =>
     RunningCluster.seeded(Effect.gen(function*() {
       const cluster = yield* RunningCluster.make()
       const { id } = yield* cluster.awaitLeader

@@ -27,7 +27,7 @@ const Order = Workflow.make("Order", {
   error: Schema.String,
   idempotencyKey: ({ id }) => id
 })
-/** What the activities have done. The customer gets money after the first attempt. */
+/** The activities that have run. `charge` succeeds on its second attempt. */
 const done: Array<string> = []
 const orders = Order.toLayer(Effect.fnUntraced(function*({ id }) {
   if (id === "waits") return yield* DurableDeferred.await(Approval)
@@ -58,13 +58,13 @@ const runner = Layer.merge(orders, bank).pipe(
   Layer.provide(ShardingConfig.layer({ entityMessagePollInterval: 500 }))
 )
 
-/** Runs the command with a line to the nodes in memory. */
+/** Runs the CLI against the in-memory nodes. */
 const effectRaft = Effect.fnUntraced(function*(...args: ReadonlyArray<string>) {
   const network = yield* MemoryNetwork.MemoryNetwork
-  const line = MemoryNetwork.layerTransport.pipe(Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, network)))
+  const transport = MemoryNetwork.layerTransport.pipe(Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, network)))
   const before = (yield* TestConsole.logLines).length
   const code = yield* Program.run(args).pipe(
-    Effect.provideService(Connect.Network, line),
+    Effect.provideService(Connect.Network, transport),
     Effect.provide([
       NodeServices.layer,
       ConfigProvider.layer(ConfigProvider.fromEnvRecord({ RAFT_members: "n1=n1:1" }))
@@ -74,7 +74,7 @@ const effectRaft = Effect.fnUntraced(function*(...args: ReadonlyArray<string>) {
 })
 
 describe("effect-raft work", () => {
-  it.effect("counts what waits, runs and has failed, and says why", () =>
+  it.effect("counts waiting, running and failed work, and prints the failure reasons", () =>
     Effect.gen(function*() {
       yield* Effect.gen(function*() {
         const pay = (yield* Bank.client)("a").Pay
@@ -101,7 +101,7 @@ describe("effect-raft work", () => {
 
         const [, id = ""] = /Order +(\w+) +no money/.exec(out) ?? []
         assert.deepInclude(yield* effectRaft("retry", "Order", "another"), { code: 2 })
-        assert.deepInclude(yield* effectRaft("retry", "Order", id), { code: 0, out: `Order ${id} runs again.` })
+        assert.deepInclude(yield* effectRaft("retry", "Order", id), { code: 0, out: `Retrying Order ${id}.` })
         yield* Effect.sleep("1 second")
         assert.strictEqual(yield* Order.execute({ id: "bad" }), "bad")
         assert.deepStrictEqual(done, ["pack", "charge", "charge"])

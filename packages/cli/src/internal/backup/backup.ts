@@ -1,4 +1,4 @@
-/** `effect-raft backup`: copies the state of a cluster into a file. */
+/** `effect-raft backup`: saves a snapshot of the cluster's state to a file. */
 import * as Backup from "@effect-raft/storage/Backup"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -15,34 +15,34 @@ import * as RemoteBackup from "./remoteBackup.ts"
 
 export const file = Paths.argument("file").pipe(
   Argument.withDescription(
-    "The new file, or - for the standard output. {time} in its name becomes the time, as in kv-{time}.backup"
+    "Output file, or - for stdout. {time} in the name is replaced with a timestamp, as in kv-{time}.backup"
   )
 )
 
 export const parameters = {
   directory: Paths.argument("directory").pipe(
     Argument.withDescription(
-      "The directory of one node, or its database. Left out, the backup comes from the running cluster, over the network"
+      "Data directory or database file of a node. If omitted, backs up the running cluster over the network"
     )
   ),
   file: Argument.optional(file),
   keep: Flag.Int("keep").pipe(
     Flag.withMetavar("NUMBER"),
     Flag.withDescription(
-      "Then delete all but so many of the newest backups. Only files with the same name but for {time} are deleted"
+      "Keep this many of the newest backups and delete the rest. Deletes only files that match the {time} pattern"
     ),
     Flag.optional
   ),
   from: Flag.String("from").pipe(
     Flag.withMetavar("ID"),
-    Flag.withDescription("The node to read from, over the network. The default is one that does not lead"),
+    Flag.withDescription("Node to read from over the network (default: a follower)"),
     Flag.optional
   ),
   ask: Flag.String("ask").pipe(
     Flag.withMetavar("URL"),
     Flag.withDescription(
-      "First take a snapshot by a POST request to this URL, which answers {\"index\":…}. Then the backup of a directory "
-        + "contains everything that was acknowledged before"
+      "Trigger a snapshot first with a POST to this URL, which must return {\"index\":…}. The directory backup then "
+        + "includes every command acknowledged so far"
     ),
     Flag.optional
   ),
@@ -52,107 +52,107 @@ export const parameters = {
 export const command = Command.make(
   "backup",
   parameters,
-  ({ ask, directory, file, from, keep, ...access }) => {
-    const given = { ask, from, access }
+  ({ ask, directory, file, from, keep, ...connection }) => {
+    const options = { ask, from, connection }
     const kept = Option.getOrUndefined(keep)
-    if (Option.isNone(file)) return ofCluster(given, { pattern: directory, keep: kept })
-    const network = [from, ...Object.values(access)].some(Option.isSome)
-    const both = `Leave out ${directory} to read from the cluster, or --from, --nodes, --cluster and --settings`
-    return network ? refuse(both) : ofDirectory(directory, ask, { pattern: file.value, keep: kept })
+    if (Option.isNone(file)) return fromCluster(options, { pattern: directory, keep: kept })
+    const network = [from, ...Object.values(connection)].some(Option.isSome)
+    const conflict = `Omit either ${directory} (to back up over the network) or --from, --nodes, --cluster and --settings`
+    return network ? usageError(conflict) : fromDirectory(directory, ask, { pattern: file.value, keep: kept })
   }
 ).pipe(
-  Command.withShortDescription("Back up a cluster while it runs, or the disk of one node"),
+  Command.withShortDescription("Back up a running cluster or a node's data directory"),
   Command.withDescription(
-    "Copies the newest snapshot of a node into one file and checks it. The backup contains only committed commands. Over the "
-      + `network it also has everything that was acknowledged before. The node may be running. ${HelpText.codes}`
+    "Copies a node's latest snapshot to a file and verifies it. A backup contains only committed commands; a network "
+      + `backup includes every command acknowledged before it started. The node may be running. ${HelpText.exitCodes}`
   ),
   Command.withExamples([
     {
       command: "effect-raft backup 'kv-{time}.backup' --keep 7 --settings kv.env",
-      description: "From any machine, and for cron: with the time in its name, and the last seven stay"
+      description: "Back up from any machine, for example in cron, and keep the last seven backups"
     },
     {
       command: "effect-raft backup /var/lib/kv monday.backup",
-      description: "On the machine of a node: its last snapshot, which may be old"
+      description: "Copy a local node's latest snapshot, which may be old"
     },
     {
       command: "effect-raft backup - --settings kv.env | gzip > monday.backup.gz",
-      description: "Into a pipe"
+      description: "Write the backup to a pipe"
     }
   ])
 )
 
-interface Given {
+interface NetworkOptions {
   readonly ask: Option.Option<string>
   readonly from: Option.Option<string>
-  readonly access: Connect.Flags
+  readonly connection: Connect.Flags
 }
 
-const refuse = (sentence: string) => new Failure({ code: 2, sentence })
+const usageError = (message: string) => new Failure({ code: 2, sentence: message })
 
-/** Over the network, from any machine. */
-const ofCluster = Effect.fnUntraced(function*({ access, ask, from }: Given, target: BackupTarget.Target) {
+/** Backs up a running cluster over the network. */
+const fromCluster = Effect.fnUntraced(function*({ connection, ask, from }: NetworkOptions, target: BackupTarget.Target) {
   if (Option.isSome(ask)) {
-    return yield* refuse("--ask belongs to the directory of a node. Over the network nothing need be asked")
+    return yield* usageError("--ask requires a data directory. A network backup triggers its own snapshot")
   }
   if (yield* BackupTarget.isDirectory(target.pattern)) {
-    return yield* refuse(
-      `${target.pattern} is a directory. Name the file too, as in \`effect-raft backup ${target.pattern} monday.backup\``
+    return yield* usageError(
+      `${target.pattern} is a directory. Add an output file, as in \`effect-raft backup ${target.pattern} monday.backup\``
     )
   }
   const reading = (cluster: Connect.Cluster) => RemoteBackup.read(cluster, Option.getOrUndefined(from))
   yield* Connect.using(
-    access,
+    connection,
     (cluster) =>
-      Effect.flatMap(BackupTarget.write(reading(cluster), target), (made) => RemoteBackup.tell(cluster, made)),
+      Effect.flatMap(BackupTarget.write(reading(cluster), target), (saved) => RemoteBackup.record(cluster, saved)),
     Connect.unlimited
   )
 })
 
-/** On the machine of a node. */
-export const ofDirectory = Effect.fnUntraced(function*(
+/** Backs up a local data directory. */
+export const fromDirectory = Effect.fnUntraced(function*(
   directory: string,
   ask: Option.Option<string>,
   target: BackupTarget.Target
 ) {
-  const atLeast = Option.isNone(ask) ? undefined : yield* snapshotAt(ask.value)
+  const atLeast = Option.isNone(ask) ? undefined : yield* requestSnapshot(ask.value)
   yield* BackupTarget.write(Effect.mapError(Backup.read({ directory, atLeast }), withHint), target)
 })
 
 const hints: { readonly [Reason in Backup.BackupError["reason"]]?: string } = {
   NoSnapshot:
-    "Take one with `effect-raft snapshot ID`. Without a leader a restarted node does not know what is committed. If a "
-    + "majority is lost for good, begin with `effect-raft last-resort`",
-  TooOld: "Check that --ask names the node of this directory",
+    "Take one with `effect-raft snapshot ID`. A restarted node has no commit index until there is a leader. After "
+    + "permanent quorum loss, run `effect-raft last-resort` first",
+  TooOld: "Check that --ask points to the node that owns this directory",
   NoState: "The node is a witness. Back up another node"
 }
 
-/** Adds what to do about an error, if that is known. */
+/** Appends the next step to an error that has a known remedy. */
 const withHint = <E extends Error>(error: E): E | Failure => {
   const hint = error instanceof Backup.BackupError ? hints[error.reason] : undefined
   return hint === undefined ? error : new Failure({ code: 2, sentence: `${error.message}. ${hint}` })
 }
 
-const decodeAnswer = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({ index: Schema.Natural })))
+const decodeResponse = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({ index: Schema.Natural })))
 
-/** Asks a node to take a snapshot. Returns the index of the last entry in it. */
-const snapshotAt = Effect.fnUntraced(function*(url: string) {
+/** Requests a snapshot over HTTP and returns its last included index. */
+const requestSnapshot = Effect.fnUntraced(function*(url: string) {
   const { body, status } = yield* Effect.tryPromise({
     try: async (signal) => {
       const response = await fetch(url, { method: "POST", signal })
       return { status: response.status, body: await response.text() }
     },
-    catch: (cause) => new Failure({ code: 2, sentence: `${url} cannot be asked: ${reasonOf(cause)}` })
+    catch: (cause) => new Failure({ code: 2, sentence: `Request to ${url} failed: ${reasonOf(cause)}` })
   })
-  const answer = status === 200 ? Option.getOrUndefined(decodeAnswer(body)) : undefined
-  // Without this answer, the backup might not contain everything that was acknowledged.
-  if (answer !== undefined) return answer.index
-  const sentence = `Nothing was backed up, because ${url} took no snapshot. It answered ${status}: ${body}\n`
-    + "If the cluster has no leader, use `effect-raft snapshot ID` first, and leave out --ask"
-  return yield* new Failure({ code: 2, sentence })
+  const parsed = status === 200 ? Option.getOrUndefined(decodeResponse(body)) : undefined
+  // Without a snapshot index, the backup could miss acknowledged commands.
+  if (parsed !== undefined) return parsed.index
+  const message = `Nothing was backed up: ${url} did not take a snapshot. It returned ${status}: ${body}\n`
+    + "If the cluster has no leader, run `effect-raft snapshot ID` first and omit --ask"
+  return yield* new Failure({ code: 2, sentence: message })
 })
 
-/** `fetch` gives the reason in the cause of its error. */
+/** `fetch` reports the underlying error in `cause`. */
 const reasonOf = (cause: unknown): string => {
   if (!(cause instanceof Error)) return String(cause)
   return cause.cause instanceof Error ? cause.cause.message : cause.message

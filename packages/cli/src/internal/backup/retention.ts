@@ -1,7 +1,7 @@
 /**
- * Backups in one directory that have the time in their names, and of which the newest are kept: for cron.
+ * Backup retention: keeps the newest files of a timestamped series in one directory, for scheduled backups.
  *
- * Only files with such a name are ever deleted, and of these only backups of the same cluster.
+ * Only backups of the same cluster whose names match the pattern are ever deleted.
  */
 import * as Backup from "@effect-raft/storage/Backup"
 import { LogPosition } from "effect-raft/engine"
@@ -12,33 +12,33 @@ import * as Option from "effect/Option"
 import { basename, dirname, join } from "node:path"
 import { Failure } from "../terminal/failure.ts"
 
-/** Where the time stands in a name. Cron and shells take a percent sign for themselves, and leave this alone. */
+/** The timestamp placeholder in a file name. It avoids `%`, which cron and shells interpret. */
 const placeholder = "{time}"
 
-/** The names with a time, and what killed runs have left of them. */
-const namesOf = (pattern: string) => {
+/** Matches the backups of a series, and the temporary files left by killed runs. */
+const matchersOf = (pattern: string) => {
   const [before = "", after = ""] = basename(pattern).split(placeholder)
-  const isOne = (name: string, end: string) =>
+  const matches = (name: string, end: string) =>
     name.startsWith(before) && name.endsWith(end)
     && /^\d{4}-\d\d-\d\dT\d{6}Z$/.test(name.slice(before.length, name.length - end.length))
   return {
-    isBackup: (name: string) => isOne(name, after),
-    isDraft: (name: string) => isOne(name, `${after}.draft`)
+    isBackup: (name: string) => matches(name, after),
+    isTemporary: (name: string) => matches(name, `${after}.draft`)
   }
 }
 
-/** Puts the time into the pattern, as in `kv-2026-12-23T181500Z.backup`. A name without a pattern stays as it is. */
+/** Substitutes the current time, as in `kv-2026-12-23T181500Z.backup`. A name without `{time}` is unchanged. */
 export const fileNow = Effect.fnUntraced(function*(pattern: string, isSeries: boolean) {
-  const places = basename(pattern).split(placeholder).length - 1
-  if (dirname(pattern).includes(placeholder) || places > 1) {
-    const sentence = `${pattern} can have ${placeholder} once, and only in the name of the file`
-    return yield* new Failure({ code: 2, sentence })
+  const placeholders = basename(pattern).split(placeholder).length - 1
+  if (dirname(pattern).includes(placeholder) || placeholders > 1) {
+    const message = `${pattern}: ${placeholder} may appear only once, and only in the file name`
+    return yield* new Failure({ code: 2, sentence: message })
   }
-  if (isSeries && places === 0) {
-    const sentence =
-      `--keep deletes only files with the time in their names. Write ${placeholder} where it stands, as in `
+  if (isSeries && placeholders === 0) {
+    const message =
+      `--keep deletes only timestamped files. Add ${placeholder} to the file name, as in `
       + `kv-${placeholder}.backup`
-    return yield* new Failure({ code: 2, sentence })
+    return yield* new Failure({ code: 2, sentence: message })
   }
   const time = DateTime.formatIso(yield* DateTime.now).replace(/\.\d+Z$/, "Z").replaceAll(":", "")
   return join(dirname(pattern), basename(pattern).replace(placeholder, () => time))
@@ -50,20 +50,20 @@ interface Listed {
 }
 
 /**
- * Whether a backup is newer than another one by its name and by its place in the log. Each alone can mislead: the clock
- * of this machine may have been wrong, and a cluster that was made anew under the same name begins its log again.
+ * Whether a backup is newer than another by both timestamp and log position. Neither is reliable alone: the local clock
+ * may have been wrong, and a cluster recreated under the same name restarts its log.
  */
 const isNewer = (one: Listed, other: Listed): boolean =>
   one.name > other.name && LogPosition.isUpToDate(one.description, other.description)
 
 /**
- * Deletes the backups than which at least `keep` others are newer. `newest` was just made, and stays. Returns how many
- * were deleted.
+ * Deletes every backup that has at least `keep` newer ones, and returns the number deleted. `newest`, the backup just
+ * written, is always kept.
  */
 export const prune = Effect.fnUntraced(function*(pattern: string, keep: number, newest: string) {
   const files = yield* FileSystem.FileSystem
   const directory = dirname(pattern)
-  const { isBackup, isDraft } = namesOf(pattern)
+  const { isBackup, isTemporary } = matchersOf(pattern)
   const names = yield* files.readDirectory(directory)
   const { cluster } = yield* Backup.describe(newest)
   const listed = yield* Effect.forEach(
@@ -73,12 +73,12 @@ export const prune = Effect.fnUntraced(function*(pattern: string, keep: number, 
         Effect.map(Backup.describe(join(directory, name)), (description): Listed => ({ name, description }))
       )
   )
-  const own = listed.flatMap(Option.toArray).filter(({ description }) => description.cluster === cluster)
-  const old = own
-    .filter((each) => each.name !== basename(newest) && own.filter((other) => isNewer(other, each)).length >= keep)
+  const sameCluster = listed.flatMap(Option.toArray).filter(({ description }) => description.cluster === cluster)
+  const old = sameCluster
+    .filter((each) => each.name !== basename(newest) && sameCluster.filter((other) => isNewer(other, each)).length >= keep)
     .map(({ name }) => name)
-  // A run that is still at work has a later name than these.
-  const drafts = names.filter((draft) => isDraft(draft) && own.filter(({ name }) => name > draft).length >= keep)
-  yield* Effect.forEach([...old, ...drafts], (name) => files.remove(join(directory, name)), { discard: true })
+  // The temporary file of a run in progress has a later timestamp, so it is kept.
+  const temporaries = names.filter((temporary) => isTemporary(temporary) && sameCluster.filter(({ name }) => name > temporary).length >= keep)
+  yield* Effect.forEach([...old, ...temporaries], (name) => files.remove(join(directory, name)), { discard: true })
   return old.length
 })

@@ -1,4 +1,4 @@
-/** `effect-raft snapshot`: nodes write their state down, for instance before a backup. */
+/** `effect-raft snapshot`: takes a snapshot on a node, for example before a backup. */
 import { type LogPosition, Quorum } from "effect-raft/engine"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -15,20 +15,20 @@ import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 
 /**
- * An entry up to which everything is committed that was acknowledged before; undefined if that cannot be found out. A
- * deposed leader does not have the newest entries. So a majority must not have heard of a later term.
+ * A commit index that covers every command acknowledged so far, or undefined if it cannot be determined. A deposed
+ * leader may lack the latest entries, so a quorum must confirm that it has seen no higher term.
  */
-export const acknowledged = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
+export const confirmedCommitIndex = Effect.fnUntraced(function*(cluster: Connect.Cluster) {
   const { node, status } = yield* FindLeader.find(cluster)
   const { membership } = yield* node.summary
-  const { answers } = yield* PollNodes.make(cluster)
-  const current = [...answers.values()].filter(({ term }) => term <= status.term).map(({ id }) => id)
+  const { responses } = yield* PollNodes.make(cluster)
+  const current = [...responses.values()].filter(({ term }) => term <= status.term).map(({ id }) => id)
   return Quorum.isMajority(membership, current) ? status.commit : undefined
 }, Effect.repeat({ schedule: Schedule.spaced("200 millis"), times: 3, while: (index) => index === undefined }))
 
-interface Waiting {
-  /** How long the node may take, in milliseconds. */
-  readonly patience: number
+interface WaitOptions {
+  /** Timeout for the node to catch up, in milliseconds. */
+  readonly timeout: number
   readonly orElse: (reason: string) => Failure
 }
 
@@ -37,29 +37,29 @@ export const untilApplied = (
   { operator }: Connect.Cluster,
   id: string,
   index: LogPosition.Index,
-  { orElse, patience }: Waiting
+  { orElse, timeout }: WaitOptions
 ) =>
   Effect.repeat(operator.node(id).status, {
     schedule: Schedule.spaced("100 millis"),
     until: ({ applied, stopped }) => applied >= index || stopped !== undefined
   }).pipe(Effect.timeoutOrElse({
-    duration: patience,
-    orElse: () => Effect.fail(orElse(`${id} does not have entry ${index} yet, which was acknowledged`))
+    duration: timeout,
+    orElse: () => Effect.fail(orElse(`${id} has not yet applied acknowledged entry ${index}`))
   }))
 
-/** A node that was just started may have a large state to read and a long log to apply. */
-const patience = 300_000
+/** Five minutes: a node that just started may have to load a large snapshot and replay a long log. */
+const timeout = 300_000
 
 const failed = (id: string, reason: string) =>
-  new Failure({ code: 1, sentence: `${id} could take no snapshot, and will try again: ${reason}` })
+  new Failure({ code: 1, sentence: `${id} failed to take a snapshot and will retry: ${reason}` })
 
-/** The snapshot of the named node, or of the leader. */
-export const take = Effect.fnUntraced(function*(cluster: Connect.Cluster, named: string | undefined) {
-  // Also the last survivor of a cluster can be backed up.
-  const atLeast = Option.getOrUndefined(yield* Effect.option(acknowledged(cluster)))
-  const id = named ?? (yield* FindLeader.find(cluster)).id
+/** Takes a snapshot on the given node, or on the leader. */
+export const take = Effect.fnUntraced(function*(cluster: Connect.Cluster, nodeId: string | undefined) {
+  // A quorum is optional here, so that the last survivor of a cluster can be backed up.
+  const atLeast = Option.getOrUndefined(yield* Effect.option(confirmedCommitIndex(cluster)))
+  const id = nodeId ?? (yield* FindLeader.find(cluster)).id
   yield* untilApplied(cluster, id, atLeast ?? 0, {
-    patience,
+    timeout,
     orElse: (reason) => new Failure({ code: 1, sentence: `No snapshot was taken: ${reason}` })
   })
   const index = yield* Effect.catchTag(
@@ -67,42 +67,42 @@ export const take = Effect.fnUntraced(function*(cluster: Connect.Cluster, named:
     "Unknown",
     (error) => Effect.fail(error.reason === undefined ? error : failed(id, error.reason))
   )
-  if (index === 0) return yield* new Failure({ code: 2, sentence: `${id} has taken no snapshot: ${ignorance}` })
+  if (index === 0) return yield* new Failure({ code: 2, sentence: `${id} did not take a snapshot: ${noCommitIndex}` })
   return { id, index, isComplete: atLeast !== undefined }
 }, Effect.mapError((error) => NodeError.toFailure(error)))
 
-/** Why a node has nothing to write down. */
-const ignorance = "without a leader a restarted node does not know what is committed. If a majority is lost for good, "
-  + "`effect-raft recover` lets the survivors go on"
+/** Why a node has no applied state to snapshot. */
+const noCommitIndex = "a restarted node has no commit index until there is a leader. After permanent quorum loss, "
+  + "run `effect-raft recover`"
 
 export const command = Command.make(
   "snapshot",
   {
     id: Argument.String("id").pipe(
-      Argument.withDescription("The node. The default is the leader"),
+      Argument.withDescription("Node ID (default: the leader)"),
       Argument.optional
     ),
     json: Output.flag,
     ...Connect.flags
   },
-  ({ id, json, ...access }) =>
+  ({ id, json, ...connection }) =>
     Connect.using(
-      access,
+      connection,
       Effect.fnUntraced(function*(cluster) {
         const name = Option.getOrUndefined(id)
         const taken = yield* Progress.during(
           take(cluster, name),
-          Effect.succeed(`${name ?? "the leader"} writes its state down`)
+          Effect.succeed(`taking a snapshot on ${name ?? "the leader"}`)
         )
-        const doubt = taken.isComplete ? "" : " No majority could be asked, so other nodes may have later entries."
-        yield* Output.print(json, `${taken.id} has a snapshot up to entry ${taken.index}.${doubt}`, taken)
+        const warning = taken.isComplete ? "" : " No quorum was reachable, so other nodes may have newer entries."
+        yield* Output.print(json, `Snapshot taken on ${taken.id} at entry ${taken.index}.${warning}`, taken)
       }),
       Connect.unlimited
     )
 ).pipe(
-  Command.withShortDescription("Take a snapshot of a node"),
+  Command.withShortDescription("Take a snapshot on a node"),
   Command.withDescription(
-    `The snapshot contains everything that was acknowledged before. A backup copies the newest snapshot. ${HelpText.codes}`
+    `Takes a snapshot that includes every command acknowledged so far. Backups copy the latest snapshot. ${HelpText.exitCodes}`
   ),
-  Command.withExamples([{ command: "effect-raft snapshot n1", description: "Before a backup of the directory of n1" }])
+  Command.withExamples([{ command: "effect-raft snapshot n1", description: "Take a snapshot before backing up n1's data directory" }])
 )

@@ -1,6 +1,4 @@
-/**
- * Where a running cluster is, and the secret or certificate for it: from flags, or from the environment of a node.
- */
+/** Connects to a running cluster. Addresses and credentials come from flags or from a node's environment variables. */
 import * as Address from "@effect-raft/transport/Address"
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import type { LogPosition } from "effect-raft/engine"
@@ -26,24 +24,24 @@ import * as Paths from "../flags/paths.ts"
 import { Failure } from "../terminal/failure.ts"
 import * as EnvFile from "./envFile.ts"
 
-/** The flags of every command for a running cluster. */
+/** The connection flags shared by all cluster commands. */
 export const flags = {
   nodes: Flag.String("nodes").pipe(
     Flag.withMetavar("ID=HOST:PORT,…"),
     Flag.withDescription(
-      "Some nodes of the cluster, or HOST:PORT of one. The default is RAFT_members, or else the node of RAFT_TCP_listen"
+      "Nodes to connect to, or a single HOST:PORT (default: RAFT_members, then the address in RAFT_TCP_listen)"
     ),
     Flag.optional
   ),
   cluster: Flag.String("cluster").pipe(
     Flag.withMetavar("NAME"),
-    Flag.withDescription("The name of the cluster. The default is RAFT_cluster, or else raft"),
+    Flag.withDescription("Cluster name (default: RAFT_cluster, then raft)"),
     Flag.optional
   ),
-  // Node takes --env-file for itself, wherever it stands.
+  // Not called --env-file, because Node intercepts that flag in any position.
   settings: Paths.flag("settings").pipe(
     Flag.withMetavar("FILE"),
-    Flag.withDescription("A file with the environment of a node: RAFT_members, RAFT_TCP_secret and so on"),
+    Flag.withDescription("Env file with a node's settings, such as RAFT_members and RAFT_TCP_secret"),
     Flag.optional
   )
 }
@@ -56,72 +54,72 @@ export interface Flags {
 
 export interface Cluster {
   readonly name: string
-  /** The nodes that were named, by their ids, or by their addresses if those are not known. */
-  readonly named: ReadonlyArray<string>
+  /** The seed nodes from the flags or the environment, by ID, or by address if the ID is unknown. */
+  readonly seeds: ReadonlyArray<string>
   readonly operator: Operator.Connected
-  /** The line to the nodes, for clients of services. */
+  /** The transport to the nodes, for service clients. */
   readonly transport: Context.Context<Transport>
-  /** Why the node does not answer at this address, as far as this machine can tell. Undefined if it answers. */
-  readonly whySilent: (id: LogPosition.NodeId, address: string) => Effect.Effect<Unreachable | undefined>
+  /** Probes the node at this address from this machine. Returns the error, or undefined if the node responds. */
+  readonly probe: (id: LogPosition.NodeId, address: string) => Effect.Effect<Unreachable | undefined>
 }
 
-/** The network through which commands reach the nodes. Tests have their own. */
+/** The transport used to reach the nodes. Tests override it. */
 export const Network = Context.Reference<Layer.Layer<Transport, Error>>("@effect-raft/cli/Network", {
   defaultValue: () => TcpTransport.layerClientConfig
 })
 
-const contactsIn = (text: string): Result.Result<ReadonlyArray<Contact>, string> => {
+const parseContacts = (text: string): Result.Result<ReadonlyArray<Contact>, string> => {
   const contacts: Result.Result<ReadonlyArray<Contact>, string> = text.includes("=")
     ? MemberList.parse(text)
     : Result.succeed(text.split(",").map((address) => ({ address: address.trim() })))
   return Result.flatMap(contacts, (contacts) => {
-    const fault = contacts.map(({ address }) => Address.faultOfMember(address)).find((fault) => fault !== undefined)
-    return fault === undefined ? Result.succeed(contacts) : Result.fail(fault)
+    const problem = contacts.map(({ address }) => Address.faultOfMember(address)).find((problem) => problem !== undefined)
+    return problem === undefined ? Result.succeed(contacts) : Result.fail(problem)
   })
 }
 
-const refuse = (sentence: string): Failure => new Failure({ code: 2, sentence })
+const usageError = (message: string): Failure => new Failure({ code: 2, sentence: message })
 
-const sentenceOf = (error: string | Error | Config.ConfigError): string => {
+const messageOf = (error: string | Error | Config.ConfigError): string => {
   if (typeof error === "string") return error
   return error instanceof Config.ConfigError ? error.cause.message : error.message
 }
 
-const unnamed = "No cluster is named. Give --nodes HOST:PORT, or set RAFT_members as the nodes have it"
+const noCluster = "No cluster specified. Pass --nodes HOST:PORT, or set RAFT_members to the value that the nodes use"
 
 const setting = (name: string) => Config.withDefault(Environment.setting(name, Environment.text), undefined)
 
-/** Where a node with this `listen` can be reached on its own machine. */
-export const ownAddress = (listen: string): string => {
-  const place = Address.locate(listen)
-  if (place === undefined || "path" in place || !Address.isWildcard(place)) return listen
-  return place.host.includes(":") ? `[::1]:${place.port}` : `127.0.0.1:${place.port}`
+/** The local address of a node with this `listen` setting. */
+export const localAddress = (listen: string): string => {
+  const endpoint = Address.locate(listen)
+  if (endpoint === undefined || "path" in endpoint || !Address.isWildcard(endpoint)) return listen
+  return endpoint.host.includes(":") ? `[::1]:${endpoint.port}` : `127.0.0.1:${endpoint.port}`
 }
 
-/** A node that was added later names no members. It is asked itself. */
-const nodesIn = Effect.gen(function*() {
+/** The default for `--nodes`. A node that joined later has no `RAFT_members`, so its listen address is used. */
+const defaultNodes = Effect.gen(function*() {
   const members = yield* setting("RAFT_members")
   const listen = yield* setting("RAFT_TCP_listen")
-  return members ?? (listen === undefined ? undefined : ownAddress(listen))
+  return members ?? (listen === undefined ? undefined : localAddress(listen))
 })
 
-/** How long a node may take to answer at a new address, in milliseconds. */
-const patience = 2000
+/** Timeout for probing a node at a new address, in milliseconds. */
+const probeTimeout = 2000
 
-/** Asks the node at an address through a connection of its own: the cluster may still reach it at an earlier one. */
-export const askAt = (
+/** Requests a node's status over a separate connection, because the cluster may still use the node's old address. */
+export const statusAt = (
   { name, transport }: Pick<Cluster, "name" | "transport">,
   id: LogPosition.NodeId,
   address: string
 ): Effect.Effect<RaftStatus, Unreachable | TransportError> =>
-  Operator.connect({ members: [{ id, address }], cluster: name, patience }).pipe(
+  Operator.connect({ members: [{ id, address }], cluster: name, patience: probeTimeout }).pipe(
     Effect.flatMap((operator) => operator.node(id).status),
     Effect.scoped,
     Effect.provide(transport)
   )
 
-/** Who runs this command, for the log and the history of leaders. A container may have no name for its user. */
-const ownName = (): string => {
+/** The `user@host` recorded in logs and in the leader history. In a container the user may have no name. */
+const operatorName = (): string => {
   try {
     return `${userInfo().username}@${hostname()}`
   } catch {
@@ -131,47 +129,47 @@ const ownName = (): string => {
 
 const connect = Effect.fnUntraced(function*(flags: Flags, requestTimeout: number) {
   yield* Environment.check(["RAFT"], ["members", "cluster"], true)
-  const nodes = Option.getOrUndefined(flags.nodes) ?? (yield* nodesIn)
+  const nodes = Option.getOrUndefined(flags.nodes) ?? (yield* defaultNodes)
   const name = Option.getOrUndefined(flags.cluster) ?? (yield* setting("RAFT_cluster")) ?? "raft"
-  if (nodes === undefined) return yield* refuse(unnamed)
-  const members = yield* Effect.fromResult(contactsIn(nodes))
-  const operator = yield* Operator.connect({ members, cluster: name, name: ownName(), requestTimeout })
+  if (nodes === undefined) return yield* usageError(noCluster)
+  const members = yield* Effect.fromResult(parseContacts(nodes))
+  const operator = yield* Operator.connect({ members, cluster: name, name: operatorName(), requestTimeout })
   const transport = yield* Effect.context<Transport>()
   return {
     name,
-    named: members.map(({ address, id }) => id ?? address),
+    seeds: members.map(({ address, id }) => id ?? address),
     operator,
     transport,
-    whySilent: (id: LogPosition.NodeId, address: string) =>
-      Effect.match(askAt({ name, transport }, id, address), {
+    probe: (id: LogPosition.NodeId, address: string) =>
+      Effect.match(statusAt({ name, transport }, id, address), {
         onSuccess: () => undefined,
         onFailure: (error) => error._tag === "Unreachable" ? error : undefined
       })
   }
 })
 
-/** The file's settings count before those of the process. */
+/** Loads an env file, whose settings take precedence over the process environment. */
 const withFile = (path: string) =>
   ConfigProvider.layerAdd(
     Effect.gen(function*() {
       const text = yield* Effect.mapError(
         FileSystem.FileSystem.use((files) => files.readFileString(path)),
         ({ reason }) =>
-          refuse(`${path} cannot be read: ${reason._tag === "NotFound" ? "it does not exist" : reason.message}`)
+          usageError(`Cannot read ${path}: ${reason._tag === "NotFound" ? "it does not exist" : reason.message}`)
       )
-      const doubt = EnvFile.doubtOf(text)
-      if (doubt !== undefined) yield* Console.error(`${path}: ${doubt}`)
+      const warning = EnvFile.warningOf(text)
+      if (warning !== undefined) yield* Console.error(`${path}: ${warning}`)
       return ConfigProvider.fromDotEnvContents(EnvFile.keepHashes(text), { preserveEmptyStrings: true })
     }),
     { asPrimary: true }
   )
 
-/** For work that takes as long as it takes. No timer can be set for a longer time, in milliseconds. */
+/** The maximum timer delay in milliseconds, for requests that should not time out. */
 export const unlimited = 2 ** 31 - 1
 
 /**
- * Connects to the cluster for as long as `use` runs. The outcome of a change is unknown after `requestTimeout`
- * milliseconds; `Change` then asks for it again.
+ * Connects to the cluster for the duration of `use`. After `requestTimeout` milliseconds the outcome of a membership
+ * change is unknown, and `ApplyChange` retries it.
  */
 export const using = <A, E, R>(
   flags: Flags,
@@ -183,9 +181,9 @@ export const using = <A, E, R>(
     return yield* Effect.provide(connect(flags, requestTimeout), services)
   }).pipe(
     Effect.provide(Option.match(flags.settings, { onNone: () => Layer.empty, onSome: withFile })),
-    Effect.mapError((error) => error instanceof Failure ? error : refuse(sentenceOf(error))),
+    Effect.mapError((error) => error instanceof Failure ? error : usageError(messageOf(error))),
     Effect.flatMap(use),
     Effect.scoped,
-    // The commands say themselves which nodes do not answer, and why.
+    // Logging is off because the commands report unreachable nodes themselves.
     Effect.provideService(References.MinimumLogLevel, "None")
   )

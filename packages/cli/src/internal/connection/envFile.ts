@@ -1,28 +1,28 @@
 /**
- * Reads the file with the settings of nodes, which Docker, systemd, Node and shells read as well.
+ * Parses a node's env file, which Docker, systemd, Node and shells also read.
  *
- * To Docker and systemd each # in a line belongs to the value, and a secret may have one. Shells take a # behind a
- * blank for the beginning of a comment. So does this, and keeps every other #.
+ * Docker and systemd treat every # in a line as part of the value, and a secret may contain one. Shells treat a # after
+ * whitespace as the start of a comment. This module follows the shell rule and keeps every other #.
  */
 
-/** A line whose value has no quotes. */
-const plain = /^(\s*(?:export\s+)?[\w.-]+\s*=[ \t]*)([^\s"'`][^\r\n]*)$/gm
+/** Matches a line with an unquoted value. */
+const unquoted = /^(\s*(?:export\s+)?[\w.-]+\s*=[ \t]*)([^\s"'`][^\r\n]*)$/gm
 
 const quotes = ["'", "`", "\""]
 
-/** Puts quotes around each value with a #, because a .env file has only comments there. */
+/** Quotes each value that contains a #, because the dotenv parser would treat the rest as a comment. */
 export const keepHashes = (text: string): string =>
-  text.replaceAll(plain, (line: string, name: string, rest: string) => {
+  text.replaceAll(unquoted, (line: string, name: string, rest: string) => {
     const value = rest.replace(/\s+#.*$/, "").trimEnd()
     const isComment = rest.startsWith("#") && /\s$/.test(name)
     const quote = quotes.find((each) => !value.includes(each))
     return !value.includes("#") || isComment || quote === undefined ? line : `${name}${quote}${value}${quote}`
   })
 
-/** Names a secret that is followed by a comment here, and is longer where Docker or systemd has read the file. */
-export const doubtOf = (text: string): string | undefined => {
+/** A warning for a secret followed by a comment, which Docker and systemd would read as part of the secret. */
+export const warningOf = (text: string): string | undefined => {
   const [, name] = /^\s*(?:export\s+)?(RAFT_TCP_\w*secret)\s*=[^\r\n]*\S[ \t]+#/im.exec(text) ?? []
   return name &&
-    `what follows the # behind ${name} is taken for a comment here. To Docker and systemd it belongs to the `
-      + "secret: give the comment a line of its own"
+    `the text after # in ${name} is read as a comment here, but Docker and systemd read it as part of the `
+      + "secret: move the comment to its own line"
 }

@@ -1,4 +1,4 @@
-/** Finds the node that leads, whichever nodes were named. */
+/** Leader discovery, starting from any seed node. */
 import type { LogPosition } from "effect-raft/engine"
 import type { RemoteNode } from "effect-raft/Operator"
 import type { RaftStatus } from "effect-raft/Raft"
@@ -14,49 +14,49 @@ export interface FindLeader {
   readonly status: RaftStatus
 }
 
-/** No node leads, or the leader does not answer. */
+/** There is no leader, or the leader is unreachable. */
 export class NoLeader extends Data.TaggedError("NoLeader")<{
-  readonly silent: ReadonlyArray<Unreachable>
-  /** Whether at least one node has answered. */
-  readonly isAnswered: boolean
-  /** Why the node that others name as the leader does not answer. */
+  readonly unreachable: ReadonlyArray<Unreachable>
+  /** Whether at least one node responded. */
+  readonly anyResponded: boolean
+  /** The error from the leader that other nodes report, if it is unreachable. */
   readonly leader: Unreachable | undefined
 }> {
   override get message() {
     if (this.leader !== undefined) {
-      return `${this.leader.node} leads, and does not answer: ${UnreachableHints.explain(this.leader)}`
+      return `leader ${this.leader.node} is unreachable: ${UnreachableHints.explain(this.leader)}`
     }
-    return this.isAnswered ? "the cluster has no leader" : "no node answers"
+    return this.anyResponded ? "the cluster has no leader" : "no node is reachable"
   }
 }
 
-/** Every node that can be asked: the known members, and the nodes that were named. */
-export const namesOf = ({ named, operator }: Cluster): Effect.Effect<ReadonlyArray<string>> =>
+/** All nodes that can be contacted: the known members and the seed nodes. */
+export const namesOf = ({ seeds, operator }: Cluster): Effect.Effect<ReadonlyArray<string>> =>
   Effect.map(operator.members, (members) => {
     const isKnown = (name: string) => members.some(({ address, id }) => id === name || address === name)
-    return [...members.map(({ id }) => id), ...named.filter((name) => !isKnown(name))]
+    return [...members.map(({ id }) => id), ...seeds.filter((name) => !isKnown(name))]
   })
 
-/** The leader, as soon as a node has named it and it has confirmed that. */
+/** Returns the first node that is reported as the leader and confirms it. */
 export const find = Effect.fnUntraced(function*(cluster: Cluster) {
-  const silent: Array<Unreachable> = []
-  let isAnswered = false
-  let absent: Unreachable | undefined
-  const ask = (name: string) =>
+  const unreachable: Array<Unreachable> = []
+  let anyResponded = false
+  let leaderError: Unreachable | undefined
+  const statusOf = (name: string) =>
     cluster.operator.node(name).status.pipe(
-      Effect.tap(() => Effect.sync(() => void (isAnswered = true))),
-      Effect.tapError((error) => Effect.sync(() => void silent.push(error)))
+      Effect.tap(() => Effect.sync(() => void (anyResponded = true))),
+      Effect.tapError((error) => Effect.sync(() => void unreachable.push(error)))
     )
-  const leads = ({ role }: RaftStatus) => role === "leader"
+  const isLeader = ({ role }: RaftStatus) => role === "leader"
   const follow = (status: RaftStatus) =>
-    leads(status) || status.leader === undefined
+    isLeader(status) || status.leader === undefined
       ? Effect.succeed(status)
-      : Effect.tapError(ask(status.leader), (error) => Effect.sync(() => void (absent = error)))
+      : Effect.tapError(statusOf(status.leader), (error) => Effect.sync(() => void (leaderError = error)))
   const names = yield* namesOf(cluster)
-  const search = names.map((name) => ask(name).pipe(Effect.flatMap(follow), Effect.filterOrFail(leads)))
+  const search = names.map((name) => statusOf(name).pipe(Effect.flatMap(follow), Effect.filterOrFail(isLeader)))
   const status = yield* Effect.mapError(
     Effect.raceAll(search),
-    () => new NoLeader({ silent, isAnswered, leader: absent })
+    () => new NoLeader({ unreachable, anyResponded, leader: leaderError })
   )
   return { id: status.id, node: cluster.operator.node(status.id), status } satisfies FindLeader
 })

@@ -1,4 +1,4 @@
-/** Turns the error of a node into a sentence that says what has happened, and what to do next. */
+/** Converts a node's error into an exit code and a message with the next step. */
 import type { Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "effect-raft/RaftError"
 import * as HelpText from "../flags/helpText.ts"
 import { Failure, nothingChanged } from "../terminal/failure.ts"
@@ -7,47 +7,47 @@ import * as UnreachableHints from "./unreachableHints.ts"
 
 export type Any = Failure | Fatal | MembershipError | NoLeader | NotLeader | TransferError | Unknown | Unreachable
 
-const undone = "somebody else has changed the members in the meantime, and this change is not in force"
+const concurrentChange = "another operator changed the membership concurrently, and this change is not in effect"
 
-const notKnown = (error: Exclude<Any, Failure>) => {
+const unknownOutcome = (error: Exclude<Any, Failure>) => {
   const reason = error._tag === "Unknown" ? "" : `, because ${error.message}`
-  const sentence = `It is not known whether this has happened, or still will${reason}. Run the command again: `
-    + "to repeat it does no harm"
-  return new Failure({ code: 1, sentence })
+  const message = `The outcome is unknown: the request may have taken effect, or still may${reason}. Run the command again: `
+    + "it is safe to retry"
+  return new Failure({ code: 1, sentence: message })
 }
 
-/** Whether leadership may change after all: by this transfer, or by the one that took its place. */
+/** Whether leadership may still change, through this transfer or the one that superseded it. */
 const mayTransfer = ({ reason }: TransferError): boolean =>
   reason === "Timeout" || reason === "Aborted" || reason === "Superseded"
 
-/** With `isOpen`, an earlier attempt may still succeed. */
-export const toFailure = (error: Any, isOpen = false): Failure => {
-  // A leader that refuses the change does not have the earlier attempt in its log, and never will.
-  const isRefused = error._tag === "MembershipError" && error.reason !== "Pending"
-  if (isOpen && !isRefused && error._tag !== "Fatal" && error._tag !== "Failure") return notKnown(error)
+/** Converts the error. `isPending` means that an earlier attempt may still succeed. */
+export const toFailure = (error: Any, isPending = false): Failure => {
+  // A leader that rejects the change does not have the earlier attempt in its log, and never will.
+  const isRejected = error._tag === "MembershipError" && error.reason !== "Pending"
+  if (isPending && !isRejected && error._tag !== "Fatal" && error._tag !== "Failure") return unknownOutcome(error)
   switch (error._tag) {
     case "Failure":
       return error
     case "Fatal":
       return new Failure({ code: 1, sentence: error.message })
     case "Unknown":
-      return notKnown(error)
+      return unknownOutcome(error)
     case "TransferError":
       return mayTransfer(error)
-        ? new Failure({ code: 1, sentence: `${error.message}. \`effect-raft status\` shows who leads` })
+        ? new Failure({ code: 1, sentence: `${error.message}. Run \`effect-raft status\` to see the current leader` })
         : nothingChanged(error.message)
     case "MembershipError":
       return nothingChanged(
-        error.reason === "Stale" ? undone : HelpText.withCommands(error.detail)
+        error.reason === "Stale" ? concurrentChange : HelpText.withCommands(error.detail)
       )
     case "NoLeader":
       return nothingChanged(
-        error.isAnswered
-          ? `${error.message}. \`effect-raft status\` tells more`
-          : `${error.message}.\n${UnreachableHints.list(error.silent)}`
+        error.anyResponded
+          ? `${error.message}. Run \`effect-raft status\` for details`
+          : `${error.message}.\n${UnreachableHints.list(error.unreachable)}`
       )
     case "Unreachable":
-      return nothingChanged(UnreachableHints.sentenceOf(error))
+      return nothingChanged(UnreachableHints.messageOf(error))
     case "NotLeader":
       return nothingChanged(error.message)
   }

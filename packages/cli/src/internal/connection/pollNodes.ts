@@ -1,4 +1,4 @@
-/** What all nodes of a cluster say of themselves. */
+/** Collects the status of every node in a cluster. */
 import type { LogPosition, Membership } from "effect-raft/engine"
 import type { RaftStatus } from "effect-raft/Raft"
 import type { Unreachable } from "effect-raft/RaftError"
@@ -10,12 +10,12 @@ import * as FindLeader from "./findLeader.ts"
 
 export interface PollNodes {
   readonly cluster: string
-  /** The members, as the leader has them, or else the node with the newest membership. */
+  /** The membership according to the leader or, without one, to the node with the latest membership. */
   readonly members: ReadonlyArray<Membership.Member>
   readonly leader: RaftStatus | undefined
-  readonly answers: ReadonlyMap<LogPosition.NodeId, RaftStatus>
-  /** Why the others do not answer, by id or address. */
-  readonly silent: ReadonlyMap<string, Unreachable>
+  readonly responses: ReadonlyMap<LogPosition.NodeId, RaftStatus>
+  /** The errors of unreachable nodes, by ID or address. */
+  readonly unreachable: ReadonlyMap<string, Unreachable>
 }
 
 const newest = (statuses: ReadonlyArray<RaftStatus>): RaftStatus | undefined =>
@@ -24,36 +24,36 @@ const newest = (statuses: ReadonlyArray<RaftStatus>): RaftStatus | undefined =>
     undefined
   )
 
-/** The node that knows the members best. */
-export const sourceOf = ({ answers, leader }: Pick<PollNodes, "answers" | "leader">): RaftStatus | undefined =>
-  leader ?? newest([...answers.values()])
+/** The status with the most authoritative membership. */
+export const sourceOf = ({ responses, leader }: Pick<PollNodes, "responses" | "leader">): RaftStatus | undefined =>
+  leader ?? newest([...responses.values()])
 
-/** The leader of the newest term that a node names. */
-export const namedLeader = ({ answers }: Pick<PollNodes, "answers">): LogPosition.NodeId | undefined =>
-  [...answers.values()].sort((one, other) => other.term - one.term)[0]?.leader
+/** The leader reported by the node with the highest term. */
+export const reportedLeader = ({ responses }: Pick<PollNodes, "responses">): LogPosition.NodeId | undefined =>
+  [...responses.values()].sort((one, other) => other.term - one.term)[0]?.leader
 
-/** Asks every node that is known, and every member that one of them names. */
+/** Polls every known node, and every further member that their responses list. */
 export const make = Effect.fnUntraced(function*(cluster: Cluster) {
-  const answers = new Map<LogPosition.NodeId, RaftStatus>()
-  const silent = new Map<string, Unreachable>()
-  const ask = (name: string) =>
+  const responses = new Map<LogPosition.NodeId, RaftStatus>()
+  const unreachable = new Map<string, Unreachable>()
+  const pollNode = (name: string) =>
     Effect.map(Effect.result(cluster.operator.node(name).status), (result) => {
-      if (Result.isSuccess(result)) answers.set(result.success.id, result.success)
-      else silent.set(name, result.failure)
+      if (Result.isSuccess(result)) responses.set(result.success.id, result.success)
+      else unreachable.set(name, result.failure)
     })
-  const asked = new Set<string>()
+  const polled = new Set<string>()
   while (true) {
-    const names = (yield* FindLeader.namesOf(cluster)).filter((name) => !asked.has(name) && !answers.has(name))
+    const names = (yield* FindLeader.namesOf(cluster)).filter((name) => !polled.has(name) && !responses.has(name))
     if (names.length === 0) break
-    for (const name of names) asked.add(name)
-    yield* Effect.forEach(names, ask, { concurrency: "unbounded", discard: true })
+    for (const name of names) polled.add(name)
+    yield* Effect.forEach(names, pollNode, { concurrency: "unbounded", discard: true })
   }
-  const statuses = [...answers.values()]
-  // A former leader may not know that it was deposed.
+  const statuses = [...responses.values()]
+  // A deposed leader may still report itself as leader, so the highest term wins.
   const leader = statuses.filter(({ role }) => role === "leader").sort((one, other) => other.term - one.term)[0]
-  const members = sourceOf({ answers, leader })?.members ?? (yield* cluster.operator.members)
-  return { cluster: cluster.name, members, leader, answers, silent } satisfies PollNodes
+  const members = sourceOf({ responses, leader })?.members ?? (yield* cluster.operator.members)
+  return { cluster: cluster.name, members, leader, responses, unreachable } satisfies PollNodes
 })
 
-/** The same for a command, which tells its user that it waits. */
-export const ask = (cluster: Cluster) => Progress.during(make(cluster), Effect.succeed("waiting for answers"))
+/** Like `make`, and reports progress while waiting. */
+export const withProgress = (cluster: Cluster) => Progress.during(make(cluster), Effect.succeed("waiting for responses"))

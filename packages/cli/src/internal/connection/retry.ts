@@ -1,38 +1,38 @@
 /**
- * Asks again for something that an election, or another operator, may stand in the way of.
+ * Retries a request that an election or another operator may temporarily block.
  *
- * Only durations count, because somebody may set the clock of the machine.
+ * Uses the monotonic clock, because the wall clock may be adjusted.
  */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Effect from "effect/Effect"
 
-/** How long the obstacle may last, and the pause between two attempts, in milliseconds. */
-const patience = 10_000
-const pause = 200
+/** The retry timeout and the delay between attempts, in milliseconds. */
+const timeout = 10_000
+const delay = 200
 
 export interface Options<E> {
-  /** Whether the reason may go away by itself. */
-  readonly mayPass: (error: E) => boolean
-  /** Whether the patience begins anew with this error. */
-  readonly isNew?: (error: E) => boolean
+  /** Whether the error may be transient. */
+  readonly isRetryable: (error: E) => boolean
+  /** Whether the error restarts the timeout. */
+  readonly resetsTimeout?: (error: E) => boolean
 }
 
-/** Repeats the attempt, and fails with the last error once the patience is over. */
-export const persist = Effect.fnUntraced(function*<A, E, R>(
+/** Retries the attempt until the timeout expires, then fails with the last error. */
+export const retry = Effect.fnUntraced(function*<A, E, R>(
   attempt: Effect.Effect<A, E, R>,
-  { isNew = () => false, mayPass }: Options<E>
+  { resetsTimeout = () => false, isRetryable }: Options<E>
 ) {
-  let begin = yield* Monotonic.now
-  const again = Effect.fnUntraced(function*(error: E) {
+  let start = yield* Monotonic.now
+  const onError = Effect.fnUntraced(function*(error: E) {
     const time = yield* Monotonic.now
-    if (isNew(error)) begin = time
-    if (!mayPass(error) || time - begin >= patience) return yield* Effect.fail(error)
-    yield* Effect.sleep(pause)
+    if (resetsTimeout(error)) start = time
+    if (!isRetryable(error) || time - start >= timeout) return yield* Effect.fail(error)
+    yield* Effect.sleep(delay)
     return undefined
   })
   while (true) {
     const found = yield* Effect.matchEffect(attempt, {
-      onFailure: again,
+      onFailure: onError,
       onSuccess: (value) => Effect.succeed({ value })
     })
     if (found !== undefined) return found.value

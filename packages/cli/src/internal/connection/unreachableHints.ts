@@ -1,4 +1,4 @@
-/** Says why nodes do not answer, and what to set on the command line or in the environment. */
+/** Messages for unreachable nodes, with hints on which flag or environment variable to set. */
 import type { Unreachable } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import { Failure } from "../terminal/failure.ts"
@@ -7,46 +7,46 @@ import * as Table from "../terminal/table.ts"
 import type { Cluster } from "./connect.ts"
 
 const hints: { readonly [Reason in Unreachable["reason"]]?: string } = {
-  Secret: "Set RAFT_TCP_clientSecret as the nodes have it, or RAFT_TCP_secret if they have no other",
-  Certificate: "RAFT_TCP_tls_certificate, RAFT_TCP_tls_key and RAFT_TCP_tls_authority name the certificates",
+  Secret: "Set RAFT_TCP_clientSecret to the nodes' value, or RAFT_TCP_secret if they have no client secret",
+  Certificate: "Check RAFT_TCP_tls_certificate, RAFT_TCP_tls_key and RAFT_TCP_tls_authority",
   Version: "Upgrade the node first",
-  Cluster: "Name the cluster with --cluster",
-  Name: "Name the node as in --nodes n1=HOST:PORT"
+  Cluster: "Set the cluster name with --cluster",
+  Name: "Specify the node ID, as in --nodes n1=HOST:PORT"
 }
 
-/** Nodes know this process by a name that it has drawn. */
-const ownName = /\boperator-[a-z0-9]+\b/g
+/** Matches the random client ID under which this process connects. */
+const clientId = /\boperator-[a-z0-9]+\b/g
 
-/** Why the node does not answer. */
+/** The reason why a node is unreachable, with a hint if there is one. */
 export const explain = ({ detail, reason }: Unreachable): string => {
   const hint = hints[reason]
-  return `${detail.replaceAll(ownName, "this command")}${hint === undefined ? "" : `. ${hint}`}`
+  return `${detail.replaceAll(clientId, "this command")}${hint === undefined ? "" : `. ${hint}`}`
 }
 
-/** Why a member does not answer at its address. A node of another name there was added, or moved, by mistake. */
+/** Like `explain`, for a member's address. A different ID there means that `add` or `move` got a wrong argument. */
 export const atAddress = (error: Unreachable): string =>
   error.reason === "Name"
-    ? `${error.detail.replaceAll(ownName, "this command")}: use the name of the node that runs there`
+    ? `${error.detail.replaceAll(clientId, "this command")}: use the ID of the node at that address`
     : explain(error)
 
-/** One line for each node. */
-export const list = (silent: Iterable<Unreachable>): string => {
-  const reasons = new Map([...silent].map((each) => [each.node, explain(each)]))
+/** Formats one line per node. */
+export const list = (errors: Iterable<Unreachable>): string => {
+  const reasons = new Map([...errors].map((each) => [each.node, explain(each)]))
   return Table.print([...reasons].sort(([one], [other]) => one < other ? -1 : 1)).join("\n")
 }
 
-/** Warns if the node does not answer at the address that the cluster now has. */
-export const warn = ({ whySilent }: Pick<Cluster, "whySilent">, id: string, address: string): Effect.Effect<void> =>
-  Effect.flatMap(whySilent(id, address), (reason) =>
+/** Warns if the node is unreachable at its new address. */
+export const warn = ({ probe }: Pick<Cluster, "probe">, id: string, address: string): Effect.Effect<void> =>
+  Effect.flatMap(probe(id, address), (reason) =>
     reason === undefined
       ? Effect.void
-      : Output.complain(`${id} does not answer there yet: ${atAddress(reason)}. Does it run, and at this address?`))
+      : Output.complain(`${id} is not yet reachable: ${atAddress(reason)}. Check that it is running at this address`))
 
-/** No node has answered a question. */
-export const ofAll = (silent: Iterable<Unreachable>): Failure =>
-  new Failure({ code: 1, sentence: `No node answers.\n${list(silent)}` })
+/** The failure when no node responded. */
+export const ofAll = (errors: Iterable<Unreachable>): Failure =>
+  new Failure({ code: 1, sentence: `No node is reachable.\n${list(errors)}` })
 
-export const sentenceOf = (error: Unreachable): string => `${error.node} cannot be asked: ${explain(error)}`
+export const messageOf = (error: Unreachable): string => `request to ${error.node} failed: ${explain(error)}`
 
-/** The node that was asked has not answered. */
-export const of = (error: Unreachable): Failure => new Failure({ code: 1, sentence: sentenceOf(error) })
+/** The failure when a request to one node failed. */
+export const of = (error: Unreachable): Failure => new Failure({ code: 1, sentence: messageOf(error) })

@@ -1,13 +1,13 @@
-/** Says in one sentence what is worst in a cluster. */
+/** A one-line summary of the cluster's most severe problem. */
 import type { MemberReport, StatusReport } from "../diagnostics/statusReport.ts"
 
 export interface HealthSummary {
-  /** `bad`: nothing can be written. `poor`: an operator must look at it. */
+  /** `bad`: writes are unavailable. `poor`: an operator needs to investigate. */
   readonly grade: "good" | "poor" | "bad"
-  readonly sentence: string
+  readonly message: string
 }
 
-/** The kinds of alarms, the worst first. Later releases may have others. */
+/** Alarm kinds, most severe first. Newer versions may add others. */
 const kinds = ["state", "disk", "room", "command"]
 
 const list = (names: ReadonlyArray<string>): string =>
@@ -15,54 +15,54 @@ const list = (names: ReadonlyArray<string>): string =>
 
 const idsOf = (members: ReadonlyArray<MemberReport>) => members.map(({ id }) => id)
 
-/** How many more voters may fail before nothing can be written. */
-const spareOf = ({ members }: StatusReport): number => {
+/** The number of further voter failures that the cluster tolerates before it loses quorum. */
+const failureTolerance = ({ members }: StatusReport): number => {
   const voters = members.filter(({ isVoter }) => isVoter)
   return voters.filter(({ role }) => role !== null).length - Math.floor(voters.length / 2) - 1
 }
 
-/** The notes of members say when something was, and the sentence is short. */
+/** Matches the timestamp at the end of a member's note, which the summary omits. */
 const timeAtEnd = / \([\d-]+ [\d:]+Z\)$/
 
-const ofSilence = (report: StatusReport): string | undefined => {
-  const silent = report.members.filter(({ role }) => role === null)
-  const [first] = silent
+const ofUnreachable = (report: StatusReport): string | undefined => {
+  const unreachable = report.members.filter(({ role }) => role === null)
+  const [first] = unreachable
   if (first === undefined) return undefined
-  // The first note says why, and names the member.
-  const [why = `${first.id} does not answer`] = first.notes
-  const who = silent.length === 1 ? why.replace(timeAtEnd, "") : `${list(idsOf(silent))} do not answer`
-  const spare = spareOf(report) <= 0 ? ". If one more voter fails, nothing can be written" : ""
-  return `${who}${spare}.`
+  // The first note contains the member's ID and the reason.
+  const [reason = `${first.id} is unreachable`] = first.notes
+  const subject = unreachable.length === 1 ? reason.replace(timeAtEnd, "") : `${list(idsOf(unreachable))} are unreachable`
+  const quorumWarning = failureTolerance(report) <= 0 ? ". One more voter failure will cause quorum loss" : ""
+  return `${subject}${quorumWarning}.`
 }
 
 const ofAlarms = ({ alarms }: StatusReport): string | undefined => {
   const rankOf = (kind: string) => (kinds.indexOf(kind) + 1) || kinds.length + 1
   const [worst] = [...alarms].sort((one, other) => rankOf(one.kind) - rankOf(other.kind))
   if (worst === undefined) return undefined
-  const others = alarms.length === 1 ? "" : ` There ${alarms.length === 2 ? "is" : "are"} ${alarms.length - 1} more.`
+  const others = alarms.length === 1 ? "" : ` ${alarms.length - 1} more ${alarms.length === 2 ? "alarm" : "alarms"}.`
   return `${worst.message}.${others}`
 }
 
-/** So many entries are a delay that people notice. */
-const longLag = 10_000
+/** The replication lag, in entries, at which the delay becomes noticeable. */
+const lagThreshold = 10_000
 
 const ofLag = ({ members }: StatusReport): string | undefined => {
-  const late = members.filter(({ lag }) => lag !== null && lag >= longLag)
-  return late.length === 0 ? undefined : `${list(idsOf(late))} ${late.length === 1 ? "lags" : "lag"} far behind.`
+  const lagging = members.filter(({ lag }) => lag !== null && lag >= lagThreshold)
+  return lagging.length === 0 ? undefined : `${list(idsOf(lagging))} ${lagging.length === 1 ? "is" : "are"} lagging far behind.`
 }
 
 export const of = (report: StatusReport): HealthSummary => {
   const { absentLeader, leader, members, reasons } = report
-  if (members.every(({ role }) => role === null)) return { grade: "bad", sentence: "No node answers." }
+  if (members.every(({ role }) => role === null)) return { grade: "bad", message: "No node is reachable." }
   if (leader === null) {
-    const [why] = Object.values(reasons).flat()
+    const [reason] = Object.values(reasons).flat()
     const headline = absentLeader === null
-      ? "There is no leader, so nothing can be written"
-      : `${absentLeader} leads, as others say, and does not answer`
-    return { grade: "bad", sentence: `${headline}${why === undefined ? "" : `: ${why}`}.` }
+      ? "There is no leader, so writes are unavailable"
+      : `Reported leader ${absentLeader} is unreachable`
+    return { grade: "bad", message: `${headline}${reason === undefined ? "" : `: ${reason}`}.` }
   }
-  const trouble = ofSilence(report) ?? ofAlarms(report) ?? ofLag(report)
-  if (trouble !== undefined) return { grade: "poor", sentence: trouble }
-  const all = members.length === 1 ? "" : `, and all ${members.length} members answer`
-  return { grade: "good", sentence: `All is well: ${leader} leads${all}.` }
+  const problem = ofUnreachable(report) ?? ofAlarms(report) ?? ofLag(report)
+  if (problem !== undefined) return { grade: "poor", message: problem }
+  const all = members.length === 1 ? "" : ` and all ${members.length} members are reachable`
+  return { grade: "good", message: `Healthy: ${leader} is the leader${all}.` }
 }

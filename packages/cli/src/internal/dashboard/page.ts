@@ -1,4 +1,4 @@
-/** The operator's page: one sentence, the members, the last three hours, and the alarms. It has no script. */
+/** Renders the dashboard: health summary, members, a three-hour timeline and alarms. It contains no JavaScript. */
 import * as Events from "../diagnostics/events.ts"
 import type { MemberReport, StatusReport } from "../diagnostics/statusReport.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
@@ -6,7 +6,7 @@ import * as HealthSummary from "./healthSummary.ts"
 import { css } from "./style.ts"
 import * as Timeline from "./timeline.ts"
 
-// Writes HTML. Texts of users stay texts: only what `html` has made is markup.
+// Trusted markup. Only `html` produces it; every other interpolated value is escaped.
 
 class Html {
   readonly markup: string
@@ -32,29 +32,29 @@ const markupOf = (value: Value): string => {
   return String(value).replaceAll(/[&<>"']/g, (character) => escapes[character] ?? "")
 }
 
-/** A template. Put quotes around the values of attributes. */
+/** Template tag that escapes its values. Attribute values must be quoted. */
 const html = (parts: TemplateStringsArray, ...values: ReadonlyArray<Value>): Html =>
-  new Html(parts.map((part, place) => part + markupOf(values[place])).join(""))
+  new Html(parts.map((part, index) => part + markupOf(values[index])).join(""))
 
-/** What the page shows. */
+/** The data that the dashboard shows. */
 export interface Content {
   readonly report: StatusReport
-  readonly past: Timeline.Past
-  /** How many entries were committed when, while the page was served. */
+  readonly history: Timeline.History
+  /** Samples of the commit index, taken while the dashboard has been running. */
   readonly commits: ReadonlyArray<{ readonly at: number; readonly commit: number }>
-  /** In milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly now: number
 }
 
-/** How long the axis is, in milliseconds. */
-export const length = 3 * 60 * 60_000
+/** The time span of the timeline, in milliseconds. */
+export const timeSpan = 3 * 60 * 60_000
 
-/** How often a browser asks again, in seconds. */
+/** The browser's refresh interval, in seconds. */
 export const interval = 5
 
 const twoDigits = (value: number): string => String(value).padStart(2, "0")
 
-/** The time on this machine, with the day if it is another one. */
+/** Formats a local time, with the date unless it is today. */
 const timeOf = (at: number, now: number): Html => {
   const date = new Date(at)
   const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map(twoDigits).join(":")
@@ -67,15 +67,15 @@ const numberOf = (value: number | null): string => value === null ? "" : value.t
 
 const memberRow = (member: MemberReport): Html => {
   const { address, applied, dataBytes, id, lag, notes, release, role, version } = member
-  const program = [release, version].filter((each) => each !== null).join(", version ")
-  return html`<tr><td>${id}</td><td>${role ?? "no answer"}</td><td>${address}</td>
+  const versions = [release, version].filter((each) => each !== null).join(", version ")
+  return html`<tr><td>${id}</td><td>${role ?? "unreachable"}</td><td>${address}</td>
 <td class="number">${numberOf(applied)}</td><td class="number">${numberOf(lag)}</td>
-<td class="number">${dataBytes === null ? "" : FormatUnits.bytes(dataBytes)}</td><td>${program}</td></tr>
+<td class="number">${dataBytes === null ? "" : FormatUnits.bytes(dataBytes)}</td><td>${versions}</td></tr>
 ${notes.map((note) => html`<tr class="note"><td></td><td colspan="6">${note}</td></tr>`)}`
 }
 
 const members = ({ report }: Content): Html => html`<h2>Members</h2><section><table>
-<tr><th>name</th><th>role</th><th>address</th><th class="number">applied</th><th class="number">lag</th>
+<tr><th>id</th><th>role</th><th>address</th><th class="number">applied</th><th class="number">lag</th>
 <th class="number">data</th><th>effect-raft</th></tr>
 ${report.members.map(memberRow)}</table></section>`
 
@@ -84,26 +84,26 @@ const lane = (name: string, content: Html, kind = ""): Html =>
 
 const percent = (value: number): string => `${value}%`
 
-const memberLane = (member: MemberReport, past: Timeline.Past, range: Timeline.Range): Html =>
+const memberLane = (member: MemberReport, history: Timeline.History, range: Timeline.Range): Html =>
   lane(
     member.id,
     html`<svg>${
-      Timeline.spansOf(member.id, past, range, member.role !== null).map(({ from, kind, title, to }) => {
-        const [begin, end] = [Timeline.placeOf(from, range), Timeline.placeOf(to, range)]
-        // So that a short time can be seen.
-        const width = Math.max(0.15, end - begin)
-        return html`<rect class="${kind}" x="${percent(begin)}" width="${
+      Timeline.spansOf(member.id, history, range, member.role !== null).map(({ from, kind, title, to }) => {
+        const [start, end] = [Timeline.positionOf(from, range), Timeline.positionOf(to, range)]
+        // A minimum width keeps short spans visible.
+        const width = Math.max(0.15, end - start)
+        return html`<rect class="${kind}" x="${percent(start)}" width="${
           percent(width)
         }" y="6" height="18" rx="2"><title>${title}</title></rect>`
       })
     }</svg>`
   )
 
-/** Changes of operators, backups and alarms. */
-const marks = ({ past, report }: Content, range: Timeline.Range): Html => {
+/** Timeline markers for operator changes, backups and alarms. */
+const markers = ({ history, report }: Content, range: Timeline.Range): Html => {
   const shown = [
-    ...past.events.flatMap((event) =>
-      event.by === undefined ? [] : [{ at: event.at, kind: "mark", title: Events.sentenceOf(event) }]
+    ...history.events.flatMap((event) =>
+      event.by === undefined ? [] : [{ at: event.at, kind: "mark", title: Events.describe(event) }]
     ),
     ...report.alarms.map(({ message, since }) => ({ at: since, kind: "alarm", title: message }))
   ].filter(({ at }) => at >= range.from && at <= range.to)
@@ -112,24 +112,24 @@ const marks = ({ past, report }: Content, range: Timeline.Range): Html => {
     html`<svg>${
       shown.map(({ at, kind, title }) =>
         html`<circle class="${kind}" cx="${
-          percent(Timeline.placeOf(at, range))
+          percent(Timeline.positionOf(at, range))
         }" cy="15" r="5"><title>${title}</title></circle>`
       )
     }</svg>`
   )
 }
 
-/** Entries a second, as a line. */
+/** A line chart of committed entries per second. */
 const rates = ({ commits }: Content, range: Timeline.Range): Html => {
-  const speeds = commits.slice(1).map(({ at, commit }, place) => {
-    const before = commits[place] ?? { at, commit }
-    return { at, speed: Math.max(0, commit - before.commit) / Math.max(1, at - before.at) * 1000 }
+  const samples = commits.slice(1).map(({ at, commit }, index) => {
+    const before = commits[index] ?? { at, commit }
+    return { at, rate: Math.max(0, commit - before.commit) / Math.max(1, at - before.at) * 1000 }
   })
-  const most = Math.max(1, ...speeds.map(({ speed }) => speed))
-  const points = speeds.map(({ at, speed }) =>
-    `${(Timeline.placeOf(at, range) * 10).toFixed(1)},${(44 - speed / most * 40).toFixed(1)}`
+  const maxRate = Math.max(1, ...samples.map(({ rate }) => rate))
+  const points = samples.map(({ at, rate }) =>
+    `${(Timeline.positionOf(at, range) * 10).toFixed(1)},${(44 - rate / maxRate * 40).toFixed(1)}`
   )
-  const newest = speeds.at(-1)?.speed ?? 0
+  const newest = samples.at(-1)?.rate ?? 0
   return lane(
     `${newest < 10 ? newest.toFixed(1) : Math.round(newest)} entries/s`,
     html`<svg viewBox="0 0 1000 48" preserveAspectRatio="none"><path class="grid" d="M0 44H1000"/>
@@ -148,18 +148,18 @@ const axis = (range: Timeline.Range): Html => {
   return lane(
     "",
     html`<svg>${
-      ticks.map(([place, text, anchor]) =>
-        html`<text x="${percent(place)}" y="16" text-anchor="${anchor}">${text}<title>${
-          FormatUnits.time(range.from + place / 100 * length)
+      ticks.map(([index, text, anchor]) =>
+        html`<text x="${percent(index)}" y="16" text-anchor="${anchor}">${text}<title>${
+          FormatUnits.time(range.from + index / 100 * timeSpan)
         }</title></text>`
       )
     }</svg>`
   )
 }
 
-const key = html`<div class="key">${
+const legend = html`<div class="key">${
   (["leads", "runs", "stopped", "lost"] as const).map((kind) => {
-    const meaning = { leads: "leads", runs: "runs", stopped: "was stopped", lost: "crashed or cut off" }[kind]
+    const meaning = { leads: "leader", runs: "running", stopped: "stopped", lost: "crashed or partitioned" }[kind]
     return html`<span><svg><rect class="${kind}" width="14" height="12" rx="2"/></svg>${meaning}</span>`
   })
 }<span><svg><circle class="mark" cx="6" cy="6" r="5"/></svg>change or backup</span>
@@ -172,37 +172,37 @@ const alarms = ({ now, report }: Content): Html =>
       report.alarms.map(({ message, nodes, since }) =>
         html`<tr><td>${timeOf(since, now)}</td><td>${nodes.join(", ")}</td><td>${message}</td></tr>`
       )
-    }</table></section><p class="hint">After you have looked at them: <code>effect-raft alarms clear</code></p>`
+    }</table></section><p class="hint">After investigating: <code>effect-raft alarms clear</code></p>`
 
-/** So many events are listed. `effect-raft history` has the others. */
-const mostEvents = 12
+/** The maximum number of events listed. `effect-raft history` shows the rest. */
+const maxEvents = 12
 
-const events = ({ now, past }: Content): Html => {
+const events = ({ now, history }: Content): Html => {
   const all = [
-    ...past.events.map((event) => ({ at: event.at, text: Events.sentenceOf(event) })),
-    ...past.leaders.map((change) => ({ at: change.since, text: Timeline.sentenceOf(change) }))
+    ...history.events.map((event) => ({ at: event.at, text: Events.describe(event) })),
+    ...history.leaders.map((change) => ({ at: change.since, text: Timeline.describe(change) }))
   ].sort((one, other) => other.at - one.at)
-  return html`<h2>What has happened</h2><section class="events"><table>${
-    all.slice(0, mostEvents).map(({ at, text }) => html`<tr><td>${timeOf(at, now)}</td><td>${text}</td></tr>`)
+  return html`<h2>Recent events</h2><section class="events"><table>${
+    all.slice(0, maxEvents).map(({ at, text }) => html`<tr><td>${timeOf(at, now)}</td><td>${text}</td></tr>`)
   }</table></section>`
 }
 
 const backup = ({ now, report: { backup } }: Content): Html =>
   backup === null
-    ? html`No backup over the network is known.`
+    ? html`No network backup recorded.`
     : html`Last backup ${timeOf(backup.at, now)}${backup.by === null ? "" : ` by ${backup.by}`}.`
 
 export const render = (content: Content): string => {
-  const { now, past, report } = content
-  const { grade, sentence } = HealthSummary.of(report)
-  const range = { from: now - length, to: now }
-  const place = report.leader === null ? "" : ` Term ${report.term}, entry ${numberOf(report.commit)}.`
+  const { now, history, report } = content
+  const { grade, message } = HealthSummary.of(report)
+  const range = { from: now - timeSpan, to: now }
+  const position = report.leader === null ? "" : ` Term ${report.term}, entry ${numberOf(report.commit)}.`
   return html`<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <title>${grade === "good" ? "" : "! "}${report.cluster}</title><style>${new Html(css)}</style></head>
-<body class="${grade}"><header><h1>${sentence}</h1><p>Cluster ${report.cluster}.${place} ${backup(content)}</p></header>
+<body class="${grade}"><header><h1>${message}</h1><p>Cluster ${report.cluster}.${position} ${backup(content)}</p></header>
 ${alarms(content)}${members(content)}
-<h2>Three hours</h2><section>${report.members.map((member) => memberLane(member, past, range))}
-${marks(content, range)}${rates(content, range)}${axis(range)}${key}</section>
+<h2>Last three hours</h2><section>${report.members.map((member) => memberLane(member, history, range))}
+${markers(content, range)}${rates(content, range)}${axis(range)}${legend}</section>
 ${events(content)}</body></html>`.markup
 }

@@ -1,7 +1,4 @@
-/**
- * `effect-raft page`: shows a cluster on a page of this machine. The page only shows, and other machines cannot reach
- * it.
- */
+/** `effect-raft page`: serves a read-only cluster dashboard on the loopback interface. */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -26,7 +23,7 @@ import { css } from "./style.ts"
 const style = createHash("sha256").update(css).digest("base64")
 
 const headers = {
-  // The page shows names that operators have chosen. If one has markup, the browser runs no script and loads nothing.
+  // The page shows operator-supplied names. If one contains markup, this policy blocks scripts and external resources.
   "content-security-policy": `default-src 'none'; style-src 'sha256-${style}'; frame-ancestors 'none'; base-uri 'none'`,
   "cache-control": "no-store",
   "referrer-policy": "no-referrer",
@@ -36,68 +33,68 @@ const headers = {
 
 const hosts = ["127.0.0.1", "localhost"]
 
-/** Whether a browser has asked for this machine by its own name. A page of a stranger can let its name lead here. */
-const isOwn = (host: string | undefined): boolean => hosts.includes((host ?? "").replace(/:\d+$/, ""))
+/** Whether the Host header is a loopback name. Guards against DNS rebinding. */
+const isLoopback = (host: string | undefined): boolean => hosts.includes((host ?? "").replace(/:\d+$/, ""))
 
-/** Answers with the page that `read` returns. */
+/** Serves the HTML that `read` returns. */
 export const route = (read: () => string) =>
   HttpRouter.add(
     "GET",
     "/",
     Effect.map(HttpServerRequest.HttpServerRequest, (request) =>
-      isOwn(request.headers["host"])
+      isLoopback(request.headers["host"])
         ? HttpServerResponse.text(read(), { contentType: "text/html; charset=utf-8", headers })
         : HttpServerResponse.empty({ status: 403 }))
   )
 
-/** Looks at the cluster, and remembers how many entries were committed when. */
+/** Returns an effect that polls the cluster, records a commit index sample and renders the dashboard. */
 export const watch = (cluster: Connect.Cluster) => {
   let commits: Page.Content["commits"] = []
   return Effect.gen(function*() {
     const report = yield* Status.reportOf(cluster)
-    const past = yield* History.ask(cluster, StatusReport.answering(report))
+    const history = yield* History.collect(cluster, StatusReport.reachableIds(report))
     const now = yield* Clock.currentTimeMillis
     const isLater = report.commit !== null && report.commit >= (commits.at(-1)?.commit ?? 0)
     commits = [
-      ...commits.filter(({ at }) => at > now - Page.length),
+      ...commits.filter(({ at }) => at > now - Page.timeSpan),
       ...isLater ? [{ at: now, commit: report.commit }] : []
     ]
-    return Page.render({ report, past, commits, now })
+    return Page.render({ report, history, commits, now })
   })
 }
 
 const serve = Effect.fnUntraced(function*(cluster: Connect.Cluster, port: number) {
-  const look = watch(cluster)
-  let page = yield* look
-  const looking = Effect.repeat(
-    Effect.map(look, (next) => void (page = next)),
+  const refresh = watch(cluster)
+  let page = yield* refresh
+  const refreshLoop = Effect.repeat(
+    Effect.map(refresh, (next) => void (page = next)),
     Schedule.spaced(`${Page.interval} seconds`)
   )
   const server = HttpRouter.serve(route(() => page), { disableLogger: true, disableListenLog: true }).pipe(
     Layer.provide(NodeHttpServer.layer(createServer, { host: "127.0.0.1", port, gracefulShutdownTimeout: 0 })),
     Layer.build,
-    Effect.mapError(() => new Failure({ code: 2, sentence: `127.0.0.1:${port} is in use. Give another --port` }))
+    Effect.mapError(() => new Failure({ code: 2, sentence: `127.0.0.1:${port} is in use. Choose another --port` }))
   )
   yield* server
-  yield* Output.say(`http://127.0.0.1:${port} shows the cluster, until Ctrl-C`)
-  return yield* looking
+  yield* Output.say(`Serving the dashboard at http://127.0.0.1:${port} (Ctrl-C to stop)`)
+  return yield* refreshLoop
 })
 
 export const command = Command.make(
   "page",
   {
     port: Flag.Int("port").pipe(
-      Flag.withDescription("The port on this machine. The default is 7180"),
+      Flag.withDescription("Local port to listen on (default: 7180)"),
       Flag.withDefault(7180)
     ),
     ...Connect.flags
   },
-  ({ port, ...access }) => Connect.using(access, (cluster) => Effect.scoped(serve(cluster, port)))
+  ({ port, ...connection }) => Connect.using(connection, (cluster) => Effect.scoped(serve(cluster, port)))
 ).pipe(
-  Command.withShortDescription("Show the cluster on a page of this machine"),
+  Command.withShortDescription("Serve a cluster dashboard on localhost"),
   Command.withDescription(
-    "The page says what is worst, and shows the members, the last three hours and the alarms. It changes nothing, and other "
-      + "machines cannot reach it. Exit code 2: the request makes no sense, or the port is in use."
+    "Serves a read-only dashboard with the cluster's health, members, alarms and a three-hour timeline. Listens on "
+      + "127.0.0.1 only. Exit code 2: invalid usage, or the port is in use."
   ),
-  Command.withExamples([{ command: "effect-raft page --settings kv.env", description: "Until Ctrl-C" }])
+  Command.withExamples([{ command: "effect-raft page --settings kv.env", description: "Serve the dashboard until Ctrl-C" }])
 )

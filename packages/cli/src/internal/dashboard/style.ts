@@ -1,4 +1,4 @@
-/** The look of the operator's page, in light and in dark. */
+/** The dashboard's stylesheet, with light and dark themes. */
 export const css = `
 :root {
   color-scheme: light dark;

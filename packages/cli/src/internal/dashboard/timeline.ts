@@ -1,7 +1,7 @@
-/** The last hours of a cluster on one axis: when each member ran and led, and what has happened. */
+/** The dashboard's timeline: when each member was running, stopped, lost or the leader. */
 import type { HistoryEvent, LeaderChange } from "effect-raft/Raft"
 
-/** What a member did for a time. */
+/** A period that a member spent in one state. */
 export interface Span {
   readonly kind: "runs" | "leads" | "stopped" | "lost"
   readonly from: number
@@ -14,62 +14,62 @@ export interface Range {
   readonly to: number
 }
 
-/** What the nodes remember. */
-export interface Past {
+/** The history recorded by the nodes. */
+export interface History {
   readonly leaders: ReadonlyArray<LeaderChange>
   /** Oldest first. */
   readonly events: ReadonlyArray<HistoryEvent>
 }
 
-/** Who has begun to lead, and why. */
-export const sentenceOf = ({ leader, reason, term }: LeaderChange): string =>
-  `${leader} leads in term ${term}${reason === undefined ? "" : `: ${reason}`}`
+/** Describes a leader change and its reason. */
+export const describe = ({ leader, reason, term }: LeaderChange): string =>
+  `${leader} became leader in term ${term}${reason === undefined ? "" : `: ${reason}`}`
 
-const beginnings = ["started", "returned"]
+const startKinds = ["started", "returned"]
 
-/** What an event says of the time after it. Undefined if it says nothing. */
-const after = ({ kind }: HistoryEvent): Span["kind"] | undefined => {
-  if (beginnings.includes(kind)) return "runs"
+/** The member's state after the event, or undefined if the event does not change it. */
+const stateAfter = ({ kind }: HistoryEvent): Span["kind"] | undefined => {
+  if (startKinds.includes(kind)) return "runs"
   return kind === "stopped" ? "stopped" : kind === "lost" || kind === "failed" ? "lost" : undefined
 }
 
-const within = ({ from, to }: Range) => (span: Span): ReadonlyArray<Span> => {
-  const [begin, end] = [Math.max(span.from, from), Math.min(span.to, to)]
-  return begin < end ? [{ ...span, from: begin, to: end }] : []
+const clipTo = ({ from, to }: Range) => (span: Span): ReadonlyArray<Span> => {
+  const [start, end] = [Math.max(span.from, from), Math.min(span.to, to)]
+  return start < end ? [{ ...span, from: start, to: end }] : []
 }
 
 /**
- * When the member ran, as far as the events tell, and when it led. `answers` says whether it does now: an event that
- * was lost, or a clock that differs, must not make a member look dead.
+ * The periods in which a member was running or was the leader, derived from its events. `isReachable` takes precedence
+ * for the last period, so that a lost event or clock skew does not show a live member as down.
  */
 export const spansOf = (
   id: string,
-  { events, leaders }: Past,
+  { events, leaders }: History,
   range: Range,
-  answers: boolean
+  isReachable: boolean
 ): ReadonlyArray<Span> => {
-  const own = events.flatMap((event) => {
-    const kind = event.node === id ? after(event) : undefined
+  const transitions = events.flatMap((event) => {
+    const kind = event.node === id ? stateAfter(event) : undefined
     return kind === undefined ? [] : [{ at: event.at, kind, title: event.message }]
   })
-  const lives = own.map(({ at, kind, title }, place): Span => {
-    const next = own[place + 1]
-    return next === undefined && answers
-      ? { kind: "runs", from: at, to: range.to, title: `${id} runs` }
+  const states = transitions.map(({ at, kind, title }, index): Span => {
+    const next = transitions[index + 1]
+    return next === undefined && isReachable
+      ? { kind: "runs", from: at, to: range.to, title: `${id} is running` }
       : { kind, from: at, to: next?.at ?? range.to, title }
   })
-  const before: Span = { kind: "runs", from: range.from, to: own[0]?.at ?? range.to, title: `${id} runs` }
-  const terms = leaders.flatMap((change, place): ReadonlyArray<Span> => {
+  const before: Span = { kind: "runs", from: range.from, to: transitions[0]?.at ?? range.to, title: `${id} is running` }
+  const terms = leaders.flatMap((change, index): ReadonlyArray<Span> => {
     const { leader, since } = change
     if (leader !== id) return []
-    const end = own.find(({ at, kind }) => at > since && kind !== "runs")?.at ?? range.to
-    const to = Math.min(leaders[place + 1]?.since ?? range.to, end)
-    return [{ kind: "leads", from: since, to, title: sentenceOf(change) }]
+    const end = transitions.find(({ at, kind }) => at > since && kind !== "runs")?.at ?? range.to
+    const to = Math.min(leaders[index + 1]?.since ?? range.to, end)
+    return [{ kind: "leads", from: since, to, title: describe(change) }]
   })
-  // Nothing is known of the time before a first start.
+  // There is no span before a node's first start.
   const isNew = events.find(({ node }) => node === id)?.kind === "started"
-  return [...isNew || (own.length === 0 && !answers) ? [] : [before], ...lives, ...terms].flatMap(within(range))
+  return [...isNew || (transitions.length === 0 && !isReachable) ? [] : [before], ...states, ...terms].flatMap(clipTo(range))
 }
 
-/** Where a time is on the axis, in percent. */
-export const placeOf = (at: number, { from, to }: Range): number => Math.round((at - from) / (to - from) * 10_000) / 100
+/** The position of a time on the axis, in percent. */
+export const positionOf = (at: number, { from, to }: Range): number => Math.round((at - from) / (to - from) * 10_000) / 100

@@ -1,14 +1,14 @@
-/** The alarms of all nodes, for people and for programs. */
+/** Merges and formats the alarms of all nodes. */
 import type { Alarm, RaftStatus } from "effect-raft/Raft"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Table from "../terminal/table.ts"
 
-/** An alarm, and the nodes that keep it. */
+/** An alarm and the nodes that report it. */
 export interface SharedAlarm extends Alarm {
   readonly nodes: ReadonlyArray<string>
 }
 
-/** Puts together what several nodes say alike, because a command that throws does so on all of them. Oldest first. */
+/** Merges identical alarms, oldest first. A command that throws raises the same alarm on every node. */
 export const merge = (all: Iterable<Pick<RaftStatus, "id" | "alarms">>): ReadonlyArray<SharedAlarm> => {
   const merged = new Map<string, SharedAlarm>()
   for (const { alarms = [], id } of all) {
@@ -21,7 +21,7 @@ export const merge = (all: Iterable<Pick<RaftStatus, "id" | "alarms">>): Readonl
   return [...merged.values()].sort((one, other) => one.since - other.since)
 }
 
-/** One line for each alarm. */
+/** Formats one line per alarm. */
 export const print = (alarms: ReadonlyArray<SharedAlarm>): ReadonlyArray<string> =>
   Table.print(alarms.map(({ kind, message, nodes, since }) => [
     nodes.join(", "),

@@ -1,4 +1,4 @@
-/** `effect-raft alarms`: what operators must look at, until they clear it. */
+/** `effect-raft alarms`: lists and clears alarms. */
 import type { Alarm, RaftStatus } from "effect-raft/Raft"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -17,49 +17,49 @@ import * as AlarmTable from "./alarmTable.ts"
 
 const base = Command.make("alarms").pipe(Command.withSharedFlags({ json: Output.flag, ...Connect.flags }))
 
-const keepsNone = (id: string): string => `${id} runs a release that keeps no alarms`
+const unsupported = (id: string): string => `${id} runs a version without alarm support`
 
-/** Why the list may not be complete. */
-const gaps = ({ answers, silent }: PollNodes.PollNodes): ReadonlyArray<string> => [
-  ...[...answers.values()].flatMap(({ alarms, id }) => alarms === undefined ? [keepsNone(id)] : []),
-  ...[...silent.values()].map(UnreachableHints.sentenceOf)
+/** Warnings for nodes whose alarms are missing from the list. */
+const warningsOf = ({ responses, unreachable }: PollNodes.PollNodes): ReadonlyArray<string> => [
+  ...[...responses.values()].flatMap(({ alarms, id }) => alarms === undefined ? [unsupported(id)] : []),
+  ...[...unreachable.values()].map(UnreachableHints.messageOf)
 ]
 
-const complainOf = (sentences: ReadonlyArray<string>) =>
-  Effect.forEach(sentences, (sentence) => Output.complain(sentence), { discard: true })
+const printErrors = (messages: ReadonlyArray<string>) =>
+  Effect.forEach(messages, (message) => Output.complain(message), { discard: true })
 
-/** The node that is named, or else all that answer. */
-const addressees = (
-  survey: PollNodes.PollNodes,
+/** The given node, or all reachable nodes by default. */
+const targetsOf = (
+  poll: PollNodes.PollNodes,
   id: string | undefined
 ): Effect.Effect<ReadonlyArray<RaftStatus>, Failure> => {
-  if (id === undefined) return Effect.succeed([...survey.answers.values()])
-  const status = survey.answers.get(id)
-  const silence = survey.silent.get(id)
-  if (silence !== undefined) return Effect.fail(NodeError.toFailure(silence))
+  if (id === undefined) return Effect.succeed([...poll.responses.values()])
+  const status = poll.responses.get(id)
+  const error = poll.unreachable.get(id)
+  if (error !== undefined) return Effect.fail(NodeError.toFailure(error))
   if (status === undefined) return Effect.fail(nothingChanged(`${id} is not a member`))
-  return status.alarms === undefined ? Effect.fail(nothingChanged(keepsNone(id))) : Effect.succeed([status])
+  return status.alarms === undefined ? Effect.fail(nothingChanged(unsupported(id))) : Effect.succeed([status])
 }
 
-/** Clears alarms of this kind, or all, on nodes that have some. A node may refuse, or be lost meanwhile. */
+/** Clears alarms of one kind, or all alarms, on the nodes that have any. Individual requests may fail. */
 export const clearOn = Effect.fnUntraced(function*(
   { operator }: Pick<Connect.Cluster, "operator">,
-  asked: ReadonlyArray<RaftStatus>,
+  targets: ReadonlyArray<RaftStatus>,
   kind: string | undefined
 ) {
-  const isMeant = (alarm: Alarm) => kind === undefined || alarm.kind === kind
+  const matches = (alarm: Alarm) => kind === undefined || alarm.kind === kind
   const results = yield* Effect.forEach(
-    asked.filter(({ alarms }) => alarms?.some(isMeant)),
+    targets.filter(({ alarms }) => alarms?.some(matches)),
     ({ id }) => Effect.result(Effect.map(operator.node(id).clearAlarms(kind), (alarms) => ({ id, alarms }))),
     { concurrency: "unbounded" }
   )
   const errors = results.filter(Result.isFailure).map(({ failure }) => failure)
-  // If no node has done it, there is nothing else to say.
+  // If every request failed, report only the first error.
   const [first] = errors
   if (first !== undefined && errors.length === results.length) return yield* NodeError.toFailure(first)
   return {
     cleared: AlarmTable.merge(results.filter(Result.isSuccess).map(({ success }) => success)),
-    faults: errors.map((error) => error._tag === "Unreachable" ? UnreachableHints.sentenceOf(error) : error.message)
+    failures: errors.map((error) => error._tag === "Unreachable" ? UnreachableHints.messageOf(error) : error.message)
   }
 })
 
@@ -67,63 +67,63 @@ const clear = Command.make(
   "clear",
   {
     id: Argument.String("id").pipe(
-      Argument.withDescription("The node that keeps the alarms. The default are all"),
+      Argument.withDescription("Node whose alarms to clear (default: all nodes)"),
       Argument.optional
     ),
     kind: Flag.Literals("kind", ["disk", "command", "state", "room"]).pipe(
-      Flag.withDescription("Only alarms of this kind"),
+      Flag.withDescription("Clear only alarms of this kind"),
       Flag.optional
     )
   },
   Effect.fnUntraced(function*({ id, kind }) {
-    const { json, ...access } = yield* base
+    const { json, ...connection } = yield* base
     yield* Connect.using(
-      access,
+      connection,
       Effect.fnUntraced(function*(cluster) {
-        const survey = yield* PollNodes.ask(cluster)
-        if (survey.answers.size === 0) return yield* UnreachableHints.ofAll(survey.silent.values())
-        const asked = yield* addressees(survey, Option.getOrUndefined(id))
-        const { cleared, faults } = yield* clearOn(cluster, asked, Option.getOrUndefined(kind))
-        const text = cleared.length === 0 ? "Nothing to clear." : ["Cleared:", ...AlarmTable.print(cleared)].join("\n")
+        const poll = yield* PollNodes.withProgress(cluster)
+        if (poll.responses.size === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
+        const targets = yield* targetsOf(poll, Option.getOrUndefined(id))
+        const { cleared, failures } = yield* clearOn(cluster, targets, Option.getOrUndefined(kind))
+        const text = cleared.length === 0 ? "No alarms to clear." : ["Cleared:", ...AlarmTable.print(cleared)].join("\n")
         yield* Output.print(json, text, { cleared })
-        const silent = Option.isSome(id) ? [] : [...survey.silent.values()]
-        const all = [...faults, ...silent.map(({ node }) => `${node} does not answer, and keeps its alarms`)]
+        const skipped = Option.isSome(id) ? [] : [...poll.unreachable.values()]
+        const all = [...failures, ...skipped.map(({ node }) => `${node} is unreachable; its alarms were not cleared`)]
         if (all.length === 0) return
-        yield* complainOf(all)
+        yield* printErrors(all)
         return yield* new Failure({ code: 1 })
       })
     )
   })
 ).pipe(
-  Command.withShortDescription("Clear them, and print what was cleared"),
-  Command.withDescription(`A new cause raises a new alarm. ${HelpText.codes}`),
+  Command.withShortDescription("Clear alarms"),
+  Command.withDescription(`Clears alarms and prints them. A new occurrence raises a new alarm. ${HelpText.exitCodes}`),
   Command.withExamples([
-    { command: "effect-raft alarms clear", description: "All of them, on all nodes" },
-    { command: "effect-raft alarms clear n3 --kind disk", description: "After the disk of n3 was checked" }
+    { command: "effect-raft alarms clear", description: "Clear all alarms on all nodes" },
+    { command: "effect-raft alarms clear n3 --kind disk", description: "Clear n3's disk alarms after checking its disk" }
   ])
 )
 
 export const command = base.pipe(
-  Command.withHandler(({ json, ...access }) =>
+  Command.withHandler(({ json, ...connection }) =>
     Connect.using(
-      access,
+      connection,
       Effect.fnUntraced(function*(cluster) {
-        const survey = yield* PollNodes.ask(cluster)
-        if (survey.answers.size === 0) return yield* UnreachableHints.ofAll(survey.silent.values())
-        const alarms = AlarmTable.merge(survey.answers.values())
+        const poll = yield* PollNodes.withProgress(cluster)
+        if (poll.responses.size === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
+        const alarms = AlarmTable.merge(poll.responses.values())
         yield* Output.print(json, alarms.length === 0 ? "No alarms." : AlarmTable.print(alarms).join("\n"), { alarms })
-        yield* complainOf(gaps(survey))
+        yield* printErrors(warningsOf(poll))
       })
     )
   ),
   Command.withSubcommands([clear]),
-  Command.withShortDescription("List what operators must look at, or clear it"),
+  Command.withShortDescription("List or clear alarms"),
   Command.withDescription(
-    "Lists disks that have lost something, commands that have thrown, and states that differ. Nodes keep these alarms, "
-      + `also over restarts, until \`effect-raft alarms clear\`. ${HelpText.questionCodes}`
+    "Lists alarms for data loss on a disk, commands that threw and state divergence. Alarms persist across "
+      + `restarts until \`effect-raft alarms clear\`. ${HelpText.queryExitCodes}`
   ),
   Command.withExamples([{
     command: "effect-raft alarms",
-    description: "Which nodes keep which alarms, and since when"
+    description: "List alarms with their nodes and start times"
   }])
 )

@@ -1,4 +1,4 @@
-/** `effect-raft history`: who has led the cluster, what has happened to the members, and who has changed what. */
+/** `effect-raft history`: lists leader changes, member events and operator actions. */
 import type { HistoryEvent, LeaderChange } from "effect-raft/Raft"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
@@ -13,7 +13,7 @@ import * as Output from "../terminal/output.ts"
 import * as Table from "../terminal/table.ts"
 import * as Events from "./events.ts"
 
-/** Puts together what the nodes have seen. The first one that has noticed a leader knows best when it began. */
+/** Merges the nodes' leader histories. A leader's start time is the earliest that any node observed. */
 export const merge = (histories: ReadonlyArray<ReadonlyArray<LeaderChange>>): ReadonlyArray<LeaderChange> => {
   const changes = new Map<number, LeaderChange>()
   for (const change of histories.flat()) {
@@ -26,20 +26,20 @@ export const merge = (histories: ReadonlyArray<ReadonlyArray<LeaderChange>>): Re
 const print = (changes: ReadonlyArray<LeaderChange>, events: ReadonlyArray<HistoryEvent>): string =>
   [
     ...Table.print([
-      ["since", "term", "leader", "because"],
+      ["since", "term", "leader", "reason"],
       ...changes.map(({ leader, reason, since, term }) => [
         FormatUnits.time(since),
         String(term),
         leader,
-        reason ?? "nobody who answers knows why"
+        reason ?? "unknown to the reachable nodes"
       ])
     ]),
     ...(events.length === 0 ? [] : ["", ...Events.print(events)])
   ].join("\n")
 
-/** What the nodes know. Nodes of earlier releases keep leaders alone. */
-export const ask = Effect.fnUntraced(function*({ operator }: Cluster, ids: Iterable<string>) {
-  const answers = yield* Effect.forEach(
+/** Fetches and merges the nodes' histories. Older versions record only leader changes. */
+export const collect = Effect.fnUntraced(function*({ operator }: Cluster, ids: Iterable<string>) {
+  const results = yield* Effect.forEach(
     ids,
     (id) => {
       const { history = Effect.succeed([]), leaders } = operator.node(id)
@@ -47,34 +47,34 @@ export const ask = Effect.fnUntraced(function*({ operator }: Cluster, ids: Itera
     },
     { concurrency: "unbounded" }
   )
-  const told = answers.filter(Result.isSuccess).map(({ success }) => success)
+  const histories = results.filter(Result.isSuccess).map(({ success }) => success)
   return {
-    leaders: merge(told.map(([leaders]) => leaders)),
-    events: Events.merge(told.map(([, events]) => events)),
-    failures: answers.filter(Result.isFailure).map(({ failure }) => failure)
+    leaders: merge(histories.map(([leaders]) => leaders)),
+    events: Events.merge(histories.map(([, events]) => events)),
+    failures: results.filter(Result.isFailure).map(({ failure }) => failure)
   }
 })
 
 export const command = Command.make(
   "history",
   { json: Output.flag, ...Connect.flags },
-  ({ json, ...access }) =>
+  ({ json, ...connection }) =>
     Connect.using(
-      access,
+      connection,
       Effect.fnUntraced(function*(cluster) {
-        const survey = yield* PollNodes.ask(cluster)
-        if (survey.answers.size === 0) return yield* UnreachableHints.ofAll(survey.silent.values())
-        const { events, failures, leaders } = yield* ask(cluster, survey.answers.keys())
-        const failed = [...survey.silent.values(), ...failures]
-        if (failures.length === survey.answers.size) return yield* UnreachableHints.ofAll(failed)
+        const poll = yield* PollNodes.withProgress(cluster)
+        if (poll.responses.size === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
+        const { events, failures, leaders } = yield* collect(cluster, poll.responses.keys())
+        const failed = [...poll.unreachable.values(), ...failures]
+        if (failures.length === poll.responses.size) return yield* UnreachableHints.ofAll(failed)
         yield* Output.print(json, print(leaders, events), { leaders, events })
-        yield* Effect.forEach(failed, (error) => Output.complain(UnreachableHints.sentenceOf(error)), { discard: true })
+        yield* Effect.forEach(failed, (error) => Output.complain(UnreachableHints.messageOf(error)), { discard: true })
       })
     )
 ).pipe(
-  Command.withShortDescription("List the leaders, what has happened to members, and who has changed what"),
+  Command.withShortDescription("List leader changes, member events and operator actions"),
   Command.withDescription(
-    `Each node remembers the newest 100 leaders and 100 events, also over restarts. This asks all of them. ${HelpText.questionCodes}`
+    `Merges the history of all nodes. Each node persists its last 100 leader changes and 100 events. ${HelpText.queryExitCodes}`
   ),
-  Command.withExamples([{ command: "effect-raft history", description: "Why the leader has changed last night" }])
+  Command.withExamples([{ command: "effect-raft history", description: "Find out why the leader changed" }])
 )

@@ -1,4 +1,4 @@
-/** The state of a cluster, as `effect-raft status` shows it to people and to programs. */
+/** The report of `effect-raft status`: its JSON shape and its terminal format. */
 import type { Explain, Membership } from "effect-raft/engine"
 import type { HistoryEvent, RaftStatus } from "effect-raft/Raft"
 import * as PollNodes from "../connection/pollNodes.ts"
@@ -14,20 +14,20 @@ export interface MemberReport {
   readonly id: string
   readonly address: string
   readonly isVoter: boolean
-  /** Null if the node does not answer. */
+  /** Null if the node is unreachable. */
   readonly role: "leader" | "follower" | "learner" | "witness" | "candidate" | "pre-candidate" | null
   readonly term: number | null
   readonly commit: number | null
   readonly applied: number | null
-  /** How many entries it lacks. Null if the leader does not know, because the member has not told it yet. */
+  /** The number of entries missing. Null until the member has reported its log position to the leader. */
   readonly lag: number | null
-  /** How many bytes its data takes on its disk. */
+  /** Disk usage in bytes. */
   readonly dataBytes: number | null
-  /** The release of effect-raft that it runs. Null if that release is too old to tell, or if the node is silent. */
+  /** The node's effect-raft version. Null if the node is unreachable or too old to report it. */
   readonly release: string | null
-  /** The release of the application, which the node tells as its attribute `version`. */
+  /** The application version, from the node's `version` attribute. */
   readonly version: string | null
-  /** What is not as usual. */
+  /** Warnings and other unusual conditions. */
   readonly notes: ReadonlyArray<string>
 }
 
@@ -37,98 +37,98 @@ export interface StatusReport {
   readonly term: number | null
   readonly commit: number | null
   readonly members: ReadonlyArray<MemberReport>
-  /** What operators must look at. */
+  /** The active alarms of all nodes. */
   readonly alarms: ReadonlyArray<AlarmTable.SharedAlarm>
-  /** The newest backup over the network, and who has made it. Null if no node knows one. */
+  /** The time and operator of the latest network backup. Null if no node has recorded one. */
   readonly backup: { readonly at: number; readonly by: string | null } | null
-  /** Why nodes do not answer, by id, or by address if the id is not known. */
+  /** The errors of unreachable nodes, by ID, or by address if the ID is unknown. */
   readonly unreachable: Readonly<Record<string, string>>
-  /** The node that others name as the leader, if it does not answer. */
+  /** The leader that other nodes report, if it is unreachable. */
   readonly absentLeader: string | null
-  /** Without a leader: why, as each node sees it. */
+  /** Each node's reasons why there is no leader. Empty if there is one. */
   readonly reasons: Readonly<Record<string, ReadonlyArray<string>>>
 }
 
-/** What the leader knows besides, if there is one and it has answered. */
-export interface Insight {
+/** Additional details from the leader, if it responded. */
+export interface LeaderView {
   readonly explanation: Explain.Explanation
   readonly membership: Membership.Membership
   readonly versions: ReadonlyMap<string, string | undefined>
 }
 
-/** The members that answer. */
-export const answering = ({ members }: StatusReport): ReadonlyArray<string> =>
+/** The IDs of the reachable members. */
+export const reachableIds = ({ members }: StatusReport): ReadonlyArray<string> =>
   members.filter(({ role }) => role !== null).map(({ id }) => id)
 
-/** Whether a member votes, as a node says. */
-const votesIn = (status: RaftStatus | undefined, id: string): boolean =>
+/** Whether a member is a voter according to this status. */
+const isVoterIn = (status: RaftStatus | undefined, id: string): boolean =>
   status?.members.some((each) => each.id === id && each.role === "voter") === true
 
-const roleOf = (member: Membership.Member, { leader, answers }: PollNodes.PollNodes): MemberReport["role"] => {
-  const status = answers.get(member.id)
+const roleOf = (member: Membership.Member, { leader, responses }: PollNodes.PollNodes): MemberReport["role"] => {
+  const status = responses.get(member.id)
   if (status === undefined) return null
   if (status.id === leader?.id) return "leader"
   if (member.isWitness === true) return "witness"
-  if (!votesIn(leader ?? status, member.id)) return "learner"
-  // Only one node leads. Another one that says so has been deposed, and will notice.
+  if (!isVoterIn(leader ?? status, member.id)) return "learner"
+  // Any other node that reports itself as leader has been deposed and will step down.
   return status.role === "leader" ? "follower" : status.role
 }
 
-const planOf = (id: string, { promoting, replacement }: Membership.Membership): string | undefined => {
-  if (promoting.includes(id)) return "will vote once it has caught up"
+const pendingChangeOf = (id: string, { promoting, replacement }: Membership.Membership): string | undefined => {
+  if (promoting.includes(id)) return "will be promoted once it has caught up"
   return replacement === undefined || replacement.members.includes(id)
     ? undefined
-    : "leaves once the new members have caught up"
+    : "will be removed once the new members have caught up"
 }
 
 const notesOf = (
   id: string,
-  survey: PollNodes.PollNodes,
-  insight: Insight | undefined,
+  poll: PollNodes.PollNodes,
+  leaderView: LeaderView | undefined,
   events: ReadonlyArray<HistoryEvent>
 ): ReadonlyArray<string> => {
-  const { snapshot } = insight?.explanation.members.find((member) => member.id === id) ?? {}
-  const silence = survey.answers.has(id) ? undefined : survey.silent.get(id)
-  const { alarms, damage, stopped } = survey.answers.get(id) ?? {}
+  const { snapshot } = leaderView?.explanation.members.find((member) => member.id === id) ?? {}
+  const error = poll.responses.has(id) ? undefined : poll.unreachable.get(id)
+  const { alarms, damage, stopped } = poll.responses.get(id) ?? {}
   return [
-    silence && Events.endOf(id, events),
-    silence && UnreachableHints.explain(silence),
+    error && Events.downReason(id, events),
+    error && UnreachableHints.explain(error),
     stopped?.message,
-    // Nodes of later releases have it among their alarms.
+    // Newer versions report corruption as an alarm.
     alarms === undefined ? damage : undefined,
-    snapshot && `has ${FormatUnits.bytes(snapshot.stored)} of a snapshot of ${FormatUnits.bytes(snapshot.size)}`,
-    insight && planOf(id, insight.membership)
+    snapshot && `received ${FormatUnits.bytes(snapshot.stored)} of a ${FormatUnits.bytes(snapshot.size)} snapshot`,
+    leaderView && pendingChangeOf(id, leaderView.membership)
   ].filter((note) => note !== undefined)
 }
 
-const backupIn = (events: ReadonlyArray<HistoryEvent>): StatusReport["backup"] => {
-  const found = Events.backupIn(events)
+const lastBackup = (events: ReadonlyArray<HistoryEvent>): StatusReport["backup"] => {
+  const found = Events.lastBackup(events)
   return found === undefined ? null : { at: found.at, by: found.by ?? null }
 }
 
 export const make = (
-  survey: PollNodes.PollNodes,
-  insight: Insight | undefined,
+  poll: PollNodes.PollNodes,
+  leaderView: LeaderView | undefined,
   reasons: StatusReport["reasons"],
-  events = Events.merge([...survey.answers.values()].map(({ events = [] }) => events))
+  events = Events.merge([...poll.responses.values()].map(({ events = [] }) => events))
 ): StatusReport => ({
-  cluster: survey.cluster,
-  leader: survey.leader?.id ?? null,
-  term: survey.leader?.term ?? null,
-  commit: survey.leader?.commit ?? null,
-  members: survey.members.map((member) => {
+  cluster: poll.cluster,
+  leader: poll.leader?.id ?? null,
+  term: poll.leader?.term ?? null,
+  commit: poll.leader?.commit ?? null,
+  members: poll.members.map((member) => {
     const { id } = member
-    const { applied = null, commit = null, dataBytes = null, release = null, term = null } = survey.answers.get(id) ??
+    const { applied = null, commit = null, dataBytes = null, release = null, term = null } = poll.responses.get(id) ??
       {}
-    const view = insight?.explanation.members.find((view) => view.id === id)
+    const view = leaderView?.explanation.members.find((view) => view.id === id)
     const lag = view !== undefined && CatchUp.isKnown(view) ? view.behind : null
-    const version = insight?.versions.get(id) ?? null
-    const role = roleOf(member, survey)
-    const notes = notesOf(id, survey, insight, events)
+    const version = leaderView?.versions.get(id) ?? null
+    const role = roleOf(member, poll)
+    const notes = notesOf(id, poll, leaderView, events)
     return {
       id,
       address: member.address,
-      isVoter: votesIn(PollNodes.sourceOf(survey), id),
+      isVoter: isVoterIn(PollNodes.sourceOf(poll), id),
       role,
       term,
       commit,
@@ -140,19 +140,19 @@ export const make = (
       notes
     }
   }),
-  alarms: AlarmTable.merge(survey.answers.values()),
-  backup: backupIn(events),
+  alarms: AlarmTable.merge(poll.responses.values()),
+  backup: lastBackup(events),
   unreachable: Object.fromEntries(
-    [...survey.silent].sort().map(([name, error]) => [name, UnreachableHints.explain(error)])
+    [...poll.unreachable].sort().map(([name, error]) => [name, UnreachableHints.explain(error)])
   ),
-  absentLeader: survey.leader === undefined ? PollNodes.namedLeader(survey) ?? null : null,
+  absentLeader: poll.leader === undefined ? PollNodes.reportedLeader(poll) ?? null : null,
   reasons
 })
 
 const numberOf = (value: number | null): string => value === null ? "" : String(value)
 
-/** What not every node tells. A column appears if one of the members has something to say there. */
-const optional: Readonly<Record<string, (member: MemberReport) => string | null>> = {
+/** Optional columns. Each is shown only if at least one member reports a value. */
+const optionalColumns: Readonly<Record<string, (member: MemberReport) => string | null>> = {
   data: ({ dataBytes }) => dataBytes === null ? null : FormatUnits.bytes(dataBytes),
   release: ({ release }) => release,
   version: ({ version }) => version
@@ -160,25 +160,25 @@ const optional: Readonly<Record<string, (member: MemberReport) => string | null>
 
 const tableOf = (members: StatusReport["members"]): ReadonlyArray<string> => {
   if (members.length === 0) return []
-  const told = Object.entries(optional).filter(([, read]) => members.some((member) => read(member) !== null))
+  const present = Object.entries(optionalColumns).filter(([, read]) => members.some((member) => read(member) !== null))
   const rows = members.map((member) => [
     member.id,
     member.address,
-    member.role ?? "no answer",
+    member.role ?? "unreachable",
     numberOf(member.term),
     numberOf(member.applied),
     numberOf(member.lag),
-    ...told.map(([, read]) => read(member) ?? ""),
+    ...present.map(([, read]) => read(member) ?? ""),
     member.notes.join("; ")
   ])
-  const names = ["id", "address", "role", "term", "applied", "lag", ...told.map(([name]) => name), ""]
+  const names = ["id", "address", "role", "term", "applied", "lag", ...present.map(([name]) => name), ""]
   return ["", ...Table.print([names, ...rows])]
 }
 
 const alarmsOf = (alarms: StatusReport["alarms"]): ReadonlyArray<string> =>
   alarms.length === 0
     ? []
-    : ["", "Alarms, until `effect-raft alarms clear`:", ...AlarmTable.print(alarms)]
+    : ["", "Alarms (clear with `effect-raft alarms clear`):", ...AlarmTable.print(alarms)]
 
 const backupLine = ({ backup }: StatusReport): ReadonlyArray<string> =>
   backup === null
@@ -188,18 +188,18 @@ const backupLine = ({ backup }: StatusReport): ReadonlyArray<string> =>
 export const print = (report: StatusReport): string => {
   const { absentLeader, alarms, cluster, commit, leader, members, reasons, term, unreachable } = report
   if (leader !== null) {
-    const headline = `${leader} leads cluster ${cluster} in term ${term}. Entry ${commit} is committed.`
+    const headline = `Cluster ${cluster}: leader ${leader}, term ${term}, commit index ${commit}.`
     return [headline, ...tableOf(members), ...backupLine(report), ...alarmsOf(alarms)].join("\n")
   }
-  const told = Object.entries(reasons)
-  if (told.length === 0) {
-    return [`No node of cluster ${cluster} answers.`, "", ...Table.print(Object.entries(unreachable))].join("\n")
+  const present = Object.entries(reasons)
+  if (present.length === 0) {
+    return [`No node of cluster ${cluster} is reachable.`, "", ...Table.print(Object.entries(unreachable))].join("\n")
   }
-  const why = told.flatMap((
-    [id, sentences]
-  ) => ["", `${id} says:`, ...sentences.map((each) => `  ${HelpText.withCommands(each)}`)])
+  const reasonLines = present.flatMap((
+    [id, messages]
+  ) => ["", `${id} reports:`, ...messages.map((each) => `  ${HelpText.withCommands(each)}`)])
   const headline = absentLeader === null
     ? `Cluster ${cluster} has no leader.`
-    : `${absentLeader} leads cluster ${cluster}, as others say, and does not answer.`
-  return [headline, ...tableOf(members), ...alarmsOf(alarms), ...why].join("\n")
+    : `Cluster ${cluster}: reported leader ${absentLeader} is unreachable.`
+  return [headline, ...tableOf(members), ...alarmsOf(alarms), ...reasonLines].join("\n")
 }

@@ -1,4 +1,4 @@
-/** `effect-raft wait`: lets a script go on once the cluster, or one of its members, is as it should be. */
+/** `effect-raft wait`: blocks until there is a leader, or until one or all members are ready. */
 import type { LogPosition } from "effect-raft/engine"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -14,48 +14,49 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 
-/** What a script waits for: a leader, all members, or the member with this id. */
-export type Goal = "leader" | "all" | { readonly id: string }
+/** The condition to wait for: a leader, all members, or one member. */
+export type Condition = "leader" | "all" | { readonly id: string }
 
-/** The pause between two looks, in milliseconds. */
-const pause = 500
+/** The polling interval, in milliseconds. */
+const pollInterval = 500
 
 /**
- * Why a member is not ready yet; undefined if it is. Commands go on meanwhile, so it needs what was committed before.
+ * Why a member is not ready, or undefined if it is. The target `commit` is fixed, because writes continue during the
+ * wait.
  */
-const obstacleOf = (id: string, { answers, members, silent }: PollNodes.PollNodes, commit: LogPosition.Index) => {
+const notReadyReason = (id: string, { responses, members, unreachable }: PollNodes.PollNodes, commit: LogPosition.Index) => {
   const member = members.find((each) => each.id === id)
   if (member === undefined) return `${id} is not a member`
-  const status = answers.get(id)
-  const silence = silent.get(id)
+  const status = responses.get(id)
+  const error = unreachable.get(id)
   if (status === undefined) {
-    return `${id} does not answer${silence === undefined ? "" : `: ${UnreachableHints.explain(silence)}`}`
+    return `${id} is unreachable${error === undefined ? "" : `: ${UnreachableHints.explain(error)}`}`
   }
-  if (status.stopped !== undefined) return `${id} has stopped itself: ${status.stopped.message}`
-  if (status.leader === undefined) return `${id} knows no leader`
+  if (status.stopped !== undefined) return `${id} stopped after a fatal error: ${status.stopped.message}`
+  if (status.leader === undefined) return `${id} has no leader`
   if (member.isWitness === true || status.applied >= commit) return undefined
-  return `${id} lacks ${FormatUnits.of(commit - status.applied, "entry", "entries")}`
+  return `${id} is ${FormatUnits.of(commit - status.applied, "entry", "entries")} behind`
 }
 
-/** Looks until the goal is reached. Tells each time what is in the way. */
+/** Polls until the condition holds, and passes the reason to `onPending` after each unsuccessful poll. */
 export const until = Effect.fnUntraced(function*(
   cluster: Connect.Cluster,
-  goal: Goal,
-  tell: (obstacle: string) => void
+  condition: Condition,
+  onPending: (reason: string) => void
 ) {
-  /** What was committed when there first was a leader. */
+  /** The commit index at the first poll that found a leader. */
   let commit: LogPosition.Index | undefined
   while (true) {
-    const survey = yield* PollNodes.make(cluster)
-    const { answers, leader, members } = survey
+    const poll = yield* PollNodes.make(cluster)
+    const { responses, leader, members } = poll
     commit ??= leader?.commit
-    if (leader !== undefined && goal === "leader") return leader.id
-    const ids = goal === "all" ? members.map(({ id }) => id) : typeof goal === "object" ? [goal.id] : []
-    const obstacles = ids.flatMap((id) => obstacleOf(id, survey, commit ?? 0) ?? [])
-    if (leader !== undefined && obstacles.length === 0) return leader.id
-    const leaderless = answers.size === 0 ? "no node answers" : "the cluster has no leader"
-    tell([...leader === undefined ? [leaderless] : [], ...answers.size === 0 ? [] : obstacles].join("; "))
-    yield* Effect.sleep(pause)
+    if (leader !== undefined && condition === "leader") return leader.id
+    const ids = condition === "all" ? members.map(({ id }) => id) : typeof condition === "object" ? [condition.id] : []
+    const reasons = ids.flatMap((id) => notReadyReason(id, poll, commit ?? 0) ?? [])
+    if (leader !== undefined && reasons.length === 0) return leader.id
+    const leaderless = responses.size === 0 ? "no node is reachable" : "the cluster has no leader"
+    onPending([...leader === undefined ? [leaderless] : [], ...responses.size === 0 ? [] : reasons].join("; "))
+    yield* Effect.sleep(pollInterval)
   }
 })
 
@@ -63,47 +64,47 @@ export const command = Command.make(
   "wait",
   {
     id: Argument.String("id").pipe(
-      Argument.withDescription("Until this member is ready. The default is to wait for a leader"),
+      Argument.withDescription("Wait until this member is ready (default: wait for a leader)"),
       Argument.optional
     ),
     all: Flag.Boolean("all").pipe(
-      Flag.withDescription("Until all members answer and have what was committed"),
+      Flag.withDescription("Wait until all members are reachable and caught up"),
       Flag.withDefault(false)
     ),
-    timeout: Timeout.flag("How long to wait"),
+    timeout: Timeout.flag("Maximum time to wait"),
     ...Connect.flags
   },
-  Effect.fnUntraced(function*({ all, id, timeout, ...access }) {
+  Effect.fnUntraced(function*({ all, id, timeout, ...connection }) {
     const limit = yield* Timeout.read(timeout)
-    if (all && Option.isSome(id)) return yield* new Failure({ code: 2, sentence: `Give ${id.value} or --all` })
-    const goal: Goal = Option.match(id, { onNone: () => all ? "all" : "leader", onSome: (id) => ({ id }) })
+    if (all && Option.isSome(id)) return yield* new Failure({ code: 2, sentence: `Specify either ${id.value} or --all, not both` })
+    const condition: Condition = Option.match(id, { onNone: () => all ? "all" : "leader", onSome: (id) => ({ id }) })
     yield* Connect.using(
-      access,
+      connection,
       Effect.fnUntraced(function*(cluster) {
-        let obstacle = "no node has answered"
-        const reached = until(cluster, goal, (told) => void (obstacle = told)).pipe(Effect.timeoutOption(limit))
-        const leader = yield* Progress.during(reached, Effect.sync(() => obstacle))
+        let reason = "no node has responded"
+        const reached = until(cluster, condition, (latest) => void (reason = latest)).pipe(Effect.timeoutOption(limit))
+        const leader = yield* Progress.during(reached, Effect.sync(() => reason))
         if (Option.isNone(leader)) {
-          return yield* new Failure({ code: 1, sentence: `Not after ${timeout}: ${obstacle}` })
+          return yield* new Failure({ code: 1, sentence: `Timed out after ${timeout}: ${reason}` })
         }
-        const who = goal === "all"
+        const prefix = condition === "all"
           ? "All members are ready, and"
-          : typeof goal === "object"
-          ? `${goal.id} is ready, and`
+          : typeof condition === "object"
+          ? `${condition.id} is ready, and`
           : ""
-        yield* Output.say(`${who} ${leader.value} leads.`.trimStart())
+        yield* Output.say(`${prefix} ${leader.value} is the leader.`.trimStart())
       })
     )
   })
 ).pipe(
-  Command.withShortDescription("Wait for a leader, for a member, or for all of them"),
+  Command.withShortDescription("Wait for a leader, a member or all members"),
   Command.withDescription(
-    "For scripts. A member is ready when it answers, knows the leader, and has what was committed when this began. Exit code 0: "
-      + "it is so. 1: not in time. 2: the request makes no sense."
+    "For scripts. A member is ready when it is reachable, has a leader and has applied everything committed before "
+      + "the wait started. Exit codes: 0 ready, 1 timed out, 2 invalid usage."
   ),
   Command.withExamples([
-    { command: "effect-raft wait --timeout 5min", description: "After the start of a cluster" },
-    { command: "effect-raft wait n2", description: "Between two nodes of an upgrade" },
-    { command: "effect-raft wait --all", description: "Before a test" }
+    { command: "effect-raft wait --timeout 5min", description: "Wait for a new cluster to elect a leader" },
+    { command: "effect-raft wait n2", description: "Wait for n2 during a rolling upgrade" },
+    { command: "effect-raft wait --all", description: "Wait for all members before a test" }
   ])
 )

@@ -1,23 +1,23 @@
-/** Sentences that the help of several commands shares. */
+/** Help text shared by several commands. */
 
-export const codes =
-  "Exit code 0: done. 1: failed, or it is not known whether it was done. 2: refused, and nothing was changed."
+export const exitCodes =
+  "Exit codes: 0 success, 1 failure or unknown outcome, 2 rejected (nothing changed)."
 
-export const newName =
-  "The name of the new node. A name belongs to one disk, so a node with a new disk needs a new name"
+export const newNodeId =
+  "ID of the new node. An ID is bound to one disk, so a node with a new disk needs a new ID"
 
-export const waits = "Ctrl-C and --timeout end the waiting and not the change."
+export const cancelNote = "Ctrl-C and --timeout stop waiting but do not cancel the change."
 
-export const questionCodes = "Exit code 0: answered. 1: no node answers. 2: the request makes no sense."
+export const queryExitCodes = "Exit codes: 0 success, 1 no node reachable, 2 invalid usage."
 
-/** What nodes say about functions of `Raft`, and what helps at a command line. */
-const translations: ReadonlyArray<readonly [said: RegExp, meant: string]> = [
+/** References to the `Raft` API in node messages, and their CLI equivalents. */
+const translations: ReadonlyArray<readonly [pattern: RegExp, replacement: string]> = [
   [/`addVoter\(\{ id: "([^"]*)", … \}\)`/g, "`effect-raft add $1 ADDRESS`"],
   [/: `Replace` changes them/, ". `effect-raft move` stores a new address"],
   [/: `Demote` makes it a learner/, ""],
   [/`ignoresHealth` makes/, "`--ignore-health` makes"]
 ]
 
-/** A sentence of a node, with commands in place of functions. */
-export const withCommands = (sentence: string): string =>
-  translations.reduce((text, [said, meant]) => text.replace(said, meant), sentence)
+/** Replaces API references in a node's message with the equivalent CLI commands. */
+export const withCommands = (message: string): string =>
+  translations.reduce((text, [pattern, replacement]) => text.replace(pattern, replacement), message)

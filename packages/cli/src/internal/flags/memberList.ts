@@ -1,5 +1,5 @@
 /**
- * The members of a cluster on a command line: `id=host:port,id=host:port,…`.
+ * The command-line format of a member list: `id=host:port,id=host:port,…`.
  *
  * @since 0.1.0
  */
@@ -8,25 +8,27 @@ import * as MemberList from "effect-raft/MemberList"
 import * as Result from "effect/Result"
 
 /**
+ * A member's ID and address.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Member extends MemberList.Named {}
 
 /**
- * Returns the members, or what is wrong with the first invalid one. Blanks around commas do not matter.
+ * Parses a member list, or fails with the error of the first invalid member. Whitespace around commas is ignored.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const parse = (text: string): Result.Result<ReadonlyArray<Member>, string> =>
   Result.flatMap(MemberList.parse(text), (members) => {
-    const fault = members.map(({ address }) => Address.faultOfMember(address)).find((fault) => fault !== undefined)
-    return fault === undefined ? Result.succeed(members) : Result.fail(fault)
+    const problem = members.map(({ address }) => Address.faultOfMember(address)).find((problem) => problem !== undefined)
+    return problem === undefined ? Result.succeed(members) : Result.fail(problem)
   })
 
 /**
- * Formats the members as `parse` reads them.
+ * Formats a member list. The inverse of `parse`.
  *
  * @category conversions
  * @since 0.1.0

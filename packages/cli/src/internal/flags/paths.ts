@@ -1,8 +1,8 @@
 /**
- * Arguments and flags that name a file or a directory, so that shells complete them.
+ * Path arguments and flags with shell completion.
  *
- * The text stays as it was typed. Effect's own make a path absolute, and would take a name that was left empty, as of a
- * variable that is not set, for the current directory.
+ * The value is passed through unchanged. Effect's path parameters make it absolute, which would turn an empty string
+ * (from an unset variable, for example) into the current directory.
  */
 import * as Param from "effect/cli/Param"
 import * as Primitive from "effect/cli/Primitive"

@@ -1,26 +1,26 @@
-/** The flag `--timeout`: how long a command waits. */
+/** The `--timeout` flag. */
 import * as Environment from "effect-raft/Environment"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
 import { Failure } from "../terminal/failure.ts"
 
-/** How long commands wait without the flag. */
-const standard = "60 s"
+/** The default timeout. */
+const defaultTimeout = "60 s"
 
 export const flag = (description: string) =>
   Flag.String("timeout").pipe(
     Flag.withMetavar("TIME"),
-    Flag.withDescription(`${description}, as in 90s or 5min. The default is ${standard}`),
-    Flag.withDefault(standard)
+    Flag.withDescription(`${description}, such as 90s or 5min (default: ${defaultTimeout})`),
+    Flag.withDefault(defaultTimeout)
   )
 
 const { expected, parse } = Environment.time(1)
 
-/** The limit in milliseconds. */
+/** Parses the flag into milliseconds. */
 export const read = (text: string): Effect.Effect<number, Failure> => {
-  // A number alone would mean milliseconds, and people mean seconds.
+  // A unit is required: a bare number would parse as milliseconds, but users usually mean seconds.
   const limit = /[a-z]/i.test(text) ? parse(text) : undefined
   return limit === undefined || limit < 0
-    ? Effect.fail(new Failure({ code: 2, sentence: `--timeout must be ${expected}, and not ${text}` }))
+    ? Effect.fail(new Failure({ code: 2, sentence: `--timeout must be ${expected}, got ${text}` }))
     : Effect.succeed(limit)
 }

@@ -1,4 +1,4 @@
-/** `effect-raft add`: a new member of a running cluster. */
+/** `effect-raft add`: adds a member to a running cluster. */
 import type { Membership } from "effect-raft/engine"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -14,26 +14,26 @@ import * as CatchUp from "./catchUp.ts"
 import * as IdReuseCheck from "./idReuseCheck.ts"
 
 const flags = {
-  id: Argument.String("id").pipe(Argument.withDescription(HelpText.newName)),
-  address: Argument.String("address").pipe(Argument.withDescription("HOST:PORT, where the other members reach it")),
+  id: Argument.String("id").pipe(Argument.withDescription(HelpText.newNodeId)),
+  address: Argument.String("address").pipe(Argument.withDescription("HOST:PORT at which peers reach the node")),
   learner: Flag.Boolean("learner").pipe(
-    Flag.withDescription("It receives everything and does not vote"),
+    Flag.withDescription("Add as a learner, which replicates the log but does not vote"),
     Flag.withDefault(false)
   ),
   witness: Flag.Boolean("witness").pipe(
-    Flag.withDescription("It votes, and keeps no commands and no state"),
+    Flag.withDescription("Add as a witness, which votes but stores no commands or state"),
     Flag.withDefault(false)
   ),
   priority: Flag.Int("priority").pipe(
     Flag.withMetavar("NUMBER"),
     Flag.withDescription(
-      "Members with a higher priority lead first. The default is 1; with 0 it does not stand by itself"
+      "Leader priority; higher is preferred. With 0 the node never starts an election on its own (default: 1)"
     ),
     Flag.optional
   ),
   metadata: Flag.KeyValuePair("metadata").pipe(
     Flag.withMetavar("NAME=VALUE"),
-    Flag.withDescription("What everyone may know of the node, such as zone=b. Can be repeated"),
+    Flag.withDescription("Member metadata, visible to all nodes, such as zone=b. Repeatable"),
     Flag.optional
   ),
   timeout: CatchUp.timeout,
@@ -45,7 +45,7 @@ const flags = {
 export const command = Command.make(
   "add",
   flags,
-  ({ address, id, ignoreHealth, json, learner, metadata, priority, timeout, witness, ...access }) => {
+  ({ address, id, ignoreHealth, json, learner, metadata, priority, timeout, witness, ...connection }) => {
     const member: Membership.Member = {
       id,
       address,
@@ -54,15 +54,15 @@ export const command = Command.make(
       ...(Option.isSome(metadata) && { metadata: metadata.value })
     }
     const change = { _tag: learner ? "AddLearner" : "AddVoter", member } as const
-    const meanwhile = `${id} is a member, and votes once it has caught up. \`effect-raft remove ${id}\` gives that up.`
-    return Connect.using(access, (cluster) =>
+    const pendingMessage = `${id} was added and will be promoted once it has caught up. To cancel, run \`effect-raft remove ${id}\`.`
+    return Connect.using(connection, (cluster) =>
       Effect.andThen(
-        IdReuseCheck.refuse(cluster, id, address),
+        IdReuseCheck.check(cluster, id, address),
         ApplyChange.make(cluster, () => change, { ignoresHealth: ignoreHealth })
       ).pipe(
-        (work) => CatchUp.during(work, { cluster, id, timeout, meanwhile }),
+        (work) => CatchUp.during(work, { cluster, id, timeout, pendingMessage }),
         Effect.flatMap((index) =>
-          Output.print(json, `${id} is a member${learner ? ", and does not vote" : " and votes"}.`, { index })
+          Output.print(json, `Member ${id} added as a ${learner ? "learner" : "voter"}.`, { index })
         ),
         Effect.andThen(learner ? UnreachableHints.warn(cluster, id, address) : Effect.void)
       ))
@@ -70,10 +70,10 @@ export const command = Command.make(
 ).pipe(
   Command.withShortDescription("Add a member"),
   Command.withDescription(
-    `Adds a node to a running cluster. Start the node before, or soon after. It first learns the log, and then votes. ${HelpText.waits} ${HelpText.codes}`
+    `Adds a node to a running cluster. Start the node before or shortly after. It catches up as a learner and is then promoted to voter. ${HelpText.cancelNote} ${HelpText.exitCodes}`
   ),
   Command.withExamples([
-    { command: "effect-raft add n4 10.0.0.4:7101", description: "A fourth member" },
-    { command: "effect-raft add n4 10.0.0.4:7101 --learner", description: "Without a vote; `promote` gives it one" }
+    { command: "effect-raft add n4 10.0.0.4:7101", description: "Add a voter" },
+    { command: "effect-raft add n4 10.0.0.4:7101 --learner", description: "Add a learner to `promote` later" }
   ])
 )

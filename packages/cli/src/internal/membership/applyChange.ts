@@ -1,10 +1,9 @@
 /**
- * Changes the members of a running cluster, and waits until that is done.
+ * Applies a membership change and waits for it to complete.
  *
- * A change that is in force already succeeds, so the command may ask again: after an election, and when the node did
- * not know the outcome in time. It names the membership that it saw before it first asked. So it does not repeat a
- * change that another operator has undone meanwhile. `Operator` does the same for programs, at one node and for a
- * limited time.
+ * A change that is already in effect succeeds, so it is safe to retry after an election or an unknown outcome. Each
+ * retry carries the membership index seen before the first attempt, so a change that another operator has since undone
+ * is not reapplied. `Operator` does the same for applications, but against one node and for a limited time.
  */
 import type { LogPosition, Membership } from "effect-raft/engine"
 import type { RaftStatus } from "effect-raft/Raft"
@@ -20,32 +19,29 @@ import type { Failure } from "../terminal/failure.ts"
 
 export const flags = {
   ignoreHealth: Flag.Boolean("ignore-health").pipe(
-    Flag.withDescription("Make the change even if too few of the remaining voters answer"),
+    Flag.withDescription("Apply the change even if too few of the remaining voters are reachable"),
     Flag.withDefault(false)
   )
 }
 
-/** Chooses the change by the membership in force, or says why there is none to make. */
+/** Computes the change from the current membership, or fails if no valid change exists. */
 export type Choose = (current: Membership.Membership) => Membership.Change | Failure
 
 export interface Options {
   readonly ignoresHealth?: boolean
-  /** Whether the change has reached its aim, if that can be so before the last new member has caught up. */
+  /** Whether the goal is met, for changes that can take effect before pending members have caught up. */
   readonly isReached?: (members: ReadonlyArray<Membership.Member>) => boolean
 }
 
 type ChangeError = FindLeader.NoLeader | Unreachable | NotLeader | MembershipError | Unknown | Fatal
 
-/**
- * Whether the command asks again after an error, because the reason may go away by itself. With `isOpen`, an earlier
- * request may still take effect.
- */
-const mayPass = (error: Failure | ChangeError, isOpen: boolean): boolean => {
+/** Whether the error may be transient. `isPending` means that an earlier attempt may still take effect. */
+const isRetryable = (error: Failure | ChangeError, isPending: boolean): boolean => {
   switch (error._tag) {
     case "NoLeader":
-      return error.isAnswered
+      return error.anyResponded
     case "MembershipError":
-      return error.reason === "Pending" || (error.reason === "Stale" && !isOpen)
+      return error.reason === "Pending" || (error.reason === "Stale" && !isPending)
     case "Unreachable":
       return error.reason === "Absent" || error.reason === "Silent" || error.reason === "Refused"
     default:
@@ -53,9 +49,9 @@ const mayPass = (error: Failure | ChangeError, isOpen: boolean): boolean => {
   }
 }
 
-const persist = (cluster: Cluster, choose: Choose, ignoresHealth: boolean): Effect.Effect<LogPosition.Index, Failure> =>
+const submit = (cluster: Cluster, choose: Choose, ignoresHealth: boolean): Effect.Effect<LogPosition.Index, Failure> =>
   Effect.suspend(() => {
-    /** The membership before the first request whose outcome is not known. */
+    /** The membership index seen before the first attempt with an unknown outcome. */
     let before: LogPosition.Index | undefined
     const attempt = Effect.gen(function*() {
       const { node, status } = yield* FindLeader.find(cluster)
@@ -66,14 +62,14 @@ const persist = (cluster: Cluster, choose: Choose, ignoresHealth: boolean): Effe
         Effect.tapError(({ _tag }) => Effect.sync(() => void (_tag === "Unknown" && (before = seen))))
       )
     })
-    return Retry.persist(attempt, {
-      mayPass: (error) => mayPass(error, before !== undefined),
-      isNew: ({ _tag }) => _tag === "Unknown"
+    return Retry.retry(attempt, {
+      isRetryable: (error) => isRetryable(error, before !== undefined),
+      resetsTimeout: ({ _tag }) => _tag === "Unknown"
     }).pipe(Effect.mapError((error) => NodeError.toFailure(error, before !== undefined)))
   })
 
-/** Waits until the members are as wanted. */
-const reached = (cluster: Cluster, isReached: NonNullable<Options["isReached"]>) =>
+/** Waits until the committed membership satisfies `isReached`. */
+const awaitMembership = (cluster: Cluster, isReached: NonNullable<Options["isReached"]>) =>
   FindLeader.find(cluster).pipe(
     Effect.map(({ status }) => status),
     Effect.filterOrFail(({ commit, members, membershipIndex }: RaftStatus) =>
@@ -81,16 +77,16 @@ const reached = (cluster: Cluster, isReached: NonNullable<Options["isReached"]>)
     ),
     Effect.map(({ membershipIndex }) => membershipIndex),
     Effect.retry(Schedule.spaced("500 millis")),
-    // The schedule never ends.
+    // Unreachable: the schedule retries forever.
     Effect.catch(() => Effect.never)
   )
 
-/** Succeeds with the index of the entry with the change. */
+/** Applies the change and returns the index of its log entry. */
 export const make = (
   cluster: Cluster,
   choose: Choose,
   { ignoresHealth = false, isReached }: Options = {}
 ): Effect.Effect<LogPosition.Index, Failure> => {
-  const change = persist(cluster, choose, ignoresHealth)
-  return isReached === undefined ? change : Effect.raceFirst(change, reached(cluster, isReached))
+  const change = submit(cluster, choose, ignoresHealth)
+  return isReached === undefined ? change : Effect.raceFirst(change, awaitMembership(cluster, isReached))
 }

@@ -1,4 +1,4 @@
-/** Waits for a new member that learns the log, and tells how far it is. */
+/** Waits for a new member to catch up, and reports its progress. */
 import type { Explain, LogPosition } from "effect-raft/engine"
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Effect from "effect/Effect"
@@ -10,45 +10,45 @@ import { Failure } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Progress from "../terminal/progress.ts"
 
-/** How long a member may be silent before the command says so, in milliseconds. */
-const silence = 2000
+/** The time without a response after which a member is reported as unresponsive, in milliseconds. */
+const unresponsiveAfter = 2000
 
-/** Whether the leader has found out what the member has. Earlier releases say before that that it lacks everything. */
+/** Whether the leader has the member's match index. Until then, older versions report the whole log as missing. */
 export const isKnown = ({ match, mode }: Pick<Explain.MemberView, "match" | "mode">): boolean =>
   match > 0 || mode !== "probe"
 
-/** What the leader knows of the member in words; undefined if there is nothing to say. */
+/** Describes the member's replication progress, or returns undefined if the leader does not track it. */
 export const print = (
   { id, log, members }: { readonly id: LogPosition.NodeId } & Pick<Explain.Explanation, "log" | "members">
 ): string | undefined => {
   const view = members.find((member) => member.id === id)
   if (view === undefined) return undefined
-  if (isSilent(view)) {
-    return `${id} does not answer the leader. Does it run, and at this address?`
+  if (isUnresponsive(view)) {
+    return `${id} is not responding to the leader. Check that it is running at this address.`
   }
   if (view.snapshot !== undefined) {
     const { size, stored } = view.snapshot
-    return `${id} has ${FormatUnits.bytes(stored)} of a snapshot of ${FormatUnits.bytes(size)}`
+    return `${id} has received ${FormatUnits.bytes(stored)} of a ${FormatUnits.bytes(size)} snapshot`
   }
   return `${id} has ${view.match} of ${log.last} entries`
 }
 
-/** Whether the leader has no answer from the member. */
-const isSilent = ({ heardAgo, mode }: Explain.MemberView): boolean => mode === "probe" && heardAgo > silence
+/** Whether the member is not responding to the leader. */
+const isUnresponsive = ({ heardAgo, mode }: Explain.MemberView): boolean => mode === "probe" && heardAgo > unresponsiveAfter
 
-export const tell = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string | undefined> =>
+export const progressOf = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string | undefined> =>
   FindLeader.find(cluster).pipe(
     Effect.flatMap(({ node, status }) =>
       Effect.flatMap(node.explain(), (explanation) => {
-        const said = print({ id, ...explanation })
+        const progress = print({ id, ...explanation })
         const address = status.members.find((member) => member.id === id)?.address
-        if (address === undefined || !explanation.members.some((view) => view.id === id && isSilent(view))) {
-          return Effect.succeed(said)
+        if (address === undefined || !explanation.members.some((view) => view.id === id && isUnresponsive(view))) {
+          return Effect.succeed(progress)
         }
-        // The leader does not tell why. Perhaps this machine reaches the node, and hears it.
+        // The leader does not report a reason, so probe the node from this machine.
         return Effect.map(
-          cluster.whySilent(id, address),
-          (reason) => reason === undefined ? said : `${said} ${UnreachableHints.atAddress(reason)}`
+          cluster.probe(id, address),
+          (reason) => reason === undefined ? progress : `${progress} ${UnreachableHints.atAddress(reason)}`
         )
       })
     ),
@@ -56,10 +56,10 @@ export const tell = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<st
   )
 
 /**
- * What the member has, as a text that changes as long as it learns. Undefined while the leader does not wait for it, or
- * cannot say so: then the change itself ends, or goes on with the next leader.
+ * A string that changes whenever the member makes progress. Undefined if the member is not awaiting promotion or the
+ * leader is unavailable: the change then completes, or continues under the next leader.
  */
-const stand = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string | undefined> =>
+const progressKey = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string | undefined> =>
   FindLeader.find(cluster).pipe(
     Effect.flatMap(({ node }) => Effect.all([node.summary, node.explain()], { concurrency: 2 })),
     Effect.map(([{ membership }, { members }]) => {
@@ -69,12 +69,12 @@ const stand = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string |
     Effect.orElseSucceed(() => undefined)
   )
 
-/** Ends once the member has learned nothing for so many milliseconds. */
-const standstill = Effect.fnUntraced(function*(cluster: Cluster, id: LogPosition.NodeId, limit: number) {
+/** Completes once the member has made no progress for `limit` milliseconds. */
+const awaitStall = Effect.fnUntraced(function*(cluster: Cluster, id: LogPosition.NodeId, limit: number) {
   let last: string | undefined
   let since = yield* Monotonic.now
   while (true) {
-    const found = yield* stand(cluster, id)
+    const found = yield* progressKey(cluster, id)
     const time = yield* Monotonic.now
     if (found === undefined || found !== last) since = time
     else if (time - since >= limit) return
@@ -83,29 +83,29 @@ const standstill = Effect.fnUntraced(function*(cluster: Cluster, id: LogPosition
   }
 })
 
-export const timeout = Timeout.flag("How long to wait while the new voter learns nothing")
+export const timeout = Timeout.flag("Maximum time to wait while the new voter makes no progress")
 
-export interface Waiting {
+export interface WaitOptions {
   readonly cluster: Cluster
   /** The new member. */
   readonly id: LogPosition.NodeId
-  /** How long it may learn nothing, as the user has written it. */
+  /** The `--timeout` value as typed: the maximum time without progress. */
   readonly timeout: string
-  /** What holds while it learns, and how to go back: sentences. */
-  readonly meanwhile: string
+  /** Printed on timeout: the state of the change and how to cancel it. */
+  readonly pendingMessage: string
 }
 
-/** Waits for a change that needs the new member, as long as the member learns. The change goes on in any case. */
+/** Waits for a change for as long as the new member makes progress. A timeout does not cancel the change. */
 export const during = Effect.fnUntraced(function*<A, E, R>(
   change: Effect.Effect<A, E, R>,
-  { cluster, id, meanwhile, timeout }: Waiting
+  { cluster, id, pendingMessage, timeout }: WaitOptions
 ) {
   const limit = yield* Timeout.read(timeout)
-  const giveUp = Effect.gen(function*() {
-    yield* standstill(cluster, id, limit)
-    const reason = (yield* tell(cluster, id)) ?? `${id} has learned nothing`
-    const sentence = `Not after ${timeout}: ${reason}\n${meanwhile} To go on waiting, run the command again.`
-    return yield* new Failure({ code: 1, sentence })
+  const failOnStall = Effect.gen(function*() {
+    yield* awaitStall(cluster, id, limit)
+    const reason = (yield* progressOf(cluster, id)) ?? `${id} has made no progress`
+    const message = `Timed out after ${timeout}: ${reason}\n${pendingMessage} To keep waiting, run the command again.`
+    return yield* new Failure({ code: 1, sentence: message })
   })
-  return yield* Progress.during(Effect.raceFirst(change, giveUp), tell(cluster, id))
+  return yield* Progress.during(Effect.raceFirst(change, failOnStall), progressOf(cluster, id))
 })

@@ -1,12 +1,11 @@
 /**
- * Refuses the name of a former member for an empty disk.
+ * Rejects reuse of a former member's ID with an empty disk.
  *
- * A member that was away may not know yet that the former one has left, nor on which disk it was. It would count the
- * vote of the new node as that of the former one, which had promised more. Together the two could lead without what was
- * acknowledged since. So the name belongs to the disk, also after the removal.
+ * A member that was offline may have missed both the removal and the former member's disk ID. It would count the new
+ * node's vote as the former member's, although the new node has none of its votes or entries. Together the two could
+ * elect a leader that lacks acknowledged commands. An ID therefore stays bound to its disk after removal.
  *
- * The members' histories tell whether a node of this name has taken part. They are limited, so this is a help, and no
- * proof.
+ * The check searches the members' event histories. These are bounded, so it is best effort.
  */
 import type { LogPosition } from "effect-raft/engine"
 import type { Unreachable } from "effect-raft/RaftError"
@@ -18,36 +17,38 @@ import * as FindLeader from "../connection/findLeader.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import { nothingChanged } from "../terminal/failure.ts"
 
-/** What only a node can tell that has heard a leader. One that never ran can have been `lost`. */
-const lives: ReadonlyArray<string> = ["started", "stopped", "failed", "crashed", "returned"]
+/**
+ * Event kinds that prove a node was in contact with a leader. `lost` can also be recorded for a node that never ran.
+ */
+const participationKinds: ReadonlyArray<string> = ["started", "stopped", "failed", "crashed", "returned"]
 
-/** How long a member may take to tell its history, in milliseconds. */
-const patience = 2000
+/** Timeout for fetching a member's history, in milliseconds. */
+const historyTimeout = 2000
 
-const hasTakenPart = (cluster: Connect.Cluster, id: LogPosition.NodeId, members: ReadonlyArray<LogPosition.NodeId>) =>
+const hasParticipated = (cluster: Connect.Cluster, id: LogPosition.NodeId, members: ReadonlyArray<LogPosition.NodeId>) =>
   Effect.forEach(
     members,
     (member) =>
       (cluster.operator.node(member).history ?? Effect.succeed([])).pipe(
-        Effect.timeout(patience),
+        Effect.timeout(historyTimeout),
         Effect.orElseSucceed(() => [])
       ),
     { concurrency: "unbounded" }
-  ).pipe(Effect.map((histories) => histories.flat().some(({ kind, node }) => node === id && lives.includes(kind))))
+  ).pipe(Effect.map((histories) => histories.flat().some(({ kind, node }) => node === id && participationKinds.includes(kind))))
 
 const explain = (error: Unreachable | TransportError): string =>
   error._tag === "Unreachable" ? UnreachableHints.atAddress(error) : error.message
 
-/** Fails if a node with this name has left the cluster, and the one at the address does not have its disk. */
-export const refuse = Effect.fnUntraced(function*(cluster: Connect.Cluster, id: LogPosition.NodeId, address: string) {
+/** Fails if this ID belonged to a former member and the node at `address` does not have that member's disk. */
+export const check = Effect.fnUntraced(function*(cluster: Connect.Cluster, id: LogPosition.NodeId, address: string) {
   const leader = yield* Effect.option(FindLeader.find(cluster))
-  // Without a leader the change is refused anyway, and a member is what it is.
+  // Without a leader the change is rejected anyway, and a current member needs no check.
   if (leader._tag === "None" || leader.value.status.members.some((member) => member.id === id)) return
-  if (!(yield* hasTakenPart(cluster, id, leader.value.status.members.map((member) => member.id)))) return
-  const found = yield* Effect.result(Connect.askAt(cluster, id, address))
+  if (!(yield* hasParticipated(cluster, id, leader.value.status.members.map((member) => member.id)))) return
+  const found = yield* Effect.result(Connect.statusAt(cluster, id, address))
   if (Result.isSuccess(found) && found.success.last > 0) return
   const reason = Result.isSuccess(found)
-    ? `${id} was a member with another disk, and the one at ${address} is empty`
-    : `${id} was a member, and can only be added again while it runs with its disk. ${explain(found.failure)}`
-  return yield* nothingChanged(`${reason}. Give a node with a new disk a name that no member ever had`)
+    ? `${id} is a former member, and the node at ${address} has a new, empty disk`
+    : `${id} is a former member and can be re-added only while it is running with its original disk. ${explain(found.failure)}`
+  return yield* nothingChanged(`${reason}. A node with a new disk needs an ID that has never been used`)
 })

@@ -1,4 +1,4 @@
-/** `effect-raft members`: who belongs to a running cluster. */
+/** `effect-raft members`: lists the members of a running cluster. */
 import type { Membership } from "effect-raft/engine"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
@@ -10,9 +10,9 @@ import * as Output from "../terminal/output.ts"
 import * as Table from "../terminal/table.ts"
 
 const votesOf = ({ promoting, voters }: Membership.Membership, { id, isWitness }: Membership.Member): string => {
-  if (promoting.includes(id)) return "once it has caught up"
+  if (promoting.includes(id)) return "after catching up"
   if (!voters.includes(id)) return "no"
-  return isWitness === true ? "yes, as a witness" : "yes"
+  return isWitness === true ? "yes (witness)" : "yes"
 }
 
 const print = (node: string, isLeader: boolean, membership: Membership.Membership): string => {
@@ -25,20 +25,20 @@ const print = (node: string, isLeader: boolean, membership: Membership.Membershi
   ])
   return [
     ...Table.print([["id", "address", "votes", "priority", "metadata"], ...rows]),
-    ...(isLeader ? [] : ["", `This is what ${node} knows. There is no leader, so there may have been changes since.`])
+    ...(isLeader ? [] : ["", `There is no leader. This list comes from ${node} and may be stale.`])
   ].join("\n")
 }
 
 export const command = Command.make(
   "members",
   { json: Output.flag, ...Connect.flags },
-  ({ json, ...access }) =>
+  ({ json, ...connection }) =>
     Connect.using(
-      access,
+      connection,
       Effect.fnUntraced(function*(cluster) {
-        const survey = yield* PollNodes.ask(cluster)
-        const source = PollNodes.sourceOf(survey)
-        if (source === undefined) return yield* UnreachableHints.ofAll(survey.silent.values())
+        const poll = yield* PollNodes.withProgress(cluster)
+        const source = PollNodes.sourceOf(poll)
+        if (source === undefined) return yield* UnreachableHints.ofAll(poll.unreachable.values())
         const { membership } = yield* Effect.mapError(cluster.operator.node(source.id).summary, UnreachableHints.of)
         const { members, promoting, voters } = membership
         const listed = members.map((member) => ({
@@ -46,17 +46,17 @@ export const command = Command.make(
           votes: voters.includes(member.id),
           willVote: promoting.includes(member.id)
         }))
-        yield* Output.print(json, print(source.id, source === survey.leader, membership), {
+        yield* Output.print(json, print(source.id, source === poll.leader, membership), {
           source: source.id,
-          leader: survey.leader?.id ?? null,
+          leader: poll.leader?.id ?? null,
           members: listed
         })
       })
     )
 ).pipe(
-  Command.withShortDescription("List the members with their addresses"),
+  Command.withShortDescription("List members and their addresses"),
   Command.withDescription(
-    `Lists the members as the leader has them, or else the node with the newest list. ${HelpText.questionCodes}`
+    `Lists the members according to the leader or, without one, the node with the latest membership. ${HelpText.queryExitCodes}`
   ),
-  Command.withExamples([{ command: "effect-raft members --json", description: "For a program" }])
+  Command.withExamples([{ command: "effect-raft members --json", description: "List the members as JSON" }])
 )

@@ -1,4 +1,4 @@
-/** `effect-raft move`: a member has a new address. */
+/** `effect-raft move`: updates a member's address. */
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
@@ -13,29 +13,29 @@ import * as TargetMembership from "./targetMembership.ts"
 export const command = Command.make(
   "move",
   {
-    id: Argument.String("id").pipe(Argument.withDescription("The member")),
+    id: Argument.String("id").pipe(Argument.withDescription("Member ID")),
     address: Argument.String("address").pipe(
-      Argument.withDescription("HOST:PORT, where the members reach it from now on")
+      Argument.withDescription("New HOST:PORT at which peers reach the member")
     ),
     json: Output.flag,
     ...Connect.flags
   },
-  ({ address, id, json, ...access }) =>
+  ({ address, id, json, ...connection }) =>
     Connect.using(
-      access,
+      connection,
       (cluster) =>
         ApplyChange.make(cluster, (membership) => TargetMembership.move(TargetMembership.of(membership), id, address), {
           isReached: (members) => members.some((member) => member.id === id && member.address === address)
         }).pipe(
-          (work) => Progress.during(work, Effect.succeed(`storing the address of ${id}`)),
-          Effect.flatMap((index) => Output.print(json, `The cluster finds ${id} at ${address}.`, { index })),
+          (work) => Progress.during(work, Effect.succeed(`updating the address of ${id}`)),
+          Effect.flatMap((index) => Output.print(json, `Address of member ${id} updated to ${address}.`, { index })),
           Effect.andThen(UnreachableHints.warn(cluster, id, address))
         )
     )
 ).pipe(
-  Command.withShortDescription("Store a new address of a member"),
+  Command.withShortDescription("Update a member's address"),
   Command.withDescription(
-    `Tells the cluster where a member is now. Start the node at its new address, on its own disk. ${HelpText.codes}`
+    `Updates a member's address. Start the node at the new address with its existing disk. ${HelpText.exitCodes}`
   ),
-  Command.withExamples([{ command: "effect-raft move n2 10.0.0.9:7101", description: "n2 has moved" }])
+  Command.withExamples([{ command: "effect-raft move n2 10.0.0.9:7101", description: "Update n2's address" }])
 )

@@ -1,4 +1,4 @@
-/** `effect-raft promote`: a learner gets a vote. */
+/** `effect-raft promote`: promotes a learner to voter. */
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
@@ -11,15 +11,15 @@ import * as CatchUp from "./catchUp.ts"
 export const command = Command.make(
   "promote",
   {
-    id: Argument.String("id").pipe(Argument.withDescription("A member that does not vote")),
+    id: Argument.String("id").pipe(Argument.withDescription("Learner ID")),
     timeout: CatchUp.timeout,
     json: Output.flag,
     ...ApplyChange.flags,
     ...Connect.flags
   },
-  ({ id, ignoreHealth, json, timeout, ...access }) =>
+  ({ id, ignoreHealth, json, timeout, ...connection }) =>
     Connect.using(
-      access,
+      connection,
       (cluster) =>
         ApplyChange.make(cluster, () => ({ _tag: "Promote", id }), { ignoresHealth: ignoreHealth }).pipe(
           (work) =>
@@ -27,14 +27,14 @@ export const command = Command.make(
               cluster,
               id,
               timeout,
-              meanwhile:
-                `${id} listens, and votes once it has caught up. \`effect-raft remove ${id}\` takes it out of the cluster.`
+              pendingMessage:
+                `${id} is a learner and will be promoted once it has caught up. To remove it, run \`effect-raft remove ${id}\`.`
             }),
-          Effect.flatMap((index) => Output.print(json, `${id} votes.`, { index }))
+          Effect.flatMap((index) => Output.print(json, `Member ${id} promoted to voter.`, { index }))
         )
     )
 ).pipe(
-  Command.withShortDescription("Let a learner vote"),
-  Command.withDescription(`Gives a learner a vote, once it has caught up. ${HelpText.waits} ${HelpText.codes}`),
-  Command.withExamples([{ command: "effect-raft promote n4", description: "n4 votes from now on" }])
+  Command.withShortDescription("Promote a learner to voter"),
+  Command.withDescription(`Promotes a learner to voter once it has caught up. ${HelpText.cancelNote} ${HelpText.exitCodes}`),
+  Command.withExamples([{ command: "effect-raft promote n4", description: "Promote n4" }])
 )

@@ -1,4 +1,4 @@
-/** `effect-raft remove`: a member leaves a running cluster. */
+/** `effect-raft remove`: removes a member from a running cluster. */
 import type { LogPosition, Membership } from "effect-raft/engine"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -10,7 +10,7 @@ import * as Progress from "../terminal/progress.ts"
 import * as ApplyChange from "./applyChange.ts"
 import * as TargetMembership from "./targetMembership.ts"
 
-/** A member that was to take the place of another one leaves in two steps: see `Goal.remove`. */
+/** Removes a member. A pending replacement node takes two steps: see `TargetMembership.remove`. */
 const remove = (cluster: Connect.Cluster, id: LogPosition.NodeId, ignoresHealth: boolean) =>
   Effect.suspend(() => {
     let isFirstStep = false
@@ -26,26 +26,26 @@ const remove = (cluster: Connect.Cluster, id: LogPosition.NodeId, ignoresHealth:
 export const command = Command.make(
   "remove",
   {
-    id: Argument.String("id").pipe(Argument.withDescription("The member")),
+    id: Argument.String("id").pipe(Argument.withDescription("Member ID")),
     json: Output.flag,
     ...ApplyChange.flags,
     ...Connect.flags
   },
-  ({ id, ignoreHealth, json, ...access }) =>
+  ({ id, ignoreHealth, json, ...connection }) =>
     Connect.using(
-      access,
+      connection,
       (cluster) =>
         remove(cluster, id, ignoreHealth).pipe(
           (work) => Progress.during(work, Effect.succeed(`removing ${id}`)),
           Effect.flatMap((index) =>
-            Output.print(json, `${id} is no longer a member. If it still runs, stop it now.`, { index })
+            Output.print(json, `Member ${id} removed. If it is still running, stop it now.`, { index })
           )
         )
     )
 ).pipe(
   Command.withShortDescription("Remove a member"),
   Command.withDescription(
-    `Removes a member, whether it runs or not. Do not use its name again, unless with the same disk. ${HelpText.codes}`
+    `Removes a member, whether or not it is running. Reuse its ID only with the same disk. ${HelpText.exitCodes}`
   ),
-  Command.withExamples([{ command: "effect-raft remove n4", description: "n4 leaves the cluster" }])
+  Command.withExamples([{ command: "effect-raft remove n4", description: "Remove n4" }])
 )

@@ -1,4 +1,4 @@
-/** `effect-raft replace`: a new node takes the place of a member. */
+/** `effect-raft replace`: replaces a member with a new node. */
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Effect from "effect/Effect"
@@ -13,20 +13,20 @@ import * as TargetMembership from "./targetMembership.ts"
 export const command = Command.make(
   "replace",
   {
-    old: Argument.String("old").pipe(Argument.withDescription("The member that leaves, whether it runs or not")),
-    id: Argument.String("new").pipe(Argument.withDescription(HelpText.newName)),
+    old: Argument.String("old").pipe(Argument.withDescription("ID of the member to replace, running or not")),
+    id: Argument.String("new").pipe(Argument.withDescription(HelpText.newNodeId)),
     address: Argument.String("address").pipe(
-      Argument.withDescription("HOST:PORT, where the members reach the new node")
+      Argument.withDescription("HOST:PORT at which peers reach the new node")
     ),
     timeout: CatchUp.timeout,
     json: Output.flag,
     ...ApplyChange.flags,
     ...Connect.flags
   },
-  ({ address, id, ignoreHealth, json, old, timeout, ...access }) =>
-    Connect.using(access, (cluster) =>
+  ({ address, id, ignoreHealth, json, old, timeout, ...connection }) =>
+    Connect.using(connection, (cluster) =>
       Effect.andThen(
-        IdReuseCheck.refuse(cluster, id, address),
+        IdReuseCheck.check(cluster, id, address),
         ApplyChange.make(
           cluster,
           (membership) => TargetMembership.replace(membership, old, id, address),
@@ -38,22 +38,22 @@ export const command = Command.make(
             cluster,
             id,
             timeout,
-            meanwhile: `${old} stays until ${id} has caught up. \`effect-raft remove ${id}\` gives that up.`
+            pendingMessage: `${old} remains a member until ${id} has caught up. To cancel, run \`effect-raft remove ${id}\`.`
           }),
         Effect.flatMap((index) =>
-          Output.print(json, `${id} has taken the place of ${old}. If ${old} still runs, stop it now.`, { index })
+          Output.print(json, `Member ${old} replaced by ${id}. If ${old} is still running, stop it now.`, { index })
         )
       ))
 ).pipe(
-  Command.withShortDescription("Replace a member by a new node"),
+  Command.withShortDescription("Replace a member with a new node"),
   Command.withDescription(
-    "The new node first learns the log. Then it takes the place of the old one, with its vote, priority and metadata. "
-      + `To give up while the new node learns, remove the new node. ${HelpText.waits} ${HelpText.codes}`
+    "The new node catches up, then replaces the old member and inherits its vote, priority and metadata. "
+      + `To cancel while it is catching up, remove the new node. ${HelpText.cancelNote} ${HelpText.exitCodes}`
   ),
   Command.withExamples([
     {
       command: "effect-raft replace n3 n4 10.0.0.4:7101",
-      description: "The machine of n3 is lost, and n4 is a new one"
+      description: "Replace the lost node n3 with n4"
     }
   ])
 )

@@ -1,15 +1,15 @@
 /**
- * The membership that a cluster is on its way to, and steps from there.
+ * The membership that results once all pending changes complete, and changes derived from it.
  *
- * New members may still be learning the log when an operator asks for the next change. `Replace` names all members and
- * voters, so it has to name those as well.
+ * New members may still be catching up when an operator requests the next change. `Replace` lists all members and
+ * voters, so it must include the pending ones.
  */
 import type { LogPosition, Membership } from "effect-raft/engine"
 import { type Failure, nothingChanged } from "../terminal/failure.ts"
 
 type Replace = Extract<Membership.Change, { readonly _tag: "Replace" }>
 
-/** The members and voters once everything that has begun is done. */
+/** The members and voters after all pending changes. */
 export const of = ({ members, promoting, replacement, voters }: Membership.Membership): Replace =>
   replacement === undefined
     ? { _tag: "Replace", members, voters: [...voters, ...promoting] }
@@ -21,44 +21,44 @@ export const of = ({ members, promoting, replacement, voters }: Membership.Membe
 
 const isMember = ({ members }: Replace, id: LogPosition.NodeId) => members.some((member) => member.id === id)
 
-/** One member has another address. */
-export const move = (goal: Replace, id: LogPosition.NodeId, address: string): Replace | Failure =>
-  isMember(goal, id)
-    ? { ...goal, members: goal.members.map((member) => member.id === id ? { ...member, address } : member) }
+/** Changes one member's address. */
+export const move = (target: Replace, id: LogPosition.NodeId, address: string): Replace | Failure =>
+  isMember(target, id)
+    ? { ...target, members: target.members.map((member) => member.id === id ? { ...member, address } : member) }
     : nothingChanged(`${id} is not a member`)
 
-/** A new member takes the place of another one, with its vote, priority and metadata. */
+/** Replaces a member with a new one, which inherits its vote, priority and metadata. */
 export const replace = (
   membership: Membership.Membership,
   old: LogPosition.NodeId,
   id: LogPosition.NodeId,
   address: string
 ) => {
-  const goal = of(membership)
-  if (old === id) return nothingChanged(`the new node needs another name, because the members know ${old} by its disk`)
-  const before = goal.members.find((member) => member.id === old)
-  const after = goal.members.find((member) => member.id === id)
+  const target = of(membership)
+  if (old === id) return nothingChanged(`the new node needs a different ID, because ${old} is bound to its disk`)
+  const before = target.members.find((member) => member.id === old)
+  const after = target.members.find((member) => member.id === id)
   if (before === undefined) {
-    if (after?.address === address) return goal
+    if (after?.address === address) return target
     const next = membership.members.some((member) => member.id === old) ? membership.promoting.join(" and ") : ""
     return nothingChanged(
       next === ""
         ? `${old} is not a member`
-        : `${next} is about to take the place of ${old}, and still learns the log. To give that up, remove ${next}`
+        : `${next} is already replacing ${old} and is still catching up. To cancel, remove ${next}`
     )
   }
-  if (after !== undefined) return nothingChanged(`${id} is a member already. To give up ${old}, remove it`)
-  const { incarnation: _, ...described } = before
+  if (after !== undefined) return nothingChanged(`${id} is already a member. To drop ${old}, remove it`)
+  const { incarnation: _, ...inherited } = before
   return {
-    ...goal,
-    members: goal.members.map((member) => member.id === old ? { ...described, id, address } : member),
-    voters: goal.voters.map((voter) => voter === old ? id : voter)
+    ...target,
+    members: target.members.map((member) => member.id === old ? { ...inherited, id, address } : member),
+    voters: target.voters.map((voter) => voter === old ? id : voter)
   }
 }
 
 /**
- * Removes a member. If it was to take the place of another one, that is given up first, and the other one stays. With
- * `Remove` alone, both would leave.
+ * Removes a member. If it is a pending replacement, the replacement is cancelled first so that the old member stays.
+ * `Remove` alone would remove both.
  */
 export const remove = (
   { members, promoting, replacement, voters }: Membership.Membership,

@@ -1,4 +1,4 @@
-/** `effect-raft transfer`: another member leads. */
+/** `effect-raft transfer`: transfers leadership to another member. */
 import type { LogPosition } from "effect-raft/engine"
 import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
@@ -14,38 +14,38 @@ import * as Progress from "../terminal/progress.ts"
 
 type TransferFailure = FindLeader.NoLeader | Effect.Error<ReturnType<FindLeader.FindLeader["node"]["transfer"]>>
 
-const mayPass = (error: TransferFailure): boolean =>
-  error._tag === "NotLeader" || (error._tag === "NoLeader" && error.isAnswered)
+const isRetryable = (error: TransferFailure): boolean =>
+  error._tag === "NotLeader" || (error._tag === "NoLeader" && error.anyResponded)
   || (error._tag === "TransferError" && error.reason === "Pending")
 
-/** Succeeds with the node that leads now. */
+/** Transfers leadership and returns the ID of the resulting leader. */
 const transfer = Effect.fnUntraced(
   function*(cluster: Connect.Cluster, to: LogPosition.NodeId) {
     const leader = yield* FindLeader.find(cluster)
     return leader.id === to ? to : yield* leader.node.transfer(to)
   },
-  (attempt) => Retry.persist(attempt, { mayPass }),
+  (attempt) => Retry.retry(attempt, { isRetryable }),
   Effect.mapError((error) => NodeError.toFailure(error))
 )
 
 export const command = Command.make(
   "transfer",
   {
-    id: Argument.String("id").pipe(Argument.withDescription("The member that is to lead")),
+    id: Argument.String("id").pipe(Argument.withDescription("ID of the transfer target")),
     json: Output.flag,
     ...Connect.flags
   },
-  ({ id, json, ...access }) =>
+  ({ id, json, ...connection }) =>
     Connect.using(
-      access,
+      connection,
       Effect.fnUntraced(function*(cluster) {
-        const leader = yield* Progress.during(transfer(cluster, id), Effect.succeed(`${id} catches up, to lead`))
-        if (leader !== id) return yield* new Failure({ code: 1, sentence: `${leader} leads now, and not ${id}` })
-        yield* Output.print(json, `${id} leads.`, { leader })
+        const leader = yield* Progress.during(transfer(cluster, id), Effect.succeed(`transferring leadership to ${id}`))
+        if (leader !== id) return yield* new Failure({ code: 1, sentence: `${leader} became leader instead of ${id}` })
+        yield* Output.print(json, `${id} is the leader.`, { leader })
       })
     )
 ).pipe(
-  Command.withShortDescription("Hand leadership to another member"),
-  Command.withDescription(`The leader hands over without an election timeout. ${HelpText.codes}`),
-  Command.withExamples([{ command: "effect-raft transfer n1", description: "n1 leads from now on" }])
+  Command.withShortDescription("Transfer leadership to another member"),
+  Command.withDescription(`Transfers leadership without waiting for an election timeout. ${HelpText.exitCodes}`),
+  Command.withExamples([{ command: "effect-raft transfer n1", description: "Make n1 the leader" }])
 )

@@ -1,5 +1,5 @@
 /**
- * Explains what damage to a node's storage means for the cluster, and what to do.
+ * Describes the impact of storage corruption on the cluster, and the steps to recover.
  *
  * @since 0.1.0
  */
@@ -8,17 +8,19 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 import { commandLine } from "../terminal/shellQuote.ts"
 
 /**
+ * The impact of corruption (`meaning`) and how to recover from it.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Advice {
   readonly meaning: string
-  /** The steps to take, in order. */
+  /** The recovery steps, in order. */
   readonly steps: ReadonlyArray<string>
 }
 
 /**
- * Returns advice for the worst damage in the report. Undefined if everything is sound.
+ * Returns advice for the most severe corruption in the report, or undefined if the storage is intact.
  *
  * @category conversions
  * @since 0.1.0
@@ -28,89 +30,89 @@ export const of = (report: Report): Advice | undefined => {
   if (worst === undefined) return undefined
   const others = othersOf(report)
   if (worst._tag === "Lost") return repairable(worst, others)
-  return others === undefined ? alone(worst, report) : beyondRepair(worst, report, others)
+  return others === undefined ? soleVoter(worst, report) : unrepairable(worst, report, others)
 }
 
-/** The other voters as text. Undefined if the readable part of the log names this node alone. */
+/** The other voters as a phrase. Undefined if this node is the only voter in the readable part of the log. */
 const othersOf = ({ membership: { voters }, owner }: Report): string | undefined => {
   const others = voters.filter((id) => id !== owner?.node)
   if (others.length > 0) return others.join(" and ").replace(/ and (?=.* and )/g, ", ")
   return voters.length > 0 ? undefined : "the other nodes"
 }
 
-const isSafe = "As long as a majority of the members is sound, no acknowledged command is lost."
+const safetyNote = "No acknowledged command is lost as long as a majority of the members is intact."
 
 const restore = "restore a backup: `effect-raft restore --help`"
 
 const repairable = ({ entries }: Extract<Damage, { _tag: "Lost" }>, others: string | undefined): Advice => {
-  const gone = entries === undefined
-    ? "The end of the log is lost and not restored yet."
-    : `This disk no longer has ${FormatUnits.entries(entries)}.`
+  const loss = entries === undefined
+    ? "The end of the log is lost and has not been repaired yet."
+    : `This disk has lost ${FormatUnits.entries(entries)}.`
   return {
-    meaning: `${gone} ${isSafe}`,
+    meaning: `${loss} ${safetyNote}`,
     steps: [
-      "Leave the files as they are and start the node, if it does not run. A leader sends it what is missing.",
+      "Leave the files unchanged and start the node if it is stopped. The leader will send the missing entries.",
       others === undefined
-        ? "Until then it does not vote. The rest of its log names no other member, but the lost part may. Make sure that all run."
-        : `Until then it does not vote. Make sure that ${others} run, or enough of them.`,
-      "Run this command again later. If the damage is still reported, no leader has reached the node. "
-      + "`effect-raft explain` says why.",
-      "If a majority of the members is damaged, no node can lead. Then start all that can start, and let them go on with "
-      + "what they still have: `effect-raft recover --dry-run`.",
+        ? "It cannot vote until then. Its readable log lists no other member, but the lost part may. Keep all members running."
+        : `It cannot vote until then. Keep ${others} running, or enough of them for a quorum.`,
+      "Run this command again later. If it still reports corruption, no leader has reached the node; "
+      + "run `effect-raft explain` for the reason.",
+      "If a majority of the members is corrupt, no leader can be elected. Start every node that can start, and recover "
+      + "from their remaining data: `effect-raft recover --dry-run`.",
       `Only if no node can start, ${restore}.`,
       "Consider replacing the disk. It may lose data again."
     ]
   }
 }
 
-/** The consequences for the node. */
-const ends = {
-  Refused: "does not start",
-  Snapshot: "stops when it reads the damaged part, which is at its next start at the latest",
-  Hidden: "may start, and stops when it reads the damaged part"
+/** The effect of each kind of corruption on the node. */
+const consequences = {
+  Refused: "cannot start",
+  Snapshot: "will stop when it reads the corrupt data, at the latest on its next start",
+  Hidden: "may start, but will stop when it reads the corrupt data"
 } as const
 
 type Unrepairable = Exclude<Damage, { _tag: "Lost" }>
 
-/** The command that gives the place of this node to a new one. */
+/** The command that replaces this node with a new one. */
 const replace = (name: string | undefined): string =>
   `\`${name === undefined ? "effect-raft replace OLD" : commandLine("effect-raft", "replace", name)} NEW HOST:PORT\``
 
-const beyondRepair = (damage: Unrepairable, { owner }: Report, others: string): Advice => {
+const unrepairable = (damage: Unrepairable, { owner }: Report, others: string): Advice => {
   const name = owner?.node ?? "this node"
   return {
-    meaning: `The node ${ends[damage._tag]}. ${isSafe}`,
+    meaning: `The node ${consequences[damage._tag]}. ${safetyNote}`,
     steps: [
-      `Make sure that ${others} run. The cluster works without ${name}.`,
-      "Keep a copy of this directory until the cluster is complete again.",
-      "Start a new node with another name and an empty directory.",
-      `Let it take the place of ${name}: ${replace(owner?.node)}.`,
-      `Do not start ${name} on an empty directory. The others would ignore it, because it has forgotten its votes.`,
-      `If too few of the others are left to elect a leader, stop ${name}, and let them go on: \`effect-raft recover --dry-run\`.`,
+      `Keep ${others} running. The cluster works without ${name}.`,
+      "Keep a copy of this directory until the cluster is fully recovered.",
+      "Start a new node with a new ID and an empty directory.",
+      `Replace ${name} with it: ${replace(owner?.node)}.`,
+      `Do not start ${name} on an empty directory. Its peers would ignore it, because its vote history is lost.`,
+      `If too few other nodes remain for a quorum, stop ${name} and recover from them: \`effect-raft recover --dry-run\`.`,
       `Only if no other node is left, ${restore}.`
     ]
   }
 }
 
-/** Advice for a node that may be the only voter. Later entries, which cannot be read, may have added others. */
-const alone = (damage: Unrepairable, { directory, isSnapshotWhole, owner, snapshot }: Report): Advice => {
-  const isThere = isSnapshotWhole && snapshot !== undefined
+/** Advice for a node that may be the only voter. Unreadable later entries may have added other voters. */
+const soleVoter = (damage: Unrepairable, { directory, isSnapshotWhole, owner, snapshot }: Report): Advice => {
+  const hasSnapshot = isSnapshotWhole && snapshot !== undefined
   const save = commandLine("effect-raft", "backup", directory, "saved.backup")
-  const end = `The node ${ends[damage._tag]}. The readable part of its log names no other voter.`
-  const rest = isThere
-    ? `its state up to entry ${snapshot.index} can be saved, and later entries are lost`
-    : "only a backup has its state"
+  const impact = `The node ${consequences[damage._tag]}. The readable part of its log lists no other voter.`
+  const outlook = hasSnapshot
+    ? `its state up to entry ${snapshot.index} can be saved, but later entries are lost`
+    : "its state can be recovered only from a backup"
   return {
-    meaning: `${end} If there is none, ${rest}.`,
+    meaning: `${impact} If there is none, ${outlook}.`,
     steps: [
       "Stop the node and keep a copy of this directory.",
-      "Look for other members: `effect-raft status`.",
-      `If one of them leads, let a new node take the place of this one: ${replace(owner?.node)}.`,
-      "If there are only learners, one of them can lead: `effect-raft recover --dry-run`.",
-      isThere
+      "Check for other members: `effect-raft status`.",
+      `If one of them is the leader, replace this node with a new one: ${replace(owner?.node)}.`,
+      "If only learners remain, one of them can become leader: `effect-raft recover --dry-run`.",
+      hasSnapshot
         ? `If there is no other member, save the state: ${save}`
-        : "If there is no other member, find the newest backup.",
-      "Make a new cluster from it: `effect-raft restore --help`. A cluster of three members survives one damaged disk."
+        : "If there is no other member, find the latest backup.",
+      "Restore it into a new cluster: `effect-raft restore --help`. A three-member cluster tolerates one corrupt disk."
     ]
   }
 }

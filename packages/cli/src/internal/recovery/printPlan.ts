@@ -1,24 +1,24 @@
-/** The plan of a last resort in words. */
+/** Formats a disaster recovery plan. */
 import type { LastResort } from "effect-raft/engine"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 
-/** Who would lead, who is given up, and what may be lost. */
+/** Describes the new leader, the members removed by force, and the possible data loss. */
 export const print = (
   { committed, damaged = [], last, leader, lost, mayLose, survivors, undecided }: LastResort.Plan
 ): string => {
   const later = FormatUnits.of(undecided, "later entry", "later entries")
   return [
-    `${leader} has most of the log, up to entry ${last.index}, and would lead. Survivors: ${survivors.join(", ")}.`,
+    `New leader: ${leader} (most up-to-date log, last index ${last.index}). Survivors: ${survivors.join(", ")}.`,
     lost.length === 0
-      ? "No member is given up."
-      : `Given up for good: ${lost.join(", ")}. Make sure that they cannot come back.`,
+      ? "No member will be removed."
+      : `Members to remove permanently: ${lost.join(", ")}. Make sure that they cannot rejoin.`,
     ...(damaged.length === 0
       ? []
-      : [`Disks that have lost a part of the log: ${damaged.join(", ")}. The new leader sends them what it has.`]),
-    `Certainly committed: up to entry ${committed}.`,
-    ...(undecided === 0 ? [] : [`${later} may not have been committed, and will be.`]),
+      : [`Members that lost log entries: ${damaged.join(", ")}. The new leader will replicate its log to them.`]),
+    `Known to be committed: up to entry ${committed}.`,
+    ...(undecided === 0 ? [] : [`${later} may be uncommitted and will be committed.`]),
     mayLose
-      ? "Acknowledged commands may be lost, if no survivor has them."
+      ? "Acknowledged commands may be lost if no survivor has them."
       : "No acknowledged command is lost."
   ].join("\n")
 }

@@ -1,4 +1,4 @@
-/** `effect-raft recover`: the last resort, while the survivors run. */
+/** `effect-raft recover`: disaster recovery after permanent quorum loss, while the survivors are running. */
 import { LastResort } from "effect-raft/engine"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
@@ -17,13 +17,16 @@ import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 import * as PrintPlan from "./printPlan.ts"
 
-/** Compares all nodes that answer. A node that tells only a part may have the longest log, so it is not left out. */
+/**
+ * Plans the recovery from all reachable nodes. Fails if one of them returns no log summary, because it may have the
+ * most up-to-date log.
+ */
 export const planOf = Effect.fnUntraced(
-  function*(cluster: Pick<Connect.Cluster, "operator">, survey: PollNodes.PollNodes) {
-    if (survey.leader !== undefined) return yield* nothingChanged(`${survey.leader.id} leads, so the cluster can go on`)
-    const ids = [...survey.answers.keys()].filter((id) => survey.members.some((member) => member.id === id))
+  function*(cluster: Pick<Connect.Cluster, "operator">, poll: PollNodes.PollNodes) {
+    if (poll.leader !== undefined) return yield* nothingChanged(`${poll.leader.id} is the leader, so no recovery is needed`)
+    const ids = [...poll.responses.keys()].filter((id) => poll.members.some((member) => member.id === id))
     if (ids.length === 0) {
-      return yield* nothingChanged(`no node answers.\n${UnreachableHints.list(survey.silent.values())}`)
+      return yield* nothingChanged(`no node is reachable.\n${UnreachableHints.list(poll.unreachable.values())}`)
     }
     const summaries = yield* Effect.forEach(
       ids,
@@ -32,41 +35,41 @@ export const planOf = Effect.fnUntraced(
           cluster.operator.node(id).summary,
           (error) =>
             nothingChanged(
-              `${id} answers, and has not told what it has. Run this again.\n${UnreachableHints.list([error])}`
+              `${id} is reachable but returned no log summary. Run the command again.\n${UnreachableHints.list([error])}`
             )
         ),
       { concurrency: "unbounded" }
     )
     const plan = LastResort.plan(summaries)
     return typeof plan === "string"
-      ? yield* nothingChanged(`${plan}. \`effect-raft explain\` says what keeps the cluster from going on`)
+      ? yield* nothingChanged(`${plan}. Run \`effect-raft explain\` to see what is blocking the cluster`)
       : plan
   }
 )
 
-/** The plan, and why the lost nodes do not answer. */
-const print = (plan: LastResort.Plan, silent: PollNodes.PollNodes["silent"]): string =>
-  silent.size === 0
+/** Formats the plan and the errors of the unreachable nodes. */
+const print = (plan: LastResort.Plan, unreachable: PollNodes.PollNodes["unreachable"]): string =>
+  unreachable.size === 0
     ? PrintPlan.print(plan)
-    : `${PrintPlan.print(plan)}\n\nThese do not answer:\n${UnreachableHints.list(silent.values())}`
+    : `${PrintPlan.print(plan)}\n\nUnreachable nodes:\n${UnreachableHints.list(unreachable.values())}`
 
-/** Asks the person at the terminal for the name of the new leader. */
+/** Prompts the user to confirm by typing the new leader's ID. */
 const confirm = Effect.fnUntraced(function*(leader: string) {
   const isTerminal = yield* (yield* Stdio.Stdio).stdinIsTerminal
-  if (!isTerminal) return yield* nothingChanged("this needs a terminal, or --yes")
+  if (!isTerminal) return yield* nothingChanged("confirmation requires a terminal, or --yes")
   const terminal = yield* Terminal.Terminal
-  yield* Console.error("\nType the name of the new leader to go on:")
+  yield* Console.error("\nType the ID of the new leader to continue:")
   const typed = yield* Effect.orElseSucceed(terminal.readLine, () => "")
-  if (typed.trim() !== leader) return yield* nothingChanged(`that was not ${leader}`)
+  if (typed.trim() !== leader) return yield* nothingChanged(`the input did not match ${leader}`)
 })
 
 const flags = {
   dryRun: Flag.Boolean("dry-run").pipe(
-    Flag.withDescription("Show the plan and change nothing"),
+    Flag.withDescription("Print the plan without applying it"),
     Flag.withDefault(false)
   ),
   yes: Flag.Boolean("yes").pipe(
-    Flag.withDescription("Do not ask. For scripts that have shown the plan to somebody"),
+    Flag.withDescription("Skip the confirmation prompt. For scripts whose plan has been reviewed"),
     Flag.withDefault(false)
   ),
   json: Output.flag,
@@ -76,39 +79,39 @@ const flags = {
 export const command = Command.make(
   "recover",
   flags,
-  ({ dryRun, json, yes, ...access }) =>
+  ({ dryRun, json, yes, ...connection }) =>
     Connect.using(
-      access,
+      connection,
       Effect.fnUntraced(function*(cluster) {
-        const survey = yield* PollNodes.ask(cluster)
-        const plan = yield* planOf(cluster, survey)
-        const text = print(plan, survey.silent)
+        const poll = yield* PollNodes.withProgress(cluster)
+        const plan = yield* planOf(cluster, poll)
+        const text = print(plan, poll.unreachable)
         if (dryRun) return yield* Output.print(json, `${text}\n\nNothing was changed.`, plan)
         yield* Output.complain(text)
         if (!yes) yield* confirm(plan.leader)
         const index = yield* cluster.operator.node(plan.leader).forceMembership(plan).pipe(
-          // A repeated request succeeds if the first one did.
+          // The request is idempotent, so it is safe to retry.
           Effect.retry({ schedule: Schedule.spaced("500 millis"), times: 5, while: ({ _tag }) => _tag === "Unknown" }),
           Effect.mapError((error) => NodeError.toFailure(error)),
-          (work) => Progress.during(work, Effect.succeed(`${plan.leader} takes the lead`))
+          (work) => Progress.during(work, Effect.succeed(`making ${plan.leader} the leader`))
         )
         const next = [
-          `${plan.leader} leads.`,
-          ...(plan.survivors.length > 1 ? ["The other survivors vote once they have caught up."] : []),
-          ...(plan.lost.length > 0 ? ["Add new members with new names."] : [])
+          `${plan.leader} is the leader.`,
+          ...(plan.survivors.length > 1 ? ["The other survivors become voters once they have caught up."] : []),
+          ...(plan.lost.length > 0 ? ["Add new members with new IDs."] : [])
         ].join(" ")
         yield* Output.print(json, next, { leader: plan.leader, index })
       })
     )
 ).pipe(
-  Command.withShortDescription("Continue without a lost majority, while the survivors run"),
+  Command.withShortDescription("Recover from permanent quorum loss (online)"),
   Command.withDescription(
-    "The last resort, when a majority of the members is lost for good. Without flags it shows which survivor would lead, and "
-      + "what may be lost, and asks before it changes anything. Make sure that all survivors answer, and that the lost nodes cannot come "
-      + `back. For survivors that do not run there is \`effect-raft last-resort\`. ${HelpText.codes}`
+    "Disaster recovery after permanent quorum loss. Prints the new leader and the possible data loss, and prompts for "
+      + "confirmation. Make sure that all survivors are reachable and that the lost nodes cannot rejoin. "
+      + `If the survivors are stopped, use \`effect-raft last-resort\`. ${HelpText.exitCodes}`
   ),
   Command.withExamples([
-    { command: "effect-raft recover --dry-run", description: "Show what would happen" },
-    { command: "effect-raft recover", description: "Show it, ask, and do it" }
+    { command: "effect-raft recover --dry-run", description: "Print the plan" },
+    { command: "effect-raft recover", description: "Print the plan, confirm and apply it" }
   ])
 )

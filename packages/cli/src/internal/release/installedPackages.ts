@@ -1,44 +1,44 @@
 /**
- * Lets the files of an earlier release find the installed packages.
+ * Links the checkout of an older version to the installed packages.
  *
- * Each folder of the release gets a `node_modules` that leads to what is installed for the same folder today. Packages
- * of the repository itself come from the release.
+ * Each package in the checkout gets a `node_modules` that links to the dependencies installed for the same directory in
+ * the working tree. Workspace packages resolve within the checkout.
  */
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from "node:fs"
 import { dirname, isAbsolute, join, relative, sep } from "node:path"
 
-/** The names of the packages in a `node_modules`, those with a scope included. */
+/** The package names in a `node_modules`, including scoped ones. */
 const namesIn = (folder: string): ReadonlyArray<string> =>
   readdirSync(folder).filter((name) => !name.startsWith(".")).flatMap((name) =>
     name.startsWith("@") ? readdirSync(join(folder, name)).map((each) => join(name, each)) : [name]
   )
 
-/** Where a package is in the repository; undefined if it was installed from elsewhere. */
-const placeIn = (root: string, path: string): string | undefined => {
-  const place = relative(root, path)
-  return place.startsWith("..") || isAbsolute(place) || place.split(sep).includes("node_modules") ? undefined : place
+/** A package's path within the repository, or undefined for an external package. */
+const workspacePath = (root: string, path: string): string | undefined => {
+  const relativePath = relative(root, path)
+  return relativePath.startsWith("..") || isAbsolute(relativePath) || relativePath.split(sep).includes("node_modules") ? undefined : relativePath
 }
 
-/** The files that a package names for those who import it. */
-const entriesOf = (manifest: unknown): ReadonlyArray<string> => {
+/** The entry point files that a package exports. */
+const entryPointsOf = (manifest: unknown): ReadonlyArray<string> => {
   if (typeof manifest === "string") return /\*|\.d\.[cm]?ts$/.test(manifest) ? [] : [manifest]
-  return typeof manifest === "object" && manifest !== null ? Object.values(manifest).flatMap(entriesOf) : []
+  return typeof manifest === "object" && manifest !== null ? Object.values(manifest).flatMap(entryPointsOf) : []
 }
 
-/** Whether a package has all that it names for others. One that must be built first has not. */
-const isWhole = (folder: string): boolean => {
+/** Whether all of a package's entry points exist. False for a package that needs a build. */
+const hasEntryPoints = (folder: string): boolean => {
   const { exports, main }: Record<string, unknown> = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"))
-  return entriesOf([exports ?? main]).every((entry) => existsSync(join(folder, entry)))
+  return entryPointsOf([exports ?? main]).every((entry) => existsSync(join(folder, entry)))
 }
 
 export const link = (target: string, path: string): void => {
   rmSync(path, { recursive: true, force: true })
   mkdirSync(dirname(path), { recursive: true })
-  // Windows lets every user make a junction, and other systems ignore that word.
+  // A junction needs no privileges on Windows. Other platforms ignore the argument.
   symlinkSync(relative(dirname(path), target), path, "junction")
 }
 
-/** Links the packages, and returns those of the repository that the release cannot use as they were. */
+/** Links the packages, and returns the workspace packages that fall back to their current build. */
 export const linkAll = (root: string, release: string): ReadonlyArray<string> => {
   const built = new Set<string>()
   for (const manifest of globSync("**/package.json", { cwd: release, exclude: (name) => name === "node_modules" })) {
@@ -47,11 +47,11 @@ export const linkAll = (root: string, release: string): ReadonlyArray<string> =>
     if (!existsSync(installed)) continue
     for (const name of namesIn(installed)) {
       const path = join(installed, name)
-      const place = existsSync(path) ? placeIn(root, realpathSync(path)) : undefined
-      const own = place === undefined ? undefined : join(release, place)
-      const isOwn = own !== undefined && existsSync(join(own, "package.json"))
-      if (isOwn && !isWhole(own)) built.add(name)
-      link(isOwn && !built.has(name) ? own : path, join(release, folder, "node_modules", name))
+      const relativePath = existsSync(path) ? workspacePath(root, realpathSync(path)) : undefined
+      const checkedOut = relativePath === undefined ? undefined : join(release, relativePath)
+      const isInCheckout = checkedOut !== undefined && existsSync(join(checkedOut, "package.json"))
+      if (isInCheckout && !hasEntryPoints(checkedOut)) built.add(name)
+      link(isInCheckout && !built.has(name) ? checkedOut : path, join(release, folder, "node_modules", name))
     }
   }
   return [...built]

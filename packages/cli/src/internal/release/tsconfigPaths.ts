@@ -1,7 +1,8 @@
 /**
- * Replaces names from the `paths` of a tsconfig.json by relative ones.
+ * Rewrites imports that use tsconfig `paths` aliases as relative imports.
  *
- * Test runners look up such names in the configuration of the project, which leads to the files of today.
+ * Test runners resolve aliases with the project's configuration, which points to the working tree and not to the
+ * checkout.
  */
 import { createPathsMatcher, getTsconfig } from "get-tsconfig"
 import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs"
@@ -9,8 +10,8 @@ import { dirname, join, relative } from "node:path"
 
 type Matcher = (name: string) => ReadonlyArray<string>
 
-/** What may stand behind the name of an imported file. */
-const endings = [
+/** The suffixes that an import specifier may omit. */
+const suffixes = [
   "",
   ".ts",
   ".tsx",
@@ -27,23 +28,23 @@ const endings = [
 ]
 
 const isFile = (path: string): boolean =>
-  endings.some((ending) => existsSync(path + ending)) || existsSync(path.replace(/\.([cm]?)js(x?)$/, ".$1ts$2"))
+  suffixes.some((suffix) => existsSync(path + suffix)) || existsSync(path.replace(/\.([cm]?)js(x?)$/, ".$1ts$2"))
 
-/** Finds the `paths` for the files of each folder. */
+/** Returns a cached lookup of the `paths` matcher for each directory. */
 const matchers = (release: string) => {
   const known = new Map<string, Matcher | undefined>()
   const cache = new Map()
   return (folder: string): Matcher | undefined => {
     if (known.has(folder)) return known.get(folder)
     const found = getTsconfig(folder, "tsconfig.json", cache)
-    const isOwn = found !== null && !relative(release, found.path).startsWith("..")
-    const matcher = isOwn ? createPathsMatcher(found) ?? undefined : undefined
+    const isInCheckout = found !== null && !relative(release, found.path).startsWith("..")
+    const matcher = isInCheckout ? createPathsMatcher(found) ?? undefined : undefined
     known.set(folder, matcher)
     return matcher
   }
 }
 
-/** Each name that a file imports, with what stands before it. */
+/** Matches a non-relative import specifier and the keyword before it. */
 const imported = /(\bfrom\s*|\bimport\s*\(?\s*)(["'])([^"'\n.][^"'\n]*)\2/g
 
 export const resolveAll = (release: string): void => {
@@ -56,8 +57,8 @@ export const resolveAll = (release: string): void => {
     const matcher = matcherOf(dirname(file))
     if (matcher === undefined) continue
     const text = readFileSync(file, "utf8")
-    const resolved = text.replace(imported, (whole, before: string, quote: string, wanted: string) => {
-      const found = matcher(wanted).find((path) => !relative(release, path).startsWith("..") && isFile(path))
+    const resolved = text.replace(imported, (whole, before: string, quote: string, specifier: string) => {
+      const found = matcher(specifier).find((path) => !relative(release, path).startsWith("..") && isFile(path))
       if (found === undefined) return whole
       const path = relative(dirname(file), found).replaceAll("\\", "/")
       return `${before}${quote}${path.startsWith(".") ? path : `./${path}`}${quote}`

@@ -1,5 +1,5 @@
 /**
- * Turns errors into a sentence for people and an exit code for programs.
+ * Maps errors to a message and an exit code.
  *
  * @since 0.1.0
  */
@@ -11,7 +11,7 @@ import type { CliError } from "effect/cli/CliError"
 import * as Data from "effect/Data"
 
 /**
- * An error of a command itself. Without a sentence, everything was printed already.
+ * A CLI error with an exit code. `sentence` is the message, and is omitted if it has already been printed.
  *
  * @category errors
  * @since 0.1.0
@@ -19,7 +19,7 @@ import * as Data from "effect/Data"
 export class Failure extends Data.TaggedError("Failure")<{ readonly code: 1 | 2; readonly sentence?: string }> {}
 
 /**
- * The request was refused for this reason.
+ * Creates the failure for a request that was rejected without any change (exit code 2).
  *
  * @category errors
  * @since 0.1.0
@@ -28,12 +28,16 @@ export const nothingChanged = (reason: string): Failure =>
   new Failure({ code: 2, sentence: `Nothing was changed: ${reason}` })
 
 /**
+ * Any error that a subcommand can fail with.
+ *
  * @category models
  * @since 0.1.0
  */
 export type Any = OfBackup | RestorationError | CliError
 
 /**
+ * The errors of a backup.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -41,11 +45,13 @@ export type OfBackup = Failure | BackupError | NotAStorage | StorageError
 
 interface Explanation {
   readonly code: 0 | 1 | 2
-  /** Undefined if everything was printed already. */
+  /** The message, or undefined if it has already been printed. */
   readonly sentence: string | undefined
 }
 
 /**
+ * Returns the exit code and message for an error.
+ *
  * @category conversions
  * @since 0.1.0
  */
@@ -54,7 +60,7 @@ export const explain = (error: Any): Explanation => {
     case "Failure":
       return { code: error.code, sentence: error.sentence }
     case "ShowHelp":
-      // The errors in the arguments were printed below the help.
+      // Argument errors have already been printed below the help.
       return { code: error.errors.length === 0 ? 0 : 2, sentence: undefined }
     case "StorageError":
       return ofStorage(error)
@@ -67,24 +73,24 @@ export const explain = (error: Any): Explanation => {
 
 const ofStorage = ({ reason }: StorageError): Explanation => {
   if (reason._tag === "Locked") {
-    return { code: 2, sentence: `Nothing was changed: ${reason.path} is in use. Stop the node that runs on it first` }
+    return { code: 2, sentence: `Nothing was changed: ${reason.path} is in use. Stop the node that is using it first` }
   }
   if (reason._tag !== "Failed") return { code: reason._tag === "Corrupt" ? 1 : 2, sentence: reason.message }
-  const plain = refusals.get(codeOf(reason))
-  return plain === undefined
+  const description = errnoMessages.get(codeOf(reason))
+  return description === undefined
     ? { code: 1, sentence: reason.message }
-    : { code: 2, sentence: `${reason.path} cannot be used: ${plain}` }
+    : { code: 2, sentence: `Cannot access ${reason.path}: ${description}` }
 }
 
-/** Errors of the operating system that the user can correct. */
-const refusals: ReadonlyMap<unknown, string> = new Map([
-  ["ENOENT", "it does not exist"],
-  ["ENOTDIR", "it is no directory"],
-  ["EISDIR", "it is a directory"],
-  ["EACCES", "this user is not allowed to"],
-  ["EPERM", "this user is not allowed to"],
-  ["EROFS", "nothing can be written there"],
-  ["ENOSPC", "the disk is full"]
+/** Operating system errors that the user can fix. */
+const errnoMessages: ReadonlyMap<unknown, string> = new Map([
+  ["ENOENT", "no such file or directory"],
+  ["ENOTDIR", "not a directory"],
+  ["EISDIR", "is a directory"],
+  ["EACCES", "permission denied"],
+  ["EPERM", "operation not permitted"],
+  ["EROFS", "read-only file system"],
+  ["ENOSPC", "no space left on device"]
 ])
 
 const codeOf = ({ cause }: Failed): unknown =>

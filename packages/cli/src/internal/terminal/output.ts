@@ -1,28 +1,30 @@
-/** The result of a command: a text for people, or JSON for programs. */
+/** Command output, as human-readable text or as JSON. */
 import * as Flag from "effect/cli/Flag"
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 
+/** The `--json` flag. */
 export const flag = Flag.Boolean("json").pipe(
-  Flag.withDescription("Print JSON, for programs"),
+  Flag.withDescription("Print the result as JSON"),
   Flag.withDefault(false)
 )
 
-/** Users choose names, and nodes pass them on. A terminal would obey control characters in them. */
+/** Replaces control characters. Names are user-supplied, and could otherwise inject terminal escape sequences. */
 export const withoutControls = (text: string): string => text.replaceAll(/[^\P{Cc}\n]/gu, "\ufffd")
 
-/** Prints a text for people. */
+/** Prints a message to stdout. */
 export const say = (text: string): Effect.Effect<void> => Console.log(withoutControls(text))
 
-/** Waits until the program that reads the output has ended, as `head` does after some lines. */
+/** Completes when the reader closes stdout, as `head` does. */
 export const readerIsGone: Effect.Effect<void> = Effect.callback((resume) => {
   const listener = () => resume(Effect.void)
   process.stdout.on("error", listener)
   return Effect.sync(() => process.stdout.off("error", listener))
 })
 
-/** Prints a text for people beside the result. */
+/** Prints a warning or error to stderr. */
 export const complain = (text: string): Effect.Effect<void> => Console.error(withoutControls(text))
 
+/** Prints the result: `value` as JSON if `json` is set, otherwise `text`. */
 export const print = (json: boolean, text: string, value: object): Effect.Effect<void> =>
   json ? Console.log(JSON.stringify(value, undefined, 2)) : say(text)

@@ -1,22 +1,22 @@
 /**
- * Tells people what a command waits for: from the second second on, on stderr. On a terminal one line is renewed;
- * elsewhere there is a new line every few seconds.
+ * Progress messages on stderr, starting after one second. On a terminal one line is updated in place; otherwise a new
+ * line is printed every five seconds.
  */
 import * as Console from "effect/Console"
 import * as Effect from "effect/Effect"
 import * as Stdio from "effect/Stdio"
 import * as Stream from "effect/Stream"
 
-/** Moves to the beginning of the line, and clears it. */
+/** The escape sequence that clears the current line. */
 const clear = "\r\u001b[K"
 
-/** A line that says the same as the last one is left out, except for every sixth. */
+/** An unchanged message is printed only every sixth time. */
 const maxRepeated = 6
 
-/** Runs `work`, and meanwhile prints what `tell` says. An undefined text prints nothing. */
+/** Runs `work` and periodically prints `message`, unless it is undefined. */
 export const during = <A, E, R, R2>(
   work: Effect.Effect<A, E, R>,
-  tell: Effect.Effect<string | undefined, never, R2>
+  message: Effect.Effect<string | undefined, never, R2>
 ): Effect.Effect<A, E, R | R2 | Stdio.Stdio> =>
   Effect.scoped(Effect.gen(function*() {
     const stdio = yield* Stdio.Stdio
@@ -25,7 +25,7 @@ export const during = <A, E, R, R2>(
     const show = (text: string) => isTerminal ? write(`${clear}${text}`) : Console.error(text)
     let last: string | undefined
     let repeated = 0
-    const report = Effect.flatMap(tell, (text) => {
+    const report = Effect.flatMap(message, (text) => {
       repeated = text === last ? repeated + 1 : 0
       last = text
       return text === undefined || repeated % maxRepeated > 0 ? Effect.void : show(text)
@@ -38,12 +38,12 @@ export const during = <A, E, R, R2>(
     return yield* work
   }))
 
-/** As `during`, but silent where no person reads it. */
+/** Like `during`, but prints only if stderr is a terminal. */
 export const onTerminal = <A, E, R, R2>(
   work: Effect.Effect<A, E, R>,
-  tell: Effect.Effect<string | undefined, never, R2>
+  message: Effect.Effect<string | undefined, never, R2>
 ) =>
   Effect.flatMap(
     Effect.flatMap(Stdio.Stdio, ({ stderrIsTerminal }) => stderrIsTerminal),
-    (isTerminal) => isTerminal ? during(work, tell) : work
+    (isTerminal) => isTerminal ? during(work, message) : work
   )

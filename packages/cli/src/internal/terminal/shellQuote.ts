@@ -1,10 +1,8 @@
-/**
- * Text for a command that people paste into a shell.
- */
+/** Shell quoting for commands that users copy and paste. */
 
-/** The word as one argument, whatever it contains. */
+/** Quotes a string as a single shell argument. */
 export const quote = (word: string): string =>
   /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`
 
-/** A command line of these words. */
+/** Joins arguments into a quoted command line. */
 export const commandLine = (...words: ReadonlyArray<string>): string => words.map(quote).join(" ")
