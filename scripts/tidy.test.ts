@@ -35,7 +35,8 @@ describe("tidy", () => {
   it("rejects retired words in comments and Markdown, except in code and link targets", () => {
     assert.deepStrictEqual(
       faults({
-        [log]: "/**\n * Lost for\n * good at the Door, unlike `fate`.\n */\nexport const heir = \"patience\" // outdoors",
+        [log]:
+          "/**\n * Lost for\n * good at the Door, unlike `fate`.\n */\nexport const heir = \"patience\" // outdoors",
         "docs/guide/locks.md": "[A link](./door.md)\n```ts\nconst fate = 1\n```\nEach command counts once."
       }),
       [

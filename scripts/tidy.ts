@@ -98,7 +98,9 @@ const openWork = ({ comments }: Module): ReadonlyArray<Line> =>
   })
 
 const retiredWords = ({ comments }: Module): ReadonlyArray<Line> =>
-  comments.flatMap(({ line, text }) => findRetiredWords(text).map(([offset, message]): Line => [line + offset, message]))
+  comments.flatMap(({ line, text }) =>
+    findRetiredWords(text).map(([offset, message]): Line => [line + offset, message])
+  )
 
 /** Finds lines in comments that are too long. */
 const longComments = (module: Module): ReadonlyArray<Line> =>
@@ -215,7 +217,9 @@ const longReadmes = (sources: Sources): ReadonlyArray<Fault> =>
 const retiredWordsInMarkdown = (sources: Sources): ReadonlyArray<Fault> =>
   [...sources]
     .filter(([file]) => file.endsWith(".md"))
-    .flatMap(([file, text]) => findRetiredWords(text).map(([offset, sentence]) => ({ file, line: offset + 1, sentence })))
+    .flatMap(([file, text]) =>
+      findRetiredWords(text).map(([offset, sentence]) => ({ file, line: offset + 1, sentence }))
+    )
 
 const visit = ({ program }: Module, visitor: VisitorObject): void => new Visitor(visitor).visit(program)
 

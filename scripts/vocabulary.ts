@@ -38,7 +38,10 @@ export const findRetiredWords = (prose: string): ReadonlyArray<readonly [line: n
   const visible = prose.replace(exempt, (code) => code.replace(/[^\n]/g, "."))
   return matchers.flatMap(([matcher, replacement]) =>
     [...visible.matchAll(matcher)].map(({ 0: word, index }) =>
-      [visible.slice(0, index).split("\n").length - 1, `"${word.replace(/[\s*]+/g, " ")}": write ${replacement}`] as const
+      [
+        visible.slice(0, index).split("\n").length - 1,
+        `"${word.replace(/[\s*]+/g, " ")}": write ${replacement}`
+      ] as const
     )
   )
 }

@@ -13,7 +13,7 @@ import { readFileSync } from "node:fs"
 import * as TestNodes from "../packages/raft/test/TestNodes.ts"
 import * as TypedCluster from "../packages/raft/test/TypedCluster.ts"
 import { Authority } from "../packages/transport/test/Certificates.ts"
-import { alone } from "../packages/transport/test/loneNode.ts"
+import { startNodeM } from "../packages/transport/test/loneNode.ts"
 
 const { bytes, result, seeded } = TestNodes
 
@@ -174,7 +174,7 @@ const stories: Readonly<Record<string, Story>> = {
       // Virtual time begins in 1970.
       const { certificate, key } = authority.issue({ name: "m", until: "19700102000000Z" })
       begin()
-      yield* alone({ tls: { certificate, key: Redacted.make(key), authority: authority.certificate, isMutual: true } })
+      yield* startNodeM({ tls: { certificate, key: Redacted.make(key), authority: authority.certificate, isMutual: true } })
       yield* TestClock.adjust("2 days")
     }),
   "A node runs an old release": (begin) =>

@@ -25,7 +25,10 @@ const apiSidebar = (): Array<DefaultTheme.SidebarItem> => {
     .map(([text, modules]) => ({
       text,
       collapsed: text !== "effect-raft",
-      items: modules.map((page) => ({ text: page.replace(/^.*\/(?!index)|(\/index)?\.md$/g, ""), link: `/api/${page}` }))
+      items: modules.map((page) => ({
+        text: page.replace(/^.*\/(?!index)|(\/index)?\.md$/g, ""),
+        link: `/api/${page}`
+      }))
     }))
     .sort((a, b) => Number(a.collapsed) - Number(b.collapsed))
 }

@@ -6,7 +6,7 @@
 import { Effect, Layer, type Scope } from "effect"
 import type { StorageError } from "effect-raft/Storage"
 import { basename } from "node:path"
-import { Disk, type Opening } from "../../packages/storage/src/internal/disk/disk.ts"
+import { Disk, type OpenMode } from "../../packages/storage/src/internal/disk/disk.ts"
 import { failed, type File } from "../../packages/storage/src/internal/disk/file.ts"
 import {
   type Content,
@@ -85,7 +85,7 @@ export class FaultyDisk {
       keepsSector: () => true,
       remains: (pending: ReadonlyArray<Content>) => remains(pending, this.#dice)
     }
-    this.#simulated.become(powerLoss(this.#simulated.state, luck))
+    this.#simulated.reset(powerLoss(this.#simulated.state, luck))
   }
 
   /** Stops the machine after this many more calls, and then calls `tell` once. */
@@ -207,7 +207,7 @@ export class FaultyDisk {
   /** The disk with the directory's lock. */
   readonly layer: Layer.Layer<never> = Layer.merge(this.#simulated.lock.layer, Layer.succeed(Disk, this.#disk))
 
-  #open(path: string, as: Opening): Effect.Effect<File, StorageError, Scope.Scope> {
+  #open(path: string, as: OpenMode): Effect.Effect<File, StorageError, Scope.Scope> {
     return Effect.suspend(() => {
       const name = basename(path)
       const opening = this.#simulated.disk.open(path, as)

@@ -65,7 +65,9 @@ export const command = Command.make(
       return yield* Output.say(printNext(plan, leaderDirectory, `${commandOf(directories, also)} --carry-out`, remote))
     }
     if (leaderDirectory === undefined) {
-      return yield* nothingChanged(`run this command on the machine of ${plan.leader}, which has the most up-to-date log`)
+      return yield* nothingChanged(
+        `run this command on the machine of ${plan.leader}, which has the most up-to-date log`
+      )
     }
     yield* Effect.mapError(
       Survival.carryOut(plan, leaderDirectory),
@@ -111,7 +113,10 @@ const decode = (text: string): Result.Result<LastResort.Summary, Failure> => {
   const membership = token && MembershipCodec.decode(Buffer.from(token.membership))
   return token === undefined || membership === undefined
     ? Result.fail(
-      new Failure({ code: 2, sentence: `--also ${text} is not a valid summary. Use the value that this command printed on the other machine` })
+      new Failure({
+        code: 2,
+        sentence: `--also ${text} is not a valid summary. Use the value that this command printed on the other machine`
+      })
     )
     : Result.succeed({ ...token, membership })
 }

@@ -80,7 +80,9 @@ export const command = Command.make(
     const backup = yield* Backup.open(file)
     const ids = only === undefined ? members.map(({ id }) => id) : [only]
     const invalidId = only === undefined ? ids.find((id) => !isFileName(id)) : undefined
-    if (invalidId !== undefined) return yield* usageError(`${JSON.stringify(invalidId)} is not a valid directory name: use --only`)
+    if (invalidId !== undefined) {
+      return yield* usageError(`${JSON.stringify(invalidId)} is not a valid directory name: use --only`)
+    }
     const targets = yield* Effect.forEach(ids, (id) =>
       Effect.gen(function*() {
         const path = only === undefined ? join(directory, id) : directory
@@ -99,7 +101,9 @@ export const command = Command.make(
     yield* Output.say(print(backup.description, cluster, targets, dryRun))
     yield* Output.say(dryRun ? "Nothing was changed." : printNext(cluster, rest.storage))
     const isFirst = only !== undefined && Option.isNone(rest.restoration)
-    if (isFirst && !dryRun) yield* Output.say(printRemainingCommands({ file, directory, storage: rest.storage }, cluster, only))
+    if (isFirst && !dryRun) {
+      yield* Output.say(printRemainingCommands({ file, directory, storage: rest.storage }, cluster, only))
+    }
   }, Effect.scoped)
 ).pipe(
   Command.withShortDescription("Restore a backup into a new cluster"),
@@ -141,7 +145,9 @@ const print = (
 const printNext = ({ name }: Restoration.Cluster, storage: Restoration.Kind): string =>
   [
     `Start each node on its data directory, with its ID and cluster name ${name}. The directory stores the membership.`,
-    ...(storage === "sqlite" ? ["Configure each node with `SqliteStorage` and the file `node.db` in its directory."] : []),
+    ...(storage === "sqlite"
+      ? ["Configure each node with `SqliteStorage` and the file `node.db` in its directory."]
+      : []),
     `Also set the cluster name to ${name} in clients and in the \`effect-raft\` settings.`
   ].join("\n")
 
@@ -155,6 +161,9 @@ const printRemainingCommands = (
   const commands = members.filter(({ id }) => id !== restoredId).map(({ id }) =>
     commandLine("effect-raft", "restore", file, directory, ...shared, "--only", id, "--restoration", `${restoration}`)
   )
-  return ["Run these on the other members' machines, with the same backup:", ...commands.map((command) => `  ${command}`)]
+  return [
+    "Run these on the other members' machines, with the same backup:",
+    ...commands.map((command) => `  ${command}`)
+  ]
     .join("\n")
 }

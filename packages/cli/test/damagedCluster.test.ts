@@ -50,7 +50,13 @@ describe("effect-raft recover with corrupt disks", () => {
 
   it.effect.each(
     [
-      ["recovers from two survivors, one of them corrupt", ["n1", "n2", "n3"], "n2", "n3", "Members to remove permanently: n1."],
+      [
+        "recovers from two survivors, one of them corrupt",
+        ["n1", "n2", "n3"],
+        "n2",
+        "n3",
+        "Members to remove permanently: n1."
+      ],
       ["keeps the remaining data of a single-node cluster", ["n1"], "n1", "n1", "Acknowledged commands may be lost"]
     ] as const
   )("%s", ([, ids, corrupted, leader, message]) =>

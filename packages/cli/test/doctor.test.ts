@@ -71,7 +71,10 @@ describe("effect-raft doctor", () => {
     Effect.gen(function*() {
       const corruptions: ReadonlyArray<readonly [RegExp, (directory: string) => void]> = [
         [/the segment header has a checksum mismatch/, (directory) => corrupt(directory, ".wal", 30)],
-        [/and the record is a checkpoint/, (directory) => corrupt(directory, filesOf(directory, ".wal")[1] ?? "", 4100)],
+        [
+          /and the record is a checkpoint/,
+          (directory) => corrupt(directory, filesOf(directory, ".wal")[1] ?? "", 4100)
+        ],
         [/a segment is missing/, (directory) => rmSync(join(directory, filesOf(directory, ".wal")[1] ?? ""))],
         [/not the snapshot at 4/, (directory) => corrupt(directory, ".snapshot", 30)],
         [/the snapshot at 4 is missing/, (directory) => remove(directory, ".snapshot")],

@@ -64,7 +64,10 @@ describe("effect-raft last-resort", () => {
       assert.include(out, `--also ${other} --carry-out`)
       assert.include(out, `  effect-raft last-resort DIRECTORY --also ${token} --also ${other}\n`)
       assert.include((yield* effectRaft("last-resort", directory, "--also", token)).err, "a survivor is listed twice")
-      assert.include((yield* effectRaft("last-resort", directory, "--also", "n2")).err, "--also n2 is not a valid summary")
+      assert.include(
+        (yield* effectRaft("last-resort", directory, "--also", "n2")).err,
+        "--also n2 is not a valid summary"
+      )
     }))
 
   it.effect.each([["files", fill, FileStorage.layer], ["a database", fillDatabase, databaseIn]] as const)(

@@ -6,7 +6,8 @@ import * as NodeError from "../src/internal/connection/nodeError.ts"
 import { Failure } from "../src/internal/terminal/failure.ts"
 
 const timedOut = new Unreachable({ node: "n1", reason: "Silent", detail: "it does not answer" })
-const noLeader = (anyResponded: boolean, leader?: Unreachable) => new NoLeader({ unreachable: [timedOut], anyResponded, leader })
+const noLeader = (anyResponded: boolean, leader?: Unreachable) =>
+  new NoLeader({ unreachable: [timedOut], anyResponded, leader })
 const rejected = (reason: MembershipError["reason"]) => new MembershipError({ reason, detail: "n9 is no member" })
 
 const unchanged = /^Nothing was changed: /

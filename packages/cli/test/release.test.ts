@@ -143,7 +143,10 @@ describe("effect-raft release", () => {
       assert.match(yield* errorOf("v13", root), /no tag or commit v13. Fetch it first: git fetch origin tag v13$/)
       assert.match(yield* errorOf("../v12", root), /is not a valid directory name/)
       assert.match(yield* errorOf("--all", root), /no tag or commit --all/)
-      assert.match(yield* errorOf("v12", join(root, "new")), /v12 has no directory new. Run the command in .*, and import/)
+      assert.match(
+        yield* errorOf("v12", join(root, "new")),
+        /v12 has no directory new. Run the command in .*, and import/
+      )
       git(root, "tag", "mine")
       assert.match(yield* errorOf("mine", root), /exists and was not created by this command/)
       assert.strictEqual(readFileSync(join(root, ".releases/mine/a.ts"), "utf8"), "3")
@@ -152,7 +155,10 @@ describe("effect-raft release", () => {
       yield* Effect.addFinalizer(() => Effect.sync(() => rmSync(shallow, { recursive: true, force: true })))
       git(root, "clone", "--quiet", "--depth", "1", `file://${root}`, shallow)
       const advice = yield* errorOf("v12", shallow)
-      assert.match(advice, /it is a shallow clone, as is common in CI\). Fetch it first: git fetch --depth 1 origin tag v12$/)
+      assert.match(
+        advice,
+        /it is a shallow clone, as is common in CI\). Fetch it first: git fetch --depth 1 origin tag v12$/
+      )
       git(shallow, ...advice.replace(/.*: git /, "").split(" "))
       assert.strictEqual(readFileSync(join((yield* CopyRelease.make("v12", shallow)).folder, "a.ts"), "utf8"), "1")
 

@@ -30,7 +30,9 @@ it.effect("an unknown outcome restarts the retry timeout", () =>
       Clock.currentTimeMillis,
       (now) => Effect.fail(now - start === 9000 ? "unknown" : "no")
     )
-    const retrying = Effect.flip(retry(attempt, { isRetryable: () => true, resetsTimeout: (error) => error === "unknown" }))
+    const retrying = Effect.flip(
+      retry(attempt, { isRetryable: () => true, resetsTimeout: (error) => error === "unknown" })
+    )
     const fiber = yield* Effect.forkChild(retrying, { startImmediately: true })
     yield* TestClock.adjust("18 seconds")
     assert.isUndefined(fiber.pollUnsafe())

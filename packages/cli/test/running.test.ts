@@ -203,7 +203,8 @@ describe("effect-raft", () => {
     seeded(Effect.gen(function*() {
       const { effectRaft, start: run, stop, votes } = yield* start()
       const limited = (...args: ReadonlyArray<string>) => effectRaft(...args, "--timeout", "8s")
-      const unreachable = "Timed out after 8s: n4 is not responding to the leader. Check that it is running at this address."
+      const unreachable =
+        "Timed out after 8s: n4 is not responding to the leader. Check that it is running at this address."
       const added = yield* limited("add", "n4", "n4:1")
       assert.strictEqual(added.code, 1)
       assert.include(added.err, unreachable)
@@ -222,7 +223,10 @@ describe("effect-raft", () => {
 
       const replaced = yield* limited("replace", "n3", "n5", "n5:1")
       assert.strictEqual(replaced.code, 1)
-      assert.include(replaced.err, "n3 remains a member until n5 has caught up. To cancel, run `effect-raft remove n5`.")
+      assert.include(
+        replaced.err,
+        "n3 remains a member until n5 has caught up. To cancel, run `effect-raft remove n5`."
+      )
       assert.strictEqual((yield* effectRaft("remove", "n5")).code, 0)
       assert.strictEqual(yield* votes, "n1 votes,n2 votes,n3 votes")
 
@@ -251,12 +255,16 @@ describe("effect-raft", () => {
       yield* stop("n4")
       const unreachable = yield* add
       assert.strictEqual(unreachable.code, 2)
-      assert.include(unreachable.err, "n4 is a former member and can be re-added only while it is running with its original disk.")
+      assert.include(
+        unreachable.err,
+        "n4 is a former member and can be re-added only while it is running with its original disk."
+      )
 
       disks.delete("n4")
       yield* run("n4")
       const hint = "A node with a new disk needs an ID that has never been used"
-      const rejection = `Nothing was changed: n4 is a former member, and the node at n4:1 has a new, empty disk. ${hint}`
+      const rejection =
+        `Nothing was changed: n4 is a former member, and the node at n4:1 has a new, empty disk. ${hint}`
       for (const args of [["add", "n4"], ["replace", "n3", "n4"]]) {
         const { code, err } = yield* effectRaft(...args, "n4:1")
         assert.deepStrictEqual([code, err], [2, rejection])
@@ -320,7 +328,10 @@ describe("effect-raft", () => {
       yield* run("n1")
       const restarted = yield* effectRaft("snapshot", "n1")
       assert.strictEqual(restarted.code, 2)
-      assert.include(restarted.err, "n1 did not take a snapshot: a restarted node has no commit index until there is a leader")
+      assert.include(
+        restarted.err,
+        "n1 did not take a snapshot: a restarted node has no commit index until there is a leader"
+      )
 
       yield* TestClock.adjust(5000)
       assert.strictEqual((yield* effectRaft("recover", "--yes")).code, 0)
@@ -391,7 +402,10 @@ describe("effect-raft recover", () => {
     seeded(Effect.gen(function*() {
       const { effectRaft, leader, stop } = yield* start()
       const withLeader = yield* effectRaft("recover", "--yes")
-      assert.deepStrictEqual([withLeader.code, withLeader.err], [2, `Nothing was changed: ${leader} is the leader, so no recovery is needed`])
+      assert.deepStrictEqual(
+        [withLeader.code, withLeader.err],
+        [2, `Nothing was changed: ${leader} is the leader, so no recovery is needed`]
+      )
       yield* stop(leader)
 
       const { code, err } = yield* effectRaft("recover", "--yes")

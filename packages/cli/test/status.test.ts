@@ -68,7 +68,8 @@ describe("a long-running command", () => {
       const stderr = () => Sink.forEach((chunk: string | Uint8Array) => Effect.sync(() => void written.push(chunk)))
       yield* cluster.fork(["add", "n4", "n4:1"], { stderr, stderrIsTerminal: Effect.succeed(true) })
       yield* TestClock.adjust(6000)
-      const progress = "n4 is not responding to the leader. Check that it is running at this address. n4 is not connected"
+      const progress =
+        "n4 is not responding to the leader. Check that it is running at this address. n4 is not connected"
       assert.strictEqual(written.at(-1), `\r\u001b[K${progress}`)
 
       yield* cluster.start("n4")

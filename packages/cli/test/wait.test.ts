@@ -16,7 +16,10 @@ describe("effect-raft wait", () => {
       // Connection flags may precede the subcommand.
       const before = yield* cluster.effectRaft(`--nodes=${id}=${id}:1`, "--cluster", "raft", "wait")
       assert.deepInclude(before, { code: 0, out: `${id} is the leader.` })
-      assert.include((yield* cluster.effectRaft("wait", "--all")).out, `All members are ready, and ${id} is the leader.`)
+      assert.include(
+        (yield* cluster.effectRaft("wait", "--all")).out,
+        `All members are ready, and ${id} is the leader.`
+      )
 
       yield* TestNodes.result(cluster.stop(other))
       const late = yield* cluster.effectRaft("wait", other, "--timeout", "2 s")

@@ -61,7 +61,9 @@ const runner = Layer.merge(orders, bank).pipe(
 /** Runs the CLI against the in-memory nodes. */
 const effectRaft = Effect.fnUntraced(function*(...args: ReadonlyArray<string>) {
   const network = yield* MemoryNetwork.MemoryNetwork
-  const transport = MemoryNetwork.layerTransport.pipe(Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, network)))
+  const transport = MemoryNetwork.layerTransport.pipe(
+    Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, network))
+  )
   const before = (yield* TestConsole.logLines).length
   const code = yield* Program.run(args).pipe(
     Effect.provideService(Connect.Network, transport),

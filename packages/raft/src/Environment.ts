@@ -1,9 +1,18 @@
 /**
- * Reads settings by name from the program's configuration: from environment variables, unless the program provides
- * another `ConfigProvider`.
+ * Strict parsing of settings from environment variables, or from another `ConfigProvider`.
  *
- * A setting that is given must have an effect. It is an error if it is empty, if its value is invalid, or if its name
- * only resembles a known one. The error names the setting.
+ * A setting is never silently ignored: an empty value, an invalid value or a misspelt name fails with a `ConfigError`
+ * that identifies the setting. `setting` reads one value of a given `Kind`, and `check` validates the names under a
+ * prefix. `Raft.layerConfig` is built on this module, and you can use it for your own settings.
+ *
+ * **Example** (Reading a port, and rejecting a typo such as `APP_htpPort`)
+ *
+ * ```ts
+ * const port = Effect.andThen(
+ *   Environment.check(["APP"], ["httpPort"]),
+ *   Config.withDefault(Environment.setting("APP_httpPort", Environment.port), 8080)
+ * )
+ * ```
  *
  * @since 0.1.0
  */
@@ -13,38 +22,44 @@ import * as Effect from "effect/Effect"
 import * as Redacted from "effect/Redacted"
 
 /**
- * What the text of a setting can mean.
+ * The type of a setting: a parser from its string value to an `A`, with a description for error messages.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Kind<out A> {
-  /** Describes a value, after "must be". */
+  /** Describes the valid values, completing the phrase "must be …" in an error message. */
   readonly expected: string
-  /** Returns undefined if the text is no such value. */
+  /** Parses the string, or returns undefined if it is invalid. */
   readonly parse: (text: string) => A | undefined
-  /** Says what is wrong with a text that is no such value, if that can be told. */
+  /** Returns a specific reason why the string is invalid, if there is one. It is appended to the error message. */
   readonly why?: (text: string) => string | undefined
-  /** A secret is used exactly as it is given, and is not printed. */
+  /** If `true`, the string is parsed exactly as given, without trimming or unquoting. Default: `false`. */
   readonly isSecret?: boolean
 }
 
 /**
+ * A string setting.
+ *
  * @category kinds
  * @since 0.1.0
  */
-export const text: Kind<string> = { expected: "a text", parse: (text) => text }
+export const text: Kind<string> = { expected: "a string", parse: (text) => text }
 
 /**
+ * A secret setting. The string is used exactly as given, and wrapped in `Redacted` so that it is not printed.
+ *
  * @category kinds
  * @since 0.1.0
  */
-export const secret: Kind<Redacted.Redacted<string>> = { expected: "a text", parse: Redacted.make, isSecret: true }
+export const secret: Kind<Redacted.Redacted<string>> = { expected: "a string", parse: Redacted.make, isSecret: true }
 
 const yes = ["true", "yes", "on", "1", "y"]
 const no = ["false", "no", "off", "0", "n"]
 
 /**
+ * A boolean setting. Accepts `true`, `yes`, `on`, `1` or `y`, and `false`, `no`, `off`, `0` or `n`, ignoring case.
+ *
  * @category kinds
  * @since 0.1.0
  */
@@ -53,7 +68,7 @@ export const boolean: Kind<boolean> = {
   parse: (text) => yes.includes(text.toLowerCase()) || (no.includes(text.toLowerCase()) ? false : undefined)
 }
 
-/** Reads a number with a unit. The unit "" stands for a number alone. */
+/** Parses a number with a unit. The key "" in `units` matches a number without a unit. */
 const quantity = (text: string, units: Readonly<Record<string, number>>): number | undefined => {
   const [, digits = "", unit = ""] = /^([+-]?\d+(?:\.\d+)?(?:e\d+)?)\s*([a-z]*)$/i.exec(text) ?? []
   const size = Object.hasOwn(units, unit.toLowerCase()) ? units[unit.toLowerCase()] : undefined
@@ -61,6 +76,8 @@ const quantity = (text: string, units: Readonly<Record<string, number>>): number
 }
 
 /**
+ * An integer setting. Accepts any safe integer, including exponent notation such as `1e6`.
+ *
  * @category kinds
  * @since 0.1.0
  */
@@ -73,7 +90,7 @@ export const number: Kind<number> = {
 }
 
 /**
- * The number of a port. With 0 the system chooses one.
+ * A port setting, from 0 to 65535. Port 0 lets the operating system choose.
  *
  * @category kinds
  * @since 0.1.0
@@ -86,7 +103,8 @@ export const port: Kind<number> = {
 const [kib, mib, gib] = [1024, 1024 * 1024, 1024 * 1024 * 1024]
 
 /**
- * A number of bytes, with or without a unit.
+ * A size setting, parsed to bytes. Accepts a number with an optional unit, ignoring case: `B`, `kB`, `MB` or `GB`
+ * (powers of 1000), or `KiB`, `MiB` or `GiB` (powers of 1024).
  *
  * @category kinds
  * @since 0.1.0
@@ -103,30 +121,34 @@ const units = {
 }
 
 /**
- * A time in milliseconds. A number without a unit means milliseconds, too, but a small one is refused if it was
- * probably meant as seconds: if that would be nearer to the `usual` time.
+ * A duration setting, parsed to milliseconds. Accepts a number with a unit: `ms`, `millis`, `s`, `sec`, `min`, or the
+ * spelled-out `millisecond`, `second` and `minute`, singular or plural.
+ *
+ * A number without a unit means milliseconds, but is rejected if it was probably meant as seconds: if it is at most 60,
+ * and reading it as seconds is closer, by ratio, to the `typical` value in milliseconds. For example, `time(5000)`
+ * rejects `5` but accepts `5 ms`.
  *
  * @category kinds
  * @since 0.1.0
  */
-export const time = (usual: number): Kind<number> => ({
-  expected: "a time with its unit, such as 500 ms or 5 s",
+export const time = (typical: number): Kind<number> => ({
+  expected: "a duration with a unit, such as 500 ms or 5 s",
   parse: (text) => {
-    const alone = quantity(text, { "": 1 })
-    const isDoubtful = alone !== undefined && alone > 0 && alone <= 60 && alone * alone * 1000 < usual * usual
-    return isDoubtful ? undefined : alone ?? quantity(text, units)
+    const bare = quantity(text, { "": 1 })
+    const isAmbiguous = bare !== undefined && bare > 0 && bare <= 60 && bare * bare * 1000 < typical * typical
+    return isAmbiguous ? undefined : bare ?? quantity(text, units)
   }
 })
 
 type Path = ReadonlyArray<string>
 type Load = (path: Path) => Effect.Effect<ConfigProvider.Node | undefined, Config.ConfigError>
 
-const refuse = (message: string) => Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
+const fail = (message: string) => Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
 
-/** Names are compared without case, underscores and invisible characters. */
-const plain = (name: string): string => name.replaceAll(/[^a-z0-9]/gi, "").toLowerCase()
+/** Normalizes a name for comparison, ignoring case, underscores and invisible characters. */
+const normalize = (name: string): string => name.replaceAll(/[^a-z0-9]/gi, "").toLowerCase()
 
-/** Returns the paths of all settings below `path`, with `path` itself. */
+/** Returns the paths of all settings at or below `path`. */
 const pathsBelow: (load: Load, path: Path) => Effect.Effect<ReadonlyArray<Path>, Config.ConfigError> = Effect
   .fnUntraced(
     function*(load, path) {
@@ -137,39 +159,39 @@ const pathsBelow: (load: Load, path: Path) => Effect.Effect<ReadonlyArray<Path>,
     }
   )
 
-/** Returns the settings that could be meant for `prefix`, whatever their case. */
+/** Returns the paths of all settings that start with `prefix` after normalization. */
 const candidates = Effect.fnUntraced(function*(load: Load, prefix: Path) {
   const root = yield* load([])
   const roots = root?._tag === "Record" ? [...root.keys] : []
-  const related = roots.filter((key) => plain(key).startsWith(plain(prefix[0] ?? "")))
+  const related = roots.filter((key) => normalize(key).startsWith(normalize(prefix[0] ?? "")))
   const paths = (yield* Effect.forEach(related, (key) => pathsBelow(load, [key]))).flat()
-  return paths.filter((path) => plain(path.join("")).startsWith(plain(prefix.join(""))))
+  return paths.filter((path) => normalize(path.join("")).startsWith(normalize(prefix.join(""))))
 })
 
-/** Kubernetes and Docker set such variables for a service that has the name of the prefix. */
-const ofPlatforms = ["SERVICE", "PORT", "NAME", "ENV"]
+/** Suffixes of the variables that Kubernetes and Docker inject for a service with the same name as the prefix. */
+const platformSuffixes = ["SERVICE", "PORT", "NAME", "ENV"]
 
-/** How many characters have to change to get from one text to the other. */
+/** The Levenshtein edit distance between two strings. */
 const distance = (left: string, right: string): number => {
-  let row = Array.from({ length: right.length + 1 }, (_, place) => place)
-  for (let place = 1; place <= left.length; place++) {
-    const next = [place]
-    for (let other = 1; other <= right.length; other++) {
-      const change = (row[other - 1] ?? 0) + (left[place - 1] === right[other - 1] ? 0 : 1)
-      next.push(Math.min(change, (row[other] ?? 0) + 1, (next[other - 1] ?? 0) + 1))
+  let row = Array.from({ length: right.length + 1 }, (_, i) => i)
+  for (let i = 1; i <= left.length; i++) {
+    const next = [i]
+    for (let j = 1; j <= right.length; j++) {
+      const change = (row[j - 1] ?? 0) + (left[i - 1] === right[j - 1] ? 0 : 1)
+      next.push(Math.min(change, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
     }
     row = next
   }
   return row[right.length] ?? 0
 }
 
-/** Whether a name is so near to a known one that it is a spelling mistake: one character in four may differ. */
+/** Whether `name` is probably a typo of `known`: at most one character in four differs. */
 const isMisspelt = (name: string, known: string): boolean =>
-  4 * distance(plain(name), plain(known)) <= plain(known).length
+  4 * distance(normalize(name), normalize(known)) <= normalize(known).length
 
 const pathOf = (prefix: Path, name: string): Path => [...prefix, ...name.split("_")]
 
-/** Fails if the setting at `path` would have no effect. */
+/** Fails if the setting at `path` would be ignored. */
 const checkName = Effect.fnUntraced(function*(
   load: Load,
   path: Path,
@@ -178,26 +200,26 @@ const checkName = Effect.fnUntraced(function*(
   isShared: boolean
 ) {
   const given = path.join("_")
-  const rest = plain(path.join("")).slice(plain(prefix.join("")).length)
-  const known = names.find((name) => plain(name) === rest)
+  const rest = normalize(path.join("")).slice(normalize(prefix.join("")).length)
+  const known = names.find((name) => normalize(name) === rest)
   const found = yield* load(path)
-  // Some providers keep empty texts, and programs that read files of variables may keep quotes around nothing.
+  // Some providers keep empty strings, and env file loaders may keep an empty pair of quotes.
   const isEmpty = found === undefined || (found._tag === "Value" && clean(found.value) === "")
   if (known !== undefined) {
-    if (isEmpty) return yield* refuse(`${given} is empty: give it a value, or remove it`)
-    // A provider may translate the names, so that this value is found under the known one.
+    if (isEmpty) return yield* fail(`${given} is empty: set a value, or remove it`)
+    // A provider may map names, so that the value is also found under the known name.
     if ((yield* load(pathOf(prefix, known))) !== undefined) return
-    return yield* refuse(`${given} is no setting: write ${pathOf(prefix, known).join("_")}`)
+    return yield* fail(`${given} is not a known setting: use ${pathOf(prefix, known).join("_")}`)
   }
   const near = names.find((name) => isMisspelt(rest, name))
-  if (near !== undefined) return yield* refuse(`${given} is no setting: write ${pathOf(prefix, near).join("_")}`)
-  if (isShared || rest === "" || ofPlatforms.includes(path[prefix.length] ?? "")) return
-  return yield* refuse(`${given} is no setting: the names are ${names.join(", ")}`)
+  if (near !== undefined) return yield* fail(`${given} is not a known setting: use ${pathOf(prefix, near).join("_")}`)
+  if (isShared || rest === "" || platformSuffixes.includes(path[prefix.length] ?? "")) return
+  return yield* fail(`${given} is not a known setting: the valid names are ${names.join(", ")}`)
 })
 
 /**
- * Removes blanks around the text of a setting, and quotes, which Docker for instance leaves there when it reads a file
- * of variables.
+ * Trims whitespace and one pair of enclosing quotes from a setting's value. Docker, for example, keeps the quotes when
+ * it reads an env file.
  *
  * @category constructors
  * @since 0.1.0
@@ -205,7 +227,11 @@ const checkName = Effect.fnUntraced(function*(
 export const clean = (text: string): string => text.trim().replace(/^(["'])(.*)\1$/s, "$2").trim()
 
 /**
- * Reads one setting by its full name, for instance `RAFT_TCP_listen`.
+ * Creates a `Config` that reads one setting by its full name, such as `RAFT_TCP_listen`. Underscores separate the
+ * segments of the config path. Unless the kind is secret, the value passes through `clean` before it is parsed.
+ *
+ * The setting is required; use `Config.withDefault` to make it optional. An invalid value fails with a message that
+ * includes the name, the value and what was expected.
  *
  * @category constructors
  * @since 0.1.0
@@ -224,9 +250,16 @@ export const setting = <A>(name: string, { expected, isSecret, parse, why }: Kin
 }
 
 /**
- * Fails if a setting below `prefix` would have no effect, because it is empty or its name is wrong. `names` are those
- * of the settings there; one can have several parts, as `tls_key`. If `isShared`, other programs may have settings
- * there, so an unknown name is an error only if it resembles a known one.
+ * Validates the settings under `prefix`, and fails with a `ConfigError` if one would be ignored because it is empty or
+ * has an unknown name. For a likely typo, the error suggests the correct name.
+ *
+ * - `prefix`: the path segments, such as `["RAFT", "TCP"]` for `RAFT_TCP_…`.
+ * - `names`: the valid names under the prefix. A name may have several segments, such as `tls_key`.
+ * - `isShared`: set it if other software uses the same prefix. An unknown name is then an error only if it resembles a
+ *   valid one. Default: `false`.
+ *
+ * Variables that Kubernetes and Docker inject, whose next segment is `SERVICE`, `PORT`, `NAME` or `ENV`, do not count
+ * as unknown.
  *
  * @category guards
  * @since 0.1.0

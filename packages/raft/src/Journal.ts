@@ -1,9 +1,9 @@
 /**
- * Writes down what a node is told, so that it can be seen again what the node did, and why.
+ * Records the inputs of a node's Raft engine, so that its behaviour can be replayed for debugging.
  *
- * The playground of effect-raft's repository shows a journal step by step, and `Journal.replay` of `effect-raft/engine`
- * runs it in a program. A journal has no commands, no replies and no snapshots; it does have the ids and addresses of
- * the members, and what they are described by.
+ * The playground in the effect-raft repository steps through a journal, and `Journal.replay` in `effect-raft/engine`
+ * replays it in code. A journal contains no commands, replies or snapshots, but does contain the members' IDs,
+ * addresses and attributes.
  *
  * @since 0.1.0
  */
@@ -12,8 +12,8 @@ import * as Layer from "effect/Layer"
 import type * as EngineJournal from "./engine/Journal.ts"
 
 /**
- * Takes one line of the journal, without its end, and returns whether the line is kept. It is called in each turn of
- * the node, which waits for it: so it must be quick. A line for which it throws is lost.
+ * A journal sink: receives one line, without its line terminator, and returns whether the line was stored. The node
+ * calls it synchronously in every loop iteration, so it must be fast. If it throws, the line is lost.
  *
  * @category models
  * @since 0.1.0
@@ -21,7 +21,7 @@ import type * as EngineJournal from "./engine/Journal.ts"
 export type Write = EngineJournal.Write
 
 /**
- * Where a node writes its journal. By default it writes none.
+ * The context reference that holds a node's journal sink. Default: undefined, which disables the journal.
  *
  * @category services
  * @since 0.1.0
@@ -29,7 +29,7 @@ export type Write = EngineJournal.Write
 export const Journal = Context.Reference<Write | undefined>("effect-raft/Journal", { defaultValue: () => undefined })
 
 /**
- * Lets the nodes above this layer write their journal. Give each node a journal of its own.
+ * A layer that enables the journal for the nodes it is provided to. Use a separate sink for each node.
  *
  * @category layers
  * @since 0.1.0

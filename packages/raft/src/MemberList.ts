@@ -1,22 +1,27 @@
 /**
- * A list of members as people write it: `n1=10.0.0.1:7101, n2=10.0.0.2:7101`.
+ * Parses and formats member lists such as `n1=10.0.0.1:7101,n2=10.0.0.2:7101`, the format of `RAFT_members`.
  *
  * @since 0.1.0
  */
 import * as Result from "effect/Result"
 
 /**
+ * One entry of a member list: a node ID and its address.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Named {
+  /** The node ID, such as `n1`. */
   readonly id: string
-  /** The address at which the other members reach it. */
+  /** The address at which other members reach this node, such as `10.0.0.1:7101`. */
   readonly address: string
 }
 
-/** What editors and people add to a list without meaning a part of a name, and what to call it. */
-const strangers: ReadonlyArray<readonly [pattern: RegExp, name: string]> = [
+/**
+ * Characters that get into a list by accident, for example when it is pasted from a document, with their descriptions.
+ */
+const strayCharacters: ReadonlyArray<readonly [pattern: RegExp, name: string]> = [
   [/["'`\u2018-\u201f\u00ab\u00bb]/, "a quotation mark"],
   [/^[-*+\u2022\u00b7\u2013\u2014]\s/, "a bullet"],
   [/[\uff0c\uff1b\u3001\uff1d]/, "a full-width character"],
@@ -28,52 +33,63 @@ const nameOfCharacter = (character: string): string => {
   return code > 0x20 && code < 0x7f ? character : `U+${code.toString(16).toUpperCase().padStart(4, "0")}`
 }
 
-/** Says what is wrong with a part, as far as that can be told. */
-const faultOf = (part: string): string | undefined => {
-  for (const [pattern, name] of strangers) {
-    const [found] = pattern.exec(part) ?? []
-    if (found !== undefined) return `it has ${name}, ${nameOfCharacter(found)}`
+/** Describes the first stray character in a list entry, if there is one. */
+const findStrayCharacter = (entry: string): string | undefined => {
+  for (const [pattern, name] of strayCharacters) {
+    const [found] = pattern.exec(entry) ?? []
+    if (found !== undefined) return `it contains ${name}, ${nameOfCharacter(found)}`
   }
   return undefined
 }
 
-const readPart = (part: string): Named | undefined => {
-  const [id = "", address = "", ...more] = part.split("=").map((side) => side.trim())
+const parseEntry = (entry: string): Named | undefined => {
+  const [id = "", address = "", ...more] = entry.split("=").map((side) => side.trim())
   return id === "" || address === "" || /\s/.test(address) || more.length > 0 ? undefined : { id, address }
 }
 
 /**
- * Returns the members, or what is wrong with the first invalid part. Members are separated by commas, semicolons or
- * line breaks. Blanks, and separators at the end, do not matter.
+ * Parses a list of `id=address` entries, separated by commas, semicolons or line breaks. Whitespace around IDs and
+ * addresses is ignored, as are repeated and trailing separators. The syntax of an address is left to the transport.
+ *
+ * Fails with a message about the first invalid entry: one that is not `id=address`, repeats an ID or address, or
+ * contains a stray character such as a quotation mark, a bullet or an invisible character. An empty list and a leading
+ * separator are also errors.
+ *
+ * **Example** (Parsing two members)
+ *
+ * ```ts
+ * MemberList.parse("n1=10.0.0.1:7101, n2=10.0.0.2:7101")
+ * // Result.succeed([{ id: "n1", address: "10.0.0.1:7101" }, { id: "n2", address: "10.0.0.2:7101" }])
+ * ```
  *
  * @category constructors
  * @since 0.1.0
  */
 export const parse = (text: string): Result.Result<ReadonlyArray<Named>, string> => {
-  const byName = new Set<string>()
-  const byAddress = new Set<string>()
+  const ids = new Set<string>()
+  const addresses = new Set<string>()
   const members: Array<Named> = []
-  const parts = text.split(/[,;\r\n]/).map((part) => part.trim())
-  // A separator at the beginning stands behind a member that is missing.
-  for (const part of parts.filter((part, place) => place === 0 || part !== "")) {
-    const fault = faultOf(part)
-    const member = fault === undefined ? readPart(part) : undefined
+  const entries = text.split(/[,;\r\n]/).map((entry) => entry.trim())
+  // Keep an empty first entry so that it fails: a leading separator suggests a missing member.
+  for (const entry of entries.filter((entry, index) => index === 0 || entry !== "")) {
+    const problem = findStrayCharacter(entry)
+    const member = problem === undefined ? parseEntry(entry) : undefined
     if (member === undefined) {
-      const shown = JSON.stringify(part.length > 200 ? `${part.slice(0, 200)}…` : part)
-      return Result.fail(`members are id=host:port,id=host:port,… and ${shown} is none${fault ? `: ${fault}` : ""}`)
+      const shown = JSON.stringify(entry.length > 200 ? `${entry.slice(0, 200)}…` : entry)
+      return Result.fail(`expected id=host:port,id=host:port,… but got ${shown}${problem ? `: ${problem}` : ""}`)
     }
     const { address, id } = member
-    if (byName.has(id)) return Result.fail(`two members are called ${id}`)
-    if (byAddress.has(address)) return Result.fail(`two members are at ${address}`)
-    byName.add(id)
-    byAddress.add(address)
+    if (ids.has(id)) return Result.fail(`two members have the id ${id}`)
+    if (addresses.has(address)) return Result.fail(`two members have the address ${address}`)
+    ids.add(id)
+    addresses.add(address)
     members.push(member)
   }
   return Result.succeed(members)
 }
 
 /**
- * Formats the members as `parse` reads them.
+ * Formats members as a comma-separated list of `id=address` entries. This is the inverse of `parse`.
  *
  * @category conversions
  * @since 0.1.0

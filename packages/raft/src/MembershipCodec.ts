@@ -1,11 +1,13 @@
 /**
  * The encoding of a membership in log entries, snapshots, backups and messages.
  *
- * It is JSON, because memberships are small and rare, and people who look into a log can read it. A membership with a
- * format has one more object around it, which programs that cannot read that format refuse:
+ * The encoding is JSON, because memberships are small and rare, and JSON is readable when inspecting a log. A
+ * membership with a log `format` is wrapped in an outer object, which versions that do not support the format reject:
  *
- *     {"members":[…],"voters":[…],"outgoing":[…],"departing":[…],"promoting":[…]}
- *     {"format":1,"origin":…,"electionTimeout":…,"membership":{"members":[…],…}}
+ * ```text
+ * {"members":[…],"voters":[…],"outgoing":[…],"departing":[…],"promoting":[…]}
+ * {"format":1,"origin":…,"electionTimeout":…,"membership":{"members":[…],…}}
+ * ```
  *
  * @since 0.1.0
  */
@@ -28,7 +30,7 @@ const Plain = Schema.Struct({
   lastChange: Schema.optionalKey(Schema.Natural)
 })
 
-/** Nodes use 0 and 1 for clusters without an origin. */
+/** 0 and 1 are reserved for clusters without a cluster ID (`origin`). */
 const smallestOrigin = 2
 
 const WithFormat = Schema.Struct({
@@ -43,18 +45,18 @@ const WithFormat = Schema.Struct({
 const Payload = Schema.fromJsonString(Schema.Union([WithFormat, Plain]))
 
 /**
- * Checks that the parts of a membership fit together: no node is named twice, and every voter is a member. Someone must
- * vote, unless the membership is empty.
+ * Checks that a membership is consistent: no node is listed twice, every voter is a member, and there is at least one
+ * voter unless the membership is empty.
  *
  * @category guards
  * @since 0.1.0
  */
 export const isSound = ({ departing, members, outgoing, promoting, replacement, voters }: Described): boolean => {
-  const isOnce = (ids: ReadonlyArray<string>) => new Set(ids).size === ids.length
+  const isUnique = (ids: ReadonlyArray<string>) => new Set(ids).size === ids.length
   const present = members.map((member) => member.id)
   const reachable = [...present, ...departing.map((member) => member.id)]
   return (voters.length > 0 || reachable.length === 0)
-    && isOnce(reachable) && isOnce(voters) && isOnce(outgoing) && isOnce(promoting)
+    && isUnique(reachable) && isUnique(voters) && isUnique(outgoing) && isUnique(promoting)
     && voters.every((id) => present.includes(id)) && promoting.every((id) => present.includes(id))
     && outgoing.every((id) => reachable.includes(id))
     && (replacement === undefined || (replacement.members.every((id) => present.includes(id))
@@ -64,7 +66,7 @@ export const isSound = ({ departing, members, outgoing, promoting, replacement, 
 const { electionTimeout, format, origin } = WithFormat.fields
 
 /**
- * A membership as one object, for programs that tell each other of it.
+ * The schema of a membership as one flat object, for exchanging it between processes.
  *
  * @category schemas
  * @since 0.1.0
@@ -81,7 +83,7 @@ const encodeWithFormat = Schema.encodeUnknownSync(Schema.fromJsonString(WithForm
 const decodePayload = Schema.decodeUnknownOption(Payload)
 
 /**
- * Encodes a membership. Throws if it has a format that this version does not know.
+ * Encodes a membership. Throws if this version does not support its format.
  *
  * @category conversions
  * @since 0.1.0
@@ -96,7 +98,7 @@ export const encode = ({ electionTimeout, format, origin, ...membership }: Descr
 }
 
 /**
- * Decodes a membership. Returns undefined if the bytes are not one that this version can read.
+ * Decodes a membership. Returns undefined if the bytes are invalid or in a format that this version cannot read.
  *
  * @category conversions
  * @since 0.1.0

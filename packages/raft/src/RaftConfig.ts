@@ -1,5 +1,5 @@
 /**
- * The limits and times of a node. Each has a default.
+ * The timeouts and limits of a node. Every setting has a default.
  *
  * @since 0.1.0
  */
@@ -15,48 +15,60 @@ import * as Settings from "./engine/data/Settings.ts"
 import * as Environment from "./Environment.ts"
 
 /**
- * Times are in milliseconds. Give all nodes of a cluster the same ones. `defaults` has the value of each limit that is
- * not given.
+ * The timeouts and limits of a node. Durations are in milliseconds, and must be the same on all nodes of a cluster.
+ * Omitted settings take their value from `defaults`.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Options extends Settings.Settings {
-  /** How long one write may take. After that a leader hands over, and a follower does not stand for election. */
+  /**
+   * The maximum duration of one disk write. Beyond it, a leader transfers leadership and a follower does not start
+   * elections. Default: 1000 ms.
+   */
   readonly maxDiskStall: number
   /**
-   * How long a request waits: first until a leader is known, then for its answer. Without a leader it fails with
-   * `NotLeader`, without an answer with `Unknown`.
+   * How long a request waits, first for a leader and then for its result. It fails with `NotLeader` if no leader is
+   * known in time, and with `Unknown` if no result arrives. Default: 5000 ms.
    */
   readonly requestTimeout: number
-  /** How many requests may wait for an answer. Further ones fail with `Busy`. */
+  /** The maximum number of pending requests. Further requests fail with `Busy` (backpressure). Default: 16,384. */
   readonly maxRequests: number
-  /** How many bytes of commands may wait for an answer. Further commands fail with `Busy`. */
+  /** The maximum total size of pending commands, in bytes. Further commands fail with `Busy`. Default: 16 MiB. */
   readonly maxRequestBytes: number
-  /** The largest command, in bytes. A larger one is a mistake in the program, and fails with a defect. */
+  /** The maximum size of one command, in bytes. A larger command is a bug and fails with a defect. Default: 4 MiB. */
   readonly maxCommandBytes: number
-  /** How many messages of other nodes may wait for this one. Further ones are lost, as on a network. */
+  /** The maximum number of queued incoming messages. Further messages are dropped. Default: 4096. */
   readonly maxInbox: number
-  /** How many bytes of entries one message may carry, unless a single entry is larger. */
+  /** The maximum size of the entries in one message, in bytes. A larger entry is sent alone. Default: 1 MiB. */
   readonly maxMessageBytes: number
-  /** How many bytes of the end of the log stay in memory. Followers further behind are served from the disk. */
+  /**
+   * The size of the in-memory cache of recent log entries, in bytes. Followers that lag further behind are served from
+   * disk. Default: 32 MiB.
+   */
   readonly maxTailBytes: number
-  /** How many messages may wait for this node's disk. Beyond that the oldest are lost. */
+  /**
+   * The maximum number of messages held back until this node's disk writes complete. Beyond it, the oldest are dropped.
+   * Default: 4096.
+   */
   readonly maxHeldMessages: number
   /**
-   * The newest log format that the cluster may write, as far as this node is concerned. Once all members allow format
-   * 1, the log gets entries that releases without it cannot read. Set 0 on one node to keep the way back to such a
-   * release open.
+   * The newest log format that this node allows the cluster to write. Once all members allow format 1, the log contains
+   * entries that older versions cannot read. Set it to 0 on one node to keep a rollback to such a version possible.
+   * Default: 1.
    */
   readonly maxLogFormat?: number
   /**
-   * How long a node that is closed goes on, at most: a leader first hands over to another node, and requests under way
-   * get their answers. With 0 the node stops at once, and the others elect a leader only after an election timeout.
+   * The maximum duration of a graceful shutdown, during which a leader transfers leadership and in-flight requests
+   * complete. With 0 the node stops immediately, and the remaining nodes elect a leader only after an election timeout.
+   * Default: 1000 ms.
    */
   readonly shutdownTimeout?: number
 }
 
 /**
+ * The default value of every setting.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -79,19 +91,22 @@ export const defaults: Required<Options> = {
 const fields = Struct.keys(defaults)
 
 /**
- * A limit that cannot be used: its name, its value, and what is possible.
+ * A setting has an invalid value. Reports the setting, its value and the allowed values.
  *
  * @category errors
  * @since 0.1.0
  */
 export class ConfigError extends Schema.TaggedError<ConfigError>()("ConfigError", {
+  /** The name of the invalid setting. */
   field: Schema.Literals(fields),
+  /** The rejected value. */
   value: Schema.Number,
+  /** A description of the allowed values. */
   expected: Schema.String,
-  /** The whole name of the setting, if the program's configuration has the limit. */
+  /** The full name of the setting, such as `RAFT_electionTimeout`, if the value came from a `ConfigProvider`. */
   setting: Schema.optionalKey(Schema.String)
 }) {
-  /** The next start would fail in the same way: see `Raft.teardown`. */
+  /** A restart would fail in the same way; see `Raft.teardown`. */
   override get [Runtime.errorExitCode]() {
     return 78
   }
@@ -102,7 +117,7 @@ export class ConfigError extends Schema.TaggedError<ConfigError>()("ConfigError"
 }
 
 /**
- * The limits in force. Without a layer, the defaults.
+ * The context reference that holds the active configuration. Its value is `defaults` unless a layer overrides it.
  *
  * @category services
  * @since 0.1.0
@@ -110,8 +125,8 @@ export class ConfigError extends Schema.TaggedError<ConfigError>()("ConfigError"
 export const RaftConfig = Context.Reference<Options>("effect-raft/RaftConfig", { defaultValue: () => defaults })
 
 /**
- * Fills in defaults and checks every limit. A `snapshotEntries` or `snapshotBytes` of 0 switches that reason for a
- * snapshot off.
+ * Builds a configuration: fills in defaults and validates every setting. Setting `snapshotEntries` or `snapshotBytes`
+ * to 0 disables that snapshot trigger.
  *
  * @category constructors
  * @since 0.1.0
@@ -120,9 +135,9 @@ export const make = (options: Partial<Options>): Effect.Effect<Options, ConfigEr
   const config = Record.map(defaults, (limit, field) => options[field] ?? limit)
   for (const field of fields) {
     const value = config[field]
-    const least = mayBeZero.includes(field) ? 0 : 1
-    if (!Number.isSafeInteger(value) || value < least) {
-      return Effect.fail(new ConfigError({ field, value, expected: `a whole number, ${least} or more` }))
+    const minimum = mayBeZero.includes(field) ? 0 : 1
+    if (!Number.isSafeInteger(value) || value < minimum) {
+      return Effect.fail(new ConfigError({ field, value, expected: `a whole number, ${minimum} or more` }))
     }
   }
   const { electionTimeout, heartbeatInterval } = config
@@ -138,8 +153,8 @@ export const make = (options: Partial<Options>): Effect.Effect<Options, ConfigEr
     return Effect.fail(new ConfigError({ field: "maxClockDrift", value: config.maxClockDrift, expected: "at most 90" }))
   }
   for (const field of ["maxMessageBytes", "snapshotChunkBytes"] as const) {
-    if (config[field] <= largestMessage) continue
-    return Effect.fail(new ConfigError({ field, value: config[field], expected: `at most ${largestMessage}` }))
+    if (config[field] <= messageBytesLimit) continue
+    return Effect.fail(new ConfigError({ field, value: config[field], expected: `at most ${messageBytesLimit}` }))
   }
   const { snapshotBytes, snapshotEntries } = config
   return Effect.succeed({ ...config, snapshotBytes: snapshotBytes || never, snapshotEntries: snapshotEntries || never })
@@ -153,16 +168,16 @@ const mayBeZero: ReadonlyArray<keyof Options> = [
   "shutdownTimeout"
 ]
 
-/** No log gets so long. */
+/** A snapshot threshold that no log reaches. */
 const never = Number.MAX_SAFE_INTEGER
 
-/** Twelve days. Twice this still fits into a timer of the platform. */
+/** About twelve days. Twice this value still fits in a platform timer. */
 const maxTimeout = 1_000_000_000
 
-const largestMessage = 64 * 1024 * 1024
+const messageBytesLimit = 64 * 1024 * 1024
 
 /**
- * Sets limits for the nodes that are provided with this layer; the rest keep their defaults.
+ * A layer that configures the nodes it is provided to. Omitted settings keep their defaults.
  *
  * @category layers
  * @since 0.1.0
@@ -175,20 +190,20 @@ const kindOf = (field: keyof Options): Environment.Kind<number> => {
   return /(Timeout|Interval|Delay|Stall)$/.test(field) ? Environment.time(defaults[field]) : Environment.number
 }
 
-/** One setting of the program's configuration for each limit. */
+/** A `Config` for each setting. */
 const settings = Record.map(
   defaults,
   (limit, field) => Config.withDefault(Environment.setting(`RAFT_${field}`, kindOf(field)), limit)
 )
 
-/** Names the setting, as the user has written it. */
-const bySetting = ({ expected, field, value }: ConfigError): ConfigError =>
+/** Adds the setting's full name, as the user wrote it, to the error. */
+const withSettingName = ({ expected, field, value }: ConfigError): ConfigError =>
   new ConfigError({ field, value, expected, setting: `RAFT_${field}` })
 
 /**
- * Reads the limits from the program's configuration, by their names under `RAFT` (for instance `RAFT_electionTimeout`
- * in the environment). A setting that is empty, misspelt or invalid is an error. `Raft.layerConfig` also reads who the
- * node is.
+ * A layer that reads the configuration from environment variables or another `ConfigProvider`. Each setting has the
+ * prefix `RAFT_`, as in `RAFT_electionTimeout`. An empty, misspelt or invalid setting is an error. `Raft.layerConfig`
+ * also reads the node's identity.
  *
  * @category layers
  * @since 0.1.0
@@ -197,6 +212,6 @@ export const layerConfig: Layer.Layer<never, ConfigError | Config.ConfigError> =
   RaftConfig,
   Effect.andThen(
     Environment.check(["RAFT"], fields, true),
-    Effect.flatMap(Config.all(settings), (options) => Effect.mapError(make(options), bySetting))
+    Effect.flatMap(Config.all(settings), (options) => Effect.mapError(make(options), withSettingName))
   )
 )

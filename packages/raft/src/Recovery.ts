@@ -1,11 +1,11 @@
 /**
- * The effect of a `StorageWrite` on the recovered state, as pure functions.
+ * Pure functions that validate a `StorageWrite` and apply it to the recovered state.
  *
- * Implementations of `Storage` use them to rebuild the state from a disk, and to refuse writes that could not be read
- * back. `StorageTest` of `@effect-raft/testing` compares a storage with them after a crash. They decode memberships and
- * no other payloads.
+ * `Storage` implementations use them to rebuild the state from disk, and to reject writes that could not be read back.
+ * `StorageTest` in `@effect-raft/testing` uses them as the reference model for crash recovery. They decode membership
+ * entries, but no other payloads.
  *
- * The parts of a write take effect in the order in which `StorageWrite` lists them.
+ * The fields of a write take effect in the order in which `StorageWrite` declares them.
  *
  * @since 0.1.0
  */
@@ -17,7 +17,7 @@ import * as MembershipCodec from "./MembershipCodec.ts"
 import type { Damaged, StorageWrite } from "./Storage.ts"
 
 /**
- * The state of a new storage: term 0, no vote, an empty log.
+ * The state of a new storage: term 0, no vote and an empty log.
  *
  * @category constructors
  * @since 0.1.0
@@ -25,7 +25,7 @@ import type { Damaged, StorageWrite } from "./Storage.ts"
 export const fresh: Recovered = { hardState: { term: 0, votedFor: undefined }, log: Log.empty() }
 
 /**
- * How far a node has come: its term, and the position of its last entry.
+ * A node's progress: its current term and the position of its last log entry.
  *
  * @category models
  * @since 0.1.0
@@ -33,7 +33,7 @@ export const fresh: Recovered = { hardState: { term: 0, votedFor: undefined }, l
 export type Reach = Omit<Damaged, "found">
 
 /**
- * Returns how far a node has come with the recovered state.
+ * Returns the current term and last log position of a recovered state.
  *
  * @category getters
  * @since 0.1.0
@@ -45,8 +45,8 @@ export const reachOf = ({ hardState, log }: Recovered): Reach => ({
 })
 
 /**
- * Returns why `write` cannot follow the recovered state, or undefined if it can. For a new write this is a programming
- * error; for a write that is read back from a disk it is damage.
+ * Validates a write against the recovered state. Returns the reason if it is invalid, otherwise undefined. An invalid
+ * new write is a bug; an invalid write read back from disk is corruption.
  *
  * @category guards
  * @since 0.1.0
@@ -55,52 +55,56 @@ export const misfit = (recovered: Recovered, write: StorageWrite): string | unde
   const { log } = recovered
   const { boundary, entries, snapshot, truncateAfter } = write
   if (truncateAfter !== undefined && (truncateAfter < log.boundary.index || truncateAfter > log.last)) {
-    return `nothing to truncate after ${truncateAfter}: the log goes from ${log.boundary.index + 1} to ${log.last}`
+    return `cannot truncate after ${truncateAfter}: the log spans ${log.boundary.index + 1} to ${log.last}`
   }
-  if (write.isRepaired === true && write.hardState === undefined) return "it is repaired, and has no term and vote"
+  if (write.isRepaired === true && write.hardState === undefined) {
+    return "a write with isRepaired must include the term and vote"
+  }
   const kept = truncateAfter === undefined ? log : Log.truncateAfter(log, truncateAfter)
   if (entries !== undefined) {
-    if (!Entries.isWellFormed(entries)) return `the entries from ${entries.first} on contradict themselves`
+    if (!Entries.isWellFormed(entries)) return `the entries starting at ${entries.first} are malformed`
     const memberships = Entries.memberships(entries)
     if (memberships === undefined) {
-      return `an entry from ${entries.first} on says that it is a membership, and is none`
+      return `a membership entry at or after ${entries.first} cannot be decoded`
     }
-    const odd = memberships.find(({ membership }) => membership.voters.length === 0)
-    if (odd !== undefined) return `by the membership at ${odd.index} nobody votes`
-    if (entries.first !== kept.last + 1) return `entries begin at ${entries.first}, but the log ends at ${kept.last}`
+    const voterless = memberships.find(({ membership }) => membership.voters.length === 0)
+    if (voterless !== undefined) return `the membership at ${voterless.index} has no voters`
+    if (entries.first !== kept.last + 1) return `entries start at ${entries.first}, but the log ends at ${kept.last}`
     const term = entries.runs[0]?.term
     if (term !== undefined && term < Log.lastTerm(kept)) return `term ${term} follows term ${Log.lastTerm(kept)}`
   }
-  for (const place of [boundary, snapshot]) {
-    if (place !== undefined && !MembershipCodec.isSound(place.membership)) {
-      return `the membership of ${place.index} contradicts itself`
+  for (const checkpoint of [boundary, snapshot]) {
+    if (checkpoint !== undefined && !MembershipCodec.isSound(checkpoint.membership)) {
+      return `the membership at ${checkpoint.index} is inconsistent`
     }
   }
-  return (boundary && boundaryMisfit(extended(kept, entries), boundary)) ?? snapshotMisfit(recovered, write)
+  return (boundary && validateBoundary(extended(kept, entries), boundary)) ?? validateSnapshot(recovered, write)
 }
 
-/** The log must not begin after the last entry of the snapshot. Otherwise entries would be missing. */
-const snapshotMisfit = ({ log, snapshot: before }: Recovered, write: StorageWrite): string | undefined => {
+/** The snapshot must cover every compacted entry; otherwise there would be a gap before the log. */
+const validateSnapshot = ({ log, snapshot: before }: Recovered, write: StorageWrite): string | undefined => {
   const { boundary, snapshot } = write
   if (snapshot !== undefined && before !== undefined && snapshot.index < before.index) {
-    return `the snapshot of ${snapshot.index} cannot take the place of that of ${before.index}`
+    return `the snapshot at ${snapshot.index} cannot replace the newer snapshot at ${before.index}`
   }
-  const begins = boundary?.index ?? log.boundary.index
+  const compacted = boundary?.index ?? log.boundary.index
   const covered = (snapshot ?? before)?.index ?? 0
-  return begins > covered
-    ? `the log cannot begin after ${begins}: a snapshot stands for what is up to ${covered}`
+  return compacted > covered
+    ? `cannot compact the log up to ${compacted}: the snapshot only covers entries up to ${covered}`
     : undefined
 }
 
-const boundaryMisfit = (log: Log.Log, { index, term }: Log.Boundary): string | undefined => {
-  if (index < log.boundary.index) return `the log cannot begin at ${index}: it begins at ${log.boundary.index}`
+const validateBoundary = (log: Log.Log, { index, term }: Log.Boundary): string | undefined => {
+  if (index < log.boundary.index) {
+    return `cannot compact the log up to ${index}: it is already compacted up to ${log.boundary.index}`
+  }
   const present = Log.termAt(log, index)
   if (present === "beyond" || present === term) return undefined
-  return `the log cannot begin at ${index} in term ${term}: its entry there has term ${present}`
+  return `cannot compact the log up to ${index} in term ${term}: that entry has term ${present}`
 }
 
 /**
- * Combines what is known of two losses: how far the node had come before either of them.
+ * Merges the progress recorded before two data losses, keeping the higher term and the more up-to-date log position.
  *
  * @category combinators
  * @since 0.1.0
@@ -113,20 +117,20 @@ export const farther = (before: Reach | undefined, now: Reach): Reach => {
 }
 
 /**
- * Returns the state with which a node continues after it lost the entries behind `sound`. It gets a later term than
- * before, in which it has not voted, because it may have forgotten a vote in `term`.
+ * Returns the state from which a node resumes after corruption destroyed everything after the `intact` state. The node
+ * may have lost its vote in `term`, so it resumes in a later term.
  *
  * @category combinators
  * @since 0.1.0
  */
-export const damaged = (sound: Recovered, { term }: { readonly term: number }): Recovered => ({
-  ...sound,
-  hardState: sound.hardState.term > term ? sound.hardState : { term: term + 1, votedFor: undefined }
+export const damaged = (intact: Recovered, { term }: { readonly term: number }): Recovered => ({
+  ...intact,
+  hardState: intact.hardState.term > term ? intact.hardState : { term: term + 1, votedFor: undefined }
 })
 
 /**
- * Returns the state with a log that begins after the snapshot, if the log ends before it. Only damage makes a log so
- * short.
+ * Restarts the log after the snapshot if the log ends before the snapshot's last entry. Only corruption leaves a log
+ * that short.
  *
  * @category combinators
  * @since 0.1.0
@@ -139,7 +143,7 @@ export const beginAfterSnapshot = (recovered: Recovered): Recovered => {
 }
 
 /**
- * Returns the state after `write`, which must fit (`misfit`).
+ * Applies a write to the recovered state. The write must be valid; see `misfit`.
  *
  * @category combinators
  * @since 0.1.0

@@ -1,15 +1,15 @@
 /**
- * A value that all nodes share, with the functions of Effect's `Ref` and `SynchronizedRef`.
+ * A replicated mutable reference, with the API of Effect's `Ref` and `SynchronizedRef`.
  *
- * Your functions run on the node or client that calls, so they may use clocks, random values and services. They may run
- * again if another caller has changed the value meanwhile. Then the caller waits for its turn, and the others wait for
- * it. So a function usually runs once, and twice at most unless others use `set`.
+ * Update functions run on the calling node or client, so they may use clocks, randomness and services. Updates are
+ * optimistic: if another caller changes the value first, the caller joins a wait queue and reruns its function while
+ * the other callers wait. A function therefore usually runs once, and at most twice unless another caller uses `set`.
  *
- * A failed call tells whether the value was changed. It was not with `NotLeader` and `Busy`. With `Unknown` and `Fatal`
- * it may have been. The function then does not run again.
+ * After `NotLeader` or `Busy` the value was not changed. After `Unknown` or `Fatal` it may have been, and the function
+ * is not rerun.
  *
- * Each change writes the whole value to the log of each node. For large states, or parts that change independently,
- * write a service with `Replicated.Service`.
+ * Each update writes the whole value to every node's log. For a large state, or one whose parts change independently,
+ * use `Replicated.Service`.
  *
  * @since 0.1.0
  */
@@ -21,7 +21,7 @@ import * as RefService from "./internal/coordination/refService.ts"
 import type { RequestError } from "./Replicated.ts"
 
 /**
- * A ref, as `yield* Settings` gives it.
+ * A handle to a replicated ref, obtained by yielding its class: `yield* Settings`.
  *
  * @category models
  * @since 0.1.0
@@ -29,7 +29,7 @@ import type { RequestError } from "./Replicated.ts"
 export type ReplicatedRef<A> = RefService.Ref<A>
 
 /**
- * The class of a ref: the key by which programs find it, and the layer of its nodes.
+ * The class that `Service` returns: the ref's context key, with the `layer` that hosts it on a node.
  *
  * @category models
  * @since 0.1.0
@@ -37,12 +37,12 @@ export type ReplicatedRef<A> = RefService.Ref<A>
 export type RefClass<Self, Id extends string, A> = RefService.RefClass<Self, Id, A>
 
 /**
- * Declares a ref with the schema of its value and the value that it has at first.
+ * Declares a replicated ref from the schema of its value and an initial value.
  *
- * `layer` runs it on a node, alone or beside other services with `Replicated.node`. Programs outside of the cluster use
- * `Replicated.client([Settings], …)`.
+ * The class's `layer` hosts the ref on a node, alone or alongside other services with `Replicated.node`. Remote clients
+ * use `Replicated.client([Settings], …)`.
  *
- * **Example** (Settings that all nodes share)
+ * **Example** (Cluster-wide settings)
  *
  * ```ts
  * class Settings extends ReplicatedRef.Service<Settings>()("app/Settings", {
@@ -55,9 +55,9 @@ export type RefClass<Self, Id extends string, A> = RefService.RefClass<Self, Id,
  *
  * **Gotchas**
  *
- * - The name belongs to the data. Keep it for ever, and give no other ref the same.
- * - The log holds earlier values. So a later release may add optional fields, as with the payload of a command.
- * - A function that changes the same ref within `updateEffect` or `modifyEffect` may wait for itself.
+ * - The ID identifies the stored data. Never change it, and never use it for another ref.
+ * - The log contains older values, so the rules for command payloads apply: a newer version may add optional fields.
+ * - Updating a ref from inside its own `updateEffect` or `modifyEffect` can deadlock.
  *
  * @category constructors
  * @since 0.1.0
@@ -68,7 +68,7 @@ export const Service: <Self>() => <const Id extends string, A>(
 ) => RefClass<Self, Id, A> = RefService.Service
 
 /**
- * Reads the value. It has every change that was finished before.
+ * Reads the value. The read is linearizable: it reflects every update that completed before it.
  *
  * @category getters
  * @since 0.1.0
@@ -76,7 +76,8 @@ export const Service: <Self>() => <const Id extends string, A>(
 export const get = <A>(self: ReplicatedRef<A>): Effect.Effect<A, RequestError> => self.Get()
 
 /**
- * The value now, and again after each change. A slow consumer may miss values in between, but always gets the last one.
+ * A stream that emits the current value, then the new value after each update. A slow consumer may skip intermediate
+ * values, but always receives the latest.
  *
  * @category getters
  * @since 0.1.0
@@ -84,7 +85,7 @@ export const get = <A>(self: ReplicatedRef<A>): Effect.Effect<A, RequestError> =
 export const changes = <A>(self: ReplicatedRef<A>): Stream.Stream<A, RequestError> => RefService.changes(self)
 
 /**
- * Replaces the value, whatever it was. It waits for nobody's turn.
+ * Replaces the value unconditionally, bypassing the wait queue.
  *
  * @category mutations
  * @since 0.1.0
@@ -95,8 +96,8 @@ export const set: {
 } = dual(2, <A>(self: ReplicatedRef<A>, value: A): Effect.Effect<void, RequestError> => RefService.set(self, value))
 
 /**
- * Computes a reply and a new value from the value, by an effect. If the effect fails, nothing changes. If it returns
- * the value that it was given, nothing is written.
+ * Atomically computes a result and a new value with an effectful function, and returns the result. If the effect fails,
+ * the value is unchanged. If it returns the value that it received, nothing is written.
  *
  * @category mutations
  * @since 0.1.0
@@ -112,7 +113,7 @@ export const modifyEffect: {
 } = dual(2, RefService.modify)
 
 /**
- * Computes a reply and a new value from the value.
+ * Atomically computes a result and a new value from the current value, and returns the result.
  *
  * @category mutations
  * @since 0.1.0
@@ -129,7 +130,7 @@ export const modify: {
 )
 
 /**
- * Computes a new value from the value.
+ * Atomically updates the value with a function.
  *
  * @category mutations
  * @since 0.1.0
@@ -147,7 +148,7 @@ export const update: {
 )
 
 /**
- * Computes a new value from the value by an effect. If the effect fails, nothing changes.
+ * Atomically updates the value with an effectful function. If the effect fails, the value is unchanged.
  *
  * @category mutations
  * @since 0.1.0
@@ -167,7 +168,7 @@ export const updateEffect: {
 )
 
 /**
- * Changes the value as `update` does, and returns the new one.
+ * Updates the value like `update`, and returns the new value.
  *
  * @category mutations
  * @since 0.1.0
@@ -185,7 +186,7 @@ export const updateAndGet: {
 )
 
 /**
- * Changes the value as `updateEffect` does, and returns the new one.
+ * Updates the value like `updateEffect`, and returns the new value.
  *
  * @category mutations
  * @since 0.1.0
@@ -200,7 +201,7 @@ export const updateAndGetEffect: {
 )
 
 /**
- * Changes the value as `update` does, and returns the one before.
+ * Updates the value like `update`, and returns the previous value.
  *
  * @category mutations
  * @since 0.1.0
@@ -218,7 +219,7 @@ export const getAndUpdate: {
 )
 
 /**
- * Changes the value as `updateEffect` does, and returns the one before.
+ * Updates the value like `updateEffect`, and returns the previous value.
  *
  * @category mutations
  * @since 0.1.0
@@ -233,7 +234,7 @@ export const getAndUpdateEffect: {
 )
 
 /**
- * Replaces the value, and returns the one before.
+ * Atomically replaces the value, and returns the previous value.
  *
  * @category mutations
  * @since 0.1.0

@@ -1,10 +1,10 @@
 /**
- * An immutable map whose entries are in the order of their keys: for what is due next, a leaderboard, a queue by time.
+ * An immutable map sorted by key, for schedules, leaderboards and priority queues.
  *
- * Each change returns a new map, which shares nearly all of its memory with the old one. To set, find or remove an
- * entry, also the first or the last one, takes a time that grows with the logarithm of the size.
+ * Each update returns a new map that shares most of its structure with the old one. Lookup, insertion and removal take
+ * O(log n) time, including for the first and last entry.
  *
- * **Example** (What is due next)
+ * **Example** (Finding the next task that is due)
  *
  * ```ts
  * const tasks = SortedMap.make([[300, "b"], "send"], [[100, "a"], "print"])
@@ -21,9 +21,8 @@ import type { SortedMap } from "./internal/sortedMap/sortedMap.ts"
 import * as Sorted from "./internal/sortedMap/sortedMap.ts"
 
 /**
- * A number, a text, a boolean, a `bigint`, or an array of these. Texts are compared by their UTF-16 code units, as `<`
- * does. Arrays are compared member by member, so `[time, name]` sorts by time, and by name where the times are the
- * same.
+ * A map key: a number, string, boolean, `bigint`, or an array of keys. Strings are compared by UTF-16 code unit, as
+ * with `<`. Arrays are compared lexicographically, so `[time, name]` sorts by time and then by name.
  *
  * @category models
  * @since 0.1.0
@@ -32,7 +31,7 @@ export type Key = KeyOrder.Key
 
 export type {
   /**
-   * Two maps are equal if they have equal entries.
+   * An immutable map sorted by key. Two maps are equal if their entries are equal.
    *
    * @category models
    * @since 0.1.0
@@ -41,9 +40,8 @@ export type {
 } from "./internal/sortedMap/sortedMap.ts"
 
 /**
- * Which entries to visit: those from the key `from` on, up to but not including `to`. Both may be the beginning of an
- * array: `[time]` comes before all keys `[time, name]`. With `isBackwards` the same entries come in the opposite order,
- * so `from` is still the smaller key.
+ * A key range from `from` (inclusive) to `to` (exclusive). Either bound may be a prefix of an array key: `[time]` sorts
+ * before every `[time, name]`. `isBackwards` only reverses the iteration order, so `from` is still the lower bound.
  *
  * @category models
  * @since 0.1.0
@@ -51,13 +49,16 @@ export type {
 export type Range = Sorted.Range
 
 /**
+ * Checks whether a value is a `SortedMap`.
+ *
  * @category guards
  * @since 0.1.0
  */
 export const isSortedMap = (value: unknown): value is SortedMap<Key, unknown> => value instanceof Sorted.SortedMap
 
 /**
- * The schema of a sorted map, for states, payloads and replies. Its JSON is an array of pairs.
+ * Builds the schema of a sorted map from a key schema and a value schema, for use in states, payloads and replies. The
+ * JSON encoding is an array of key-value pairs.
  *
  * @category schemas
  * @since 0.1.0
@@ -65,12 +66,16 @@ export const isSortedMap = (value: unknown): value is SortedMap<Key, unknown> =>
 export const schema = Sorted.schema
 
 /**
+ * Creates an empty map.
+ *
  * @category constructors
  * @since 0.1.0
  */
 export const empty: <K extends Key = never, V = never>() => SortedMap<K, V> = Sorted.empty
 
 /**
+ * Creates a map from an iterable of key-value pairs. If a key repeats, its last value wins.
+ *
  * @category constructors
  * @since 0.1.0
  */
@@ -78,6 +83,8 @@ export const fromIterable: <K extends Key, V>(entries: Iterable<readonly [K, V]>
   Sorted.fromIterable
 
 /**
+ * Creates a map from the given key-value pairs.
+ *
  * @category constructors
  * @since 0.1.0
  */
@@ -85,18 +92,24 @@ export const make = <K extends Key, V>(...entries: ReadonlyArray<readonly [K, V]
   fromIterable(entries)
 
 /**
+ * Returns the number of entries.
+ *
  * @category getters
  * @since 0.1.0
  */
 export const size = <K extends Key, V>(self: SortedMap<K, V>): number => self.size
 
 /**
+ * Checks whether the map has no entries.
+ *
  * @category getters
  * @since 0.1.0
  */
 export const isEmpty = <K extends Key, V>(self: SortedMap<K, V>): boolean => self.size === 0
 
 /**
+ * Returns the value for a key, or `Option.none()` if the key is absent.
+ *
  * @category getters
  * @since 0.1.0
  */
@@ -105,11 +118,13 @@ export const get: {
   <K extends Key, V>(self: SortedMap<K, V>, key: K): Option.Option<V>
 } = dual(2, <K extends Key, V>({ root }: SortedMap<K, V>, key: K): Option.Option<V> => {
   const { keys, values } = Btree.leafFor(root, key)
-  const place = Btree.countBefore(keys, key)
-  return Btree.isAt(keys, place, key) ? Option.some(values[place] as V) : Option.none()
+  const index = Btree.countBefore(keys, key)
+  return Btree.isAt(keys, index, key) ? Option.some(values[index] as V) : Option.none()
 })
 
 /**
+ * Checks whether the map contains a key.
+ *
  * @category getters
  * @since 0.1.0
  */
@@ -119,7 +134,7 @@ export const has: {
 } = dual(2, <K extends Key, V>(self: SortedMap<K, V>, key: K): boolean => Option.isSome(get(self, key)))
 
 /**
- * Returns the entry with the smallest key.
+ * Returns the entry with the smallest key, or `Option.none()` if the map is empty.
  *
  * @category getters
  * @since 0.1.0
@@ -127,7 +142,7 @@ export const has: {
 export const first = <K extends Key, V>(self: SortedMap<K, V>): Option.Option<[K, V]> => next(range(self))
 
 /**
- * Returns the entry with the greatest key.
+ * Returns the entry with the largest key, or `Option.none()` if the map is empty.
  *
  * @category getters
  * @since 0.1.0
@@ -141,9 +156,9 @@ const next = <A>(entries: IterableIterator<A>): Option.Option<A> => {
 }
 
 /**
- * Visits the entries of a range in order. It takes them from the map one by one, so the caller can stop at any time.
+ * Iterates over the entries in a key range, in order. The iterator is lazy, so the caller can stop early.
  *
- * **Example** (The best three)
+ * **Example** (The top three players)
  *
  * ```ts
  * Iterable.take(SortedMap.range(players, { isBackwards: true }), 3)
@@ -156,7 +171,7 @@ export const range = <K extends Key, V>(self: SortedMap<K, V>, range: Range = {}
   Sorted.within(self, range)
 
 /**
- * Returns how many keys come before `key`: the place of a player among all.
+ * Returns the rank of `key`: the number of keys that sort before it.
  *
  * @category getters
  * @since 0.1.0
@@ -167,7 +182,7 @@ export const countBefore: {
 } = dual(2, <K extends Key, V>({ root }: SortedMap<K, V>, key: Key): number => Btree.rankOf(root, key))
 
 /**
- * Adds an entry, or replaces the one with the same key.
+ * Returns a map with the entry added, replacing any entry with the same key.
  *
  * @category transforming
  * @since 0.1.0
@@ -182,6 +197,8 @@ export const set: {
 )
 
 /**
+ * Returns a map without the key, or the same map if the key is absent.
+ *
  * @category transforming
  * @since 0.1.0
  */

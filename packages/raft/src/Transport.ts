@@ -1,8 +1,8 @@
 /**
- * The contract of a transport, which carries messages between nodes.
+ * The transport interface, which carries messages between nodes.
  *
- * A transport may lose, repeat, delay and reorder messages. It must not deliver what nobody sent, and it must not make
- * the node wait. `TransportTest` of `@effect-raft/testing` has a test for each promise.
+ * A transport may drop, duplicate, delay and reorder messages. It must never deliver a message that was not sent, and
+ * must never block the node. `TransportTest` in `@effect-raft/testing` tests each guarantee.
  *
  * @since 0.1.0
  */
@@ -17,14 +17,14 @@ import type { Entries } from "./Entries.ts"
 import type { Unreachable } from "./RaftError.ts"
 
 /**
- * Another process, or another node, already uses the address.
+ * The address is already in use by another process or node.
  *
  * @category errors
  * @since 0.1.0
  */
 export class AddressInUse extends Schema.TaggedError<AddressInUse>()("AddressInUse", {
   address: Schema.String,
-  /** Set if it is certain that another node in this process uses the address. */
+  /** `true` if the address is known to be in use by another node in this process. */
   isOwn: Schema.optionalKey(Schema.Boolean)
 }) {
   override get message() {
@@ -35,7 +35,7 @@ export class AddressInUse extends Schema.TaggedError<AddressInUse>()("AddressInU
 }
 
 /**
- * The node cannot listen on this address: it is malformed, unknown, or belongs to another machine.
+ * The node cannot listen on the address, because it is malformed, unknown, or belongs to another machine.
  *
  * @category errors
  * @since 0.1.0
@@ -50,7 +50,7 @@ export class AddressInvalid extends Schema.TaggedError<AddressInvalid>()("Addres
 }
 
 /**
- * A node could not join the network. Once it has joined, nothing fails: a message that cannot be delivered is lost.
+ * A node could not join the network. After joining, a transport never fails: it drops undeliverable messages.
  *
  * @category errors
  * @since 0.1.0
@@ -64,104 +64,109 @@ export class TransportError extends Schema.TaggedError<TransportError>()("Transp
 }
 
 /**
- * A message with its payloads.
+ * A Raft message together with its payload: log entries or a snapshot chunk.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Envelope {
+  /** The Raft protocol message. */
   readonly message: Message
-  /**
-   * With `AppendEntries`: the entries after `previous` up to `last`, in the terms that `runs` say. Otherwise undefined.
-   */
+  /** For `AppendEntries`, the entries after `previous` up to `last`, with the terms in `runs`. Otherwise undefined. */
   readonly entries: Entries | undefined
-  /**
-   * With `InstallSnapshot`: the `length` bytes of the snapshot from `offset` on, if there are any. Otherwise undefined.
-   */
+  /** For `InstallSnapshot`, the `length` snapshot bytes starting at `offset`, if any. Otherwise undefined. */
   readonly chunk?: Uint8Array | undefined
 }
 
 /**
- * What a node tells other nodes of the cluster that its log belongs to.
+ * The identity of the cluster that a node's log belongs to, exchanged in the handshake.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Past {
   /**
-   * The random number of the cluster, once this node knows that the entry with it is committed. 1 for a log without
-   * such a number, 0 for an empty log.
+   * The random cluster ID, once this node knows that the entry containing it is committed. 1 if the log has no cluster
+   * ID, and 0 if the log is empty.
    */
   readonly origin: number
-  /** While the log is empty: a checksum of the list of founders that this node was given. Otherwise 0. */
+  /** While the log is empty, a checksum of this node's list of initial members. Otherwise 0. */
   readonly founders: number
 }
 
 /**
- * What a node tells other nodes when it introduces itself.
+ * The local node's identity and handshake callbacks, as passed to `join`.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Self {
+  /** The cluster name. */
   readonly cluster: string
+  /** The node ID. */
   readonly node: NodeId
-  /** A number that identifies the node's disk. */
+  /** The disk ID. */
   readonly incarnation: number
-  /** Facts for the other nodes, for instance the address of this node's HTTP interface. At most 4 KiB in all. */
+  /** Peer metadata for other nodes, such as the address of this node's HTTP server. At most 4 KiB in total. */
   readonly attributes: Readonly<Record<string, string>>
   /**
-   * What this node tells of its cluster. The transport calls it at each introduction, also while `join` runs, and the
-   * answer may change over time.
+   * Returns this node's cluster identity, which can change over time. The transport calls it for each handshake,
+   * including while `join` is still running.
    */
   readonly past?: () => Past
   /**
-   * Why this node refuses a peer, in a sentence that tells an operator what to do; undefined if it accepts the peer.
-   * `isDialled` says that this node opened the connection. The transport calls it when a peer introduces itself, when a
-   * connected peer tells a new `past`, and for each connected peer when this node calls `introduce`.
+   * Validates a peer. Returns undefined to accept it, or a rejection message with instructions for an operator.
+   * `isDialled` is `true` if this node opened the connection. The transport calls it on each handshake, when a
+   * connected peer sends a new `past`, and for every connected peer when this node calls `introduce`.
    */
   readonly judge?: (peer: Peer, isDialled: boolean) => string | undefined
-  /** This process is a client: it has no log, and sends and hears nothing but notes. */
+  /** `true` for a remote client, which has no log and exchanges only side-channel messages (`Notes`). */
   readonly isClient?: boolean
 }
 
 /**
- * What another node has told when it introduced itself.
+ * The identity and metadata that another node sent in its handshake.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Peer {
+  /** The peer's node ID. */
   readonly id: NodeId
+  /** The peer's disk ID. */
   readonly incarnation: number
+  /** The peer's metadata, from its `attributes` option. */
   readonly attributes: Readonly<Record<string, string>>
-  /** Undefined if the peer runs a version that does not tell it. */
+  /** The peer's cluster identity. Undefined if its version does not send one. */
   readonly past?: Past | undefined
 }
 
 /**
- * Bytes that travel beside the log, for forwarded commands and for clients. As with messages, the transport may lose
- * them.
+ * A side channel for opaque messages (notes) that are not part of the Raft protocol, such as forwarded commands and
+ * client requests. Like Raft messages, they may be dropped.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Notes {
-  /** `false` says that the note was certainly not sent. Returns at once. */
+  /** Sends a side-channel message without blocking. Returns `false` if it was definitely not sent. */
   readonly send: (to: NodeId, note: Uint8Array) => boolean
-  /** `false` if the node is connected, and speaks a protocol without notes. By default, every node reads notes. */
+  /**
+   * Returns `false` if the node is connected with a protocol version that has no side channel. If omitted, every node
+   * is assumed to have one.
+   */
   readonly isReadBy?: (node: NodeId) => boolean
   /**
-   * Whether a note or message of this node is arriving: some of its bytes are there, and not all. Then the node is not
-   * silent. With a transport that does not have it, clients may ask again for a large answer that is on its way.
+   * Returns whether a message of any kind from this node is partially received, which shows that the node is
+   * responding. If omitted, clients may retry a request whose large response is still in flight.
    */
   readonly isArriving?: (from: NodeId) => boolean
-  /** Calls `receive` with each note that arrives. `isClient` says that the sender is a client and no node. */
+  /** Registers a callback for incoming side-channel messages. `isClient` is `true` if the sender is a remote client. */
   readonly listen: (receive: (note: Uint8Array, from: NodeId, isClient: boolean) => void) => void
 }
 
 /**
- * Where a client finds a node. Without an id, any node of the cluster may answer at the address.
+ * The address at which a client reaches a node. If `id` is omitted, any node of the cluster may respond there.
  *
  * @category models
  * @since 0.1.0
@@ -172,66 +177,71 @@ export interface Contact {
 }
 
 /**
- * The network as one node sees it.
+ * One node's handle to the network, as returned by `join`.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Connection {
   /**
-   * Sends a message. `false` says that the message was certainly not sent, because `to` is not connected or too many
-   * messages wait for it. `true` promises nothing. Returns at once.
+   * Sends a message without blocking. Returns `false` if it was definitely not sent, because `to` is not connected or
+   * its send queue is full. `true` does not guarantee delivery.
    */
   readonly send: (to: NodeId, envelope: Envelope) => boolean
   /**
    * Sets the nodes to stay connected to, with their addresses. The node calls it whenever the membership in its log
    * changes. The list includes members that are being removed, and may include this node.
    *
-   * `elsewhere` names other addresses of members. The transport tries them when a member does not answer at the address
-   * in `members`. A transport that ignores `elsewhere` does not find members that have all moved at once.
+   * `elsewhere` lists fallback addresses to try when a member does not respond at its address in `members`. A transport
+   * that ignores it cannot reconnect a cluster whose members all changed address at the same time.
    */
   readonly setMembers: (members: ReadonlyArray<Member>, elsewhere?: ReadonlyArray<Member>) => Effect.Effect<void>
   /**
-   * The nodes that have introduced themselves so far, whether they are connected now or not. A transport may forget
-   * those that left long ago.
+   * The nodes that have completed a handshake so far, whether or not they are still connected. A transport may forget
+   * nodes that disconnected long ago.
    */
   readonly peers: Effect.Effect<ReadonlyArray<Peer>>
   /**
-   * `Self.past` has changed: tells it to all connected peers, before any message that is sent afterwards, and judges
-   * these peers again. Returns at once. A transport without it does not use `past` and `judge` either.
+   * Signals that `Self.past` has changed. The transport sends the new value to all connected peers, ahead of any later
+   * message, and validates them again with `judge`. It must not block. A transport that omits it does not use `past` or
+   * `judge` either.
    */
   readonly introduce?: () => void
-  /** How many bytes of entries, or of a snapshot, one message can carry. Undefined if there is no limit. */
+  /** The maximum size of the entries or snapshot chunk in one message, in bytes. Undefined if there is no limit. */
   readonly maxEntryBytes?: number
-  /** Why other nodes could not connect to such a member, in a sentence; undefined if its name and address are valid. */
+  /**
+   * Validates a member's ID and address. Returns why other nodes could not connect to it, or undefined if it is valid.
+   */
   readonly faultOfMember?: (member: Member) => string | undefined
   /**
-   * For clients: connects to a node at once, or tells why that is not possible. Succeeds with the id of the node, and
-   * does not dial again when the connection is lost. With a transport that does not have it, an operator does not learn
-   * the reason, and needs the ids of the nodes.
+   * Connects a remote client to a node immediately, and returns the node's ID or fails with the reason. It does not
+   * reconnect if the connection is lost. If omitted, operators must supply node IDs and get no reason for a connection
+   * failure.
    */
   readonly dial?: (contact: Contact) => Effect.Effect<NodeId, Unreachable>
   /**
-   * For how many more milliseconds the others accept the certificate of this node; negative once it has expired. Absent
-   * if the node has none.
+   * Returns the milliseconds until this node's certificate expires; negative once it has expired. Absent if the node
+   * has no certificate.
    */
   readonly certificateRemaining?: () => number
-  /** A transport without notes forwards no commands and has no clients. Everything else works. */
+  /** The side channel. If omitted, command forwarding and remote clients are unavailable; everything else works. */
   readonly notes?: Notes
 }
 
 /**
- * Carries messages between the nodes of one cluster.
+ * The service that carries messages between the nodes of one cluster.
  *
  * @category services
  * @since 0.1.0
  */
 export class Transport extends Context.Service<Transport, {
   /**
-   * Joins the network until the scope closes. The transport calls `receive` with each message that arrives, one at a
-   * time; `receive` returns at once. Messages arrive only from nodes that named the same cluster, under the name that
-   * they gave. `incarnation` is the one that the sender gave, and `past` is what it last told of its cluster. `past` is
-   * undefined if the versions of the two nodes cannot tell it.
+   * Joins the network until the scope closes. The transport calls `receive` for each incoming message, one at a time,
+   * and `receive` does not block.
+   *
+   * Messages are delivered only from nodes with the same cluster name, under the ID from their handshake. `incarnation`
+   * is the sender's disk ID. `past` is the cluster identity that it last sent, or undefined if the two nodes' versions
+   * do not exchange it.
    */
   readonly join: (
     self: Self,

@@ -1,5 +1,5 @@
 /**
- * A Raft framework for Effect: replicated, typed services inside your application.
+ * An embedded Raft consensus library for Effect: typed, replicated services inside your application.
  *
  * @since 0.1.0
  */

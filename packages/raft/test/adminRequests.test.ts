@@ -24,13 +24,13 @@ describe("a request of an operator", () => {
       const operations = new AdminRequests(defaults, () => {})
       const caller = yield* begin(transfer(operations))
       const [asked] = operations.collect(0, false)
-      operations.answered({ _tag: "TransferFailed", request: 1, reason: "NotLeader" }, leaderless)
+      operations.onOutcome({ _tag: "TransferFailed", request: 1, reason: "NotLeader" }, leaderless)
       assert.deepStrictEqual(operations.collect(5, true), [])
       const [again] = operations.collect(10, false)
       assert.deepStrictEqual(again, asked === undefined ? undefined : { ...asked, now: 10 })
       assert.deepStrictEqual(operations.collect(11, false), [])
 
-      operations.answered({ _tag: "TransferDone", request: 1, leader: "n2" }, leaderless)
+      operations.onOutcome({ _tag: "TransferDone", request: 1, leader: "n2" }, leaderless)
       assert.strictEqual(yield* Fiber.join(caller), "n2")
       assert.isTrue(operations.callers.isIdle)
       assert.strictEqual(operations.expiry, Number.POSITIVE_INFINITY)
@@ -102,7 +102,7 @@ describe("a request of an operator", () => {
         const caller = yield* begin(ask(operations))
         operations.collect(0, false)
         assert.isFalse(operations.callers.isIdle)
-        operations.answered(outcome, referral)
+        operations.onOutcome(outcome, referral)
         assert.strictEqual(JSON.stringify(caller.pollUnsafe()), JSON.stringify(expected))
       }
     }))
@@ -127,7 +127,7 @@ describe("a request of an operator", () => {
           operations.expire(defaults.requestTimeout)
           assert.deepStrictEqual(caller.pollUnsafe(), Exit.fail(error))
           assert.deepStrictEqual(operations.collect(defaults.requestTimeout, false), [])
-          operations.answered({ _tag: "SnapshotDone", request, index: 1 }, led)
+          operations.onOutcome({ _tag: "SnapshotDone", request, index: 1 }, led)
           assert.isTrue(operations.callers.isIdle)
         }
       })

@@ -80,12 +80,12 @@ it("a door says why a command has to wait, to its caller and in the log", () => 
   const logged: Array<string> = []
   const checkFor = () => ({ isUniform: false, obstacle: () => ({ reason }) })
   const door = new Admission({ maxCommandBytes, checkFor, others: () => [], onBusy: (line) => void logged.push(line) })
-  assert.deepStrictEqual(door.refusalOf("[\"Add\",{}]", 10, true), new Busy({ retryAfter: 1000, reason }))
+  assert.deepStrictEqual(door.rejectionOf("[\"Add\",{}]", 10, true), new Busy({ retryAfter: 1000, reason }))
   assert.deepStrictEqual(logged, [reason])
 })
 
 it("a command that its node has encoded is looked at no more while all members know the same ones", () => {
   const checkFor = () => ({ isUniform: true, obstacle: () => assert.fail("it is looked at") })
   const door = new Admission({ maxCommandBytes, checkFor, others: () => [], onBusy: () => {} })
-  assert.isUndefined(door.refusalOf("[\"Add\",{}]", 10, true))
+  assert.isUndefined(door.rejectionOf("[\"Add\",{}]", 10, true))
 })

@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { fitting, hasRoom } from "../src/internal/primitives/batchLimits.ts"
+import { fitting, hasCapacity } from "../src/internal/primitives/batchLimits.ts"
 
 it("the first items that fit go together, and at least one", () => {
   const size = (item: number) => item
@@ -13,7 +13,7 @@ it("the first items that fit go together, and at least one", () => {
 })
 
 it("there is always room for one", () => {
-  assert.isTrue(hasRoom({ count: 1, bytes: 10 }, 0, 0, 50))
-  assert.isFalse(hasRoom({ count: 1, bytes: 10 }, 1, 0, 0))
-  assert.isFalse(hasRoom({ count: 9, bytes: 10 }, 1, 1, 10))
+  assert.isTrue(hasCapacity({ count: 1, bytes: 10 }, 0, 0, 50))
+  assert.isFalse(hasCapacity({ count: 1, bytes: 10 }, 1, 0, 0))
+  assert.isFalse(hasCapacity({ count: 9, bytes: 10 }, 1, 1, 10))
 })

@@ -6,6 +6,6 @@ it("a request never becomes larger because a server has refused a single call", 
   const calls = [{ size: 300_000 }, { size: 300_000 }]
   assert.lengthOf(batches.first(calls), 1)
   const [large] = [{ size: 20_000_000 }]
-  assert.strictEqual(batches.refused([large]), large)
+  assert.strictEqual(batches.rejected([large]), large)
   assert.lengthOf(batches.first(calls), 1)
 })

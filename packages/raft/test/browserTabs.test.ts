@@ -45,7 +45,7 @@ describe("a tab", () => {
         yield* open(locks),
         yield* open(locks)
       ]
-      const pausesOf = Effect.forEach(({ pause }: BrowserTabs.BrowserTabs) => pause)
+      const pausesOf = Effect.forEach(({ delay: pause }: BrowserTabs.BrowserTabs) => pause)
       assert.deepStrictEqual(yield* pausesOf([a, b, c, ...others]), [
         undefined,
         undefined,
@@ -55,28 +55,28 @@ describe("a tab", () => {
         2000
       ])
       yield* a.show("hidden")
-      assert.strictEqual(yield* a.pause, 15_000)
+      assert.strictEqual(yield* a.delay, 15_000)
       yield* b.close
       yield* Effect.yieldNow
       assert.deepStrictEqual(yield* pausesOf(others), [undefined, undefined, undefined])
       yield* a.show("visible")
-      assert.strictEqual(yield* a.pause, 2000)
+      assert.strictEqual(yield* a.delay, 2000)
       yield* c.leave
       yield* Effect.yieldNow
-      assert.isUndefined(yield* a.pause)
+      assert.isUndefined(yield* a.delay)
     }))
 
   it.effect("without locks keeps a request open as long as it is visible", () =>
     Effect.gen(function*() {
       const tab = yield* open(undefined)
-      assert.isUndefined(yield* tab.pause)
+      assert.isUndefined(yield* tab.delay)
       const changed = yield* Effect.forkChild(tab.changed, { startImmediately: true })
       yield* tab.show("hidden")
       yield* Effect.yieldNow
       assert.isDefined(changed.pollUnsafe())
       yield* Fiber.interrupt(yield* Effect.forkChild(tab.changed, { startImmediately: true }))
       assert.strictEqual(tab.listeners.size, 0)
-      assert.strictEqual(yield* tab.pause, 15_000)
+      assert.strictEqual(yield* tab.delay, 15_000)
     }))
 
   it.effect("leaves no place taken if it is closed while it takes one", () =>
@@ -87,7 +87,7 @@ describe("a tab", () => {
         return locks.request(...lock)
       }
       const tab = yield* open({ request })
-      yield* Fiber.interrupt(yield* Effect.forkChild(tab.pause, { startImmediately: true }))
+      yield* Fiber.interrupt(yield* Effect.forkChild(tab.delay, { startImmediately: true }))
       yield* tab.close
       yield* Effect.yieldNow
       assert.strictEqual(locks.held.size, 0)
@@ -96,6 +96,6 @@ describe("a tab", () => {
   it.effect("keeps no request open if the browser refuses its page the locks", () =>
     Effect.gen(function*() {
       const tab = yield* open({ request: () => Promise.reject(new Error("SecurityError")) })
-      assert.strictEqual(yield* tab.pause, 2000)
+      assert.strictEqual(yield* tab.delay, 2000)
     }))
 })

@@ -8,7 +8,7 @@ const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string,
   const asked: Array<string> = []
   const exchange = Failover.make({
     members: () => Object.keys(members),
-    ask: (member, text) =>
+    request: (member, text) =>
       Effect.sync(() => {
         // The members are of an earlier release, which opens no session before the first command.
         if (text.includes("\"do\":[]")) return JSON.stringify({ seen: 9 })
@@ -16,7 +16,7 @@ const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string,
         return JSON.stringify({ outcomes: [members[member]], session: 3, seen: 9, leader: "n1" })
       })
   })
-  const ask = yield* makeCommands({ exchange, requestTimeout: 5000 })
+  const ask = yield* makeCommands({ failover: exchange, requestTimeout: 5000 })
   return { outcome: yield* Effect.exit(ask(["app/Counter", "Add", {}])), asked }
 })
 

@@ -60,7 +60,7 @@ const endpointsOf = (ledger: Ledger, chance: Chance): Failover.Endpoints => {
       case 3:
         // It arrives after the client has given it up.
         late.push(request)
-        return { ...lost(false), isSilent: true }
+        return { ...lost(false), isTimeout: true }
       case 4:
         ledger.answer(request)
         return lost(false)
@@ -78,12 +78,12 @@ const endpointsOf = (ledger: Ledger, chance: Chance): Failover.Endpoints => {
   }
   return {
     members: () => ["n1", "n2"],
-    ask: (_, text, { mayLeave = () => true, onLeave }) => {
+    request: (_, text, { maySend = () => true, onSend }) => {
       const request = readRequest(text)
       if (request === undefined || !("do" in request)) return assert.fail(text)
       const send = Effect.suspend(() => {
-        if (!mayLeave()) return Effect.succeed(Failover.withdrawn("n1"))
-        onLeave()
+        if (!maySend()) return Effect.succeed(Failover.cancelled("n1"))
+        onSend()
         return Effect.delay(Effect.sync(() => happen(request)), chance.between(1, 60))
       })
       // It may take a while to connect, or to renew a token.
@@ -98,7 +98,7 @@ const run = Effect.fnUntraced(function*(seed: number) {
   const chance = new Chance(seed)
   const ledger = new Ledger(chance)
   const exchange = Failover.make(endpointsOf(ledger, chance))
-  const ask = yield* makeCommands({ exchange, requestTimeout: 300 })
+  const ask = yield* makeCommands({ failover: exchange, requestTimeout: 300 })
   const callers: Array<Caller> = []
   for (let number = 0; number < 100; number++) {
     callers.push(yield* Effect.forkChild(ask(["app/Counter", "Add", number]), { startImmediately: true }))

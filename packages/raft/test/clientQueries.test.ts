@@ -3,7 +3,7 @@ import { Effect, Exit, Fiber, Schema, Scope } from "effect"
 import { Busy, NotLeader, Unknown } from "effect-raft/RaftError"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import type { Question } from "../src/internal/driver/requests/reads.ts"
+import type { ReadRequest } from "../src/internal/driver/requests/reads.ts"
 import * as Deadlines from "../src/internal/primitives/deadlines.ts"
 import * as Failover from "../src/internal/remote/client/failover.ts"
 import { readRequest, type RunQueries, write } from "../src/internal/remote/protocol/clientMessages.ts"
@@ -19,7 +19,7 @@ const start = Effect.fnUntraced(function*(atOnce: number) {
   const underWay = { now: 0, most: 0 }
   const endpoints: Failover.Endpoints = {
     members: () => ["n1"],
-    ask: (_, text) =>
+    request: (_, text) =>
       Effect.suspend(() => {
         const request = readRequest(text)
         if (request === undefined || !("see" in request)) return assert.fail(text)
@@ -32,7 +32,7 @@ const start = Effect.fnUntraced(function*(atOnce: number) {
         }).pipe(Effect.delay(10))
       })
   }
-  const ask = yield* makeQueries({ exchange: Failover.make(endpoints), requestTimeout: 5000 })
+  const ask = yield* makeQueries({ failover: Failover.make(endpoints), requestTimeout: 5000 })
   const sizes = () => requests.splice(0).map(({ more = [] }) => 1 + more.length)
   return {
     ask: (payload: number, options = {}) => ask(["app/Counter", "Total", payload], options),
@@ -84,14 +84,14 @@ describe("queries of a client outside of the cluster", () => {
     Effect.gen(function*() {
       const endpoints: Failover.Endpoints = {
         members: () => ["n1"],
-        ask: (member, _text, { limit, onLeave }) =>
+        request: (member, _text, { limit, onSend }) =>
           Effect.suspend(() => {
-            onLeave()
-            const silent = { ...Failover.failureOf(member, "Silent", "silent", false), isSilent: true }
+            onSend()
+            const silent = { ...Failover.failureOf(member, "Silent", "silent", false), isTimeout: true }
             return Effect.delay(Effect.succeed(silent), limit)
           })
       }
-      const ask = yield* makeQueries({ exchange: Failover.make(endpoints), requestTimeout: 5000 })
+      const ask = yield* makeQueries({ failover: Failover.make(endpoints), requestTimeout: 5000 })
       const asked = yield* Effect.forkChild(Effect.flip(ask(["app/Counter", "Total", 1], {})), {
         startImmediately: true
       })
@@ -173,20 +173,20 @@ class Doubler extends Replicated.Service<Doubler>()("app/Doubler", {
 
 /** A member whose state machine answers when the test says so. */
 const member = Effect.fnUntraced(function*(requests: ReadonlyArray<number>) {
-  const questions: Array<Question> = []
+  const questions: Array<ReadRequest> = []
   const described = Registry.find(Doubler)
   const options: QueryHandler.Options = {
     deadlines: yield* Deadlines.make,
     reads: {
-      ask: (question) => void questions.push(question),
-      giveUp: (question) => void (question.answer = undefined)
+      submit: (question) => void questions.push(question),
+      cancel: (question) => void (question.answer = undefined)
     },
     applied: () => 1,
     services: new Map([[described.id, { described, ...Operations.of(described) }]])
   }
   const [see, ...more] = requests.map((of) => ["app/Doubler", "Twice", { of }] as const)
   const request = see === undefined ? assert.fail() : { see, more, seen: 1, wait: 1000, speaks: 2 }
-  const answer = yield* Effect.forkChild(QueryHandler.answer(options, request, 1000), { startImmediately: true })
+  const answer = yield* Effect.forkChild(QueryHandler.handle(options, request, 1000), { startImmediately: true })
   return { answer: Fiber.join(answer), questions }
 })
 

@@ -90,9 +90,9 @@ describe("requests over a transport", () => {
       })
       yield* RequestFraming.serve(end(1), answer)
       const connection = { send: () => true, setMembers: () => Effect.void, peers: Effect.succeed([]) }
-      const { ask } = yield* TransportEndpoints.make(connection, end(0), [{ id: "n1", address: "n1" }])
+      const { request: ask } = yield* TransportEndpoints.make(connection, end(0), [{ id: "n1", address: "n1" }])
       return (member: string, request: string, limit: number) =>
-        ask(member, request, { connect: limit, limit, patience: limit, onLeave: () => {} })
+        ask(member, request, { connect: limit, limit, timeout: limit, onSend: () => {} })
     }
   )
 

@@ -34,9 +34,9 @@ const make = Effect.fnUntraced(function*(answer: Answer) {
   const exchange = Failover.make({
     members: () => ["n1", "n2"],
     // As over a network, all who ask together have asked before the first answer comes.
-    ask: (member, text, { onLeave }) =>
+    request: (member, text, { onSend }) =>
       Effect.map(Effect.andThen(Effect.yieldNow, Clock.currentTimeMillis), (now) => {
-        onLeave()
+        onSend()
         const request = readRequest(text) ?? assert.fail(text)
         const calls = callsOf(request)
         if (calls.length === 0) return write({ session: 1, origin: 7, seen: 1 })
@@ -48,8 +48,8 @@ const make = Effect.fnUntraced(function*(answer: Answer) {
         return write({ seen: 1, ...("any" in request ? { any } : told) })
       })
   })
-  const command = yield* makeCommands({ exchange, requestTimeout: 5000 })
-  const query = yield* makeQueries({ exchange, requestTimeout: 5000 })
+  const command = yield* makeCommands({ failover: exchange, requestTimeout: 5000 })
+  const query = yield* makeQueries({ failover: exchange, requestTimeout: 5000 })
   const poll = yield* LongPoll.make(exchange)
   const run = {
     command: (payload: unknown) => command(["s", "C", payload]),
@@ -99,7 +99,7 @@ describe("what succeeds alone", () => {
   for (const kind of ["command", "query"] as const) {
     it.effect(`succeeds although the answers together do not arrive: each ${kind} is asked with fewer others`, () =>
       Effect.gen(function*() {
-        const silent = { ...Failover.failureOf("n1", "Silent", "silent", false), isSilent: true }
+        const silent = { ...Failover.failureOf("n1", "Silent", "silent", false), isTimeout: true }
         const payloads = Array.from({ length: 40 }, () => 1)
         let most = 10
         const { asked, together } = yield* make((_, calls) => calls.length > most ? silent : echo(calls))

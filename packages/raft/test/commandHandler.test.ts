@@ -26,7 +26,7 @@ const answer = Effect.fnUntraced(function*(outcome: Outcome | Busy, speaks?: num
   }
   const options: CommandHandler.Options = {
     deadlines: yield* Deadlines.make,
-    door: { isOpenFor: () => false, refusalOf: () => outcome instanceof Busy ? outcome : undefined },
+    admission: { admitsAll: () => false, rejectionOf: () => outcome instanceof Busy ? outcome : undefined },
     sessions: { submit },
     wake: () => {},
     applied: () => 1,
@@ -37,7 +37,7 @@ const answer = Effect.fnUntraced(function*(outcome: Outcome | Busy, speaks?: num
   }
   const request = { do: [["app/Counter", "Add", {}]], key: "0102030405060708", first: 1, wait: 0 } as const
   const inDoubt = found && { isInDoubt: true as const, session: 1 }
-  const { outcomes = [] } = yield* CommandHandler.answer(
+  const { outcomes = [] } = yield* CommandHandler.handle(
     options,
     { ...request, ...(speaks && { speaks }), ...inDoubt },
     1000

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
-import type { Fate } from "../src/internal/commands/outcome.ts"
+import type { CommandOutcome } from "../src/internal/commands/outcome.ts"
 import * as Failover from "../src/internal/remote/client/failover.ts"
 import {
   readRequest,
@@ -17,18 +17,18 @@ import { makeCommands } from "./ClientQueues.ts"
 const make = Effect.fnUntraced(function*(
   answers: Array<Partial<Response> | Failover.Failure | undefined>,
   restorations = 0,
-  refusal: Fate = "DidNotHappen"
+  refusal: CommandOutcome = "DidNotHappen"
 ) {
   const asked: Array<RunCommands> = []
   const exchange: Failover.Failover = {
-    ask: (request: Request, _patience, { onEnd, onLeave } = {}) => {
+    request: (request: Request, _patience, { onEnd, onSend } = {}) => {
       // A member of an earlier release does not open a session before the first command.
       if (!("do" in request) || request.do.length === 0) {
         return Effect.delay(Effect.succeed({ member: "n1", response: { seen: 1 } }), 1)
       }
       return Effect.delay(
         Effect.sync(() => {
-          onLeave?.()
+          onSend?.()
           asked.push(request)
           const response = answers.shift() ?? Failover.failureOf("n1", "Silent", "silent", false)
           if ("unreachable" in response) {
@@ -41,14 +41,14 @@ const make = Effect.fnUntraced(function*(
         10
       )
     },
-    refusal,
-    misses: () => false,
+    ifRejected: refusal,
+    isLeaderUnreachable: () => false,
     size: () => 1,
     seen: () => 1,
     restorations: () => restorations,
     unreachable: () => undefined
   }
-  const ask = yield* makeCommands({ exchange, requestTimeout: 1000 })
+  const ask = yield* makeCommands({ failover: exchange, requestTimeout: 1000 })
   const add = (amount: number) => Effect.forkChild(ask(["app/Counter", "Add", { amount }]), { startImmediately: true })
   return { add, asked }
 })
@@ -162,11 +162,11 @@ it.effect("a client asks for a state that is no older than what it has seen at a
     const seen = [10, 5, 12]
     const exchange = Failover.make({
       members: () => ["n1", "n2"],
-      ask: () => Effect.succeed(JSON.stringify({ seen: seen.shift() }))
+      request: () => Effect.succeed(JSON.stringify({ seen: seen.shift() }))
     })
     const known: Array<number> = []
     for (let count = 0; count < 3; count++) {
-      yield* exchange.ask({ who: "members" }, 1000)
+      yield* exchange.request({ who: "members" }, 1000)
       known.push(exchange.seen())
     }
     assert.deepStrictEqual(known, [10, 10, 12])
@@ -180,11 +180,11 @@ const start = Effect.fnUntraced(function*(
   const asked: Array<string> = []
   const exchange = Failover.make({
     members: () => members,
-    ask: (member, text, { mayLeave, onLeave }) =>
+    request: (member, text, { maySend, onSend }) =>
       Effect.gen(function*() {
         yield* Effect.sleep(delay)
-        if (mayLeave?.() === false) return Failover.withdrawn(member)
-        onLeave()
+        if (maySend?.() === false) return Failover.cancelled(member)
+        onSend()
         const request = readRequest(text)
         if (request === undefined || !("do" in request)) return assert.fail(text)
         asked.push(`${member} ${request.do.length}`)
@@ -192,7 +192,7 @@ const start = Effect.fnUntraced(function*(
         return "unreachable" in told ? told : write({ origin: 7, seen: 1, ...told })
       })
   })
-  const ask = yield* makeCommands({ exchange, requestTimeout })
+  const ask = yield* makeCommands({ failover: exchange, requestTimeout })
   return { add: Effect.forkChild(ask(["app/Counter", "Add", {}]), { startImmediately: true }), asked }
 })
 

@@ -23,7 +23,7 @@ const server = (...takes: ReadonlyArray<string>) => {
 }
 
 const asking = () => {
-  const { ask } = CorsFallback.make()
+  const { request: ask } = CorsFallback.make()
   return (url: string, send: (type: string) => Promise<{ readonly status: number }>) =>
     Effect.tryPromise({ try: () => ask(url, send), catch: String })
 }

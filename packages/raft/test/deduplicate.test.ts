@@ -1,6 +1,6 @@
 /** Commands that follow one of their session are read in a quicker way. It must find what the ledger finds for each. */
 import { assert, it } from "@effect/vitest"
-import { find, findNumbered, join, type Marks, rowOf } from "../src/internal/commands/entryFormat.ts"
+import { find, findNumbered, join, type EntryMetadata, rowOf } from "../src/internal/commands/entryFormat.ts"
 import { read } from "../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { Chance } from "./Chance.ts"
@@ -14,7 +14,7 @@ const opened = () => {
 }
 
 /** Mostly the next commands of a session, with repetitions, gaps, withdrawals and times between them. */
-const logOf = (chance: Chance): ReadonlyArray<Marks> => {
+const logOf = (chance: Chance): ReadonlyArray<EntryMetadata> => {
   const ledger = opened()
   let session = 5
   return Array.from({ length: 60 }, (_, place) => {
@@ -22,8 +22,8 @@ const logOf = (chance: Chance): ReadonlyArray<Marks> => {
     const number = (ledger.find(session)?.next ?? 1) + chance.pick([0, 0, 0, 0, 0, 0, 0, 1, -1, 128])
     const command = chance.bytes(chance.between(0, 3))
     const usual = { numbered: { session, number }, command }
-    const others: ReadonlyArray<Marks> = [
-      { numbered: usual.numbered, isWithdrawn: true },
+    const others: ReadonlyArray<EntryMetadata> = [
+      { numbered: usual.numbered, isCancelled: true },
       { ...usual, time: place },
       { time: place },
       { command }
@@ -47,9 +47,9 @@ it("a node finds the commands that count and their numbers, as if it read each e
     const entries = { first: 200, runs: [{ start: 200, term: 1 }], ...join(log.map(rowOf)) }
     const { commands, sent } = read(entries, quick, false)
     const found = commands.toArray().map(({ now, payload, position: { index } }, place) => {
-      const series = sent.find((each) => place >= each.place && place < each.place + each.count)
-      if (series !== undefined) assert.strictEqual(series.index + place - series.place, index)
-      const numbered = series && { session: series.session, number: series.number + place - series.place }
+      const series = sent.find((each) => place >= each.offset && place < each.offset + each.count)
+      if (series !== undefined) assert.strictEqual(series.index + place - series.offset, index)
+      const numbered = series && { session: series.session, number: series.number + place - series.offset }
       return { index, payload, now, numbered }
     })
     assert.deepStrictEqual<unknown>([found, quick.save()], [expected, slow.save()], `seed ${seed}`)

@@ -11,28 +11,28 @@ describe("a disk", () => {
   it("is healthy while it is idle or quick", () => {
     const { disk, stall } = watched()
 
-    assert.deepStrictEqual([stall.isSure(5000), stall.deadline], [false, Number.POSITIVE_INFINITY])
+    assert.deepStrictEqual([stall.isStalled(5000), stall.deadline], [false, Number.POSITIVE_INFINITY])
     disk.since = 5000
-    assert.deepStrictEqual([stall.isSure(5999), stall.deadline], [false, 6000])
+    assert.deepStrictEqual([stall.isStalled(5999), stall.deadline], [false, 6000])
   })
 
   it("is suspected when it takes too long, and then declared stalled", () => {
     const { disk, stall } = watched()
     disk.since = 5000
 
-    assert.deepStrictEqual([stall.isSure(6000), stall.deadline], [false, 6100])
-    assert.deepStrictEqual([stall.isSure(6099), stall.isSure(6100)], [false, true])
+    assert.deepStrictEqual([stall.isStalled(6000), stall.deadline], [false, 6100])
+    assert.deepStrictEqual([stall.isStalled(6099), stall.isStalled(6100)], [false, true])
   })
 
   it("is not blamed if the whole process was suspended", () => {
     const { disk, stall } = watched()
     disk.since = 5000
 
-    assert.isFalse(stall.isSure(9000))
+    assert.isFalse(stall.isStalled(9000))
     disk.since = undefined
-    assert.deepStrictEqual([stall.isSure(9001), stall.deadline], [false, Number.POSITIVE_INFINITY])
+    assert.deepStrictEqual([stall.isStalled(9001), stall.deadline], [false, Number.POSITIVE_INFINITY])
     disk.since = 9002
-    assert.deepStrictEqual([stall.isSure(9150), stall.deadline], [false, 10_002])
-    assert.deepStrictEqual([stall.isSure(10_002), stall.deadline], [false, 10_102])
+    assert.deepStrictEqual([stall.isStalled(9150), stall.deadline], [false, 10_002])
+    assert.deepStrictEqual([stall.isStalled(10_002), stall.deadline], [false, 10_102])
   })
 })

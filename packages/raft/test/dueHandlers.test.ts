@@ -66,7 +66,7 @@ it.effect("a changed state that fails a check is kept, and logged once", () => {
       id: "app/Counter",
       codecs: {
         checkState: (_, __, onInvalid) => void onInvalid("it is too large"),
-        settle: (_, state) => state
+        stripUnknown: (_, state) => state
       },
       due: undefined,
       onDue: () => 5,
@@ -83,7 +83,7 @@ it("a service that has used up the stack is no mistake of its own, because other
   const exhausted = () => {
     throw new RangeError("Maximum call stack size exceeded")
   }
-  const codecs = { checkState: () => undefined, settle: (_: unknown, state: unknown) => state }
+  const codecs = { checkState: () => undefined, stripUnknown: (_: unknown, state: unknown) => state }
   const changes = new DueHandlers({ id: "app/Counter", codecs, due: exhausted, onDue: exhausted, log: () => {} })
   assert.throws(() => changes.dueOf(1), RangeError)
   assert.throws(() => changes.change(1, 0), RangeError)
@@ -92,7 +92,7 @@ it("a service that has used up the stack is no mistake of its own, because other
 it("a service says once what is due in a state, for it may have to look at all of it", () => {
   const asked: Array<unknown> = []
   const due = (state: unknown) => asked.push(state)
-  const codecs = { checkState: () => undefined, settle: (_: unknown, state: unknown) => state }
+  const codecs = { checkState: () => undefined, stripUnknown: (_: unknown, state: unknown) => state }
   const changes = new DueHandlers({ id: "app/Counter", codecs, due, onDue: undefined, log: () => {} })
   assert.deepStrictEqual(["a", "a", "b", "b", "a"].map((state) => changes.dueOf(state)), [1, 1, 2, 2, 3])
   assert.deepStrictEqual(asked, ["a", "b", "a"])

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
-import { decode, type Marks, rowOf, split, stamp, Writer } from "../src/internal/commands/entryFormat.ts"
+import { decode, type EntryMetadata, rowOf, split, stamp, Writer } from "../src/internal/commands/entryFormat.ts"
 import { Chance } from "./Chance.ts"
 
 const numbers = [0, 1, 127, 128, 16_383, 16_384, 2 ** 32, Number.MAX_SAFE_INTEGER]
@@ -8,13 +8,13 @@ const numbers = [0, 1, 127, 128, 16_383, 16_384, 2 ** 32, Number.MAX_SAFE_INTEGE
 const bytesOf = (chance: Chance, size: number) => chance.bytes(size)
 
 /** Any marks that an entry can have. */
-const marksOf = (chance: Chance): Marks => {
+const marksOf = (chance: Chance): EntryMetadata => {
   const kind = chance.pick(["command", "tick", "numbered", "withdrawn", "session"] as const)
   const numbered = { session: chance.pick(numbers), number: chance.pick(numbers) }
   return {
     ...((kind === "tick" || chance.happens()) && { time: chance.pick([0, 1, 2 ** 40, 2 ** 48 - 1]) }),
     ...((kind === "numbered" || kind === "withdrawn") && { numbered }),
-    ...(kind === "withdrawn" && { isWithdrawn: true }),
+    ...(kind === "withdrawn" && { isCancelled: true }),
     ...(kind === "session" && { key: bytesOf(chance, 8) }),
     ...(chance.between(0, 4) === 0 && { agreed: chance.pick([[], [""], ["app/A", "ü".repeat(100)]]) }),
     ...((kind === "command" || kind === "numbered") && { command: bytesOf(chance, chance.pick([0, 1, 300])) })
@@ -74,7 +74,7 @@ describe("an entry with marks", () => {
 
   it("takes a few bytes more than its command", () => {
     const command = Buffer.from("command")
-    const sizeOf = (marks: Marks) =>
+    const sizeOf = (marks: EntryMetadata) =>
       rowOf({ ...marks, command }).bytes.length - Entries.commands(1, 1, [command]).bytes.length
     assert.strictEqual(sizeOf({ time: 2 ** 40 }), 7)
     assert.strictEqual(sizeOf({ numbered: { session: 1_000_000, number: 10_000 } }), 6)

@@ -22,10 +22,10 @@ const make = (answerOf: (member: string) => Answer, endpoints: Partial<Failover.
   const given: Array<Failover.Attempt> = []
   const exchange = Failover.make({
     members: () => ["n1", "n2", "n3"],
-    ask: (member, request, attempt) =>
+    request: (member, request, attempt) =>
       Effect.sync(() => {
         given.push(attempt)
-        attempt.onLeave()
+        attempt.onSend()
         asked.push(member)
         known.push(JSON.parse(request).knows)
         const answer = answerOf(member)
@@ -37,7 +37,7 @@ const make = (answerOf: (member: string) => Answer, endpoints: Partial<Failover.
   const query: RunQueries = { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000 }
   /** Asks once, and lets the pause pass. */
   const ask = (fields: Partial<RunQueries> = {}, patience = 5000) =>
-    settle(exchange.ask({ ...query, ...fields }, patience, { attempts }), 10)
+    settle(exchange.request({ ...query, ...fields }, patience, { attempts }), 10)
   return { ask, asked, attempts, exchange, given, known, query }
 }
 
@@ -47,7 +47,7 @@ describe("a client", () => {
       for (const answer of [fail("Refused"), { not: "now" } as const]) {
         let isUp = false
         const { ask, asked, attempts, exchange, query } = make(() => isUp ? {} : answer)
-        const asking = yield* Effect.forkChild(Effect.forever(exchange.ask(query, 120_000, { attempts })), {
+        const asking = yield* Effect.forkChild(Effect.forever(exchange.request(query, 120_000, { attempts })), {
           startImmediately: true
         })
         yield* TestClock.adjust("1 minute")
@@ -79,7 +79,7 @@ describe("a client", () => {
         const { exchange } = make(() => fail("Refused", pause === undefined ? {} : { pause }))
         const attempts = new RetryPolicy()
         for (let count = 0; count < 30; count++) attempts.failed({})
-        const asking = yield* Effect.forkChild(exchange.ask({ who: "members" }, 4000, { attempts }), {
+        const asking = yield* Effect.forkChild(exchange.request({ who: "members" }, 4000, { attempts }), {
           startImmediately: true
         })
         let waited = 0
@@ -105,8 +105,8 @@ describe("a client", () => {
       const { ask, asked } = make(
         (member) => member === "n0" ? { members: [{ id: "n7", address: "g" }] } : fail("Absent"),
         {
-          given: ["n00", "n0"],
-          learn: (members) => void learnt.push(...members.map(({ id }) => id))
+          configured: ["n00", "n0"],
+          updateMembers: (members) => void learnt.push(...members.map(({ id }) => id))
         }
       )
       while (Failover.isFailure(yield* ask()));
@@ -118,12 +118,12 @@ describe("a client", () => {
     Effect.gen(function*() {
       let leader = "n9"
       const { ask, asked, exchange, query } = make((member) => member === "n3" ? fail("Absent") : { leader }, {
-        given: ["n0"]
+        configured: ["n0"]
       })
       yield* ask()
       leader = "n3"
       yield* ask()
-      yield* exchange.ask(query, 5000, { without: new Set(["n3", "n1"]) })
+      yield* exchange.request(query, 5000, { excluded: new Set(["n3", "n1"]) })
       yield* ask()
       yield* ask()
       assert.deepStrictEqual(asked, ["n1", "n1", "n2", "n3", "n1"])
@@ -137,15 +137,15 @@ describe("a client", () => {
       )
       const query = () => Effect.forEach([1, 2, 3], () => ask())
       yield* query()
-      assert.deepStrictEqual([asked.splice(0), exchange.misses()], [["n1", "n2", "n2"], true])
-      const probe = exchange.ask({ who: "members" }, 5000, { isProbe: true })
+      assert.deepStrictEqual([asked.splice(0), exchange.isLeaderUnreachable()], [["n1", "n2", "n2"], true])
+      const probe = exchange.request({ who: "members" }, 5000, { isProbe: true })
       assert.property(yield* probe, "unreachable")
       yield* query()
       assert.deepStrictEqual(asked.splice(0), ["n1", "n2", "n2", "n2"])
       isUp = true
       yield* probe
       yield* query()
-      assert.deepStrictEqual([asked, exchange.misses()], [["n1", "n1", "n1", "n1"], false])
+      assert.deepStrictEqual([asked, exchange.isLeaderUnreachable()], [["n1", "n1", "n1", "n1"], false])
     }))
 
   it.effect("comes back to a member that has failed once those that were well have failed, too", () =>
@@ -186,7 +186,7 @@ describe("a client", () => {
       yield* ask({ wait: 1000 })
       yield* ask({ see: ["app/Counter", "Total", "x".repeat(64_000)], wait: 1000 })
       yield* ask({ wait: 1000 }, 300)
-      yield* exchange.ask({ who: "members" }, 5000)
+      yield* exchange.request({ who: "members" }, 5000)
       const limits = given.map(({ connect, limit }) => [connect, Math.floor(limit / 100) * 100])
       assert.deepStrictEqual(limits, [[500, 1500], [500, 2500], [300, 300], [500, 500]])
     }))
@@ -194,14 +194,14 @@ describe("a client", () => {
   it.effect("knows at once what a pause would not help", () =>
     Effect.gen(function*() {
       const answers = [
-        ["isWithdrawn", Failover.withdrawn("n1")],
+        ["isWithdrawn", Failover.cancelled("n1")],
         ["isTooLarge", fail("Refused", { isTooLarge: true })],
         ["response", { not: "session" }]
       ] as const
       for (const [field, answer] of answers) {
         const { asked, exchange, query } = make(() => answer, { hasProxies: true })
         const seen: Array<string> = []
-        const ask = exchange.ask(query, 5000, { onEnd: (fate) => void seen.push(fate) })
+        const ask = exchange.request(query, 5000, { onEnd: (fate) => void seen.push(fate) })
         // Without any time.
         assert.property(yield* ask, field)
         yield* ask
@@ -221,7 +221,7 @@ describe("a client", () => {
         assert.deepInclude(yield* ask(), { isCertain: true })
         assert.strictEqual(exchange.unreachable()?.detail, expected)
         // Members of earlier releases do not know this one, and its sender has another way.
-        const polling = yield* Effect.forkChild(exchange.ask({ any: [], poll: "p", wait: 0 }, 5000))
+        const polling = yield* Effect.forkChild(exchange.request({ any: [], poll: "p", wait: 0 }, 5000))
         yield* TestClock.adjust("5 seconds")
         assert.property(yield* Fiber.join(polling), "response")
       }
@@ -237,7 +237,7 @@ describe("a client", () => {
       }))
       const answers = [...lists, { origin: 7 }, { origin: 8 }, ...lists.slice(0, 1)]
       const { ask, known } = make(() => answers.shift() ?? {}, {
-        learn: (members) => void learnt.push(...members.map(({ id }) => id))
+        updateMembers: (members) => void learnt.push(...members.map(({ id }) => id))
       })
       for (let count = 0; count < 7; count++) yield* ask()
       assert.deepStrictEqual(learnt, ["b", "c", "b"])
@@ -251,7 +251,7 @@ describe("a client", () => {
         const { exchange } = make(() => ({ not }))
         let heard: string | undefined
         const onEnd = (fate: string) => void (heard = fate)
-        yield* Effect.forkChild(exchange.ask({ who: "members" }, 1000, { onEnd }), { startImmediately: true })
+        yield* Effect.forkChild(exchange.request({ who: "members" }, 1000, { onEnd }), { startImmediately: true })
         yield* TestClock.adjust(2000)
         assert.include(heard, expected, not)
       }
@@ -262,8 +262,8 @@ describe("a client", () => {
       for (const endpoints of [{}, { hasProxies: true }] as const) {
         const { exchange } = make(() => ({ not: "now" }), endpoints)
         const seen: Array<string> = []
-        const asking = exchange.ask({ do: [], key: "", first: 1, wait: 0 }, 1000, {
-          onLeave: () => void seen.push("left"),
+        const asking = exchange.request({ do: [], key: "", first: 1, wait: 0 }, 1000, {
+          onSend: () => void seen.push("left"),
           onEnd: (fate) => void seen.push(fate)
         })
         yield* Effect.forkChild(asking, { startImmediately: true })

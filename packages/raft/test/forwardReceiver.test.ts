@@ -57,14 +57,14 @@ const make = Effect.fnUntraced(function*(
   const forwarding = new CommandRouter({
     id: "n1",
     clock: yield* Clock.Clock,
-    ledger,
+    sessionTable: ledger,
     notes: { send: (_, message) => told.push(decode(message)) > 0, listen: (listener) => void (receive = listener) },
-    isOn: true,
-    drawKey: () => key(9),
+    isForwardingEnabled: true,
+    generateKey: () => key(9),
     proposals,
     common: () => common,
     wake: () => void turns.wanted++,
-    door: openDoor(),
+    admission: openDoor(),
     checksCommands: () => true,
     limits: {
       electionTimeout: 500,
@@ -82,7 +82,7 @@ const make = Effect.fnUntraced(function*(
     if (input?._tag === "Propose") {
       forwarding.decided({ _tag: "Accepted", batch: input.batch, from: 1, to: 1, term: state.term }, now, state)
     }
-    forwarding.endTurn(now, state)
+    forwarding.endIteration(now, state)
     return input?._tag === "Propose" ? input.count : 0
   }
   const hear = (from: string, message: ForwardingMessage, isClient = false) => receive(encode(message), from, isClient)
@@ -95,12 +95,12 @@ describe("a leader", () => {
       const { forwarding, hear, state, turns } = yield* make()
       const request = { key: key(1), session: 1, first: 1, commands: [new Uint8Array(50)] }
       forwarding.clients.submit(request, () => {})
-      assert.isTrue(forwarding.clients.hasNews)
+      assert.isTrue(forwarding.clients.hasWork)
 
       const own = forwarding.collect(1, state)[0]
       assert.deepInclude(own, { _tag: "Propose", count: 1, isAwaited: undefined })
       forwarding.decided({ _tag: "Accepted", batch: 1, from: 1, to: 1, term: 1 }, 0, state)
-      forwarding.endTurn(1, state)
+      forwarding.endIteration(1, state)
       assert.strictEqual(turns.wanted, 0, "there is nothing left for another turn")
 
       hear("n2", commands(2, 1))
@@ -218,7 +218,7 @@ describe("a leader", () => {
         const obstacle = (command: Uint8Array | string) => command[0] === 7 ? { reason: "it is unknown" } : undefined
         const checkFor = () => ({ isUniform, obstacle })
         const door = new Admission({ maxCommandBytes, checkFor, others: () => others, onBusy: () => {} })
-        const { forwarding, hear, state } = yield* make([], 1, { door, checksCommands: () => checks })
+        const { forwarding, hear, state } = yield* make([], 1, { admission: door, checksCommands: () => checks })
         const rows = [Uint8Array.of(7, 7, 7), Uint8Array.of(8)].map((command, place) =>
           rowOf({ numbered: { session: 1, number: place + 1 }, command })
         )
@@ -226,7 +226,7 @@ describe("a leader", () => {
         const input = forwarding.collect(0, state)[0]
         const entries = input?._tag === "Propose" ? forwarding.entries(input.batch, 1, 1) : undefined
         assert.deepStrictEqual(split(entries ?? assert.fail()).map((entry) => marksOf(entry.subarray(1))), [
-          { numbered: { session: 1, number: 1 }, isWithdrawn: true },
+          { numbered: { session: 1, number: 1 }, isCancelled: true },
           { numbered: { session: 1, number: 2 }, command: Uint8Array.of(8) }
         ])
       }))
@@ -245,7 +245,7 @@ describe("a leader", () => {
     Effect.gen(function*() {
       const { forwarding, hear, turn } = yield* make()
       let heard = 0
-      forwarding.clients.answered = () => void heard++
+      forwarding.clients.onResponse = () => void heard++
       hear("n2", { _tag: "Taken", session: 1, round: 0, next: 1 })
       for (const now of [0, 1, 2]) turn(now)
       assert.strictEqual(heard, 1)
@@ -286,7 +286,7 @@ describe("a leader", () => {
   it.effect("adds new commands behind the older ones, also if it forwards none", () =>
     Effect.gen(function*() {
       for (const isOn of [true, false]) {
-        const { forwarding, state } = yield* make([], 1, { isOn })
+        const { forwarding, state } = yield* make([], 1, { isForwardingEnabled: isOn })
         const since = State.isLeader(state) ? state.role.since : assert.fail()
         const routes = [since - 1, since].map((applied) => forwarding.destination(0, { ...state, applied }).route)
         assert.deepStrictEqual(routes, ["wait", "engine"])
@@ -299,10 +299,10 @@ describe("a leader", () => {
       const route = () => forwarding.destination(0, state).route
       assert.strictEqual(route(), "engine")
       forwarding.clients.push({ payload: new Uint8Array(1), isSent: false, receiver: () => {} })
-      forwarding.endTurn(0, { ...state, leader: "n2", term: state.term - 1 })
+      forwarding.endIteration(0, { ...state, leader: "n2", term: state.term - 1 })
       assert.strictEqual(route(), "leader")
       turns.wanted = 0
-      forwarding.endTurn(0, state)
+      forwarding.endIteration(0, state)
       assert.isAtLeast(turns.wanted, 1)
       ledger.admit(3, { key: key(9) })
       forwarding.applied(nothing, { term: state.term, index: 3 })
@@ -350,7 +350,7 @@ describe("a node", () => {
     Effect.gen(function*() {
       const outside = node({ membership: { ...membership(["n2", "n3"]), format: 1 } })
       assert.strictEqual((yield* make()).forwarding.destination(0, outside).route, "engine")
-      const { forwarding, state } = yield* make([], 1, { isOn: false })
+      const { forwarding, state } = yield* make([], 1, { isForwardingEnabled: false })
       const following = { ...node({ membership: { ...membership(["n1", "n2"]), format: 1 } }), leader: "n2" }
       assert.deepInclude(forwarding.destination(0, following), { route: "engine" })
       assert.strictEqual(forwarding.destination(0, state).route, "engine")
@@ -375,7 +375,7 @@ describe("a node", () => {
       assert.isUndefined(forwarding.stamp(1000, state))
       assert.strictEqual(turn(1000), 0)
       forwarding.clients.push({ payload: new Uint8Array(1), isSent: false, receiver: () => {} })
-      forwarding.endTurn(1000, { ...state, leader: "n2" })
+      forwarding.endIteration(1000, { ...state, leader: "n2" })
       assert.deepStrictEqual(told, [])
     }))
 
@@ -389,7 +389,7 @@ describe("a node", () => {
           const request = { key: key(1), session: 1, first: 1, commands: [new Uint8Array(1)] }
           forwarding.clients.submit(request, () => {})
         } else forwarding.clients.push({ payload: new Uint8Array(1), isSent: false, receiver: () => {} })
-        forwarding.endTurn(0, following)
+        forwarding.endIteration(0, following)
         assert.strictEqual(forwarding.deadline(0, following), 100)
       }
     }))
@@ -406,7 +406,7 @@ describe("a node", () => {
       assert.strictEqual(forwarding.deadline(0, state), 500)
 
       const { forwarding: other } = yield* make()
-      other.endTurn(0, state)
+      other.endIteration(0, state)
       assert.strictEqual(other.destination(500, state).route, "engine", "it has known the leader for long enough")
     }))
 
@@ -416,12 +416,12 @@ describe("a node", () => {
       const told: Array<unknown> = []
       const following = { ...state, leader: "n2" }
       forwarding.clients.push({ payload: new Uint8Array(1), isSent: false, receiver: (exit) => told.push(exit) })
-      forwarding.endTurn(0, following)
+      forwarding.endIteration(0, following)
       turns.wanted = 0
       ledger.admit(3, { key: key(9) })
       forwarding.applied(nothing, { term: 0, index: 0 })
       assert.strictEqual(turns.wanted, 1)
-      forwarding.endTurn(0, following)
+      forwarding.endIteration(0, following)
       const command = { position: { term: 1, index: 4 }, payload: new Uint8Array(1), now: 0 }
       const answered = {
         commands: PackedCommands.of([command]),
@@ -441,7 +441,7 @@ it.effect("a node has no reply for a caller whose command stands behind one that
       forwarding.clients.push({ payload, isSent: false, receiver: (exit) => told.push(exit) })
     }
     ledger.admit(3, { key: key(9) })
-    forwarding.endTurn(0, { ...state, leader: "n2" })
+    forwarding.endIteration(0, { ...state, leader: "n2" })
     const log = [1, 2].map((number) => ({ numbered: { session: 3, number }, command: Uint8Array.of(number) }))
     const entries = { first: 4, runs: [{ start: 4, term: 1 }], ...join(log.map(rowOf)) }
     const { commands, sent } = read(entries, ledger, false)
@@ -459,10 +459,10 @@ it.effect("a node tells its callers at once that a snapshot has taken the place 
       isSent: false,
       receiver: (exit) => told.push(Exit.isSuccess(exit))
     })
-    forwarding.endTurn(0, state)
+    forwarding.endIteration(0, state)
     ledger.admit(3, { key: key(9) })
     forwarding.applied(nothing, { term: 1, index: 3 })
-    forwarding.endTurn(0, state)
+    forwarding.endIteration(0, state)
     ledger.admit(4, { numbered: { session: 3, number: 1 }, command: new Uint8Array(1) })
     assert.deepStrictEqual(told, [])
     forwarding.restored(0, 0)

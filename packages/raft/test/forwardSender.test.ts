@@ -5,7 +5,7 @@ import {
   decode,
   encode,
   type ForwardingMessage,
-  type LeaderAnswer
+  type LeaderResponse
 } from "../src/internal/commands/forwarding/forwardingMessages.ts"
 import { ForwardReceiver } from "../src/internal/commands/forwarding/forwardReceiver.ts"
 import {
@@ -54,7 +54,7 @@ class Node {
     const { commands, sent } = read(entriesOf(log.slice(this.done, to), this.done + 1), this.ledger, false)
     this.done = to
     for (const { payload } of commands.toArray()) this.counted.push(textOf(payload))
-    for (const { count, number, place, session } of sent) {
+    for (const { count, number, offset: place, session } of sent) {
       for (let each = 0; each < count; each++) {
         this.delivery?.applied(session, number + each, Exit.succeed(textOf(commands.get(place + each).payload)))
       }
@@ -90,10 +90,10 @@ class World {
     this.chance = new Chance(seed)
     this.sender = new Node((ledger) =>
       new ForwardSender({
-        ledger,
-        drawKey: () => Uint8Array.of(0, 0, 0, 0, 0, 0, 0, ++this.keys),
+        sessionTable: ledger,
+        generateKey: () => Uint8Array.of(0, 0, 0, 0, 0, 0, 0, ++this.keys),
         send: (_, message) => this.send(message, (copy) => this.intake.receive("a", copy)),
-        patience: 20,
+        retransmitTimeout: 20,
         maxMessageBytes: 40,
         maxEntriesPerMessage: 2
       })
@@ -117,17 +117,17 @@ class World {
   private intakeOf({ ledger }: Node): ForwardReceiver {
     return new ForwardReceiver({
       id: "leader",
-      ledger,
+      sessionTable: ledger,
       nextHandle: () => ++this.handle,
       maxBytes: 1000,
       maxBatchBytes: 100,
       maxBatchEntries: 4,
       pause: 5,
-      door: openDoor(),
+      admission: openDoor(),
       checksCommands: () => true,
-      answer: (_, answer) => {
+      respond: (_, answer) => {
         const { term } = this
-        this.send(answer, (copy) => this.delivery.answered(`leader ${term}`, this.now, copy as LeaderAnswer))
+        this.send(answer, (copy) => this.delivery.onResponse(`leader ${term}`, this.now, copy as LeaderResponse))
       }
     })
   }
@@ -173,7 +173,7 @@ class World {
 
   /** The engine takes what the leader is to add, or refuses it. */
   private decide(batch: number): void {
-    if (!this.isCalm && this.chance.between(0, 5) === 0) return void this.intake.refused()
+    if (!this.isCalm && this.chance.between(0, 5) === 0) return void this.intake.rejected()
     const { bytes, ends } = this.intake.entries(batch) ?? assert.fail("the batch is lost")
     ends.forEach((end, place) => this.log.push([this.term, bytes.slice(ends[place - 1] ?? 0, end)]))
     this.intake.accepted()
@@ -241,10 +241,10 @@ const alone = () => {
   const ledger = new SessionTable()
   let keys = 0
   const delivery = new ForwardSender({
-    ledger,
-    drawKey: () => Uint8Array.of(0, 0, 0, 0, 0, 0, 0, ++keys),
+    sessionTable: ledger,
+    generateKey: () => Uint8Array.of(0, 0, 0, 0, 0, 0, 0, ++keys),
     send: (_, message) => network.isUp && sent.push(message) > 0,
-    patience: 20,
+    retransmitTimeout: 20,
     maxMessageBytes: 40,
     maxEntriesPerMessage: 100
   })
@@ -271,7 +271,7 @@ it("a sender sleeps when nobody waits, and is as quick as ever after a slow lead
   }
   const last = sent.at(-1)
   const round = last?._tag === "Commands" ? last.round : assert.fail("nothing was sent")
-  delivery.answered("n1", 100, { _tag: "Taken", session: 1, round, next: 2 })
+  delivery.onResponse("n1", 100, { _tag: "Taken", session: 1, round, next: 2 })
   assert.strictEqual(delivery.deadline, Number.POSITIVE_INFINITY)
 
   const command = push(delivery, Uint8Array.of(2), () => {})
@@ -295,7 +295,7 @@ it("a sender keeps nothing of commands that nobody waits for, although none is a
     delivery.flush(0, target)
     const message = sent.pop()
     if (message?._tag !== "Commands") return assert.fail("nothing was sent")
-    delivery.answered("n1", 0, { _tag: "Taken", session: 1, round: message.round, next: message.last + 1 })
+    delivery.onResponse("n1", 0, { _tag: "Taken", session: 1, round: message.round, next: message.last + 1 })
     command.receiver = undefined
     delivery.flush(0, target)
   }
@@ -394,15 +394,15 @@ describe("a sender", () => {
 
   it("knows whether the leader has all of its commands", () => {
     const { delivery, sent } = ready()
-    assert.isTrue(delivery.isTakenIn(1))
+    assert.isTrue(delivery.isAcknowledgedIn(1))
     push(delivery, Uint8Array.of(1), () => {})
     delivery.flush(0, target)
-    assert.isFalse(delivery.isTakenIn(1))
+    assert.isFalse(delivery.isAcknowledgedIn(1))
     const round = sent[0]?._tag === "Commands" ? sent[0].round : assert.fail("nothing was sent")
-    delivery.answered("n1", 0, { _tag: "Taken", session: 1, round, next: 2 })
-    assert.deepStrictEqual([1, 2].map((term) => delivery.isTakenIn(term)), [true, false])
+    delivery.onResponse("n1", 0, { _tag: "Taken", session: 1, round, next: 2 })
+    assert.deepStrictEqual([1, 2].map((term) => delivery.isAcknowledgedIn(term)), [true, false])
     push(delivery, Uint8Array.of(2), () => {})
-    assert.isFalse(delivery.isTakenIn(1))
+    assert.isFalse(delivery.isAcknowledgedIn(1))
   })
 
   it("sleeps while it has to wait, and when nobody waits any more", () => {
@@ -414,7 +414,7 @@ describe("a sender", () => {
     network.isUp = true
     delivery.flush(1, target)
     const round = sent[0]?._tag === "Commands" ? sent[0].round : assert.fail("nothing was sent")
-    delivery.answered("n1", 0, { _tag: "Wanted", session: 1, round, next: 1, pause: 50 })
+    delivery.onResponse("n1", 0, { _tag: "Wanted", session: 1, round, next: 1, pause: 50 })
     command.receiver = undefined
     delivery.flush(10, target)
     assert.strictEqual(delivery.deadline, Number.POSITIVE_INFINITY)
@@ -434,7 +434,7 @@ describe("a sender", () => {
     for (let count = 0; count < 2; count++) push(delivery, new Uint8Array(30), () => {})
     delivery.flush(0, target)
     const round = sent[0]?._tag === "Commands" ? sent[0].round : assert.fail("nothing was sent")
-    delivery.answered("n1", 5, { _tag: "Taken", session: 1, round, next: 2 })
+    delivery.onResponse("n1", 5, { _tag: "Taken", session: 1, round, next: 2 })
     assert.strictEqual(delivery.deadline, 25)
     delivery.flush(25, target)
     assert.deepStrictEqual(numbers().slice(0, 2), [[1, 1], [2, 2]])
@@ -445,7 +445,7 @@ describe("a sender", () => {
     push(delivery, Uint8Array.of(1), () => {})
     delivery.flush(0, target)
     const round = sent[0]?._tag === "Commands" ? sent[0].round : assert.fail("nothing was sent")
-    delivery.answered("n1", 0, { _tag: "Wanted", session: 1, round, next: 1, pause: 50 })
+    delivery.onResponse("n1", 0, { _tag: "Wanted", session: 1, round, next: 1, pause: 50 })
     assert.strictEqual(delivery.deadline, 50)
     for (const now of [10, 49, 50]) delivery.flush(now, target)
     assert.deepStrictEqual(numbers(), [[1, 1], [1, 1]])
@@ -458,7 +458,7 @@ describe("a sender", () => {
     for (const now of [0, 20, 60]) delivery.flush(now, target)
     const last = sent.at(-1)
     const round = last?._tag === "Commands" ? last.round : assert.fail("nothing was sent")
-    delivery.answered("n1", 61, { _tag: "Wanted", session: 1, round, next: 1, pause: 5000 })
+    delivery.onResponse("n1", 61, { _tag: "Wanted", session: 1, round, next: 1, pause: 5000 })
     delivery.flush(62, target)
     assert.deepStrictEqual(numbers(), [[1, 1], [1, 1], [1, 1]])
 
@@ -476,11 +476,11 @@ describe("a sender", () => {
     }
     const [first, , third] = [roundIn(1), roundIn(2, "n2"), roundIn(3)]
     const taken = { _tag: "Taken", session: 1, next: 2 } as const
-    delivery.answered("n1", 0, { ...taken, round: first })
-    delivery.answered("n2", 0, { ...taken, round: third })
-    delivery.answered("n1", 0, { ...taken, session: 2, round: third })
+    delivery.onResponse("n1", 0, { ...taken, round: first })
+    delivery.onResponse("n2", 0, { ...taken, round: third })
+    delivery.onResponse("n1", 0, { ...taken, session: 2, round: third })
     assert.strictEqual(delivery.deadline, 20)
-    delivery.answered("n1", 0, { ...taken, round: third })
+    delivery.onResponse("n1", 0, { ...taken, round: third })
     assert.strictEqual(delivery.deadline, Number.POSITIVE_INFINITY)
     assert.lengthOf(numbers(), 3)
   })

@@ -20,7 +20,7 @@ const serve = (answer: (text: string, response: ServerResponse, request: Incomin
     return { server, url }
   }))
 
-const within = (limit: number, patience = limit) => ({ connect: limit, limit, patience, onLeave: () => {} })
+const within = (limit: number, timeout = limit) => ({ connect: limit, limit, timeout, onSend: () => {} })
 
 /** Deadlines that tell how many requests still have one. */
 class CountedDeadlines extends Deadlines.Deadlines {
@@ -41,11 +41,11 @@ describe("a member over HTTP", () => {
       const { server, url } = yield* serve((text, response, { headers }) => {
         if (text !== "be silent") response.end(`${headers["content-type"]} ${headers["x-user"]} ${text}`)
       })
-      const { ask, members } = HttpEndpoints.make([url], { "x-user": "ada" }, yield* Deadlines.make)
+      const { request: ask, members } = HttpEndpoints.make([url], { "x-user": "ada" }, yield* Deadlines.make)
       assert.deepStrictEqual(members(), [url])
       assert.strictEqual(yield* ask(url, "hello", within(5000)), "application/json ada hello")
       const silent = yield* ask(url, "be silent", within(20, 5000))
-      assert.deepInclude(silent, { isCertain: false, isSilent: true })
+      assert.deepInclude(silent, { isCertain: false, isTimeout: true })
       assert.include(JSON.stringify(silent), "it did not answer in time")
       server.close().closeAllConnections()
       assert.deepInclude(yield* ask(url, "hello", within(5000)), { isCertain: true })
@@ -57,9 +57,9 @@ describe("a member over HTTP", () => {
         response.write("a long ")
         setTimeout(() => response.end("answer"), 700)
       })
-      const { ask } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
+      const { request: ask } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
       assert.strictEqual(yield* ask(url, "", within(500, 5000)), "a long answer")
-      assert.deepInclude(yield* ask(url, "", within(500, 600)), { isCertain: false, isSilent: true })
+      assert.deepInclude(yield* ask(url, "", within(500, 600)), { isCertain: false, isTimeout: true })
     }))
 
   it.live("is understood by its status", () =>
@@ -68,7 +68,7 @@ describe("a member over HTTP", () => {
         const [status = 200, headers = {}] = JSON.parse(text)
         response.writeHead(status, headers).end()
       })
-      const { ask } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
+      const { request: ask } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
       // The clock of the server is not that of the client.
       const dates = { date: "Fri, 01 Jan 2100 00:00:00 GMT", "retry-after": "Fri, 01 Jan 2100 00:01:00 GMT" }
       const expected = [
@@ -104,7 +104,7 @@ describe("a member over HTTP", () => {
       const { url } = yield* serve((_, response, request) =>
         request.url === "/moved" ? response.writeHead(404).end() : response.writeHead(307, { location: "/moved" }).end()
       )
-      const { ask } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
+      const { request: ask } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
       assert.deepInclude(yield* ask(url, "", within(5000)), { isCertain: false })
       assert.deepInclude(yield* ask(`${url}moved`, "", within(5000)), { isCertain: true })
     }))
@@ -120,9 +120,9 @@ describe("a member over HTTP", () => {
         if (text === "give up") arrived.openUnsafe()
       })
       const deadlines = new CountedDeadlines(yield* Clock.Clock)
-      const { ask } = HttpEndpoints.make([url], {}, deadlines)
+      const { request: ask } = HttpEndpoints.make([url], {}, deadlines)
       let left = 0
-      const attempt = { ...within(5000), onLeave: () => void left++ }
+      const attempt = { ...within(5000), onSend: () => void left++ }
       assert.strictEqual(yield* ask(url, "answer", attempt), "an answer")
       assert.deepInclude(yield* ask(url, "refuse", attempt), { isCertain: false })
       yield* Effect.raceFirst(ask(url, "give up", attempt), arrived.await)
@@ -130,7 +130,7 @@ describe("a member over HTTP", () => {
       while (gone.length < 2) yield* Effect.sleep(5)
       assert.deepStrictEqual(gone, ["refuse", "give up"])
 
-      const withdrawn = yield* ask(url, "answer", { ...attempt, mayLeave: () => false })
+      const withdrawn = yield* ask(url, "answer", { ...attempt, maySend: () => false })
       assert.deepInclude(withdrawn, { isWithdrawn: true, isCertain: true })
       assert.strictEqual(left, 3)
     }))
@@ -140,10 +140,10 @@ describe("a member over HTTP", () => {
       let count = 0
       const { url } = yield* serve((_, response) => void (count++, response.writeHead(404).end()))
       const deadlines = yield* Deadlines.make
-      const late = yield* HttpEndpoints.make([url], Effect.never, deadlines).ask(url, "", within(20))
-      assert.deepInclude(late, { isSilent: true })
+      const late = yield* HttpEndpoints.make([url], Effect.never, deadlines).request(url, "", within(20))
+      assert.deepInclude(late, { isTimeout: true })
       assert.strictEqual(count, 0)
-      yield* HttpEndpoints.make([url], Effect.succeed({}), deadlines).ask(url, "", within(5000))
+      yield* HttpEndpoints.make([url], Effect.succeed({}), deadlines).request(url, "", within(5000))
       assert.strictEqual(count, 1)
     }))
 
@@ -154,7 +154,7 @@ describe("a member over HTTP", () => {
         response.writeHead(headers["authorization"] === "2" ? 200 : 401).end("welcome")
       )
       const headers = Effect.sync(() => ({ authorization: `${token++}` }))
-      const { ask } = HttpEndpoints.make([url], headers, yield* Deadlines.make)
+      const { request: ask } = HttpEndpoints.make([url], headers, yield* Deadlines.make)
       assert.strictEqual(yield* ask(url, "", within(5000)), "welcome")
       const refused = yield* ask(url, "", within(5000))
       assert.deepInclude(refused, { isDenied: true })
@@ -177,7 +177,7 @@ describe("a member over HTTP", () => {
       Effect.gen(function*() {
         const { fetch } = globalThis
         yield* Effect.addFinalizer(() => Effect.sync(() => void Object.assign(globalThis, { fetch })))
-        const { ask } = HttpEndpoints.make(["http://n1/"], {}, yield* Deadlines.make)
+        const { request: ask } = HttpEndpoints.make(["http://n1/"], {}, yield* Deadlines.make)
         for (const code of codes) {
           Object.assign(globalThis, { fetch: () => Promise.reject(failed(code)) })
           const answer = yield* ask("http://n1/", "", within(5000))
@@ -192,7 +192,7 @@ describe("a member over HTTP", () => {
     Effect.gen(function*() {
       const { fetch } = globalThis
       yield* Effect.addFinalizer(() => Effect.sync(() => void Object.assign(globalThis, { fetch })))
-      const { ask } = HttpEndpoints.make(["http://n1/"], {}, yield* Deadlines.make)
+      const { request: ask } = HttpEndpoints.make(["http://n1/"], {}, yield* Deadlines.make)
       // Node has such a cause for a host with several addresses.
       const cause = Object.assign(new AggregateError([]), { code: "ETIMEDOUT" })
       const errors = [
@@ -210,7 +210,7 @@ describe("a member over HTTP", () => {
 
   it.live("certainly has not heard of a request for an address that is none", () =>
     Effect.gen(function*() {
-      const { ask } = HttpEndpoints.make(["/raft"], {}, yield* Deadlines.make)
+      const { request: ask } = HttpEndpoints.make(["/raft"], {}, yield* Deadlines.make)
       assert.deepInclude(yield* ask("/raft", "", within(5000)), { isCertain: true })
     }))
 })

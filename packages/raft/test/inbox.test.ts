@@ -71,7 +71,7 @@ describe("an inbox", () => {
       const arrivals = [() => inbox.message(message, 0, undefined), () => inbox.persisted(1), () => inbox.applied(1)]
       for (const arrive of arrivals) {
         arrive()
-        inbox.takeNews()
+        inbox.takeWakeup()
       }
       assert.strictEqual(woken, isAwaited ? 3 : 0)
     }
@@ -90,6 +90,6 @@ describe("an inbox", () => {
     const never = () => false
     inbox.listen({ wake: () => void woken++, awaitsMessage: never, awaitsDisk: never, awaitsMachine: never })
     report(inbox)
-    assert.deepStrictEqual([woken, inbox.takeNews()], [1, true])
+    assert.deepStrictEqual([woken, inbox.takeWakeup()], [1, true])
   })
 })

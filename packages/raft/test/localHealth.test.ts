@@ -14,8 +14,8 @@ const { electionTimeout } = voter.settings
 const toldOf = (...states: ReadonlyArray<Partial<State.State>>) => {
   const watch = new LocalHealth()
   return states.map((state, place) =>
-    (watch.news({ ...voter, ...states[place - 1] }, { ...voter, ...state }) ?? [])
-      .map(({ isOver, sentence }) => `${isOver ? "over" : "begun"}: ${sentence}`).join()
+    (watch.changes({ ...voter, ...states[place - 1] }, { ...voter, ...state }) ?? [])
+      .map(({ isResolved: isOver, message: sentence }) => `${isOver ? "over" : "begun"}: ${sentence}`).join()
   )
 }
 
@@ -55,7 +55,7 @@ describe("a node says", () => {
     const found = new Corrupt({ path: "data", offset: 7, detail: "a checksum is wrong" })
     const lost = (last: number) => {
       const loaded = { hardState: { term: 1, votedFor: undefined }, log: log([1, 1, 1]), incarnation: 1 }
-      return DiskLoss.sentenceOf("n1", { ...loaded, damaged: { last, lastTerm: 1, term: 1, found } }) ?? ""
+      return DiskLoss.corruptionMessage("n1", { ...loaded, damaged: { last, lastTerm: 1, term: 1, found } }) ?? ""
     }
     assert.match(lost(3), /had lost a part of the log that a snapshot covers when n1 started\..*a checksum is wrong/)
     assert.match(lost(4), /had lost entry 4 when/)

@@ -7,7 +7,7 @@ import * as Failover from "../src/internal/remote/client/failover.ts"
 import * as LongPoll from "../src/internal/remote/client/longPoll.ts"
 import {
   type AwaitAny,
-  type News,
+  type Update,
   readRequest,
   shortWait,
   write
@@ -18,10 +18,10 @@ const start = Effect.fnUntraced(function*(page: { pause: number | undefined }) {
   const open: Array<AwaitAny> = []
   const asked: Array<AwaitAny> = []
   const shown = Latch.makeUnsafe()
-  const news = new Map<string, News>()
+  const news = new Map<string, Update>()
   const endpoints: Failover.Endpoints = {
     members: () => ["n1"],
-    ask: (_, text) => {
+    request: (_, text) => {
       const request = readRequest(text)
       if (request === undefined || !("any" in request)) return assert.fail(text)
       const found = () =>
@@ -37,7 +37,7 @@ const start = Effect.fnUntraced(function*(page: { pause: number | undefined }) {
       }).pipe(Effect.ensuring(Effect.sync(() => open.splice(open.indexOf(request), 1))))
     }
   }
-  const tab: BrowserTabs = { pause: Effect.sync(() => page.pause), changed: shown.await, leave: Effect.void }
+  const tab: BrowserTabs = { delay: Effect.sync(() => page.pause), changed: shown.await, leave: Effect.void }
   const ask = yield* LongPoll.make(Failover.make(endpoints), Effect.succeed(tab))
   const see = (name: string, unlike = "x") =>
     Effect.forkChild(ask({ see: ["a", name, {}], unlike, wait: 10_000 }), { startImmediately: true })

@@ -8,7 +8,7 @@ import { ChangeNotifier } from "../src/internal/commands/changes/changeNotifier.
 import * as Operations from "../src/internal/remote/protocol/payloadCodecs.ts"
 import * as LongPollHandler from "../src/internal/remote/server/longPollHandler.ts"
 import { SentResults } from "../src/internal/remote/server/sentResults.ts"
-import { type Again, Review } from "../src/internal/service/localQueries.ts"
+import { type Rerun, RerunBatch } from "../src/internal/service/localQueries.ts"
 import * as Registry from "../src/internal/service/registry.ts"
 import { WatchScheduler } from "../src/internal/service/watch/watchScheduler.ts"
 
@@ -22,15 +22,15 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
 const make = (look: (feed: ChangeNotifier) => unknown = () => 7) => {
   const described = Registry.find(Counter)
   const feed = new ChangeNotifier()
-  const again: Again = (_question, last) => {
+  const again: Rerun = (_question, last) => {
     const revision = feed.version
-    return last.revision === revision ? last : { revision, answer: look(feed) }
+    return last.revision === revision ? last : { revision, value: look(feed) }
   }
-  const read = (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+  const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
   const options: LongPollHandler.Options = {
     feed,
     polls: new Map(),
-    told: new SentResults(),
+    sent: new SentResults(),
     applied: () => 5,
     watches: new WatchScheduler({ feed, read }),
     services: new Map([[described.id, {
@@ -39,7 +39,7 @@ const make = (look: (feed: ChangeNotifier) => unknown = () => 7) => {
     }]])
   }
   const watch = (fields: object) =>
-    LongPollHandler.another(options, { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000, ...fields }, 1000)
+    LongPollHandler.nextResult(options, { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000, ...fields }, 1000)
   const poll = Effect.forkChild(
     LongPollHandler.any(options, { any: [{ tell: "app/Counter", wait: 1000 }], poll: "p", wait: 1000 }, 1000),
     { startImmediately: true }
@@ -81,11 +81,11 @@ describe("a member that clients watch", () => {
       const { options } = make()
       let now = 0
       let revision = 1
-      const again: Again = (_question, last) => last.revision === revision ? last : { revision, answer: ++now }
-      const read = (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+      const again: Rerun = (_question, last) => last.revision === revision ? last : { revision, value: ++now }
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
       const watches = new WatchScheduler({ feed: options.feed, read })
       const ask = (unlike: string) =>
-        LongPollHandler.another(
+        LongPollHandler.nextResult(
           { ...options, watches },
           { see: ["app/Counter", "Total", {}], seen: 0, wait: 9, unlike },
           9
@@ -145,24 +145,24 @@ describe("a member that clients watch", () => {
     Effect.gen(function*() {
       let now = 1
       const feed = new ChangeNotifier()
-      const again: Again = (_question, last) => last.revision === 0 ? last : { revision: 0, answer: now }
-      const read = (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+      const again: Rerun = (_question, last) => last.revision === 0 ? last : { revision: 0, value: now }
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
       const watches = new WatchScheduler({ feed, read })
       const ask = watches.first({ tag: "Time", payload: {} }, {})
-      assert.strictEqual((yield* ask).answer, 1)
+      assert.strictEqual((yield* ask).value, 1)
       now = 2
       // An entry of the log brings the time.
       feed.restored({ term: 1, index: 6 }, [])
-      assert.strictEqual((yield* ask).answer, 2)
+      assert.strictEqual((yield* ask).value, 2)
     }))
 
   it.effect("does not keep large answers of many queries", () =>
     Effect.gen(function*() {
       let runs = 0
       const feed = new ChangeNotifier()
-      const again: Again = (_question, last) =>
-        last.revision === 0 ? last : { revision: 0, answer: `${runs++}`.padEnd(2 ** 20) }
-      const read = (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+      const again: Rerun = (_question, last) =>
+        last.revision === 0 ? last : { revision: 0, value: `${runs++}`.padEnd(2 ** 20) }
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
       const watches = new WatchScheduler({ feed, read })
       const ask = (payload: number) => watches.first({ tag: "Page", payload }, {})
       yield* Effect.all([ask(0), ask(0), ask(1), ask(0)])

@@ -38,16 +38,16 @@ it.effect("a command counts once although more clients came before it was repeat
     // The reply to the first command is lost, and then the client reaches nobody.
     const network = { isCutOff: false }
     const lost = failureOf("n1", "Absent", "the connection was closed", false)
-    const ask: Endpoints["ask"] = (_, request, { onLeave }) =>
-      Effect.suspend((): ReturnType<Endpoints["ask"]> => {
+    const ask: Endpoints["request"] = (_, request, { onSend }) =>
+      Effect.suspend((): ReturnType<Endpoints["request"]> => {
         if (network.isCutOff) return Effect.succeed(lost)
-        onLeave()
+        onSend()
         return Effect.map(answer(request), (response) => {
           network.isCutOff = request.includes("Add")
           return network.isCutOff ? lost : response
         })
       })
-    const client = (yield* Client.make({ members: () => ["n1"], ask }, 60_000))(Registry.find(Counter))
+    const client = (yield* Client.make({ members: () => ["n1"], request: ask }, 60_000))(Registry.find(Counter))
     const add = client["Add"]?.({ amount: 5 }) ?? assert.fail("there is no such command")
     const asked = yield* Effect.forkChild(Effect.flip(add), { startImmediately: true })
     for (let turn = 0; !network.isCutOff && turn < 5000; turn++) yield* TestClock.adjust(1)

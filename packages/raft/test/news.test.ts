@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Random, Result, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
-import { RecentChanges } from "../src/internal/commands/changes/changeBuffer.ts"
+import { ChangeBuffer } from "../src/internal/commands/changes/changeBuffer.ts"
 import { PackedCommands } from "../src/internal/driver/packedCommands.ts"
 import * as TypedCluster from "./TypedCluster.ts"
 import { settle } from "./VirtualTime.ts"
@@ -84,7 +84,7 @@ describe("the changes of a service", () => {
 describe("the changes that a node keeps", () => {
   const bytes = new Uint8Array(1)
   /** A list with one command for each entry from `first` to `last`. */
-  const add = (recent: RecentChanges, term: number, first: number, last: number, size = 1) => {
+  const add = (recent: ChangeBuffer, term: number, first: number, last: number, size = 1) => {
     const indices = Array.from({ length: last - first + 1 }, (_, place) => first + place)
     const commands = indices.map((index) => ({ position: { term, index }, payload: bytes }))
     recent.add({
@@ -98,7 +98,7 @@ describe("the changes that a node keeps", () => {
     })
   }
   /** Adds one batch, with a command for each reply. */
-  const addReplies = (recent: RecentChanges, first: number, replies: ReadonlyArray<string>) => {
+  const addReplies = (recent: ChangeBuffer, first: number, replies: ReadonlyArray<string>) => {
     const commands = replies.map((_, place) => ({ position: { term: 1, index: first + place }, payload: bytes }))
     const last = first + replies.length - 1
     const runs = [{ start: 1, term: 1 }]
@@ -112,14 +112,14 @@ describe("the changes that a node keeps", () => {
       bytes: replies.length
     })
   }
-  const read = (recent: RecentChanges, after: Replicated.Place | undefined): ReadonlyArray<unknown> => {
+  const read = (recent: ChangeBuffer, after: Replicated.Place | undefined): ReadonlyArray<unknown> => {
     const page = recent.read(after, 10_000)
     return page._tag === "Missed" ? ["Missed", page.at] : page.events.map(({ at }) => at.index)
   }
   const at = (index: number, term = 1, origin = 0) => ({ origin, term, index })
 
   it("are the newest 4,096, and at most 1,024 more", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     for (let index = 1; index <= 8000; index++) {
       add(recent, 1, index, index)
       if (index % 700 !== 0 || index < 5200) continue
@@ -134,7 +134,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("stay however long nothing happens, but not behind thousands of changes without a command", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     add(recent, 1, 1, 5)
     const addNone = (first: number, due?: { readonly now: number; readonly parts: undefined }) => {
       const runs = [{ start: first, term: 1 }]
@@ -150,7 +150,7 @@ describe("the changes that a node keeps", () => {
     const entries = Uint8Array.of(0, 0, 6, 0, 7, 0, 8)
     const apart = [6, 7, 8].map((byte) => Uint8Array.of(byte))
     for (const payloads of [apart, [2, 4, 6].map((place) => entries.subarray(place, place + 1))]) {
-      const recent = new RecentChanges()
+      const recent = new ChangeBuffer()
       const commands = payloads.map((payload, place) => ({ position: { term: 2, index: 6 + place }, payload }))
       const replies = [1, 1_000_000, 1_000_000].map((size) => "x".repeat(size))
       const runs = [{ start: 5, term: 2 }]
@@ -174,14 +174,14 @@ describe("the changes that a node keeps", () => {
   })
 
   it("take at most 16 MiB", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     for (let index = 1; index <= 20; index++) add(recent, 1, index, index, 1024 * 1024)
     assert.deepStrictEqual(read(recent, at(3)), ["Missed", at(20)])
     assert.strictEqual(read(recent, at(4)).length, 16)
   })
 
   it("have at most 32 MiB of replies", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     const report = "x".repeat(1024 * 1024)
     for (let index = 1; index <= 40; index++) addReplies(recent, index, [report])
     assert.deepStrictEqual(read(recent, at(8)), ["Missed", at(40)])
@@ -189,7 +189,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("are not all gone when the replies to one batch are too large together", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     addReplies(
       recent,
       1,
@@ -207,7 +207,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("come in parts, without a hole between them", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     add(recent, 1, 1, 10)
     add(recent, 1, 11, 30)
     const seen: Array<number> = []
@@ -225,7 +225,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("come in parts of at most 1 MiB, and one by one if they are larger", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     const sizes = [700, 300, 300, 2000, 10]
     const commands = sizes.map((size, place) => ({
       position: { term: 1, index: place + 1 },
@@ -255,7 +255,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("tell apart what was due before a command and the command itself", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     const commands = PackedCommands.of([{ position: { term: 1, index: 1 }, payload: bytes }])
     const due = { now: 5, parts: undefined }
     recent.add({ first: 1, last: 1, runs: [{ start: 1, term: 1 }], due, commands, replies: [0], bytes: 1 })
@@ -270,7 +270,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("are no help to readers of another history", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     recent.originOf = () => 7
     add(recent, 1, 1, 5)
     // The leader of term 4 begins at entry 6. In the other history, entry 6 was one of term 3.
@@ -293,7 +293,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("are no help to a reader who has seen another entry among those that were applied together", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     const commands = [1, 3].map((term, place) => ({ position: { term, index: place + 1 }, payload: bytes }))
     const runs = [{ start: 1, term: 1 }, { start: 2, term: 3 }]
     recent.add({
@@ -310,7 +310,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("are missed by a reader whose next command has been dropped", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     for (let index = 1; index <= 5120; index++) add(recent, 1, index, index)
     const last = 5120 - 4096
     assert.deepStrictEqual(read(recent, { ...at(last), isBefore: true }), ["Missed", at(5120)])
@@ -318,7 +318,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("may come later, on a node that has just started", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     assert.deepStrictEqual(recent.read(at(5, 1, 7), 9), { _tag: "Events", events: [], at: at(5, 1, 7), isFull: false })
     const begin = recent.read(undefined, 9).at
     assert.deepStrictEqual(begin, at(0, 0))
@@ -328,7 +328,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("have room again after a snapshot", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     for (let index = 1; index <= 15; index++) add(recent, 1, index, index, 1024 * 1024)
     recent.restored({ term: 1, index: 20 })
     for (let index = 21; index <= 35; index++) add(recent, 1, index, index, 1024 * 1024)
@@ -336,7 +336,7 @@ describe("the changes that a node keeps", () => {
   })
 
   it("begin anew with a snapshot", () => {
-    const recent = new RecentChanges()
+    const recent = new ChangeBuffer()
     for (let index = 1; index <= 2000; index++) add(recent, 1, index, index)
     recent.restored({ term: 2, index: 3000 })
     assert.deepStrictEqual(read(recent, at(2000)), ["Missed", at(3000, 2)])

@@ -37,9 +37,9 @@ describe("an operator", () => {
   it.effect("finds out the id of a node that it knows by its address, and when the connection is another one", () =>
     Effect.gen(function*() {
       const { contacts, dialled, lose } = make([{ address: "a" }, { address: "b" }])
-      assert.deepStrictEqual(contacts.given, [])
+      assert.deepStrictEqual(contacts.configured, [])
       assert.deepStrictEqual([yield* contacts.reach("b"), yield* contacts.reach("b")], ["n1", "n1"])
-      assert.deepStrictEqual([contacts.given, contacts.idOf("b")], [["n1"], "n1"])
+      assert.deepStrictEqual([contacts.configured, contacts.idOf("b")], [["n1"], "n1"])
       const first = contacts.connectionOf("n1")
       lose()
       yield* contacts.reach("n1")
@@ -50,7 +50,7 @@ describe("an operator", () => {
   it.effect("tries the address that the members report if its own one does not work", () =>
     Effect.gen(function*() {
       const { contacts, dialled } = make([{ id: "n1", address: "a" }])
-      contacts.learn([{ id: "n1", address: "b" }])
+      contacts.updateMembers([{ id: "n1", address: "b" }])
       assert.strictEqual(yield* contacts.reach("n1"), "n1")
       assert.deepStrictEqual(dialled, ["a", "b"])
     }))
@@ -58,7 +58,7 @@ describe("an operator", () => {
   it.effect("begins with the address that has worked, and ends with one that is silent", () =>
     Effect.gen(function*() {
       const { contacts, dialled, lose } = make([{ id: "n1", address: "silent" }])
-      contacts.learn([{ id: "n1", address: "b" }])
+      contacts.updateMembers([{ id: "n1", address: "b" }])
       const reach = Effect.timeoutOption(contacts.reach("n1"), 500)
       for (const expected of [["silent"], ["b"], ["b"]]) {
         yield* Effect.forkChild(reach, { startImmediately: true })
@@ -71,10 +71,10 @@ describe("an operator", () => {
   it.effect("says what is wrong with its own address if no other one works either", () =>
     Effect.gen(function*() {
       const { contacts, dialled } = make([{ id: "n1", address: "a" }, { id: "n2", address: "b" }])
-      contacts.learn([{ id: "n1", address: "c" }, { id: "n2", address: "b" }])
+      contacts.updateMembers([{ id: "n1", address: "c" }, { id: "n2", address: "b" }])
       assert.strictEqual((yield* Effect.flip(contacts.reach("n1"))).detail, "not at a")
       assert.deepStrictEqual(dialled.splice(0), ["a", "c"])
-      contacts.learn([{ id: "n1", address: "a" }])
+      contacts.updateMembers([{ id: "n1", address: "a" }])
       yield* Effect.flip(contacts.reach("n1"))
       assert.deepStrictEqual(dialled, ["a"])
     }))
@@ -101,8 +101,8 @@ describe("an operator", () => {
   it("keeps the members that it knows, at its own addresses", () => {
     const { contacts } = make([{ id: "n1", address: "a" }, { id: "n3", address: "c" }])
     assert.deepStrictEqual(contacts.current, ["n1", "n3"])
-    contacts.learn([{ id: "n1", address: "inside" }, { id: "n2", address: "b" }])
-    contacts.learn([])
+    contacts.updateMembers([{ id: "n1", address: "inside" }, { id: "n2", address: "b" }])
+    contacts.updateMembers([])
     assert.deepStrictEqual(contacts.current, ["n1", "n2"])
     const members = contacts.members.map(({ address, id }) => `${id} ${address}`)
     assert.deepStrictEqual(members, ["n1 a", "n2 b", "n3 c"])

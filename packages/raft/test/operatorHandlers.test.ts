@@ -41,13 +41,13 @@ const make = Effect.fnUntraced(function*(allowsChanges: boolean) {
   }
   yield* OperatorHandlers.serve(own, functions, allowsChanges)
   const endpoints = {
-    ask: (_: string, request: string) =>
+    request: (_: string, request: string) =>
       Effect.callback<string>((resume) => {
         answer = (note) => resume(Effect.succeed(decode(note)?.[1] ?? ""))
         ask?.(encode(1, request), "operator", true)
       })
   }
-  return { asked, remote: new Remote("n1", { endpoints, patience: 1000 }) }
+  return { asked, remote: new Remote("n1", { endpoints, timeout: 1000 }) }
 })
 
 it.effect("an operator reaches each function of a node with all that it has given", () =>

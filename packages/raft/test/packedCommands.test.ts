@@ -52,7 +52,7 @@ const rare = ["[\"Add\",{\"by\":1,\"more\":2}]", "[\"Add\",{\"by\":1.5}]", "[\"R
 const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entries: Entries.Entries, chance: Chance) {
   const node = new SessionStateMachine({
     machine,
-    ledger: new SessionTable(),
+    sessionTable: new SessionTable(),
     forwarding: { applied: () => {}, restored: () => {}, setDue: () => {}, timeAdvanced: () => {} },
     feed: undefined,
     queryTime: { advance: () => {}, now: 0, setDue: () => {} },
@@ -62,7 +62,7 @@ const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entrie
   const told: Array<unknown> = []
   for (let from = 1; from <= Entries.last(entries);) {
     const to = Math.min(Entries.last(entries), from + chance.between(0, 9))
-    const { commands, last, obstacle, replies } = yield* node.apply(Entries.slice(entries, from, to))
+    const { commands, last, blockedReason: obstacle, replies } = yield* node.apply(Entries.slice(entries, from, to))
     told.push(...commands.toArray().map(({ position }, place) => [position, replies[place]]), obstacle)
     if (obstacle !== undefined) break
     from = last + 1

@@ -8,7 +8,7 @@ import * as PendingCalls from "../src/internal/remote/client/pendingCalls.ts"
 import { write } from "../src/internal/remote/protocol/clientMessages.ts"
 import { makeCommands, makeQueries } from "./ClientQueues.ts"
 
-const silent = Failover.make({ members: () => ["n1"], ask: () => Effect.never })
+const silent = Failover.make({ members: () => ["n1"], request: () => Effect.never })
 
 describe("a client", () => {
   it.effect("gives back the place of a caller that has its answer", () =>
@@ -29,13 +29,13 @@ describe("a client", () => {
         let isUp = false
         const exchange = Failover.make({
           members: () => ["n1"],
-          ask: (member, _, { limit }) =>
+          request: (member, _, { limit }) =>
             isUp
               ? Effect.succeed(write({ outcomes: [{ ok: 1 }], session: 1, seen: 1 }))
               : Effect.delay(Effect.succeed(Failover.failureOf(member, "Silent", "silent", false)), limit)
         })
-        const command = yield* makeCommands({ exchange, requestTimeout: 5000 })
-        const query = yield* makeQueries({ exchange, requestTimeout: 5000 })
+        const command = yield* makeCommands({ failover: exchange, requestTimeout: 5000 })
+        const query = yield* makeQueries({ failover: exchange, requestTimeout: 5000 })
         // It has many bytes, and is written quickly.
         const payload = { text: "x".repeat(40 * 2 ** 20), toJSON: () => 0 }
         const call = ["app/Counter", "Any", payload] as const
@@ -64,7 +64,7 @@ describe("a client", () => {
   it.effect("that has ended refuses commands", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
-      const ask = yield* Scope.provide(makeCommands({ exchange: silent, requestTimeout: 5000 }), scope)
+      const ask = yield* Scope.provide(makeCommands({ failover: silent, requestTimeout: 5000 }), scope)
       yield* Scope.close(scope, Exit.void)
       const asked = yield* Effect.forkChild(ask(["app/Counter", "Add", {}]), { startImmediately: true })
       assert.deepStrictEqual(asked.pollUnsafe(), Exit.fail(new NotLeader({ leader: undefined })))

@@ -17,7 +17,7 @@ const suspend = Effect.fnUntraced(function*(hasSaidWhy: boolean) {
   })
   yield* Effect.gen(function*() {
     const time = new EngineClock(clock)
-    const judge = ProcessPauses.judge({ current: { state: leading() }, hasSaidWhy: () => hasSaidWhy })
+    const judge = ProcessPauses.warnIfPaused({ current: { state: leading() }, hasBlockedLoopSince: () => hasSaidWhy })
     const timer = yield* Timer.make(time, () => timer.set(time.now() + 75), judge)
     timer.set(time.now() + 75)
     yield* TestClock.adjust(1000)

@@ -55,10 +55,10 @@ describe("the time of queries", () => {
   it.effect("begins at 0 once all members run versions with a clock", () =>
     Effect.gen(function*() {
       const { time } = yield* make
-      time.onTurn(stateOf("n1", false))
+      time.onIteration(stateOf("n1", false))
       yield* TestClock.adjust(500)
       assert.strictEqual(time.now, 0)
-      time.onTurn(stateOf("n1"))
+      time.onIteration(stateOf("n1"))
       yield* TestClock.adjust(20)
       assert.strictEqual(time.now, 20)
     }))
@@ -69,14 +69,14 @@ describe("the time of queries", () => {
       apply(1000)
       yield* TestClock.adjust(500)
       assert.strictEqual(time.now, 1000)
-      time.onTurn(stateOf("n1"))
+      time.onIteration(stateOf("n1"))
       yield* TestClock.adjust(50)
       assert.strictEqual(time.now, 1050)
-      time.onTurn(stateOf(undefined))
+      time.onIteration(stateOf(undefined))
       yield* TestClock.adjust(5000)
       assert.strictEqual(time.now, 1050)
-      time.onTurn(stateOf("n2"))
-      time.onTurn(stateOf("n2"))
+      time.onIteration(stateOf("n2"))
+      time.onIteration(stateOf("n2"))
       yield* TestClock.adjust(7)
       assert.strictEqual(time.now, 1057)
     }))
@@ -84,7 +84,7 @@ describe("the time of queries", () => {
   it.effect("never goes back, although the leader told an earlier time", () =>
     Effect.gen(function*() {
       const { apply, time } = yield* make
-      time.onTurn(stateOf("n1"))
+      time.onIteration(stateOf("n1"))
       apply(1000)
       yield* TestClock.adjust(100)
       assert.strictEqual(time.now, 1100)
@@ -97,7 +97,7 @@ describe("the time of queries", () => {
   it.effect("waits for the next change of the state that time brings", () =>
     Effect.gen(function*() {
       const { apply, time } = yield* make
-      time.onTurn(stateOf("n1"))
+      time.onIteration(stateOf("n1"))
       apply(1000)
       time.setDue(1200.5)
       yield* TestClock.adjust(500)

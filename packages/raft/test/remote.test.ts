@@ -12,15 +12,15 @@ const make = (delay: number, ...responses: ReadonlyArray<object>) => {
   const rest = [...responses]
   return new Remote("n1", {
     endpoints: {
-      ask: (node, _request, { limit, onLeave }) =>
+      request: (node, _request, { limit, onSend }) =>
         Effect.suspend((): Effect.Effect<string | Failure> => {
-          onLeave()
+          onSend()
           return delay > limit
-            ? Effect.as(Effect.sleep(limit), { ...failureOf(node, "Silent", "silent", false), isSilent: true })
+            ? Effect.as(Effect.sleep(limit), { ...failureOf(node, "Silent", "silent", false), isTimeout: true })
             : Effect.delay(Effect.succeed(JSON.stringify(rest.shift())), delay)
         })
     },
-    patience: 5000
+    timeout: 5000
   })
 }
 
@@ -50,7 +50,7 @@ describe("an operator", () => {
         count++
         return "unreachable" in answer ? answer : JSON.stringify(answer)
       })
-    const remote = new Remote("n1", { endpoints: { ask }, patience: 5000 })
+    const remote = new Remote("n1", { endpoints: { request: ask }, timeout: 5000 })
     const asked = change
       ? Effect.asVoid(remote.run(Operations.snapshot, {}))
       : Effect.asVoid(remote.ask(Operations.peers, {}))
@@ -65,7 +65,7 @@ describe("an operator", () => {
       assert.strictEqual(refused.count, 1)
       const passing = [
         failureOf("n1", "Absent", "the connection was lost", false),
-        { ...failureOf("n1", "Absent", "there is no connection in time", true), isSilent: true },
+        { ...failureOf("n1", "Absent", "there is no connection in time", true), isTimeout: true },
         { nonsense: true }
       ]
       const details = [
@@ -112,14 +112,14 @@ describe("an operator", () => {
       const answers = [{ key: 1 }, { working: true }, { working: true }, { ok: "n2" }]
       let count = 0
       // A response needs 400 milliseconds on the line.
-      const ask: Endpoints["ask"] = (node, request, { limit }) => {
+      const ask: Endpoints["request"] = (node, request, { limit }) => {
         count++
         const delay = request.includes("wait") ? 1400 : 400
         return delay > limit
-          ? Effect.as(Effect.sleep(limit), { ...failureOf(node, "Silent", "silent", false), isSilent: true })
+          ? Effect.as(Effect.sleep(limit), { ...failureOf(node, "Silent", "silent", false), isTimeout: true })
           : Effect.delay(Effect.sync(() => JSON.stringify(answers.shift())), delay)
       }
-      const remote = new Remote("n1", { endpoints: { ask }, patience: 5000 })
+      const remote = new Remote("n1", { endpoints: { request: ask }, timeout: 5000 })
       assert.deepStrictEqual(yield* settled(remote.run(Operations.transfer, { to: "n2" })), Exit.succeed("n2"))
       assert.strictEqual(count, 4)
     }))

@@ -23,11 +23,11 @@ const start = Effect.fnUntraced(function*(options: Partial<Options>) {
     alarms: { has: () => false, raise: () => {} },
     membership: () => (seen.looks++, membership(["n1", "n2", "n3"])),
     notes: { send, listen: () => {} },
-    leadsTo: () => undefined,
+    leaderLastIndex: () => undefined,
     lastAtStart: 5,
     keep: () => ({ form: "a", bytes: () => [] }),
-    onAsked: () => (seen.wanted++, sameState.reached(done)),
-    onOutvoted: () => {},
+    onHashRequested: () => (seen.wanted++, sameState.reached(done)),
+    onDiverged: () => {},
     ...options
   })
   yield* Effect.forkChild(sameState.run, { startImmediately: true })
@@ -66,7 +66,7 @@ it.effect.each(
   ] as const
 )("entries do not wake the comparison of %s", ([, last]) =>
   Effect.gen(function*() {
-    const { reach, seen } = yield* start({ lastAtStart: 0, leadsTo: () => last })
+    const { reach, seen } = yield* start({ lastAtStart: 0, leaderLastIndex: () => last })
     const before = seen.looks
     for (let index = 1; index < 100; index++) yield* reach(index)
     assert.strictEqual(seen.looks, before)

@@ -195,15 +195,15 @@ describe("the state of several services", () => {
   it.effect("has news for those who watch the service that has changed, and for no others", () =>
     Effect.gen(function*() {
       const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [partOf(Likes)], retired: [] }))
-      const ask = Effect.fnUntraced(function*(tag: string, last = LocalQueries.nothing) {
+      const ask = Effect.fnUntraced(function*(tag: string, last = LocalQueries.noResult) {
         let answered = last
-        yield* machine.read(new LocalQueries.Review((again) => void (answered = again({ tag, payload: {} }, last))), 1)
+        yield* machine.read(new LocalQueries.RerunBatch((again) => void (answered = again({ tag, payload: {} }, last))), 1)
         return answered
       })
       const [votes, likes] = [yield* ask("Total"), yield* ask("app/Likes/Total")]
       yield* machine.apply([likeOnce])
       assert.strictEqual(yield* ask("Total", votes), votes)
-      assert.deepInclude(yield* ask("app/Likes/Total", likes), { answer: 2 })
+      assert.deepInclude(yield* ask("app/Likes/Total", likes), { value: 2 })
     }))
 
   it.effect("stays as it is when a command fails with an error of its own", () =>

@@ -2,22 +2,22 @@ import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Random } from "effect"
 import { TestClock } from "effect/testing"
 import * as SessionKey from "../src/internal/commands/sessions/sessionKey.ts"
-import { keyOfNode } from "../src/internal/commands/sessions/sessions.ts"
+import { nodeKeyPrefix } from "../src/internal/commands/sessions/sessions.ts"
 import * as UniqueIds from "../src/internal/primitives/uniqueIds.ts"
 
 it.effect("the keys of sessions differ, although all programs draw the same random numbers", () =>
   Effect.gen(function*() {
-    const draw = (who: string) => Random.withSeed(Effect.map(UniqueIds.drawer(who), (next) => [next(), next()]), "2026")
+    const draw = (who: string) => Random.withSeed(Effect.map(UniqueIds.makeGenerator(who), (next) => [next(), next()]), "2026")
     const keys = [...yield* draw("n1"), ...yield* draw("n2")]
     yield* TestClock.adjust(1)
     keys.push(...yield* draw("n1"))
-    assert.strictEqual(new Set(keys.map(SessionKey.toText)).size, 6)
-    for (const key of keys) assert.deepStrictEqual(SessionKey.fromText(SessionKey.toText(key)), key)
+    assert.strictEqual(new Set(keys.map(SessionKey.toHex)).size, 6)
+    for (const key of keys) assert.deepStrictEqual(SessionKey.fromHex(SessionKey.toHex(key)), key)
   }))
 
 it.effect("no disk and no cluster has the number of another one, although all draw the same random numbers", () =>
   Effect.gen(function*() {
-    const draw = (who: string) => Random.withSeed(UniqueIds.drawNumber(who, 2), "2026")
+    const draw = (who: string) => Random.withSeed(UniqueIds.generateNumber(who, 2), "2026")
     const numbers = [yield* draw("n1"), yield* draw("n1"), yield* draw("n2")]
     assert.strictEqual(new Set(numbers).size, 3)
     assert.isTrue(numbers.every((number) => Number.isSafeInteger(number) && number >= 2))
@@ -32,7 +32,7 @@ it.effect("a run can be repeated from its seed, with all that was drawn", () =>
         currentTimeMillisUnsafe: () => Number(now),
         monotonicTimeNanosUnsafe: () => now
       }
-      const both = Effect.all([UniqueIds.drawNumber("n1"), UniqueIds.drawNumber("n1")])
+      const both = Effect.all([UniqueIds.generateNumber("n1"), UniqueIds.generateNumber("n1")])
       return yield* Random.withSeed(Effect.provideService(both, Clock.Clock, clock), "2026")
     })
     assert.deepStrictEqual(yield* run, yield* run)
@@ -40,14 +40,14 @@ it.effect("a run can be repeated from its seed, with all that was drawn", () =>
 
 it.effect("no client has a key of a node, for which members keep no replies", () =>
   Effect.gen(function*() {
-    const draw = yield* SessionKey.drawerOfClient
+    const draw = yield* SessionKey.clientKeyGenerator
     const first = new Set(Array.from({ length: 5000 }, () => draw()[0]))
-    assert.isFalse(first.has(keyOfNode))
+    assert.isFalse(first.has(nodeKeyPrefix))
     assert.strictEqual(first.size, 255)
   }))
 
 it.effect("two clients have different names, although they begin together and draw the same random numbers", () =>
   Effect.gen(function*() {
-    const draw = Random.withSeed(SessionKey.drawName, "2026")
+    const draw = Random.withSeed(SessionKey.generateClientId, "2026")
     assert.notStrictEqual(yield* draw, yield* draw)
   }))

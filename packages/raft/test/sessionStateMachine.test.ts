@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import * as StateMachine from "effect-raft/StateMachine"
-import { join, type Marks, rowOf } from "../src/internal/commands/entryFormat.ts"
+import { join, type EntryMetadata, rowOf } from "../src/internal/commands/entryFormat.ts"
 import { SessionStateMachine } from "../src/internal/commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { EngineClock } from "../src/internal/driver/engineClock.ts"
@@ -25,14 +25,14 @@ const make = Effect.clockWith((clock) =>
     }
     const counting = new SessionStateMachine({
       machine,
-      ledger: new SessionTable(),
+      sessionTable: new SessionTable(),
       forwarding: { applied: () => {}, restored: () => {}, setDue: () => {}, timeAdvanced: () => {} },
       feed: undefined,
       queryTime: { advance: () => {}, now: 0, setDue: () => {} },
       clock: new EngineClock(clock),
       context: Context.empty()
     })
-    const apply = (first: number, marks: ReadonlyArray<Marks>) => {
+    const apply = (first: number, marks: ReadonlyArray<EntryMetadata>) => {
       const { bytes, ends } = join(marks.map(rowOf))
       return counting.apply({ first, runs: [{ start: first, term: 1 }], bytes, ends })
     }
@@ -43,7 +43,7 @@ const make = Effect.clockWith((clock) =>
 it.effect("a change that members learn of comes at the same place, however many entries a node reads at once", () =>
   Effect.gen(function*() {
     const command = Uint8Array.of(1)
-    const log: ReadonlyArray<Marks> = [{ time: 5, command }, { time: 5, agreed: ["due"] }, { time: 6, command }]
+    const log: ReadonlyArray<EntryMetadata> = [{ time: 5, command }, { time: 5, agreed: ["due"] }, { time: 6, command }]
     const states = yield* Effect.forEach([1, 2, 3], (size) =>
       Effect.gen(function*() {
         const { apply, done } = yield* make
@@ -59,7 +59,7 @@ it.effect("a change that members learn of comes at the same place, however many 
 it.effect("what members compare has the state, and all that decides which later commands count", () =>
   Effect.gen(function*() {
     const command = Uint8Array.of(1)
-    const logs: ReadonlyArray<Marks> = [
+    const logs: ReadonlyArray<EntryMetadata> = [
       { command },
       { command, time: 5 },
       { command, agreed: ["lock"] },

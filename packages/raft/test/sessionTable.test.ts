@@ -5,7 +5,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
-import { type Marks, rowOf } from "../src/internal/commands/entryFormat.ts"
+import { type EntryMetadata, rowOf } from "../src/internal/commands/entryFormat.ts"
 import { read } from "../src/internal/commands/sessions/deduplicate.ts"
 import { maxSessions, SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import * as SessionTableSnapshot from "../src/internal/commands/sessions/sessionTableSnapshot.ts"
@@ -17,9 +17,9 @@ const keyOf = (number: number): Uint8Array => {
   return key
 }
 
-const command = (session: number, number: number): Marks => ({ numbered: { session, number }, command: keyOf(number) })
+const command = (session: number, number: number): EntryMetadata => ({ numbered: { session, number }, command: keyOf(number) })
 
-const withdrawal = (session: number, number: number): Marks => ({ numbered: { session, number }, isWithdrawn: true })
+const withdrawal = (session: number, number: number): EntryMetadata => ({ numbered: { session, number }, isCancelled: true })
 
 const opened = (...sessions: ReadonlyArray<number>): SessionTable => {
   const ledger = new SessionTable()
@@ -55,7 +55,7 @@ describe("a ledger", () => {
     for (let extra = 3; extra <= 5; extra++) ledger.admit(maxSessions + extra, { key: keyOf(maxSessions + extra) })
 
     assert.deepStrictEqual([1, 2, 3, 4, 5, 6].filter((session) => ledger.find(session) === undefined), [3, 4, 5])
-    assert.deepStrictEqual(["0000000100000000", "0000000400000000"].map((key) => ledger.named(key)), [1, undefined])
+    assert.deepStrictEqual(["0000000100000000", "0000000400000000"].map((key) => ledger.idOf(key)), [1, undefined])
   })
 
   it("forgets the same ones as a ledger that was restored in between", () => {
@@ -84,7 +84,7 @@ describe("a ledger", () => {
     restored.restore(ledger.save())
     for (const each of [ledger, restored]) {
       assert.strictEqual(each.now, 9)
-      assert.strictEqual(each.named("0000000100000000"), 4)
+      assert.strictEqual(each.idOf("0000000100000000"), 4)
     }
   })
 })
@@ -94,7 +94,7 @@ describe("the commands of entries", () => {
     Entries.noop(1, 1),
     Entries.commands(2, 1, [keyOf(2)]),
     ...[{ time: 10, command: keyOf(3) }, { key: keyOf(4) }, command(4, 1), command(4, 1), { time: 20 }].map(
-      (marks: Marks, place): Entries.Entries => {
+      (marks: EntryMetadata, place): Entries.Entries => {
         const bytes = rowOf(marks).bytes
         return { first: 3 + place, runs: [{ start: 3 + place, term: 2 }], bytes, ends: [bytes.length] }
       }

@@ -14,10 +14,10 @@ const make = () => {
   const ledger = new SessionTable()
   ledger.admit(1, { key })
   const sessions = new Sessions({
-    ledger,
-    drawKey: () => key,
+    sessionTable: ledger,
+    generateKey: () => key,
     send: (_, message) => sent.push(message) > 0,
-    patience: 20,
+    retransmitTimeout: 20,
     maxMessageBytes: 1000,
     maxEntriesPerMessage: 100
   })
@@ -102,7 +102,7 @@ describe("a member", () => {
     sessions.flush(0, target)
     const message = sent.pop()
     const round = message?._tag === "Commands" ? message.round : assert.fail("nothing was sent")
-    sessions.answered("n1", 0, { _tag: "Wanted", session: 1, round, next: 1, pause: 0 })
+    sessions.onResponse("n1", 0, { _tag: "Wanted", session: 1, round, next: 1, pause: 0 })
     sessions.flush(0, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 1, first: 1, last: 1 })
   })
@@ -119,11 +119,11 @@ describe("a member", () => {
     sessions.flush(0, target)
     submit({ first: 2 }, [])
     for (const now of [10, 19]) sessions.flush(now, target)
-    assert.deepStrictEqual([sent.length, sessions.hasNews, sessions.deadline], [2, false, 20])
+    assert.deepStrictEqual([sent.length, sessions.hasWork, sessions.deadline], [2, false, 20])
     sessions.flush(20, target)
     for (const message of sent.splice(0)) {
       const round = message._tag === "Commands" ? message.round : assert.fail("this is no command")
-      sessions.answered("n1", 21, { _tag: "Taken", session: 1, round, next: 3 })
+      sessions.onResponse("n1", 21, { _tag: "Taken", session: 1, round, next: 3 })
     }
     for (const now of [21, 30]) sessions.flush(now, target)
     assert.deepStrictEqual([sent, sessions.deadline], [[], Number.POSITIVE_INFINITY])
@@ -135,7 +135,7 @@ describe("a member", () => {
     submit({ first: 1, commands: [undefined, command] }, told)
     sessions.flush(0, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 1, first: 1, last: 2 })
-    ledger.admit(2, { numbered: { session: 1, number: 1 }, isWithdrawn: true })
+    ledger.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
     apply(2)
     submit({ first: 1, commands: [undefined, command, command] }, told)
     sessions.flush(0, target)
@@ -153,7 +153,7 @@ describe("a member", () => {
       assert.deepInclude(sent.pop(), { _tag: "Commands", first: 1, last: 1 })
       if (hasCounted) apply(1)
       else {
-        ledger.admit(2, { numbered: { session: 1, number: 1 }, isWithdrawn: true })
+        ledger.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
         assert.deepStrictEqual(told, [])
         sessions.release(false)
       }
@@ -164,7 +164,7 @@ describe("a member", () => {
   it("says it again when the client repeats its request", () => {
     const { ledger, submit } = make()
     const told: Array<Outcome> = []
-    ledger.admit(2, { numbered: { session: 1, number: 2 }, isWithdrawn: true })
+    ledger.admit(2, { numbered: { session: 1, number: 2 }, isCancelled: true })
     submit({ first: 1, commands: [command, undefined], isInDoubt: true }, told)
     assert.match(JSON.stringify(told), /Busy.*Busy/)
     // A node that was started with a snapshot does not know it.
@@ -212,7 +212,7 @@ describe("a member", () => {
     const told: Array<Outcome> = []
     sessions.push({ payload: command, isSent: false, receiver: (exit) => told.push(exit) })
     sessions.flush(0, target)
-    ledger.admit(2, { numbered: { session: 1, number: 1 }, isWithdrawn: true })
+    ledger.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
     sessions.release(false)
     assert.match(JSON.stringify(told), /Busy/)
   })
@@ -222,7 +222,7 @@ describe("a member", () => {
     const [early, late]: [Array<Outcome>, Array<Outcome>] = [[], []]
     submit({ first: 1 }, early)
     submit({ first: 3 }, late)
-    ledger.admit(2, { numbered: { session: 1, number: 2 }, isWithdrawn: true })
+    ledger.admit(2, { numbered: { session: 1, number: 2 }, isCancelled: true })
     apply(3)
     assert.deepStrictEqual([early.map((outcome) => outcome?._tag), late], [["Failure"], [Exit.succeed(3)]])
   })

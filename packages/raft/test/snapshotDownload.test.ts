@@ -6,7 +6,7 @@ import * as Operator from "effect-raft/Operator"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import type { Remote } from "../src/internal/remote/operator/operatorClient.ts"
-import { begin } from "../src/internal/remote/operator/snapshotDownload.ts"
+import { download } from "../src/internal/remote/operator/snapshotDownload.ts"
 import { readSnapshot } from "../src/internal/remote/protocol/operatorApi.ts"
 import * as TestNodes from "./TestNodes.ts"
 
@@ -75,7 +75,7 @@ describe("a copy of a snapshot", () => {
       const piece = Schema.encodeSync(readSnapshot.success)({ snapshot: snapshotOf(size), bytes })
       return Effect.delay(Effect.orDie(Schema.decodeUnknownEffect(operation.success)(piece)), 100)
     }
-    const copying = Effect.flatMap(begin({ ask }, "n1"), ({ bytes }) => Stream.runCollect(bytes))
+    const copying = Effect.flatMap(download({ ask }, "n1"), ({ bytes }) => Stream.runCollect(bytes))
     const [time, exit] = yield* result(Effect.timed(Effect.exit(copying)))
     return { time: Duration.toMillis(time), exit }
   })

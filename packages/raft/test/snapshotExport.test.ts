@@ -17,7 +17,7 @@ describe("a node whose snapshot is copied", () => {
     }
     const current = { state: { id: "n1", snapshot } }
     const onPiece = () => void progress.pieces++
-    const pieces = new SnapshotExport({ storage: { readSnapshot }, clock, current, maxBytes, onPiece })
+    const pieces = new SnapshotExport({ storage: { readSnapshot }, clock, current, maxBytes, onChunk: onPiece })
     return { clock, pieces, progress }
   }
 
@@ -45,10 +45,10 @@ describe("a node whose snapshot is copied", () => {
   it.effect("takes no other one until the last piece was sent, or for half a minute", () =>
     Effect.gen(function*() {
       const { clock, pieces } = make(1000)
-      assert.isUndefined(pieces.whileRead())
+      assert.isUndefined(pieces.whileExporting())
       for (const end of [pieces.read({ offset: 999_990, length: 10 }), Effect.void]) {
         yield* pieces.read({ offset: 0, length: 10 })
-        const waiting = yield* Effect.forkChild(pieces.whileRead() ?? assert.fail("it does not wait"))
+        const waiting = yield* Effect.forkChild(pieces.whileExporting() ?? assert.fail("it does not wait"))
         const pass = (millis: number) =>
           Effect.andThen(Effect.sync(() => void (clock.time += millis)), TestClock.adjust(millis))
         yield* pass(29_000)

@@ -11,13 +11,13 @@ type Codec = Schema.Codec<unknown, unknown>
 
 /** Reads the pieces, and counts the steps that it took. */
 const read = (
-  form: ChunkPlan.Form,
+  form: ChunkPlan.Plan,
   pieces: Iterable<Uint8Array>
 ): { readonly value: unknown; readonly portions: number } => {
   const source = new JsonScanner()
   const reading = StateMigrations.make({
     id: "test",
-    codecs: { state: form, checkState: () => undefined, stateForm: "", settle: (_, state) => state }
+    codecs: { state: form, checkState: () => undefined, stateFingerprint: "", stripUnknown: (_, state) => state }
   }, []).decode(
     source
   )
@@ -170,7 +170,7 @@ describe("a state that is read in pieces", () => {
         return "refused"
       }
     }
-    const parsePieces = (form: ChunkPlan.Form, text: string): unknown => {
+    const parsePieces = (form: ChunkPlan.Plan, text: string): unknown => {
       try {
         return { value: read(form, cut(encode(text), 3, chance)).value }
       } catch {

@@ -37,14 +37,14 @@ const make = Effect.gen(function*() {
   const endpoints = yield* TransportEndpoints.make(connection, notes, [{ id: "n1", address: "n1" }])
   /** Asks, and returns a function that says what has come of it. */
   const ask = Effect.fnUntraced(function*(attempt: Partial<Attempt> = {}, request = "a") {
-    const whole = { connect: 1000, limit: 1200, patience: 5000, onLeave: () => {}, ...attempt }
-    const asked = yield* Effect.forkChild(endpoints.ask("n1", request, whole), { startImmediately: true })
+    const whole = { connect: 1000, limit: 1200, timeout: 5000, onSend: () => {}, ...attempt }
+    const asked = yield* Effect.forkChild(endpoints.request("n1", request, whole), { startImmediately: true })
     return (): unknown => {
       const exit = asked.pollUnsafe()
       if (exit?._tag !== "Success") return exit
       if (typeof exit.value === "string") return exit.value
-      const { isCertain, isSilent = false, isTooLarge = false, unreachable } = exit.value
-      const help = isSilent ? "; more time may help" : isTooLarge ? "; a smaller one may fit" : ""
+      const { isCertain, isTimeout = false, isTooLarge = false, unreachable } = exit.value
+      const help = isTimeout ? "; more time may help" : isTooLarge ? "; a smaller one may fit" : ""
       return `${unreachable.reason}, ${isCertain ? "certainly" : "perhaps"}: ${unreachable.detail}${help}`
     }
   })
@@ -57,8 +57,8 @@ describe("a client that asks a member", () => {
     Effect.gen(function*() {
       const { answer, ask, heard } = yield* make
       let left = 0
-      const onLeave = () => void left++
-      const [one, other] = [yield* ask({ onLeave }), yield* ask({ onLeave })]
+      const onSend = () => void left++
+      const [one, other] = [yield* ask({ onSend }), yield* ask({ onSend })]
       assert.strictEqual(left, 2)
       const [first = 0, second = 0] = heard
       answer("nobody has asked", second + 1)
@@ -77,7 +77,7 @@ describe("a client that asks a member", () => {
       assert.strictEqual(silent(), "Silent, perhaps: it did not answer in time; more time may help")
 
       line.isArriving = true
-      const [slow, endless] = [yield* ask({ limit: 700, patience: 3000 }), yield* ask({ limit: 700, patience: 2000 })]
+      const [slow, endless] = [yield* ask({ limit: 700, timeout: 3000 }), yield* ask({ limit: 700, timeout: 2000 })]
       yield* TestClock.adjust(1900)
       assert.deepStrictEqual([slow(), endless()], [undefined, undefined])
       yield* TestClock.adjust(200)
@@ -110,7 +110,7 @@ describe("a client that asks a member", () => {
       line.isUp = false
       line.found = Effect.never
       let left = 0
-      const asked = yield* ask({ onLeave: () => void left++ })
+      const asked = yield* ask({ onSend: () => void left++ })
       yield* TestClock.adjust(500)
       assert.deepStrictEqual([asked(), left], [undefined, 0])
     }))
@@ -119,7 +119,7 @@ describe("a client that asks a member", () => {
     Effect.gen(function*() {
       const { ask, heard, line } = yield* make
       let hasLeft = false
-      const withdrawn = yield* ask({ mayLeave: () => false, onLeave: () => void (hasLeft = true) })
+      const withdrawn = yield* ask({ maySend: () => false, onSend: () => void (hasLeft = true) })
       assert.deepStrictEqual([withdrawn(), hasLeft, heard], ["Absent, certainly: the request was withdrawn", false, []])
 
       line.takes = false

@@ -18,7 +18,7 @@ const leaderAt = (now: number, heardAt: number) => {
 const watchedUntil = (end: number, heardAt: number) => {
   const watch = new UnreachableMembers()
   const lines: Array<string> = []
-  for (let now = 0; now <= end; now += 10) lines.push(...watch.news(leaderAt(now, Math.min(now, heardAt))) ?? [])
+  for (let now = 0; now <= end; now += 10) lines.push(...watch.changes(leaderAt(now, Math.min(now, heardAt))) ?? [])
   return { watch, lines }
 }
 
@@ -32,8 +32,8 @@ describe("a leader", () => {
   it("first hears the members when it was held up itself", () => {
     const { watch } = watchedUntil(electionTimeout, electionTimeout)
     const woken = 5 * electionTimeout
-    assert.isUndefined(watch.news(leaderAt(woken, electionTimeout)))
-    assert.isUndefined(watch.news(leaderAt(woken + electionTimeout / 2, woken + 1)))
+    assert.isUndefined(watch.changes(leaderAt(woken, electionTimeout)))
+    assert.isUndefined(watch.changes(leaderAt(woken + electionTimeout / 2, woken + 1)))
     assert.deepStrictEqual(watch.lost, [])
   })
 
@@ -41,9 +41,9 @@ describe("a leader", () => {
     const { lines, watch } = watchedUntil(3 * electionTimeout, electionTimeout)
     const now = 3 * electionTimeout + 1000
     assert.deepStrictEqual(lines, ["n2", "n3"].map((id) => `${id} is lost: no answer for ${electionTimeout} ms`))
-    assert.isUndefined(watch.news(leaderAt(now, now)))
-    assert.deepStrictEqual(watch.news(leaderAt(now + 100, now)), ["n2 has returned", "n3 has returned"])
-    assert.isUndefined(watch.news(leaderAt(now + 200, now)))
+    assert.isUndefined(watch.changes(leaderAt(now, now)))
+    assert.deepStrictEqual(watch.changes(leaderAt(now + 100, now)), ["n2 has returned", "n3 has returned"])
+    assert.isUndefined(watch.changes(leaderAt(now + 200, now)))
   })
 
   it("says nothing of a member that was removed while it was lost", () => {
@@ -51,7 +51,7 @@ describe("a leader", () => {
     const now = 3 * electionTimeout + 100
     const without = leaderAt(now, now)
     const progress = without.role.progress.filter(({ id }) => id !== "n3")
-    const news = watch.news({ ...without, role: { ...without.role, progress } })
+    const news = watch.changes({ ...without, role: { ...without.role, progress } })
     assert.deepStrictEqual(news, ["n2 has returned"])
   })
 
@@ -60,14 +60,14 @@ describe("a leader", () => {
     for (let now = 0; now <= 3 * electionTimeout; now += 10) {
       const state = leaderAt(now, 0)
       const progress = state.role.progress.map((each) => ({ ...each, servedUntil: 7 }))
-      watch.news({ ...state, role: { ...state.role, progress } })
+      watch.changes({ ...state, role: { ...state.role, progress } })
     }
     assert.deepStrictEqual(watch.lost, [])
   })
 
   it("forgets who was lost when it leads no more", () => {
     const { watch } = watchedUntil(3 * electionTimeout, electionTimeout)
-    assert.isUndefined(watch.news({ ...node(), now: 3 * electionTimeout + 100 }))
+    assert.isUndefined(watch.changes({ ...node(), now: 3 * electionTimeout + 100 }))
     assert.deepStrictEqual(watch.lost, [])
   })
 })

@@ -17,7 +17,7 @@ it("callers that wait are counted, expire and get their answers in whatever orde
       open = [...open, caller]
       callers.add(caller)
       if (chance.between(0, 4) === 0) {
-        callers.begin(coming, now + 100)
+        callers.startTimeouts(coming, now + 100)
         coming = []
       }
       // Most are answered in the order of their requests, and some stay for long.

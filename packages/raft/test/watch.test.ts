@@ -9,7 +9,7 @@ import * as Replicated from "effect-raft/Replicated"
 import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import { ChangeNotifier } from "../src/internal/commands/changes/changeNotifier.ts"
-import { Review } from "../src/internal/service/localQueries.ts"
+import { RerunBatch } from "../src/internal/service/localQueries.ts"
 import * as WatchStream from "../src/internal/service/watch/watchStream.ts"
 import { settle } from "./VirtualTime.ts"
 
@@ -40,8 +40,8 @@ class Board extends Replicated.Service<Board>()("app/Board", {
 /** Answers as a state machine does whose state is a new one for each question. */
 const reader = (look: () => number) => {
   let revision = 0
-  const again = () => ({ revision: ++revision, answer: look() })
-  return (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+  const again = () => ({ revision: ++revision, value: look() })
+  return (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
 }
 
 const ids = ["n1", "n2", "n3"]
@@ -175,7 +175,7 @@ describe("a query that is watched", () => {
         feed.restored({ term: 1, index: 1 }, [])
         return answers.shift() ?? assert.fail("it is asked too often")
       })
-      const watch = WatchStream.answers({ feed, read }, { tag: "Sum", payload: {}, options: undefined })
+      const watch = WatchStream.results({ feed, read }, { tag: "Sum", payload: {}, options: undefined })
       assert.deepStrictEqual(yield* Stream.runCollect(Stream.take(watch, 2)), [1, 2])
     }))
 
@@ -185,7 +185,7 @@ describe("a query that is watched", () => {
         let looks = 0
         const told: Array<unknown> = []
         const read = reader(() => ++looks < 3 ? 1 : 2)
-        const watch = WatchStream.answers(
+        const watch = WatchStream.results(
           { feed: new ChangeNotifier(), read },
           { tag: "Sum", payload: {}, options: { maxAge } }
         )
@@ -204,7 +204,7 @@ describe("a query that is watched", () => {
         const answer = reader(() => asked)
         const read = (query: unknown) =>
           Effect.suspend(() => ++asked === 2 ? Effect.fail(new Busy({ retryAfter: 100 })) : answer(query))
-        const watch = WatchStream.answers({ feed, read }, { tag: "Sum", payload: {}, options })
+        const watch = WatchStream.results({ feed, read }, { tag: "Sum", payload: {}, options })
         const told = yield* Effect.forkChild(Stream.runCollect(Stream.take(watch, 2)), { startImmediately: true })
         feed.restored({ term: 1, index: 1 }, [])
         yield* TestClock.adjust(99)

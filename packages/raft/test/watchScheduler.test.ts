@@ -5,7 +5,7 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { ChangeNotifier } from "../src/internal/commands/changes/changeNotifier.ts"
-import { type Again, nothing, Review } from "../src/internal/service/localQueries.ts"
+import { type Rerun, noResult, RerunBatch } from "../src/internal/service/localQueries.ts"
 import * as Selector from "../src/internal/service/watch/selector.ts"
 import { WatchScheduler } from "../src/internal/service/watch/watchScheduler.ts"
 import * as WatchStream from "../src/internal/service/watch/watchStream.ts"
@@ -22,20 +22,20 @@ const node = (size: number, work: () => void = () => {}) => {
   let runs = 0
   /** How often the node was asked to answer some of them. */
   let reads = 0
-  const again: Again = ({ payload }, last) => {
+  const again: Rerun = ({ payload }, last) => {
     if (last.revision === revision) return last
-    if (last !== nothing) {
+    if (last !== noResult) {
       runs++
       work()
     }
     const answer = values[Number(payload)] ?? 0
     if (answer < 0) throw new Error("there is no such number")
-    return { revision, answer }
+    return { revision, value: answer }
   }
   const read = (query: unknown) =>
     Effect.sync(() => {
       reads++
-      return query instanceof Review ? query.run(again) : assert.fail()
+      return query instanceof RerunBatch ? query.run(again) : assert.fail()
     })
   const set = (place: number, value: number) => {
     values[place] = value
@@ -44,7 +44,7 @@ const node = (size: number, work: () => void = () => {}) => {
   }
   const watches = new WatchScheduler({ feed, read })
   const watch = (place: number) =>
-    WatchStream.answers({ feed, read, watches }, { tag: "Get", payload: place, options: {} })
+    WatchStream.results({ feed, read, watches }, { tag: "Get", payload: place, options: {} })
   return { set, values, watch, watches, runs: () => runs, reads: () => reads }
 }
 
@@ -93,17 +93,17 @@ describe("queries that are watched together", () => {
     Effect.gen(function*() {
       const { set, values, watches } = node(1)
       const question = { tag: "Get", payload: 0 }
-      const early = yield* Effect.forkChild(watches.next(question, { revision: 0, version: 0, answer: 0 }))
+      const early = yield* Effect.forkChild(watches.next(question, { revision: 0, version: 0, value: 0 }))
       yield* TestClock.adjust(1)
       set(0, 5)
       // It has asked by itself, before the others are told.
-      const own = { revision: 1, version: 1, answer: 5 }
+      const own = { revision: 1, version: 1, value: 5 }
       const late = yield* Effect.forkChild(watches.next(question, own), { startImmediately: true })
       yield* TestClock.adjust(1)
-      assert.strictEqual((yield* Fiber.join(early)).answer, 5)
+      assert.strictEqual((yield* Fiber.join(early)).value, 5)
       set(0, 6)
       yield* TestClock.adjust(1)
-      assert.deepStrictEqual([(yield* Fiber.join(late)).answer, values], [6, [6]])
+      assert.deepStrictEqual([(yield* Fiber.join(late)).value, values], [6, [6]])
     }))
 
   it.effect("run once for each change, and not at all for one that is over", () =>
@@ -147,13 +147,13 @@ describe("queries that are watched together", () => {
       set(0, 1)
       yield* TestClock.adjust(1)
       const late = yield* Effect.forkChild(
-        watches.next({ tag: "Get", payload: 1 }, { revision: 0, version: 0, answer: 0 })
+        watches.next({ tag: "Get", payload: 1 }, { revision: 0, version: 0, value: 0 })
       )
       yield* TestClock.adjust(1)
       assert.isUndefined(late.pollUnsafe())
       set(1, 5)
       yield* TestClock.adjust(1)
-      assert.strictEqual((yield* Fiber.join(late)).answer, 5)
+      assert.strictEqual((yield* Fiber.join(late)).value, 5)
     }))
 
   it.effect("leave other code its turn, and rest after a long round", () =>
@@ -195,11 +195,11 @@ describe("queries that are watched together", () => {
   it.effect("keep at most 16 MiB of answers for those who ask the same", () =>
     Effect.gen(function*() {
       const asked: Array<unknown> = []
-      const again: Again = ({ payload }) => {
+      const again: Rerun = ({ payload }) => {
         asked.push(payload)
-        return { revision: 1, answer: "x".repeat(1024 * 1024) }
+        return { revision: 1, value: "x".repeat(1024 * 1024) }
       }
-      const read = (query: unknown) => Effect.sync(() => query instanceof Review ? query.run(again) : assert.fail())
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
       const watches = new WatchScheduler({ feed: new ChangeNotifier(), read })
       const ask = (payload: number) => watches.first({ tag: "Get", payload }, {})
       for (let payload = 0; payload < 20; payload++) yield* ask(payload)

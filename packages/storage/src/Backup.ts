@@ -1,9 +1,9 @@
 /**
- * Backups of a cluster. A backup is a file with the newest snapshot of one node.
+ * Cluster backups. A backup is a file that contains the latest snapshot of one node.
  *
- * A snapshot contains only committed commands, so a backup never contains a command that was reported as failed. To get
- * everything that was acknowledged so far, do a linearizable read on the node, take a snapshot there, and pass its
- * index as `atLeast`. The node may be running: a backup only reads its directory and ignores its lock.
+ * A snapshot contains only committed commands, so a backup never contains a command that was reported as failed. To
+ * include every acknowledged write, do a linearizable read on the node, take a snapshot there, and pass its index as
+ * `atLeast`. The node may be running: a backup only reads its directory and ignores its lock.
  *
  * @since 0.1.0
  */
@@ -22,13 +22,13 @@ import { failed, writeAll } from "./internal/disk/file.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
 
 /**
- * Why a backup cannot be made or used. Nothing was left behind.
+ * A backup could not be created or opened. No partial file is left behind.
  *
  * - `NoSnapshot`: the node has not taken a snapshot yet. `Raft.snapshot` takes one.
- * - `TooOld`: the node's snapshot ends before the entry `atLeast`.
+ * - `TooOld`: the node's snapshot ends before the index `atLeast`.
  * - `NoState`: the node is a witness, which has no state.
- * - `Exists`: a file of that name exists already.
- * - `Damaged`: the file is damaged, or is no backup.
+ * - `Exists`: the target file already exists.
+ * - `Damaged`: the file is corrupt or is not a backup.
  *
  * @category errors
  * @since 0.1.0
@@ -44,7 +44,7 @@ export class BackupError extends Schema.TaggedError<BackupError>()("BackupError"
 }
 
 /**
- * The description in the first line of a backup.
+ * The metadata in the first line of a backup file.
  *
  * @category models
  * @since 0.1.0
@@ -52,20 +52,22 @@ export class BackupError extends Schema.TaggedError<BackupError>()("BackupError"
 export type Description = typeof BackupFormat.Description.Type
 
 /**
+ * Options for `make`.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Options {
-  /** The directory of the node, or its database. */
+  /** The node's data directory, or its SQLite file. */
   readonly directory: string
-  /** The file to write. It gets this name only when it is complete and durable. */
+  /** The file to write. It appears under this name only when it is complete and durable. */
   readonly file: string
-  /** The index of an entry that the backup must contain: the result of `Raft.snapshot`. */
+  /** A log index that the backup must include, such as the result of `Raft.snapshot`. Default: 0. */
   readonly atLeast?: number | undefined
 }
 
 /**
- * A snapshot of a node on another machine.
+ * A snapshot streamed from a remote node.
  *
  * @category models
  * @since 0.1.0
@@ -78,73 +80,72 @@ export interface RemoteSnapshot<E> {
 }
 
 /**
- * The result of a backup.
+ * The result of creating a backup.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Made {
   readonly description: Description
-  /**
-   * How many entries of the node's log come after the snapshot. The backup does not contain them, because some of them
-   * may not be committed.
-   */
+  /** The number of log entries after the snapshot. The backup omits them because some may be uncommitted. */
   readonly entriesBehind: number
 }
 
 /**
- * A backup as bytes, for instance for a pipe.
+ * A backup as a byte stream, for example to write to a pipe.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Reading<E = StorageError> extends Made {
-  /** Every block is checked on the way. If one is damaged, the stream fails, and what came before is no backup. */
+  /** Each block is verified as it is read. If one is corrupt, the stream fails and its output is not a valid backup. */
   readonly bytes: Stream.Stream<Uint8Array, E>
 }
 
 /**
- * Reads the current snapshot of a node as a backup, until the scope closes. Fails with `StorageError` if the snapshot
- * is damaged. Damage to the log behind it does not matter.
+ * Streams a node's current snapshot as a backup. The stream is valid until the scope closes. Fails with `StorageError`
+ * if the snapshot is corrupt. Corruption in the log after the snapshot is ignored.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const read = Effect.fnUntraced(function*({ atLeast = 0, directory }: Pick<Options, "atLeast" | "directory">) {
   const path = resolve(directory)
-  const { owner, recovered: { log, snapshot }, refusals, snapshots } = yield* Inspect.inspect(path)
+  const { owner, recovered: { log, snapshot }, startupErrors, snapshots } = yield* Inspect.inspect(path)
   if (owner === undefined || snapshots === undefined) {
-    return yield* refusals.at(-1) ?? new NotAStorage({ path, detail: "it is unknown which node it belongs to" })
+    return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
   }
-  if (snapshot === undefined) return yield* refuse("NoSnapshot", path, "the node has taken no snapshot yet")
+  if (snapshot === undefined) return yield* backupError("NoSnapshot", path, "the node has not taken a snapshot yet")
   if (snapshot.index < atLeast) {
-    const detail = `its newest snapshot ends with entry ${snapshot.index}, and entry ${atLeast} must be in it`
-    return yield* refuse("TooOld", path, detail)
+    const detail = `its latest snapshot ends at entry ${snapshot.index}, but the backup must include entry ${atLeast}`
+    return yield* backupError("TooOld", path, detail)
   }
-  const { bytes, description } = yield* withHead(path, owner, snapshot, snapshotBytes(snapshots, snapshot))
-  const reading: Reading = { description, entriesBehind: Math.max(0, log.last - snapshot.index), bytes }
-  return reading
+  const { bytes, description } = yield* withHeader(path, owner, snapshot, snapshotBytes(snapshots, snapshot))
+  const backup: Reading = { description, entriesBehind: Math.max(0, log.last - snapshot.index), bytes }
+  return backup
 })
 
 type Owner = Pick<Identity, "cluster" | "node">
 
-/** Puts the description of a snapshot before its bytes. */
-const withHead = Effect.fnUntraced(function*<E>(
+/** Prepends the backup header to the bytes of a snapshot. */
+const withHeader = Effect.fnUntraced(function*<E>(
   path: string,
   owner: Owner,
   snapshot: Log.Snapshot,
   bytes: Stream.Stream<Uint8Array, E>
 ) {
-  if (snapshot.size === 0) return yield* refuse("NoState", path, "the node's snapshot contains no state")
+  if (snapshot.size === 0) return yield* backupError("NoState", path, "the node's snapshot contains no state")
   const description = yield* descriptionOf(owner, snapshot)
-  const head = BackupFormat.encodeHead(description)
-  if (head === undefined) return yield* failed("read", path, new Error("the names of the members are too long"))
-  return { description, bytes: Stream.concat(Stream.succeed(head), bytes) }
+  const header = BackupFormat.encodeHeader(description)
+  if (header === undefined) {
+    return yield* failed("read", path, new Error("the member list is too long for the backup header"))
+  }
+  return { description, bytes: Stream.concat(Stream.succeed(header), bytes) }
 })
 
 /**
- * Makes a backup of a snapshot that comes over the network, as from `readSnapshot` of `Operator`. The stream fails with
- * `Damaged` at its end if the bytes are not those of the snapshot.
+ * Creates a backup stream from a remote snapshot, such as one from `Operator`'s `readSnapshot`. The stream fails at its
+ * end with `Damaged` if the bytes do not match the snapshot's checksum.
  *
  * @category constructors
  * @since 0.1.0
@@ -154,23 +155,23 @@ export const receive = Effect.fnUntraced(function*<E>(
 ) {
   const checked = Stream.suspend(() => {
     let checksum = 0
-    const counted = Stream.tap(bytes, (piece) => Effect.sync(() => void (checksum = crc32(piece, checksum))))
+    const hashed = Stream.tap(bytes, (chunk) => Effect.sync(() => void (checksum = crc32(chunk, checksum))))
     const end = Stream.suspend(() =>
       checksum === snapshot.checksum
         ? Stream.empty
-        : Stream.fail(refuse("Damaged", node, "what has arrived is not its snapshot"))
+        : Stream.fail(backupError("Damaged", node, "the received snapshot has a checksum mismatch"))
     )
-    return Stream.concat(counted, end)
+    return Stream.concat(hashed, end)
   })
-  const reading: Reading<E | BackupError> = {
+  const backup: Reading<E | BackupError> = {
     entriesBehind: 0,
-    ...(yield* withHead(node, { cluster, node }, snapshot, checked))
+    ...(yield* withHeader(node, { cluster, node }, snapshot, checked))
   }
-  return reading
+  return backup
 })
 
 /**
- * Writes a backup to a file, which must not exist. The file appears when it is complete, durable and checked.
+ * Writes a backup to a new file. The file appears only when it is complete, durable and verified.
  *
  * @category combinators
  * @since 0.1.0
@@ -179,17 +180,17 @@ export const save = Effect.fnUntraced(function*<E>({ bytes, description, entries
   const path = resolve(file)
   yield* assertNew(path)
   yield* write(path, bytes)
-  const made: Made = { description, entriesBehind }
-  return made
+  const result: Made = { description, entriesBehind }
+  return result
 })
 
 const assertNew = Effect.fnUntraced(function*(path: string) {
-  if (yield* (yield* Disk).exists(path)) return yield* refuse("Exists", path, "the file exists already")
+  if (yield* (yield* Disk).exists(path)) return yield* backupError("Exists", path, "the file already exists")
 })
 
 /**
- * Copies the current snapshot of a node into a file. Fails like `read`, and if the file exists. The file appears when
- * it is complete and durable.
+ * Backs up a node's current snapshot to a new file. Fails like `read`, or if the file exists. The file appears only
+ * when it is complete and durable.
  *
  * @category constructors
  * @since 0.1.0
@@ -200,7 +201,7 @@ export const make = (options: Options): Effect.Effect<Made, BackupError | NotASt
     return yield* save(yield* read(options), options.file)
   }))
 
-const refuse = (reason: BackupError["reason"], path: string, detail: string) =>
+const backupError = (reason: BackupError["reason"], path: string, detail: string) =>
   new BackupError({ reason, path, detail })
 
 const descriptionOf = Effect.fnUntraced(function*({ cluster, node }: Owner, snapshot: Log.Snapshot) {
@@ -221,35 +222,35 @@ const descriptionOf = Effect.fnUntraced(function*({ cluster, node }: Owner, snap
   return description
 })
 
-/** How many bytes are written between two syncs. One sync at the end would delay a node on the same disk. */
+/** Bytes written between fsyncs. A single fsync at the end would stall a node on the same disk. */
 const syncBytes = 16 * 1024 * 1024
 
-/** Writes the file under another name until it is complete, and was read again. */
+/** Writes a temporary file, reads it back to verify it, and renames it. */
 const write = Effect.fnUntraced(function*<E>(path: string, bytes: Stream.Stream<Uint8Array, E>) {
   const disk = yield* Disk
-  const draft = `${path}.draft`
-  const copying = Effect.scoped(Effect.gen(function*() {
-    const file = yield* disk.open(draft, "empty")
+  const tempPath = `${path}.draft`
+  const copy = Effect.scoped(Effect.gen(function*() {
+    const file = yield* disk.open(tempPath, "empty")
     let end = 0
     let synced = 0
-    yield* Stream.runForEach(bytes, (piece) =>
+    yield* Stream.runForEach(bytes, (chunk) =>
       Effect.gen(function*() {
-        yield* writeAll(file, [piece], end)
-        end += piece.length
+        yield* writeAll(file, [chunk], end)
+        end += chunk.length
         if (end - synced < syncBytes) return
         yield* file.syncData
         synced = end
       }))
     yield* file.sync
   }))
-  const checking = Effect.scoped(open(draft))
-  const naming = copying.pipe(Effect.andThen(checking), Effect.andThen(disk.rename(draft, path)))
-  yield* Effect.onError(naming, () => Effect.ignore(disk.remove(draft)))
+  const verify = Effect.scoped(open(tempPath))
+  const publish = copy.pipe(Effect.andThen(verify), Effect.andThen(disk.rename(tempPath, path)))
+  yield* Effect.onError(publish, () => Effect.ignore(disk.remove(tempPath)))
   yield* disk.syncDirectory(dirname(path))
 })
 
 /**
- * A backup whose checksum is right.
+ * An open backup whose checksum has been verified.
  *
  * @category models
  * @since 0.1.0
@@ -259,37 +260,37 @@ export interface Backup {
   readonly bytes: Stream.Stream<Uint8Array, StorageError>
 }
 
-const openHead = Effect.fnUntraced(function*(path: string) {
+const openHeader = Effect.fnUntraced(function*(path: string) {
   const file = yield* (yield* Disk).open(resolve(path), "read")
-  const head = yield* BackupFormat.readHead(file)
-  if (typeof head === "string") return yield* refuse("Damaged", file.path, head)
-  return { file, ...head }
+  const header = yield* BackupFormat.readHeader(file)
+  if (typeof header === "string") return yield* backupError("Damaged", file.path, header)
+  return { file, ...header }
 })
 
 /**
- * Reads the description of a backup, and checks nothing else.
+ * Reads the description of a backup without verifying the snapshot data.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const describe = (path: string): Effect.Effect<Description, BackupError | StorageError> =>
-  Effect.scoped(Effect.map(openHead(path), ({ description }) => description))
+  Effect.scoped(Effect.map(openHeader(path), ({ description }) => description))
 
 /**
- * Opens a backup after reading and checking all of it. The scope closes the file.
+ * Opens a backup and verifies all of it. The file stays open until the scope closes.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const open = Effect.fnUntraced(function*(path: string) {
-  const { description, file, start } = yield* openHead(path)
+  const { description, file, start } = yield* openHeader(path)
   const size = (yield* file.size) - start
   if (size !== description.size) {
-    return yield* refuse("Damaged", file.path, `it contains ${size} bytes of state instead of ${description.size}`)
+    return yield* backupError("Damaged", file.path, `it contains ${size} bytes of state instead of ${description.size}`)
   }
   const bytes = BackupFormat.stream(file, start)
-  const checksum = yield* Stream.runFold(bytes, () => 0, (sum, piece) => crc32(piece, sum))
-  if (checksum !== description.checksum) return yield* refuse("Damaged", file.path, "its checksum is wrong")
+  const checksum = yield* Stream.runFold(bytes, () => 0, (sum, chunk) => crc32(chunk, sum))
+  if (checksum !== description.checksum) return yield* backupError("Damaged", file.path, "checksum mismatch")
   const backup: Backup = { description, bytes }
   return backup
 })

@@ -1,15 +1,15 @@
 /**
- * `Storage` in a directory: append-only log files with checksums, and snapshots. Each write is one record. A batch of
- * writes takes one system call and one data sync.
+ * `Storage` in a directory: a checksummed write-ahead log (WAL) and snapshot files. Each write is one record. A batch
+ * of writes costs one system call and one fsync.
  *
- * A directory belongs to one node for good, and only one process can use it at a time. `open` removes an incomplete
- * record that a crash left at the end of the log. If a record is damaged, `open` returns the entries before it and
- * reports `damaged`; the first write then removes the damaged part. `open` refuses all other damage and changes
- * nothing. After a failed write the storage refuses all calls, because a system may report a later sync as successful
- * although data is lost.
+ * A directory permanently belongs to one node, and only one process can use it at a time. `open` truncates a torn write
+ * that a crash left at the end of the log. If a record is corrupt, `open` returns the entries before it and reports
+ * `damaged`; the first write then removes the corrupt part. For any other corruption, `open` fails and changes nothing.
+ * After a failed write all calls fail, because the operating system may report a later fsync as successful even though
+ * data was lost.
  *
- * Payloads stay on the disk; memory holds a few numbers for each record. The log is split into files. The storage
- * deletes the oldest files when a snapshot covers their entries.
+ * Payloads stay on disk; memory holds a few numbers per record. The WAL is split into segments, and the oldest segments
+ * are deleted once a snapshot covers their entries.
  *
  * @since 0.1.0
  */
@@ -26,57 +26,59 @@ import type * as FsyncPolicy from "./internal/wal/fsyncPolicy.ts"
 import type * as WriteAheadLog from "./internal/wal/writeAheadLog.ts"
 
 /**
+ * Options for a storage in a directory.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Options {
-  /** The directory. It is created if it does not exist. Two nodes cannot share one. */
+  /** The data directory, created if it does not exist. Each node needs its own. */
   readonly directory: string
   /**
-   * The size of the largest record in bytes: one write with all its entries. The storage refuses to write or to read a
-   * larger one. 256 MiB by default, from 4 KiB to 1 GiB.
+   * The maximum size in bytes of a record: one write with all its entries. Writing or reading a larger record fails.
+   * Default: 256 MiB. Range: 4 KiB to 1 GiB.
    */
   readonly maxRecordBytes?: number | undefined
   /**
-   * How many bytes of a file `open` holds in memory at once, unless one record is larger. 1 MiB by default, from 4 KiB
-   * to 1 GiB.
+   * The size in bytes of the read buffer that `open` uses to scan the log. It grows to fit a larger record. Default: 1
+   * MiB. Range: 4 KiB to 1 GiB.
    */
   readonly scanBytes?: number | undefined
   /**
-   * The size in bytes at which the storage begins the next log file. A file exceeds it by one batch at most. Only whole
-   * files are deleted, so the directory needs up to this much more space than the entries do. 64 MiB by default, from
-   * 64 KiB to 1 GiB.
+   * The size in bytes at which a new WAL segment starts. A segment exceeds it by at most one batch. Only whole segments
+   * are deleted, so the directory needs up to this much space beyond the entries. Default: 64 MiB. Range: 64 KiB to 1
+   * GiB.
    */
   readonly segmentBytes?: number | undefined
   /**
-   * How many bytes of a snapshot are written between two syncs. One sync at the end would delay the writes of the log.
-   * 16 MiB by default, from 4 KiB to 1 GiB.
+   * The number of snapshot bytes written between fsyncs. A single fsync at the end would stall log writes. Default: 16
+   * MiB. Range: 4 KiB to 1 GiB.
    */
   readonly syncBytes?: number | undefined
   /**
-   * How many snapshots stay in the directory, including the current one. The node needs only that one. 1 by default, at
-   * most 1000.
+   * The number of snapshots to retain, including the current one, which is the only one the node needs. Default: 1.
+   * Maximum: 1000.
    */
   readonly snapshotsKept?: number | undefined
   /**
-   * How the storage syncs a batch of up to 512 KiB.
+   * Where a batch of up to 512 KiB is fsynced.
    *
-   * - `"event-loop"`: by a blocking call. This has the lowest latency, but nothing else runs in the process meanwhile.
-   * - `"thread-pool"`: in the background, so the process continues.
-   * - `"adaptive"`, the default: by a blocking call while recent syncs took less than a millisecond on average. Batches
-   *   of more than 4 KiB for which hardly anyone waits go to the thread pool. Those are a leader's batches while other
-   *   nodes form a majority.
+   * - `"event-loop"`: in a blocking call. This has the lowest latency, but blocks everything else in the process.
+   * - `"thread-pool"`: in the background, without blocking the process.
+   * - `"adaptive"` (default): in a blocking call while recent fsyncs average less than 1 ms. Batches over 4 KiB that
+   *   are off the critical path go to the thread pool: these are a leader's batches while its followers alone form a
+   *   quorum.
    */
   readonly syncOn?: SyncOn | undefined
   /**
-   * Whether to bypass the page cache when writing the log (`O_DIRECT`). This is faster and leaves the cache to others.
-   * `true` by default. It has no effect where the system or the file system does not support it.
+   * Whether log writes bypass the page cache (`O_DIRECT`), which is faster and leaves the cache free for other data.
+   * Ignored if the operating system or file system does not support it. Default: `true`.
    */
   readonly isDirect?: boolean | undefined
 }
 
 /**
- * How the storage syncs a batch of the log: see `Options`.
+ * The fsync policy for log writes. See `Options.syncOn`.
  *
  * @category models
  * @since 0.1.0
@@ -84,6 +86,8 @@ export interface Options {
 export type SyncOn = FsyncPolicy.SyncOn
 
 /**
+ * The default values of `Options`.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -99,7 +103,7 @@ export const defaults = {
 
 const [kib, gib] = [1024, 1024 * 1024 * 1024]
 
-/** The smallest and the largest value of each number. */
+/** The minimum and maximum of each numeric option. */
 const bounds = {
   maxRecordBytes: [4 * kib, gib],
   scanBytes: [4 * kib, gib],
@@ -109,8 +113,8 @@ const bounds = {
 } as const
 
 const check = (options: Options): Effect.Effect<WriteAheadLog.Options, StorageError> => {
-  const refuse = (detail: string) => Effect.fail(failed("configure", options.directory, new Error(detail)))
-  if (options.directory === "") return refuse("directory is empty")
+  const invalid = (detail: string) => Effect.fail(failed("configure", options.directory, new Error(detail)))
+  if (options.directory === "") return invalid("directory is empty")
   const settings = {
     directory: resolve(options.directory),
     maxRecordBytes: options.maxRecordBytes ?? defaults.maxRecordBytes,
@@ -122,18 +126,18 @@ const check = (options: Options): Effect.Effect<WriteAheadLog.Options, StorageEr
     isDirect: options.isDirect ?? defaults.isDirect
   }
   for (const field of ["maxRecordBytes", "scanBytes", "segmentBytes", "syncBytes", "snapshotsKept"] as const) {
-    const [smallest, largest] = bounds[field]
+    const [min, max] = bounds[field]
     const value = settings[field]
-    if (!Number.isInteger(value) || value < smallest || value > largest) {
-      return refuse(`${field} is ${value}, but must be a whole number from ${smallest} to ${largest}`)
+    if (!Number.isInteger(value) || value < min || value > max) {
+      return invalid(`${field} is ${value}, but must be an integer from ${min} to ${max}`)
     }
   }
   return Effect.succeed(settings)
 }
 
 /**
- * Makes a storage in the directory. `open` locks it. When the scope closes, the storage cancels a snapshot that is
- * being taken, finishes all other calls, and releases the lock. Fails with `Failed` if an option is invalid.
+ * Creates a storage in a directory, which `open` locks. When the scope closes, the storage cancels any snapshot in
+ * progress, waits for all other calls, and releases the lock. Fails with `Failed` if an option is invalid.
  *
  * @category constructors
  * @since 0.1.0
@@ -142,7 +146,7 @@ export const make = (options: Options): Effect.Effect<Storage["Service"], Storag
   Effect.flatMap(check(options), DirectoryStorage.make)
 
 /**
- * A layer with storage in a directory.
+ * A layer that provides `Storage` in a directory.
  *
  * @category layers
  * @since 0.1.0
@@ -150,8 +154,7 @@ export const make = (options: Options): Effect.Effect<Storage["Service"], Storag
 export const layer = (options: Options): Layer.Layer<Storage, StorageError> => Layer.effect(Storage, make(options))
 
 /**
- * The same layer with options from the program's configuration: `layerConfig({ directory:
- * Config.String("DATA_DIRECTORY") })`.
+ * Like `layer`, with options read from `Config`: `layerConfig({ directory: Config.String("DATA_DIRECTORY") })`.
  *
  * @category layers
  * @since 0.1.0

@@ -1,9 +1,8 @@
 /**
- * Inspects the directory or the database of a node: shows its contents and checks every checksum. It recognises whether
- * `FileStorage` or `SqliteStorage` wrote the data.
+ * Offline inspection of a node's directory or database: reports its contents and verifies every checksum. Detects
+ * whether `FileStorage` or `SqliteStorage` wrote the data.
  *
- * An inspection changes nothing and ignores the lock, so it may run while the node is running. Tests and benchmarks can
- * end with one:
+ * An inspection is read-only and ignores the lock, so the node may be running. Tests and benchmarks can end with one:
  *
  * ```ts
  * const report = yield* Inspection.inspect("data/n1")
@@ -23,7 +22,7 @@ import { type InspectionResult, isDamage, type NotAStorage } from "./internal/in
 export { NotAStorage } from "./internal/inspection/inspectionResult.ts"
 
 /**
- * Consecutive entries, both ends included, with the terms of the first and the last one.
+ * An inclusive range of log entries, with the terms of the first and last entry.
  *
  * @category models
  * @since 0.1.0
@@ -36,7 +35,7 @@ export interface Range {
 }
 
 /**
- * A file of the log, or the database that contains it.
+ * A WAL segment, or the database that contains the log.
  *
  * @category models
  * @since 0.1.0
@@ -44,20 +43,20 @@ export interface Range {
 export interface LogFile {
   readonly name: string
   readonly bytes: number
-  /** The version of the file's format. */
+  /** The file format version. */
   readonly format: number
-  /** The entries of the log that are in this file. Undefined if there are none, or if the file cannot be read. */
+  /** The log entries in this file. Undefined if there are none or the file is unreadable. */
   readonly entries: Range | undefined
 }
 
 /**
- * Damage, and what it means for the node.
+ * Corruption found by an inspection, tagged by its effect on the node.
  *
- * - `Lost`: the end of the log is lost from `offset` on, up to a known entry. The node starts, and a leader sends it
- *   the lost entries. Until then it does not vote.
+ * - `Lost`: the log is lost from `offset` up to a known entry. The node starts, and does not vote until a leader has
+ *   resent the lost entries.
  * - `Refused`: the node does not start.
- * - `Snapshot`: a part of the snapshot is lost. The node stops when it reads that part, which is at its next start.
- * - `Hidden`: pages of a database are damaged that a node does not read at its start. It stops when it reads them.
+ * - `Snapshot`: part of the snapshot is lost. The node stops when it reads that part, which it does at its next start.
+ * - `Hidden`: database pages are corrupt that the node does not read at startup. It stops when it reads them.
  *
  * @category models
  * @since 0.1.0
@@ -68,7 +67,7 @@ export type Damage =
     readonly path: string
     readonly offset: number
     readonly detail: string
-    /** The lost entries. Undefined if only a vote or a boundary was lost. */
+    /** The lost entries. Undefined if only a vote or a compaction boundary was lost. */
     readonly entries: { readonly first: number; readonly last: number } | undefined
   }
   | { readonly _tag: "Refused"; readonly path: string; readonly offset: number; readonly detail: string }
@@ -76,14 +75,14 @@ export type Damage =
   | { readonly _tag: "Hidden"; readonly path: string; readonly offset: number; readonly detail: string }
 
 /**
- * The result of an inspection. If the log is damaged, it describes the sound part.
+ * The result of an inspection. If the log is corrupt, the report describes the intact part.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Report {
   readonly directory: string
-  /** The node that the directory belongs to. Undefined if no file can tell. */
+  /** The node that owns the directory. Undefined if no file identifies it. */
   readonly owner: Identity | undefined
   readonly files: ReadonlyArray<LogFile>
   /** The entries in the log. Undefined if there are none. */
@@ -95,26 +94,24 @@ export interface Report {
   /** Whether every block of the snapshot is intact, so that it can be backed up. */
   readonly isSnapshotWhole: boolean
   /**
-   * Whether the log ends with an incomplete write. A running write or a crash causes this. It is no damage, because
-   * nobody was told that the write succeeded. It is always false for a database, because SQLite ignores incomplete
-   * transactions.
+   * Whether the log ends in a torn write, from a crash or a write in flight. This is not corruption, because the write
+   * was never acknowledged. Always false for a database, because SQLite ignores incomplete transactions.
    */
   readonly isUnfinished: boolean
   /**
-   * Whether a restoration of this storage was interrupted. A node on it waits for a leader; the next restoration
+   * Whether a restore into this storage was interrupted. A node started on it waits for a leader; the next restore
    * replaces it.
    */
   readonly isRestorationInterrupted?: boolean
-  /** Empty if everything is sound. */
+  /** The corruption found. Empty if everything is intact. */
   readonly damage: ReadonlyArray<Damage>
 }
 
 /**
- * Reads the whole directory with little memory. If the directory contains several databases, pass the path of one of
- * them.
+ * Inspects a whole directory, using little memory. If it contains several databases, pass the path of one.
  *
- * Fails with `NotAStorage` if no node has stored anything there. Fails with `StorageError` if the data cannot be read
- * for another reason than damage: `UnsupportedFormat`, or `Failed`, for instance because of missing permissions.
+ * Fails with `NotAStorage` if no node has stored anything there. Fails with `StorageError` if the data is unreadable
+ * for a reason other than corruption: `UnsupportedFormat`, or `Failed`, for example because of missing permissions.
  *
  * @category constructors
  * @since 0.1.0
@@ -125,7 +122,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     const found = yield* Inspect.inspect(path)
     const { files, hidden, isUnfinished, owner, recovered, snapshots } = found
     const { log, snapshot } = recovered
-    const ofSnapshot = yield* snapshotDamage(found)
+    const inSnapshot = yield* snapshotDamage(found)
     const report: Report = {
       directory: path,
       owner,
@@ -137,12 +134,12 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
       hardState: recovered.hardState,
       membership: Log.membership(log),
       snapshot,
-      isSnapshotWhole: snapshot !== undefined && snapshots !== undefined && ofSnapshot.length === 0,
+      isSnapshotWhole: snapshot !== undefined && snapshots !== undefined && inSnapshot.length === 0,
       isUnfinished,
-      isRestorationInterrupted: InterruptedRestore.isIn(recovered),
+      isRestorationInterrupted: InterruptedRestore.matches(recovered),
       damage: [
         ...logDamage(found),
-        ...ofSnapshot,
+        ...inSnapshot,
         ...hidden.map(({ detail, offset, path }): Damage => ({ _tag: "Hidden", path, offset, detail }))
       ]
     }
@@ -155,35 +152,35 @@ const rangeOf = (log: Log.Log, first: number, last: number): Range | undefined =
   return from && to && { first, last, firstTerm: from.term, lastTerm: to.term }
 }
 
-const logDamage = ({ lost, recovered, refusals }: InspectionResult): ReadonlyArray<Damage> => {
-  const refused = refusals.map((error): Damage => ({ _tag: "Refused", ...placeOf(error) }))
-  if (lost === undefined) return refused
+const logDamage = ({ lost, recovered, startupErrors }: InspectionResult): ReadonlyArray<Damage> => {
+  const fatal = startupErrors.map((error): Damage => ({ _tag: "Refused", ...locationOf(error) }))
+  if (lost === undefined) return fatal
   const { detail, offset, path } = lost.found
   const { last } = recovered.log
   const entries = lost.last > last ? { first: last + 1, last: lost.last } : undefined
-  return [{ _tag: "Lost", path, offset, detail, entries }, ...refused]
+  return [{ _tag: "Lost", path, offset, detail, entries }, ...fatal]
 }
 
-const placeOf = ({ reason }: StorageError) => ({
+const locationOf = ({ reason }: StorageError) => ({
   path: reason.path,
   offset: ("offset" in reason ? reason.offset : undefined) ?? 0,
   detail: reason._tag === "Corrupt" ? reason.detail : reason.message
 })
 
-/** The report names at most this many damaged places of a snapshot. */
-const maxTold = 10
+/** The maximum number of corrupt snapshot blocks in a report. */
+const maxReported = 10
 
 /** Reads every block of the current snapshot. */
 const snapshotDamage = Effect.fnUntraced(
   function*({ blockSize, recovered: { snapshot }, snapshots }: InspectionResult) {
     const found: Array<Damage> = []
     if (snapshot === undefined || snapshots === undefined) return found
-    for (let offset = 0; offset < snapshot.size && found.length < maxTold; offset += blockSize) {
+    for (let offset = 0; offset < snapshot.size && found.length < maxReported; offset += blockSize) {
       const length = Math.min(blockSize, snapshot.size - offset)
-      const reading = yield* Effect.result(snapshots.readSnapshot(snapshot, offset, length))
-      if (reading._tag === "Success") continue
-      if (!isDamage(reading.failure)) return yield* reading.failure
-      found.push({ _tag: "Snapshot", ...placeOf(reading.failure) })
+      const result = yield* Effect.result(snapshots.readSnapshot(snapshot, offset, length))
+      if (result._tag === "Success") continue
+      if (!isDamage(result.failure)) return yield* result.failure
+      found.push({ _tag: "Snapshot", ...locationOf(result.failure) })
     }
     return found
   }

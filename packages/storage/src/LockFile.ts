@@ -1,7 +1,8 @@
 /**
- * Keeps other processes away from files that a program has beside its node. The operating system releases the lock when
- * the process ends.
+ * An exclusive inter-process lock for files that an application stores alongside its node. The operating system
+ * releases the lock when the process exits.
  *
+ * @stability experimental
  * @since 0.1.0
  */
 import type { DatabaseSync } from "node:sqlite"
@@ -11,7 +12,7 @@ import * as LockFile from "./internal/disk/lockFile.ts"
  * Locks the file at `path` until the returned database is closed. Creates the file if it does not exist. Throws if it
  * cannot be locked.
  *
- * On POSIX a process loses its lock when it closes any other descriptor of the file. So leave the file alone.
+ * Do not open the file elsewhere: on POSIX, a process loses its lock when it closes any other descriptor of the file.
  *
  * @category constructors
  * @since 0.1.0
@@ -19,7 +20,7 @@ import * as LockFile from "./internal/disk/lockFile.ts"
 export const lock = (path: string): DatabaseSync => LockFile.lockFile(path)
 
 /**
- * Whether `lock` has failed because someone else has the lock.
+ * Whether `lock` failed because the lock is already held.
  *
  * @category guards
  * @since 0.1.0

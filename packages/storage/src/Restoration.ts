@@ -1,13 +1,13 @@
 /**
- * Makes a new cluster from a backup of another one.
+ * Restores a backup into a new cluster.
  *
- * Each member gets a storage with the backup's snapshot and the membership of the new cluster. Nodes start on it as
- * usual and elect a leader.
+ * Each member gets a storage with the backup's snapshot and the new cluster's membership. The nodes then start normally
+ * and elect a leader.
  *
- * The new cluster needs another name, so that nodes of the old cluster cannot join it. All its members must be restored
- * from the same backup, or their states would differ. Therefore the membership contains a number for the disk of each
- * member, which is computed from the backup, the new members, and a number drawn for this restoration. The others
- * ignore a node that was restored from another backup, or a second time.
+ * The new cluster needs a different name, so that nodes of the old cluster cannot join it. All members must be restored
+ * from the same backup, or their states would diverge. To enforce this, the membership records each member's disk ID
+ * (`incarnation`), derived from the backup, the new members and a random number for this restore. Peers ignore a node
+ * that was restored from a different backup, or restored a second time.
  *
  * @since 0.1.0
  */
@@ -26,11 +26,11 @@ import * as RestoreTarget from "./internal/backup/restoreTarget.ts"
 import * as SqliteStorage from "./SqliteStorage.ts"
 
 /**
- * Why nothing was restored. Nothing was changed.
+ * A restore was rejected. Nothing was changed.
  *
- * - `SameCluster`: the new name is the name of the old cluster, or cannot be the name of a cluster.
- * - `Members`: the list of members is invalid.
- * - `NotEmpty`: the storage was used before, or the directory is not empty.
+ * - `SameCluster`: the new cluster name is the same as the old one, or is invalid.
+ * - `Members`: the member list is invalid.
+ * - `NotEmpty`: the storage has already been used, or the directory is not empty.
  *
  * @category errors
  * @since 0.1.0
@@ -45,22 +45,22 @@ export class RestorationError extends Schema.TaggedError<RestorationError>()("Re
 }
 
 /**
- * The new cluster.
+ * The cluster to create from a backup.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Cluster {
-  /** Its name, which must differ from the old cluster's name. */
+  /** The cluster name, which must differ from the old cluster's name. */
   readonly name: string
-  /** All members. Each of them votes. */
+  /** All members. Each is a voter. */
   readonly members: ReadonlyArray<{ readonly id: string; readonly address: string }>
-  /** A random number, drawn once for the restoration and the same for all members. */
+  /** A random number, generated once per restore and the same for all members. */
   readonly restoration: number
 }
 
 /**
- * The contents of one member's new storage.
+ * The contents of one member's restored storage.
  *
  * @category models
  * @since 0.1.0
@@ -68,13 +68,13 @@ export interface Cluster {
 export interface Plan {
   readonly cluster: string
   readonly node: string
-  /** The number by which the other members identify this disk. */
+  /** The disk ID, by which the other members identify this storage. */
   readonly incarnation: number
   readonly snapshot: Log.Snapshot
 }
 
 /**
- * Computes what `node` will start with, or why it cannot. Changes nothing, so it is also the dry run.
+ * Computes the restore plan for `node`, or fails if the cluster is invalid. Changes nothing, so it serves as a dry run.
  *
  * @category constructors
  * @since 0.1.0
@@ -84,61 +84,61 @@ export const plan = (
   { members, name, restoration }: Cluster,
   node: string
 ): Effect.Effect<Plan, RestorationError> => {
-  const refuse = (reason: RestorationError["reason"], detail: string) =>
+  const reject = (reason: RestorationError["reason"], detail: string) =>
     Effect.fail(new RestorationError({ reason, detail }))
-  const fault = nameFault("the cluster", name)
-  if (fault !== undefined) return refuse("SameCluster", fault)
+  const problem = validateName("the cluster", name)
+  if (problem !== undefined) return reject("SameCluster", problem)
   if (name === description.cluster) {
     const detail =
-      `the backup is of cluster ${name}: a new one needs a name of its own, or the two would talk to each other`
-    return refuse("SameCluster", detail)
+      `the backup is of cluster ${name}: choose a different name, or the old and new clusters could communicate`
+    return reject("SameCluster", detail)
   }
   const ids = members.map(({ id }) => id)
-  if (new Set(ids).size !== ids.length) return refuse("Members", "two members have the same id")
-  const odd = ids.map((id) => nameFault("a member", id)).find((fault) => fault !== undefined)
-  if (odd !== undefined) return refuse("Members", odd)
-  if (!ids.includes(node)) return refuse("Members", `${node} is none of the members`)
+  if (new Set(ids).size !== ids.length) return reject("Members", "two members have the same ID")
+  const invalidId = ids.map((id) => validateName("a member", id)).find((problem) => problem !== undefined)
+  if (invalidId !== undefined) return reject("Members", invalidId)
+  if (!ids.includes(node)) return reject("Members", `${node} is not in the member list`)
 
-  const founding = Membership.make(members.map(({ address, id }) => ({ id, address })))
+  const initial = Membership.make(members.map(({ address, id }) => ({ id, address })))
   const { checksum, clusterFormat, index, size, term } = description
-  const facts = [restoration, name, founding.members, index, term, size, checksum]
-  const incarnationOf = (id: string) => numberOf(JSON.stringify([id, ...facts]))
-  // The origins 0 and 1 stand for clusters without one.
-  const cluster = clusterFormat && { format: clusterFormat, origin: 1 + numberOf(JSON.stringify(facts)) }
-  const membership = { ...Membership.record(founding, incarnationOf), ...cluster }
+  const inputs = [restoration, name, initial.members, index, term, size, checksum]
+  const incarnationOf = (id: string) => hashToNumber(JSON.stringify([id, ...inputs]))
+  // Cluster IDs (`origin`) 0 and 1 are reserved for clusters that have no ID.
+  const cluster = clusterFormat && { format: clusterFormat, origin: 1 + hashToNumber(JSON.stringify(inputs)) }
+  const membership = { ...Membership.record(initial, incarnationOf), ...cluster }
   const snapshot: Log.Snapshot = { index, term, membership, size, checksum }
   return Effect.succeed({ cluster: name, node, incarnation: incarnationOf(node), snapshot })
 }
 
-/** The longest name that nodes tell each other, in bytes. */
+/** The maximum length in bytes of a name that nodes exchange. */
 const maxNameBytes = 255
 
-/** Why a node with this name could not start. */
-const nameFault = (what: string, name: string): string | undefined => {
+/** Returns why a node could not start with this name, or undefined if the name is valid. */
+const validateName = (what: string, name: string): string | undefined => {
   const size = Buffer.byteLength(name)
   if (size === 0 || size > maxNameBytes) {
-    return `the name of ${what} has ${size} bytes, but must have 1 to ${maxNameBytes}`
+    return `the name of ${what} is ${size} bytes long, but must be 1 to ${maxNameBytes}`
   }
-  return name.isWellFormed() ? undefined : `the name of ${what} is not Unicode`
+  return name.isWellFormed() ? undefined : `the name of ${what} is not valid Unicode`
 }
 
-/** A number from 1 to 2^52, computed from `text` by a cryptographic hash. */
-const numberOf = (text: string): number =>
+/** Hashes `text` with SHA-256 to an integer from 1 to 2^52. */
+const hashToNumber = (text: string): number =>
   1 + Number(createHash("sha256").update(text).digest().readBigUInt64LE() >> 12n)
 
-const nothing = { hardState: undefined, truncateAfter: undefined, entries: undefined, boundary: undefined }
+const emptyWrite = { hardState: undefined, truncateAfter: undefined, entries: undefined, boundary: undefined }
 
-/** Stores the snapshot. Until it is current, the storage contains an interrupted restoration. */
+/** Stores the snapshot. Until it becomes current, the storage is marked as an interrupted restore. */
 const store = Effect.fnUntraced(function*({ bytes }: Backup, { cluster, incarnation, node, snapshot }: Plan) {
   const storage = yield* Storage
   const { hardState, log } = yield* storage.open({ cluster, node, incarnation })
   if (hardState.term > 0 || log.last > 0 || log.boundary.membership.members.length > 0) {
-    return yield* new RestorationError({ reason: "NotEmpty", detail: `the storage of ${node} has been used` })
+    return yield* new RestorationError({ reason: "NotEmpty", detail: `the storage of ${node} has already been used` })
   }
-  // With the format of the new cluster, so that the storage need not begin again in another version of its files.
+  // Use the new cluster's log format now, so that the storage need not switch file versions later.
   const { format } = snapshot.membership
   const membership = { ...InterruptedRestore.membership, ...(format !== undefined && { format }) }
-  yield* storage.write([{ ...nothing, boundary: { index: 0, term: 0, membership } }])
+  yield* storage.write([{ ...emptyWrite, boundary: { index: 0, term: 0, membership } }])
   yield* storage.takeSnapshot(snapshot.index, bytes)
 })
 
@@ -146,14 +146,14 @@ const store = Effect.fnUntraced(function*({ bytes }: Backup, { cluster, incarnat
 const finish = Effect.fnUntraced(function*({ snapshot }: Plan) {
   const { index, membership, term } = snapshot
   const storage = yield* Storage
-  // No member votes in the snapshot's term any more: the first leader has a later one.
+  // No member will vote in the snapshot's term, because the first leader is elected in a later one.
   const hardState = { term, votedFor: undefined }
-  yield* storage.write([{ ...nothing, hardState, boundary: { index, term, membership }, snapshot }])
+  yield* storage.write([{ ...emptyWrite, hardState, boundary: { index, term, membership }, snapshot }])
 })
 
 /**
- * Writes the plan to a new storage, which must be closed afterwards. If this is interrupted, a node on that storage
- * waits for a leader.
+ * Applies the plan to a new storage, which must be closed afterwards. If this is interrupted, a node started on that
+ * storage waits for a leader.
  *
  * @category combinators
  * @since 0.1.0
@@ -164,7 +164,7 @@ export const carryOut = (
 ): Effect.Effect<void, RestorationError | StorageError, Storage> => Effect.andThen(store(backup, plan), finish(plan))
 
 /**
- * Fails with `NotEmpty` if the directory exists and contains anything else than an interrupted restoration.
+ * Fails with `NotEmpty` if the directory exists and contains anything other than an interrupted restore.
  *
  * @category guards
  * @since 0.1.0
@@ -179,7 +179,7 @@ export const assertEmpty = Effect.fnUntraced(function*(directory: string) {
 })
 
 /**
- * The storage to use: `FileStorage`, or `SqliteStorage` with the database `node.db`.
+ * The storage backend to restore into: `FileStorage`, or `SqliteStorage` with the database `node.db`.
  *
  * @category models
  * @since 0.1.0
@@ -192,7 +192,7 @@ const layerIn = (directory: string, kind: Kind): Layer.Layer<Storage, StorageErr
     : SqliteStorage.layer({ file: RestoreTarget.databaseIn(directory) })
 
 /**
- * Writes the plan to a directory, which must be absent or empty. If this fails, the directory is as before.
+ * Applies the plan to a directory, which must be missing or empty. On failure, the directory is left as it was.
  *
  * @category combinators
  * @since 0.1.0
@@ -205,8 +205,8 @@ export const inDirectory = (
 ): Effect.Effect<void, RestorationError | StorageError> => inDirectories(backup, [{ plan, directory }], kind)
 
 /**
- * Writes each plan to its directory, all of them or none. If the process is killed meanwhile, the next restoration
- * replaces what it left behind.
+ * Applies each plan to its directory, all or nothing. If the process is killed midway, the next restore replaces the
+ * leftover files.
  *
  * @category combinators
  * @since 0.1.0
@@ -218,14 +218,14 @@ export const inDirectories = Effect.fnUntraced(function*(
 ) {
   for (const { directory } of targets) yield* assertEmpty(directory)
   const missing = targets.flatMap(({ directory }) => RestoreTarget.missing(resolve(directory)))
-  const begun: Array<string> = []
-  const restoring = Effect.scoped(Effect.gen(function*() {
-    // A power cut is unlikely during the last step, which takes no time. Before it, no member is usable.
+  const started: Array<string> = []
+  const restore = Effect.scoped(Effect.gen(function*() {
+    // No member is usable until the last step, which is so short that a power loss during it is unlikely.
     const storages = yield* Effect.forEach(targets, ({ directory, plan }) =>
       Effect.gen(function*() {
-        // A node may have been started here while the state of another member was written.
+        // A node may have started in this directory while another member's state was being written.
         yield* assertEmpty(directory)
-        begun.push(resolve(directory))
+        started.push(resolve(directory))
         yield* RestoreTarget.clear(resolve(directory))
         const storage = Context.get(yield* Layer.build(Layer.fresh(layerIn(directory, kind))), Storage)
         yield* Effect.provideService(store(backup, plan), Storage, storage)
@@ -233,9 +233,9 @@ export const inDirectories = Effect.fnUntraced(function*(
       }))
     for (const { plan, storage } of storages) yield* Effect.provideService(finish(plan), Storage, storage)
   }))
-  yield* Effect.onError(restoring, () =>
+  yield* Effect.onError(restore, () =>
     Effect.andThen(
-      Effect.forEach(begun, (path) => RestoreTarget.clear(path, [kind]), { discard: true }),
+      Effect.forEach(started, (path) => RestoreTarget.clear(path, [kind]), { discard: true }),
       RestoreTarget.removeEmpty(missing)
     ))
 })

@@ -1,9 +1,8 @@
 /**
- * Lets the survivors of a cluster continue when a majority is lost for good, while their nodes are stopped.
+ * Offline disaster recovery: forces a new membership on stopped nodes after permanent quorum loss.
  *
- * `summarize` reads the storage of each survivor, `LastResort.plan` compares them, and `carryOut` changes the storage
- * of the survivor that the plan names. Nodes that are running do the same with `Raft.summary` and
- * `Raft.forceMembership`.
+ * `summarize` reads each survivor's storage, `LastResort.plan` compares the summaries, and `carryOut` applies the plan
+ * to the storage of the chosen survivor. For running nodes, use `Raft.summary` and `Raft.forceMembership` instead.
  *
  * @since 0.1.0
  */
@@ -25,8 +24,8 @@ import * as Inspect from "./internal/inspection/inspect.ts"
 import * as SqliteStorage from "./SqliteStorage.ts"
 
 /**
- * Returns what a stopped survivor knows. `commit` is the end of its snapshot, because a storage does not know what was
- * committed after that. Fails if the storage is damaged. If a node can start on it, `Raft.summary` tells what it has.
+ * Summarizes the term, log and membership of a stopped survivor. `commit` is the snapshot's index, because a storage
+ * does not record later commits. Fails if the storage is corrupt; if a node can still start on it, use `Raft.summary`.
  *
  * @category constructors
  * @since 0.1.0
@@ -41,7 +40,7 @@ export const summarize = Effect.fnUntraced(function*(
   if (owner === undefined || damage.length > 0 || isRestorationInterrupted === true) {
     return yield* new NotAStorage({
       path,
-      detail: "it is damaged, so it cannot be a survivor while its node is stopped"
+      detail: "it is corrupt, so it cannot be used for offline disaster recovery"
     })
   }
   return {
@@ -53,28 +52,28 @@ export const summarize = Effect.fnUntraced(function*(
   }
 })
 
-/** Nobody asks the node for its state, and its snapshots stay as they are. */
-const withoutState = StateMachine.of({
+/** A stub state machine. It is never queried, and existing snapshots stay unchanged. */
+const stubStateMachine = StateMachine.of({
   apply: (commands) => Effect.succeed(commands.map(() => undefined)),
-  read: () => Effect.die(new Error("only the application can answer")),
-  snapshot: Effect.die(new SnapshotUnavailable({ reason: "only the application has the state" })),
+  read: () => Effect.die(new Error("queries require the application's state machine")),
+  snapshot: Effect.die(new SnapshotUnavailable({ reason: "snapshots require the application's state machine" })),
   restore: () => Effect.void
 })
 
-/** Time passes without a leader before a node can be forced, so the times are short. */
+/** Short timeouts, because a membership can be forced only after a period without a leader. */
 const limits = {
   electionTimeout: 100,
   heartbeatInterval: 20,
   requestTimeout: 30_000,
-  // The program of the node may be older than this one.
+  // The node's application may run an older version than this tool.
   maxLogFormat: 0
 }
 
 /**
- * Carries out the plan on the storage of the node that it names, by running this node for a moment without a network
- * and without the application. Afterwards the node leads alone when it is started.
+ * Applies a recovery plan to the storage of the chosen node, by briefly running the node without a network or the
+ * application. On its next start, the node becomes leader on its own.
  *
- * Fails with `Locked` while the node is running, and with `MembershipError` if the plan does not fit the storage.
+ * Fails with `Locked` if the node is running, and with `MembershipError` if the plan does not match the storage.
  *
  * @category combinators
  * @since 0.1.0
@@ -86,18 +85,18 @@ export const carryOut = (
   Effect.scoped(Effect.gen(function*() {
     const path = resolve(directory)
     const { membership, owner } = yield* inspect(path)
-    if (owner === undefined) return yield* new NotAStorage({ path, detail: "it is unknown which node it belongs to" })
+    if (owner === undefined) return yield* new NotAStorage({ path, detail: "cannot determine which node owns it" })
     const database = yield* Inspect.databaseAt(path)
     const storage = database === undefined
       ? FileStorage.layer({ directory: path })
       : SqliteStorage.layer({ file: database })
     const network = Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())
     const node = Raft.layer({ id: owner.node, cluster: owner.cluster }).pipe(
-      Layer.provide([storage, network, Layer.succeed(StateMachine, withoutState)]),
+      Layer.provide([storage, network, Layer.succeed(StateMachine, stubStateMachine)]),
       Layer.provide(Layer.orDie(RaftConfig.layer(limits)))
     )
     const { forceMembership } = Context.get(yield* Layer.build(Layer.fresh(node)), Raft.Raft)
-    // The cluster may have agreed on a longer time.
+    // The membership may specify a longer election timeout.
     yield* Effect.sleep(2 * Math.max(limits.electionTimeout, membership.electionTimeout ?? 0))
     yield* forceMembership(plan)
   }))

@@ -1,5 +1,5 @@
 /**
- * Durable storage for effect-raft, in files.
+ * Durable storage for effect-raft, with inspection, backup, restore and disaster recovery.
  *
  * @since 0.1.0
  */

@@ -15,7 +15,7 @@ import { Storage } from "effect-raft/Storage"
 import { TestClock } from "effect/testing"
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { lifeOn } from "./afterlife.ts"
+import { optionsOn } from "./afterlife.ts"
 import { perform, steps } from "./LongLife.ts"
 import { powerLoss, SimulatedDisk } from "./SimulatedDisk.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
@@ -32,8 +32,8 @@ class Counter extends Replicated.Service<Counter>()("test/Counter", {
   })
 }
 
-/** A cluster of one node, on files. */
-const alone = Effect.fnUntraced(function*(directory: string) {
+/** A single-node cluster on `FileStorage`. */
+const singleNode = Effect.fnUntraced(function*(directory: string) {
   const layer = Counter.layer({ id: "n1", cluster: "old", bootstrap: { members: [{ id: "n1", address: "host:1" }] } })
     .pipe(
       Layer.provide(FileStorage.layer({ directory })),
@@ -47,11 +47,11 @@ const alone = Effect.fnUntraced(function*(directory: string) {
   return { add, raft: Context.get(services, Raft.Raft) }
 })
 
-/** A running node. It took a snapshot at 42, and has applied more commands since. */
-const working = Effect.gen(function*() {
+/** A running node that took a snapshot at state 42 and has applied more commands since. */
+const runningNode = Effect.gen(function*() {
   const root = yield* temporaryDirectory
   const directory = join(root, "n1")
-  const { add, raft } = yield* alone(directory)
+  const { add, raft } = yield* singleNode(directory)
   yield* add(40)
   yield* add(2)
   const index = yield* raft.snapshot
@@ -63,21 +63,21 @@ const working = Effect.gen(function*() {
 const backedUp = Effect.gen(function*() {
   const root = yield* temporaryDirectory
   const [directory, file] = [join(root, "n1"), join(root, "backup")]
-  const place = { index: 1, term: 1, membership: Membership.make([{ id: "n1", address: "host:1" }]) }
+  const position = { index: 1, term: 1, membership: Membership.make([{ id: "n1", address: "host:1" }]) }
   yield* live({ directory }, (storage) =>
     Effect.gen(function*() {
       yield* storage.write([write({ entries: commands(1, 1, "one") })])
       const taken = yield* storage.takeSnapshot(1, Stream.make(Buffer.from("state")))
-      yield* storage.write([write({ snapshot: { ...place, ...taken } })])
+      yield* storage.write([write({ snapshot: { ...position, ...taken } })])
     }))
   yield* Backup.make({ directory, file })
   return { root, file }
 })
 
-describe("a backup whose bytes were changed on their way", () => {
-  const change = (piece: Uint8Array) => piece.map((byte, place) => place === piece.length - 1 ? byte ^ 1 : byte)
+describe("a backup whose bytes were corrupted in transit", () => {
+  const change = (chunk: Uint8Array) => chunk.map((byte, position) => position === chunk.length - 1 ? byte ^ 1 : byte)
 
-  it.effect("gets no name: the file is read again before that", () =>
+  it.effect("is not published, because the file is verified before the rename", () =>
     Effect.gen(function*() {
       const { root } = yield* backedUp
       const reading = yield* Backup.read({ directory: join(root, "n1") })
@@ -89,7 +89,7 @@ describe("a backup whose bytes were changed on their way", () => {
       assert.deepStrictEqual(readdirSync(root).sort(), ["backup", "n1"])
     }))
 
-  it.effect("fails at its end, if it came over the network into a pipe", () =>
+  it.effect("fails at the end of the stream if it was received over the network", () =>
     Effect.gen(function*() {
       const snapshot = { index: 1, term: 1, membership: Membership.make([]), size: 5, checksum: 0x1234 }
       const bytes = Stream.make(Buffer.from("state"))
@@ -105,19 +105,21 @@ const cluster: Restoration.Cluster = {
   restoration: 7
 }
 
-/** The files of a node before it starts, or as they would be after a power failure while the snapshot was written. */
-const restored = Effect.fnUntraced(function*(backup: Backup.Backup, id: string, isCutOff: boolean) {
+/**
+ * The files of a restored node before it starts, optionally after a power loss while the snapshot was being written.
+ */
+const restored = Effect.fnUntraced(function*(backup: Backup.Backup, id: string, isInterrupted: boolean) {
   const disk = MemoryStorage.makeDisk()
-  const cutOff = Layer.effect(
+  const interrupted = Layer.effect(
     Storage,
     Effect.map(Storage, (storage) => ({ ...storage, takeSnapshot: () => Effect.interrupt }))
   )
   const memory = MemoryStorage.layerDisk(disk)
   const plan = yield* Restoration.plan(backup.description, cluster, id)
   const end = yield* Effect.exit(
-    Effect.provide(Restoration.carryOut(backup, plan), isCutOff ? Layer.provide(cutOff, memory) : memory)
+    Effect.provide(Restoration.carryOut(backup, plan), isInterrupted ? Layer.provide(interrupted, memory) : memory)
   )
-  assert.strictEqual(end._tag, isCutOff ? "Failure" : "Success")
+  assert.strictEqual(end._tag, isInterrupted ? "Failure" : "Success")
   return disk
 })
 
@@ -134,9 +136,9 @@ const description: Backup.Description = {
 }
 
 describe("a backup of a running node", () => {
-  it.live("contains its newest snapshot, as its first line says", () =>
+  it.live("contains the latest snapshot, described in its first line", () =>
     Effect.gen(function*() {
-      const { directory, file, index, root } = yield* working
+      const { directory, file, index, root } = yield* runningNode
 
       const { description, entriesBehind } = yield* Backup.make({ directory, file, atLeast: index })
 
@@ -145,36 +147,36 @@ describe("a backup of a running node", () => {
       const [line = "", checksum = ""] = readFileSync(file, "utf8").split("\n")
       assert.deepStrictEqual(JSON.parse(line), { format: "effect-raft backup", version: 2, ...description })
       assert.match(checksum, /^[0-9a-f]{8}$/)
-      // The node's own notes come before the state of the service.
+      // The node's own metadata precedes the service state.
       assert.isTrue(readFileSync(file).subarray(-2).equals(Buffer.from("42")))
       assert.deepStrictEqual(readdirSync(root).sort(), ["n1", "old.backup"])
     }))
 
-  it.live("is refused if there is no snapshot, and leaves no file behind", () =>
+  it.live("fails if there is no snapshot, and leaves no file behind", () =>
     Effect.gen(function*() {
-      const { directory, file, index, root } = yield* working
-      const why = (options: Backup.Options) =>
+      const { directory, file, index, root } = yield* runningNode
+      const errorFor = (options: Backup.Options) =>
         Effect.map(
           Effect.flip(Backup.make(options)),
           (error) => error._tag === "BackupError" ? error.reason : error._tag
         )
 
-      assert.strictEqual(yield* why({ directory, file, atLeast: index + 1 }), "TooOld")
-      assert.strictEqual(yield* why({ directory: root, file }), "NotAStorage")
-      assert.strictEqual(yield* why({ directory: join(root, "nowhere"), file }), "StorageError")
-      const young = join(root, "young")
-      yield* (yield* alone(young)).add(1)
-      assert.strictEqual(yield* why({ directory: young, file }), "NoSnapshot")
+      assert.strictEqual(yield* errorFor({ directory, file, atLeast: index + 1 }), "TooOld")
+      assert.strictEqual(yield* errorFor({ directory: root, file }), "NotAStorage")
+      assert.strictEqual(yield* errorFor({ directory: join(root, "nowhere"), file }), "StorageError")
+      const withoutSnapshot = join(root, "young")
+      yield* (yield* singleNode(withoutSnapshot)).add(1)
+      assert.strictEqual(yield* errorFor({ directory: withoutSnapshot, file }), "NoSnapshot")
       assert.deepStrictEqual(readdirSync(root).sort(), ["n1", "young"])
 
       writeFileSync(file, "something else")
-      assert.strictEqual(yield* why({ directory, file }), "Exists")
+      assert.strictEqual(yield* errorFor({ directory, file }), "Exists")
       assert.strictEqual(readFileSync(file, "utf8"), "something else")
     }))
 
-  it.live("is refused if the snapshot is damaged", () =>
+  it.live("fails if the snapshot is corrupt", () =>
     Effect.gen(function*() {
-      const { directory, file } = yield* working
+      const { directory, file } = yield* runningNode
       const name = readdirSync(directory).find((each) => each.endsWith(".snapshot")) ?? assert.fail()
       const bytes = readFileSync(join(directory, name))
       bytes[4096] = 0
@@ -185,10 +187,13 @@ describe("a backup of a running node", () => {
       assert.isFalse(existsSync(file) || existsSync(`${file}.draft`))
     }))
 
-  it.effect("gets its name only once it is complete, whenever the power fails", () =>
+  it.effect("appears under its final name only when complete, after a power loss at any point", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
-      yield* live(lifeOn("n1", disk), (storage) => Effect.forEach(steps.slice(0, 17), (step) => perform(storage, step)))
+      yield* live(
+        optionsOn("n1", disk),
+        (storage) => Effect.forEach(steps.slice(0, 17), (step) => perform(storage, step))
+      )
       const before = disk.history.length
 
       yield* Effect.provide(Backup.make({ directory: "n1", file: "old.backup" }), disk.layer)
@@ -208,10 +213,13 @@ describe("a backup of a running node", () => {
       assert.include(new SimulatedDisk(end).names, "old.backup")
     }))
 
-  it.effect("leaves no file behind if it cannot get its name", () =>
+  it.effect("leaves no file behind if the rename fails", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
-      yield* live(lifeOn("n1", disk), (storage) => Effect.forEach(steps.slice(0, 17), (step) => perform(storage, step)))
+      yield* live(
+        optionsOn("n1", disk),
+        (storage) => Effect.forEach(steps.slice(0, 17), (step) => perform(storage, step))
+      )
       const before = disk.names
       disk.faultAt = ({ _tag }) => _tag === "Rename" ? { code: "EIO", isPartly: false } : undefined
 
@@ -221,31 +229,31 @@ describe("a backup of a running node", () => {
       assert.deepStrictEqual(disk.names, before)
     }))
 
-  it.live("is refused if any of its bytes is changed or missing", () =>
+  it.live("is rejected if any byte is changed or missing", () =>
     Effect.gen(function*() {
-      const { directory, file } = yield* working
+      const { directory, file } = yield* runningNode
       yield* Backup.make({ directory, file })
       const bytes = readFileSync(file)
-      const isRefused = Effect.fnUntraced(function*(changed: Uint8Array) {
+      const assertRejected = Effect.fnUntraced(function*(changed: Uint8Array) {
         writeFileSync(file, changed)
         const error = yield* Effect.flip(Effect.scoped(Backup.open(file)))
         assert.isTrue(error._tag === "BackupError" && error.reason === "Damaged")
       })
 
-      for (let place = 0; place < bytes.length; place++) {
+      for (let position = 0; position < bytes.length; position++) {
         const changed = Buffer.from(bytes)
-        changed[place] = (changed[place] ?? 0) ^ 0x01
-        yield* isRefused(changed)
-        yield* isRefused(bytes.subarray(0, place))
+        changed[position] = (changed[position] ?? 0) ^ 0x01
+        yield* assertRejected(changed)
+        yield* assertRejected(bytes.subarray(0, position))
       }
-      yield* isRefused(Buffer.concat([bytes, Buffer.alloc(1)]))
+      yield* assertRejected(Buffer.concat([bytes, Buffer.alloc(1)]))
     }))
 })
 
 describe("a restoration", () => {
-  it.live("gives a new cluster the state of the old one, and survives all faults, even if it was interrupted for one member", () =>
+  it.live("gives a new cluster the old state and survives all faults, even if it was interrupted on one member", () =>
     Effect.gen(function*() {
-      const { directory, file } = yield* working
+      const { directory, file } = yield* runningNode
       yield* Backup.make({ directory, file })
       const backup = yield* Backup.open(file)
       const disks = new Map<string, MemoryStorage.MemoryDisk>()
@@ -274,20 +282,20 @@ describe("a restoration", () => {
       assert.isAbove(report.operations.length, 10)
     }))
 
-  it.live("is refused under the old name, for invalid members, and if the directory is not empty", () =>
+  it.live("is rejected for the old cluster name, invalid members, or a non-empty directory", () =>
     Effect.gen(function*() {
-      const { directory, file, root } = yield* working
+      const { directory, file, root } = yield* runningNode
       yield* Backup.make({ directory, file })
       const backup = yield* Backup.open(file)
-      const why = (change: Partial<Restoration.Cluster>, node = "n1") =>
+      const errorFor = (change: Partial<Restoration.Cluster>, node = "n1") =>
         Effect.map(
           Effect.flip(Restoration.plan(backup.description, { ...cluster, ...change }, node)),
           ({ reason }) => reason
         )
-      assert.strictEqual(yield* why({ name: "old" }), "SameCluster")
-      assert.strictEqual(yield* why({ members: [] }), "Members")
-      assert.strictEqual(yield* why({ members: [...cluster.members, { id: "n1", address: "n4" }] }), "Members")
-      assert.strictEqual(yield* why({}, "n4"), "Members")
+      assert.strictEqual(yield* errorFor({ name: "old" }), "SameCluster")
+      assert.strictEqual(yield* errorFor({ members: [] }), "Members")
+      assert.strictEqual(yield* errorFor({ members: [...cluster.members, { id: "n1", address: "n4" }] }), "Members")
+      assert.strictEqual(yield* errorFor({}, "n4"), "Members")
 
       const plan = yield* Restoration.plan(backup.description, cluster, "n1")
       const target = join(root, "new")
@@ -303,18 +311,18 @@ describe("a restoration", () => {
       assert.isTrue(onto._tag === "RestorationError" && onto.reason === "NotEmpty")
     }))
 
-  it.effect("gets an origin of its own if the backup has a format, which older programs refuse", () =>
+  it.effect("gets a new cluster ID if the backup has a format, which older versions reject", () =>
     Effect.gen(function*() {
       const root = yield* temporaryDirectory
       const members = [{ id: "n1", address: "host:1" }]
-      const headOf = Effect.fnUntraced(function*(name: string, format: Partial<Membership.Membership>) {
+      const headerOf = Effect.fnUntraced(function*(name: string, format: Partial<Membership.Membership>) {
         const directory = join(root, name)
-        const place = { index: 1, term: 1, membership: { ...Membership.make(members), ...format } }
+        const position = { index: 1, term: 1, membership: { ...Membership.make(members), ...format } }
         yield* live({ directory }, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ entries: commands(1, 1, "one") })])
             const taken = yield* storage.takeSnapshot(1, Stream.make(Buffer.from("state")))
-            yield* storage.write([write({ snapshot: { ...place, ...taken } })])
+            yield* storage.write([write({ snapshot: { ...position, ...taken } })])
           }))
         const file = join(root, `${name}.backup`)
         yield* Backup.make({ directory, file })
@@ -327,8 +335,8 @@ describe("a restoration", () => {
           return { format, origin }
         })
 
-      const old = yield* headOf("old", {})
-      const recent = yield* headOf("recent", { format: 1, origin: 4711 })
+      const old = yield* headerOf("old", {})
+      const recent = yield* headerOf("recent", { format: 1, origin: 4711 })
 
       assert.deepStrictEqual([old.version, recent.version], [1, 2])
       assert.deepStrictEqual(yield* clusterOf(old.description, 7, "n1"), { format: undefined, origin: undefined })
@@ -385,17 +393,17 @@ describe("a restoration", () => {
       }))
   }
 
-  it.effect("that was killed is found by an inspection and replaced by the next one", () =>
+  it.effect("that was killed is detected by an inspection and replaced by the next one", () =>
     Effect.gen(function*() {
       const { file, root } = yield* backedUp
       const backup = yield* Backup.open(file)
       const plan = yield* Restoration.plan(backup.description, cluster, "n1")
       const directory = join(root, "new")
-      const cutOff = { ...backup, bytes: Stream.fromEffect(Effect.interrupt) }
-      yield* Effect.exit(Effect.provide(Restoration.carryOut(cutOff, plan), FileStorage.layer({ directory })))
+      const interrupted = { ...backup, bytes: Stream.fromEffect(Effect.interrupt) }
+      yield* Effect.exit(Effect.provide(Restoration.carryOut(interrupted, plan), FileStorage.layer({ directory })))
       assert.isTrue((yield* Inspection.inspect(directory)).isRestorationInterrupted)
 
-      // The node may run already, and wait for the others.
+      // The node may already be running and waiting for its peers.
       const locked = yield* Effect.flip(live({ directory }, () => Restoration.inDirectory(backup, plan, directory), {
         cluster: plan.cluster,
         node: plan.node,
@@ -408,7 +416,7 @@ describe("a restoration", () => {
     }))
 
   for (const kind of ["file", "sqlite"] as const) {
-    it.effect(`that was killed is not replaced if anything else is beside it (${kind})`, () =>
+    it.effect(`that was killed is not replaced if the directory has other files (${kind})`, () =>
       Effect.gen(function*() {
         const { file, root } = yield* backedUp
         const backup = yield* Backup.open(file)
@@ -417,8 +425,8 @@ describe("a restoration", () => {
         const layer = kind === "file"
           ? FileStorage.layer({ directory })
           : SqliteStorage.layer({ file: join(directory, "node.db") })
-        const cutOff = { ...backup, bytes: Stream.fromEffect(Effect.interrupt) }
-        yield* Effect.exit(Effect.provide(Restoration.carryOut(cutOff, plan), layer))
+        const interrupted = { ...backup, bytes: Stream.fromEffect(Effect.interrupt) }
+        yield* Effect.exit(Effect.provide(Restoration.carryOut(interrupted, plan), layer))
 
         const ofOtherKind = kind === "file" ? "node.db" : "0000000000000001.wal"
         for (const name of ["notes.txt", "monday.snapshot", ofOtherKind]) {
@@ -434,7 +442,7 @@ describe("a restoration", () => {
       }))
   }
 
-  it.effect("that fails deletes only what it has written, and no node that was started meanwhile", () =>
+  it.effect("that fails deletes only its own files, not those of a node started in the meantime", () =>
     Effect.gen(function*() {
       const { file, root } = yield* backedUp
       const backup = yield* Backup.open(file)
@@ -447,12 +455,12 @@ describe("a restoration", () => {
           }))
       )
       const [first, second] = [join(root, "new", "n1"), join(root, "new", "n2")]
-      const meanwhile = Effect.gen(function*() {
+      const startConcurrently = Effect.gen(function*() {
         for (const name of ["node.db", "notes.txt"]) writeFileSync(join(first, name), "precious")
         yield* live({ directory: second }, (storage) => storage.write([write({ entries: commands(1, 1, "precious") })]))
         return backup.bytes
       })
-      const bytes = Stream.unwrap(Effect.orDie(meanwhile))
+      const bytes = Stream.unwrap(Effect.orDie(startConcurrently))
 
       const error = yield* Effect.flip(Restoration.inDirectories({ ...backup, bytes }, targets))
 
@@ -461,7 +469,7 @@ describe("a restoration", () => {
       assert.strictEqual((yield* Inspection.inspect(second)).entries?.last, 1)
     }))
 
-  it.effect("gives the disk of each member a number that differs for every backup, cluster and restoration", () =>
+  it.effect("gives each member a disk ID that differs for every backup, cluster and restore", () =>
     Effect.gen(function*() {
       const incarnations = (description: Backup.Description, cluster: Restoration.Cluster) =>
         Effect.map(Restoration.plan(description, cluster, "n2"), ({ incarnation, snapshot }) => {
@@ -469,10 +477,10 @@ describe("a restoration", () => {
           assert.strictEqual(members.find(({ id }) => id === "n2")?.incarnation, incarnation)
           return members.map((member) => member.incarnation)
         })
-      const usual = yield* incarnations(description, cluster)
+      const baseline = yield* incarnations(description, cluster)
       assert.deepStrictEqual(
         yield* incarnations(description, { ...cluster, members: cluster.members.toReversed() }),
-        usual
+        baseline
       )
       const others = yield* Effect.all([
         incarnations({ ...description, index: 8 }, cluster),
@@ -481,12 +489,12 @@ describe("a restoration", () => {
         incarnations(description, { ...cluster, restoration: 8 }),
         incarnations(description, { ...cluster, members: cluster.members.slice(1) })
       ])
-      const all = [usual, ...others].flat()
+      const all = [baseline, ...others].flat()
       assert.strictEqual(new Set(all).size, all.length)
       assert.isTrue(all.every((each) => Number.isSafeInteger(each) && (each ?? 0) > 0))
     }))
 
-  it.effect("that was interrupted leaves a node that founds no cluster and waits", () =>
+  it.effect("that was interrupted leaves a node that waits instead of bootstrapping a cluster", () =>
     Effect.gen(function*() {
       const disk = yield* restored({ description, bytes: Stream.make(new Uint8Array(4)) }, "n1", true)
       const layer = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }).pipe(

@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Reader, Writer } from "../src/internal/disk/bytes.ts"
 
-describe("numbers as bytes", () => {
-  it("have the same bytes as in Node, up to the largest, and are read back", () => {
+describe("encoded numbers", () => {
+  it("match Node's encoding up to the maximum value, and round-trip", () => {
     const small = [0, 1, 255, 256, 65_535, 2 ** 24, 2 ** 31, 2 ** 32 - 1]
     const large = [...small, 2 ** 32, 2 ** 32 + 1, 2 ** 40 + 257, Number.MAX_SAFE_INTEGER]
     const writer = new Writer(1 + small.length * 4 + large.length * 8)
@@ -24,7 +24,7 @@ describe("numbers as bytes", () => {
     assert.deepStrictEqual(large.map(() => reader.integer()), large)
   })
 
-  it("can be written later, into a place that was left for them", () => {
+  it("can be written later at a reserved offset", () => {
     const writer = new Writer(9, 4)
     writer.uint32(7)
     writer.uint8(9)

@@ -29,12 +29,12 @@ const seedOf = (bytes: Buffer) => {
   return decoded._tag === "Header" ? decoded.header.seed : assert.fail("no header")
 }
 
-/** The last positions of the node in the workload. */
+/** The node's last term and log position in the workload. */
 const reach = { term: 3, last: 4, lastTerm: 3 }
 
-/** A valid record in one piece. */
-const forge = (seed: number, sequence: number, place: number, parts: Partial<StorageWrite>) =>
-  Buffer.concat(WalRecord.encode(seed, sequence, place, write(parts), reach).pieces)
+/** A valid record in a single buffer. */
+const forge = (seed: number, sequence: number, batchPosition: number, parts: Partial<StorageWrite>) =>
+  Buffer.concat(WalRecord.encode(seed, sequence, batchPosition, write(parts), reach).buffers)
 
 const flipped = (bytes: Buffer, offset: number, mask: number) => {
   const changed = Buffer.from(bytes)
@@ -42,8 +42,8 @@ const flipped = (bytes: Buffer, offset: number, mask: number) => {
   return changed
 }
 
-/** Checks that damage at `offset` is refused, and that no file is changed. */
-const isRefused = Effect.fnUntraced(function*(directory: string, bytes: Buffer, offset: number) {
+/** Asserts that corruption at `offset` makes `open` fail, and that no file changes. */
+const assertRejected = Effect.fnUntraced(function*(directory: string, bytes: Buffer, offset: number) {
   put(directory, bytes)
   for (const scanBytes of [4096, undefined]) {
     const found = yield* reason(open({ directory, ...(scanBytes === undefined ? {} : { scanBytes }) }))
@@ -54,23 +54,23 @@ const isRefused = Effect.fnUntraced(function*(directory: string, bytes: Buffer, 
 })
 
 /**
- * Checks that damage at `offset` is reported, that the `count` records before it are found, and that no file is
- * changed.
+ * Asserts that corruption at `offset` is reported, that the `count` records before it are recovered, and that no file
+ * changes.
  */
-const isReported = Effect.fnUntraced(function*(directory: string, bytes: Buffer, count: number, offset: number) {
+const assertReported = Effect.fnUntraced(function*(directory: string, bytes: Buffer, count: number, offset: number) {
   put(directory, bytes)
   for (const scanBytes of [4096, undefined]) {
     const { damaged, ...found } = yield* open({ directory, ...(scanBytes === undefined ? {} : { scanBytes }) })
-    if (damaged === undefined) return assert.fail(`nothing is reported of byte ${offset}`)
-    const sound = states[count] ?? assert.fail()
-    assert.deepStrictEqual(found, { ...sound, hardState: { term: 4, votedFor: undefined } })
+    if (damaged === undefined) return assert.fail(`corruption at byte ${offset} was not reported`)
+    const intact = states[count] ?? assert.fail()
+    assert.deepStrictEqual(found, { ...intact, hardState: { term: 4, votedFor: undefined } })
     const { found: { offset: at, path }, ...rest } = damaged
     assert.deepStrictEqual([path, at, rest], [logPath(directory), offset, reach])
     assert.deepStrictEqual(readLog(directory), bytes)
   }
 })
 
-/** Entry 5, which is marked as a membership and has this text. */
+/** Entry 5, marked as a membership, with this payload. */
 const membershipOf = (text: string) => {
   const entries = commands(5, 3, text)
   entries.bytes[0] = Entries.Kind.membership
@@ -79,7 +79,7 @@ const membershipOf = (text: string) => {
 
 const n1 = `{"id":"n1","address":""}`
 
-/** A log of seven records, and a function that replaces its end. */
+/** A log of seven records, and a function that replaces its tail. */
 const recorded = Effect.gen(function*() {
   const directory = yield* temporaryDirectory
   const { bytes, ends } = yield* record(directory)
@@ -95,36 +95,36 @@ const recorded = Effect.gen(function*() {
   }
 })
 
-describe("damage in the middle of a log", () => {
+describe("corruption in the middle of a log", () => {
   for (const mask of [0x01, 0x80, 0xff]) {
-    it.effect(`is reported at any offset, with its place and what was lost, and no file is changed (bits ${mask.toString(2)})`, () =>
+    it.effect(`is reported at any offset, with its location and the loss, and no file changes (bits ${mask.toString(2)})`, () =>
       Effect.gen(function*() {
         const { bytes, directory, endOf } = yield* recorded
         let count = 0
-        // The seed decides about the first offset, so runs with other seeds reach all bytes.
+        // The seed determines the first offset, so runs with different seeds cover all bytes.
         for (let offset = endOf(0) + Seeds.first % 5; offset < endOf(6); offset += 5) {
           while (offset >= endOf(count + 1)) count++
-          yield* isReported(directory, flipped(bytes, offset, mask), count, endOf(count))
+          yield* assertReported(directory, flipped(bytes, offset, mask), count, endOf(count))
         }
       }))
   }
 
-  it.effect("is reported in the last record too, unless only the seal is damaged, which may be a torn write", () =>
+  it.effect("is reported in the last record too, unless only the trailer is corrupt, which may be a torn write", () =>
     Effect.gen(function*() {
       const { bytes, directory, endOf } = yield* recorded
-      const seal = endOf(7) - WalRecord.sealSize
-      for (let offset = endOf(6); offset < seal; offset++) {
-        yield* isReported(directory, flipped(bytes, offset, 0x10), 6, endOf(6))
+      const trailer = endOf(7) - WalRecord.trailerSize
+      for (let offset = endOf(6); offset < trailer; offset++) {
+        yield* assertReported(directory, flipped(bytes, offset, 0x10), 6, endOf(6))
       }
-      for (let offset = seal; offset < endOf(7); offset++) {
+      for (let offset = trailer; offset < endOf(7); offset++) {
         put(directory, flipped(bytes, offset, 0x10))
         assert.deepStrictEqual(yield* open({ directory }), states[6])
       }
     }))
 
-  it.effect("is reported if zeros, noise or records of another size stand before an intact record", () =>
+  it.effect("is reported if zeros, noise or records of another size precede an intact record", () =>
     Effect.gen(function*() {
-      const { bytes, directory, endOf, with: behind } = yield* recorded
+      const { bytes, directory, endOf, with: withTail } = yield* recorded
       const rest = bytes.subarray(endOf(4))
       for (const size of [1, 27, 28, 29, 4096, 100_001]) {
         for (
@@ -133,49 +133,49 @@ describe("damage in the middle of a log", () => {
             Buffer.alloc(size, 0xef),
             Buffer.concat([Buffer.alloc(size), WalRecord.magic, Buffer.alloc(size)])
           ]
-        ) yield* isReported(directory, behind(3, middle, rest), 3, endOf(3))
+        ) yield* assertReported(directory, withTail(3, middle, rest), 3, endOf(3))
       }
     }))
 
-  it.effect("is reported if the only intact record behind it crosses the edge of the window that is in memory", () =>
+  it.effect("is reported if the only intact record after it crosses the end of the read buffer", () =>
     Effect.gen(function*() {
-      const { directory, endOf, seed, with: behind } = yield* recorded
-      // The first window has 4096 bytes after the header.
+      const { directory, endOf, seed, with: withTail } = yield* recorded
+      // The first read covers 4096 bytes after the header.
       const edge = headerSize + 4096
       for (let start = edge - 40; start < edge + 40; start++) {
         const zeros = Buffer.alloc(start - endOf(7))
-        yield* isReported(directory, behind(7, zeros, forge(seed, 9, 0, {})), 7, endOf(7))
+        yield* assertReported(directory, withTail(7, zeros, forge(seed, 9, 0, {})), 7, endOf(7))
       }
     }))
 
-  it.effect("is reported if the window ends within the first bytes of the only intact record behind it", () =>
+  it.effect("is reported if the read buffer ends within the first bytes of the only intact record after it", () =>
     Effect.gen(function*() {
-      const { directory, endOf, seed, with: behind } = yield* recorded
-      // The bytes far behind let the search begin with a new window of 4096 bytes, right behind the damaged place.
+      const { directory, endOf, seed, with: withTail } = yield* recorded
+      // The distant bytes force the search to start with a new 4096-byte window, directly after the corruption.
       const far = [Buffer.alloc(100_000), Buffer.of(1)]
       for (let before = 0; before <= WalRecord.magic.length; before++) {
         const zeros = Buffer.alloc(1 + 4096 - before)
-        yield* isReported(directory, behind(7, zeros, forge(seed, 9, 0, {}), ...far), 7, endOf(7))
+        yield* assertReported(directory, withTail(7, zeros, forge(seed, 9, 0, {}), ...far), 7, endOf(7))
       }
     }))
 
-  it.effect("is refused if a record is missing, repeated, or from an earlier place", () =>
+  it.effect("is rejected if a record is missing, duplicated or stale", () =>
     Effect.gen(function*() {
-      const { bytes, directory, endOf, seed, with: behind } = yield* recorded
+      const { bytes, directory, endOf, seed, with: withTail } = yield* recorded
       const one = (count: number) => bytes.subarray(endOf(count - 1), endOf(count))
 
-      yield* isRefused(directory, behind(3, bytes.subarray(endOf(4))), endOf(3))
-      yield* isRefused(directory, behind(7, forge(seed, 9, 0, {})), endOf(7))
-      yield* isRefused(directory, behind(7, one(7)), endOf(7))
-      yield* isRefused(directory, behind(7, one(2)), endOf(7))
-      yield* isRefused(directory, behind(7, Buffer.alloc(10), one(2)), endOf(7))
-      yield* isRefused(directory, behind(3, one(5), one(4), bytes.subarray(endOf(5))), endOf(3))
-      yield* isRefused(directory, behind(3, Buffer.alloc(10), one(5), one(2)), endOf(3))
+      yield* assertRejected(directory, withTail(3, bytes.subarray(endOf(4))), endOf(3))
+      yield* assertRejected(directory, withTail(7, forge(seed, 9, 0, {})), endOf(7))
+      yield* assertRejected(directory, withTail(7, one(7)), endOf(7))
+      yield* assertRejected(directory, withTail(7, one(2)), endOf(7))
+      yield* assertRejected(directory, withTail(7, Buffer.alloc(10), one(2)), endOf(7))
+      yield* assertRejected(directory, withTail(3, one(5), one(4), bytes.subarray(endOf(5))), endOf(3))
+      yield* assertRejected(directory, withTail(3, Buffer.alloc(10), one(5), one(2)), endOf(3))
     }))
 
-  it.effect("is refused if a record has valid checksums and impossible contents", () =>
+  it.effect("is rejected if a record has valid checksums and inconsistent contents", () =>
     Effect.gen(function*() {
-      const { bytes, directory, endOf, seed, with: behind } = yield* recorded
+      const { bytes, directory, endOf, seed, with: withTail } = yield* recorded
       const boundary = { index: 1, term: 0, membership: Membership.none }
       const impossible: ReadonlyArray<Partial<StorageWrite>> = [
         { entries: commands(9, 3, "after a gap") },
@@ -194,50 +194,50 @@ describe("damage in the middle of a log", () => {
         { boundary },
         { boundary: { ...boundary, index: 4, term: 2 } }
       ]
-      for (const parts of impossible) yield* isRefused(directory, behind(7, forge(seed, 8, 0, parts)), endOf(7))
-      yield* isRefused(directory, behind(7, forge(seed, 8, 2, {})), endOf(7))
+      for (const parts of impossible) yield* assertRejected(directory, withTail(7, forge(seed, 8, 0, parts)), endOf(7))
+      yield* assertRejected(directory, withTail(7, forge(seed, 8, 2, {})), endOf(7))
       const checkpoint = WalRecord.encodeCheckpoint(seed, 8, states[7] ?? assert.fail())
-      yield* isRefused(directory, behind(7, checkpoint), endOf(7))
+      yield* assertRejected(directory, withTail(7, checkpoint), endOf(7))
 
-      // A body of unknown form with a valid head.
+      // A malformed body with a valid header.
       for (let size = 0; size < 40; size++) {
-        const nonsense = forge(seed, 8, 0, { entries: commands(5, 3, "x".repeat(size)) })
-        nonsense[WalRecord.headSize] = 0xf0
-        put(directory, behind(7, resealed(seed, nonsense)))
-        yield* isRefused(directory, readLog(directory), endOf(7))
+        const malformed = forge(seed, 8, 0, { entries: commands(5, 3, "x".repeat(size)) })
+        malformed[WalRecord.headerSize] = 0xf0
+        put(directory, withTail(7, withChecksums(seed, malformed)))
+        yield* assertRejected(directory, readLog(directory), endOf(7))
       }
       const unknownPart = forge(seed, 8, 0, { hardState: { term: 3, votedFor: undefined } })
-      unknownPart[WalRecord.headSize] = 65
-      yield* isRefused(directory, behind(7, resealed(seed, unknownPart)), endOf(7))
+      unknownPart[WalRecord.headerSize] = 65
+      yield* assertRejected(directory, withTail(7, withChecksums(seed, unknownPart)), endOf(7))
       const longer = forge(seed, 8, 0, {})
-      const rest = longer.subarray(WalRecord.headSize + 1)
-      const body = Buffer.concat([longer.subarray(0, WalRecord.headSize + 1), Buffer.alloc(1), rest])
+      const rest = longer.subarray(WalRecord.headerSize + 1)
+      const body = Buffer.concat([longer.subarray(0, WalRecord.headerSize + 1), Buffer.alloc(1), rest])
       body.writeUInt32LE(rest.length + 2, 20)
-      yield* isRefused(directory, behind(7, resealed(seed, body)), endOf(7))
+      yield* assertRejected(directory, withTail(7, withChecksums(seed, body)), endOf(7))
       assert.strictEqual(bytes.length, endOf(7))
     }))
 
-  it.effect("is not reported if the end was overwritten with records of another file", () =>
+  it.effect("is not reported if the tail was overwritten with records of another file", () =>
     Effect.gen(function*() {
-      const { directory, seed, with: behind } = yield* recorded
-      put(directory, behind(7, forge(seed + 1, 8, 0, { hardState: { term: 99, votedFor: "n9" } })))
+      const { directory, seed, with: withTail } = yield* recorded
+      put(directory, withTail(7, forge(seed + 1, 8, 0, { hardState: { term: 99, votedFor: "n9" } })))
 
       assert.deepStrictEqual(yield* open({ directory }), states[7])
     }))
 
-  it.effect("allocates no memory for sizes that were never written", () =>
+  it.effect("causes no allocation for a corrupt size", () =>
     Effect.gen(function*() {
-      const { bytes, directory, endOf, seed, with: behind } = yield* recorded
+      const { bytes, directory, endOf, seed, with: withTail } = yield* recorded
       const large = Buffer.from(bytes)
       large.writeUInt32LE(0xffffffff, endOf(3) + 20)
-      yield* isReported(directory, large, 3, endOf(3))
+      yield* assertReported(directory, large, 3, endOf(3))
 
       const genuine = forge(seed, 8, 0, { hardState: { term: 9, votedFor: undefined } })
       genuine.writeUInt32LE(0xfffffff0, 20)
-      yield* isReported(directory, behind(7, resealed(seed, genuine)), 7, endOf(7))
+      yield* assertReported(directory, withTail(7, withChecksums(seed, genuine)), 7, endOf(7))
     }))
 
-  it.effect("differs from a record above the limit, which is refused with the name of the limit", () =>
+  it.effect("is distinguished from an oversized record, whose error names the limit", () =>
     Effect.gen(function*() {
       const { directory, endOf } = yield* recorded
       yield* live({ directory }, (storage) => storage.write([write({ entries: commands(5, 3, "x".repeat(5000)) })]))
@@ -251,7 +251,7 @@ describe("damage in the middle of a log", () => {
       assert.strictEqual((yield* open({ directory })).log.last, 5)
     }))
 
-  it.effect("is found when entries are read, even long after the log was opened", () =>
+  it.effect("is detected when entries are read, even long after the log was opened", () =>
     Effect.gen(function*() {
       const { directory, endOf } = yield* recorded
       yield* live({ directory }, (storage) =>
@@ -259,7 +259,7 @@ describe("damage in the middle of a log", () => {
           assert.strictEqual((yield* storage.read(1, 4, 1000)).ends.length, 4)
           const bytes = readLog(directory)
           // The last byte of a payload, and the last byte of the record.
-          for (const offset of [endOf(7) - WalRecord.sealSize - 1, endOf(7) - 1]) {
+          for (const offset of [endOf(7) - WalRecord.trailerSize - 1, endOf(7) - 1]) {
             put(directory, flipped(bytes, offset, 0x01))
 
             const found = yield* reason(storage.read(1, 4, 1000))
@@ -271,15 +271,15 @@ describe("damage in the middle of a log", () => {
     }))
 })
 
-/** The record with new checksums. */
-const resealed = (seed: number, bytes: Buffer) => {
-  bytes.writeUInt32LE(crc32(bytes.subarray(WalRecord.headSize), seed), 24)
-  bytes.writeUInt32LE(crc32(bytes.subarray(8, WalRecord.headSize), seed), 4)
+/** The record with recomputed checksums. */
+const withChecksums = (seed: number, bytes: Buffer) => {
+  bytes.writeUInt32LE(crc32(bytes.subarray(WalRecord.headerSize), seed), 24)
+  bytes.writeUInt32LE(crc32(bytes.subarray(8, WalRecord.headerSize), seed), 4)
   return bytes
 }
 
-describe("the header of a log", () => {
-  it.effect("is refused if any of its bytes is damaged, and no file is changed", () =>
+describe("a segment header", () => {
+  it.effect("is rejected if any byte is corrupt, and no file changes", () =>
     Effect.gen(function*() {
       const { bytes, directory } = yield* recorded
       const size = 20 + bytes.readUInt32LE(16) + 4
@@ -291,7 +291,7 @@ describe("the header of a log", () => {
       }
     }))
 
-  it.effect("is refused if the file ends within it", () =>
+  it.effect("is rejected if the file ends within it", () =>
     Effect.gen(function*() {
       const { bytes, directory } = yield* recorded
       for (const size of [0, 1, 15, 16, 20, 40, 100, headerSize - 1]) {
@@ -301,7 +301,7 @@ describe("the header of a log", () => {
       }
     }))
 
-  it.effect("of a newer format is refused with its version, and no file is changed", () =>
+  it.effect("of a newer format is rejected with its version, and no file changes", () =>
     Effect.gen(function*() {
       const { bytes, directory } = yield* recorded
       bytes.writeUInt32LE(99, 8)
@@ -317,7 +317,7 @@ describe("the header of a log", () => {
       assert.deepStrictEqual(readLog(directory), bytes)
     }))
 
-  it.effect("has names of any length up to its limit", () =>
+  it.effect("accepts names of any length up to its limit", () =>
     Effect.gen(function*() {
       const sized = (length: number): Identity => ({ ...identity, cluster: "ü".repeat(length) })
       for (const length of [0, 1, 2000, 2048, 30_000]) {

@@ -17,23 +17,23 @@ import {
 } from "node:fs"
 import { join } from "node:path"
 import { isLocked } from "../src/internal/disk/lockFile.ts"
-import { hear, kill, lastSaid, start } from "./HolderProcess.ts"
+import { kill, lastDurable, start, waitForLine } from "./HolderProcess.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { live, open, reason } from "./workload.ts"
 
 const disk = Layer.empty
 
 describe("a directory that another process has open", () => {
-  it.effect("is locked, by whatever path it is reached, until that process is killed", () =>
+  it.effect("is locked through every path to it, until that process is killed", () =>
     Effect.gen(function*() {
       const above = yield* temporaryDirectory
       const directory = join(above, "data")
       mkdirSync(directory)
       symlinkSync(directory, join(above, "link"))
-      // This process has had it open before, which does not matter any more.
+      // An earlier open by this process has no effect.
       yield* open({ directory, disk })
       const child = yield* start("FileStorage", directory, 0)
-      yield* hear(child, "open")
+      yield* waitForLine(child, "open")
 
       for (const path of [directory, join(above, "link"), join(above, "link", "..", "data", ".")]) {
         const found = yield* reason(open({ directory: path, disk }))
@@ -45,13 +45,13 @@ describe("a directory that another process has open", () => {
       assert.strictEqual((yield* open({ directory, disk })).log.last, 0)
     }))
 
-  it.effect("is not kept open by a process that is refused, or that only asks whether it is locked", () =>
+  it.effect("is not left open by a process that fails to lock it, or only checks the lock", () =>
     Effect.gen(function*() {
       const descriptors = "/proc/self/fd"
       if (!existsSync(descriptors)) return
       const directory = realpathSync(yield* temporaryDirectory)
       const child = yield* start("FileStorage", directory, 0)
-      yield* hear(child, "open")
+      yield* waitForLine(child, "open")
 
       assert.isTrue(isLocked(join(directory, "lock")))
       assert.strictEqual((yield* reason(open({ directory, disk })))._tag, "Locked")
@@ -63,41 +63,41 @@ describe("a directory that another process has open", () => {
       assert.notInclude(opened, join(directory, "lock"))
     }))
 
-  it.effect("is refused to another process while this one has it", () =>
+  it.effect("is locked against another process while this one has it open", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* live(
         { directory, disk },
-        () => Effect.flatMap(start("FileStorage", directory, 0), (child) => hear(child, "Locked"))
+        () => Effect.flatMap(start("FileStorage", directory, 0), (child) => waitForLine(child, "Locked"))
       )
 
       const child = yield* start("FileStorage", directory, 0)
-      yield* hear(child, "open")
+      yield* waitForLine(child, "open")
     }))
 
-  it.effect("stays refused to another process after this one has tried to open it twice", () =>
+  it.effect("stays locked against another process after this one tries to open it twice", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* live({ directory, disk }, () =>
         Effect.gen(function*() {
           assert.strictEqual((yield* reason(live({ directory, disk }, () => Effect.void)))._tag, "Locked")
-          yield* hear(yield* start("FileStorage", directory, 0), "Locked")
+          yield* waitForLine(yield* start("FileStorage", directory, 0), "Locked")
         }))
     }))
 
-  it.effect("holds everything that it had said is durable, wherever it was killed", () =>
+  it.effect("contains every acknowledged write, whenever the process is killed", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       let durable = 0
       for (const more of [1, 7, 40]) {
         const child = yield* start("FileStorage", directory, 100_000)
-        const heard = yield* hear(child, `${durable + more}`)
+        const printed = yield* waitForLine(child, `${durable + more}`)
         yield* kill(child)
 
         durable = yield* live({ directory, disk }, (storage) =>
           Effect.gen(function*() {
             const { last } = storage.found.log
-            assert.isAtLeast(last, lastSaid(heard))
+            assert.isAtLeast(last, lastDurable(printed))
             const entries = yield* storage.read(1, last, 100_000_000)
             for (let index = 1; index <= last; index++) {
               assert.strictEqual(`${Buffer.from(Entries.payloadAt(entries, index))}`, `entry ${index}`)
@@ -110,7 +110,7 @@ describe("a directory that another process has open", () => {
 
 describe("a storage that another node of this process has open", () => {
   it.effect.each(["FileStorage", "SqliteStorage"] as const)(
-    "%s says that it is this process",
+    "%s reports that this process holds the lock",
     (kind) =>
       Effect.gen(function*() {
         const above = yield* temporaryDirectory
@@ -138,22 +138,22 @@ describe("a storage that another node of this process has open", () => {
 })
 
 describe("a directory", () => {
-  it.effect("goes to exactly one of many that open it at once", () =>
+  it.effect("is locked by exactly one of many concurrent openers", () =>
     Effect.gen(function*() {
       const directory = join(yield* temporaryDirectory, "some", "where", "deep")
-      const refused = yield* Queue.unbounded<string>()
+      const rejected = yield* Queue.unbounded<string>()
       const attempt = Effect.flatMap(
         reason(live({ directory, disk }, () => Effect.never)),
-        ({ _tag }) => Queue.offer(refused, _tag)
+        ({ _tag }) => Queue.offer(rejected, _tag)
       )
       const fibers = yield* Effect.forEach(Array.from({ length: 8 }), () => Effect.forkChild(attempt))
 
-      assert.deepStrictEqual(yield* Queue.takeN(refused, 7), Array.from({ length: 7 }, () => "Locked"))
+      assert.deepStrictEqual(yield* Queue.takeN(rejected, 7), Array.from({ length: 7 }, () => "Locked"))
       yield* Effect.forEach(fibers, Fiber.interrupt)
       assert.strictEqual((yield* open({ directory, disk })).log.last, 0)
     }))
 
-  it.effect("is not held by a storage that could not open it", () =>
+  it.effect("is not left locked by a storage that failed to open it", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* live({ directory, disk }, () => Effect.void)
@@ -161,14 +161,14 @@ describe("a directory", () => {
 
       const found = yield* reason(other)
       assert.isTrue(found._tag === "Foreign" && found.offset === 20)
-      // A program may try another storage before it ends.
+      // An application may try another storage before it exits.
       const storage = Context.get(yield* Layer.build(FileStorage.layer({ directory })), Storage)
       yield* Effect.flip(storage.open({ cluster: "other", node: "n1", incarnation: 1 }))
       assert.strictEqual((yield* open({ directory, disk })).log.last, 0)
       assert.deepStrictEqual(readdirSync(directory).sort(), ["0000000000000001.wal", "lock"])
     }))
 
-  it.effect("whose lock is something else is refused, with the reason", () =>
+  it.effect("whose lock file is not a database fails to open, with the reason", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       writeFileSync(join(directory, "lock"), "no database".repeat(500))
@@ -178,7 +178,7 @@ describe("a directory", () => {
       assert.isTrue(found._tag === "Failed" && found.operation === "lock" && found.path === join(directory, "lock"))
     }))
 
-  it.effect("whose lock another user owns is refused, with that user", () =>
+  it.effect("whose lock file another user owns fails to open, naming that user", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* open({ directory, disk })
@@ -186,15 +186,15 @@ describe("a directory", () => {
       chmodSync(directory, 0o777)
       chmodSync(join(directory, "lock"), 0o444)
 
-      // Nothing is forbidden to the user 0.
+      // Root bypasses permission checks.
       const child = yield* start("FileStorage", directory, 0, { uid: owner === 0 ? 65_534 : undefined })
-      const lines = yield* hear(child, "Failed")
+      const lines = yield* waitForLine(child, "Failed")
 
-      const whose = `the file belongs to user ${owner}`
-      assert.strictEqual(lines.some((line) => line.includes("EACCES") && line.includes(whose)), owner === 0)
+      const ownership = `the file belongs to user ${owner}`
+      assert.strictEqual(lines.some((line) => line.includes("EACCES") && line.includes(ownership)), owner === 0)
     }))
 
-  it.effect("that cannot be made is refused, with the reason", () =>
+  it.effect("that cannot be created fails to open, with the reason", () =>
     Effect.gen(function*() {
       const above = yield* temporaryDirectory
       writeFileSync(join(above, "file"), "")

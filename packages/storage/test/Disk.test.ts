@@ -12,7 +12,6 @@ import {
   diskWith,
   filesWith,
   headerSize,
-  type Life,
   live,
   logPath,
   open,
@@ -21,6 +20,7 @@ import {
   reason,
   record,
   states,
+  type StorageOptions,
   write,
   writes
 } from "./workload.ts"
@@ -28,13 +28,11 @@ import {
 const errorWith = (operation: string, code: string, path = "log") =>
   new StorageError({ reason: new Failed({ operation, path, cause: Object.assign(new Error(code), { code }) }) })
 
-const refusal = (operation: string, code: string, path?: string) => Effect.fail(errorWith(operation, code, path))
+const failWith = (operation: string, code: string, path?: string) => Effect.fail(errorWith(operation, code, path))
 
-/**
- * Files that are written by blocking calls, each of which `write` carries out. `usual` is the call of the real disk.
- */
+/** Files whose blocking writes go through `write`, which receives the real disk's write function. */
 const withBlockingWrites = (
-  write: (usual: OnEventLoop["write"], ...given: Parameters<OnEventLoop["write"]>) => number | StorageError
+  write: (realWrite: OnEventLoop["write"], ...given: Parameters<OnEventLoop["write"]>) => number | StorageError
 ) =>
   filesWith(({ onEventLoop }) => ({
     sync: Effect.void,
@@ -47,30 +45,30 @@ const withBlockingWrites = (
 
 const entry = (index: number) => write({ entries: commands(index, 1, `entry ${index}`) })
 
-/** The calls on files in order, by the names of the files, with the sizes of writes. */
+/** Records the file operations in order, with file names and write sizes. */
 const recording = (calls: Array<string>) =>
   diskWith((disk) => {
-    const note = <A, E, R>(call: string, effect: Effect.Effect<A, E, R>) =>
+    const trace = <A, E, R>(call: string, effect: Effect.Effect<A, E, R>) =>
       Effect.andThen(Effect.sync(() => calls.push(call)), effect)
-    const noted = (file: File, name: string): File => ({
+    const traced = (file: File, name: string): File => ({
       ...file,
-      write: (buffers, position) => note(`write ${name} at ${position}`, file.write(buffers, position)),
-      truncate: (size) => note(`truncate ${name} to ${size}`, file.truncate(size)),
-      sync: note(`sync ${name}`, file.sync),
-      syncData: note(`sync data of ${name}`, file.syncData),
+      write: (buffers, position) => trace(`write ${name} at ${position}`, file.write(buffers, position)),
+      truncate: (size) => trace(`truncate ${name} to ${size}`, file.truncate(size)),
+      sync: trace(`sync ${name}`, file.sync),
+      syncData: trace(`sync data of ${name}`, file.syncData),
       onEventLoop: undefined
     })
     const base = (path: string) => basename(path).replace("0000000000000001.wal", "log")
     return {
-      makeDirectory: (path) => note(`make ${base(path)}`, disk.makeDirectory(path)),
-      syncDirectory: (path) => note(`sync ${base(path)}`, disk.syncDirectory(path)),
-      rename: (from, to) => note(`rename ${base(from)} to ${base(to)}`, disk.rename(from, to)),
-      open: (path, as) => Effect.map(disk.open(path, as), (file) => noted(file, base(path)))
+      makeDirectory: (path) => trace(`make ${base(path)}`, disk.makeDirectory(path)),
+      syncDirectory: (path) => trace(`sync ${base(path)}`, disk.syncDirectory(path)),
+      rename: (from, to) => trace(`rename ${base(from)} to ${base(to)}`, disk.rename(from, to)),
+      open: (path, as) => Effect.map(disk.open(path, as), (file) => traced(file, base(path)))
     }
   })
 
-describe("the storage's calls of the disk", () => {
-  it.effect("sync a new log before it gets its name, and the name before the log is used", () =>
+describe("the storage's disk calls", () => {
+  it.effect("fsync a new log before renaming it, and the directory before using the log", () =>
     Effect.gen(function*() {
       const above = yield* temporaryDirectory
       const calls: Array<string> = []
@@ -90,7 +88,7 @@ describe("the storage's calls of the disk", () => {
       ])
     }))
 
-  it.effect("are one write and one sync for each batch, however many writes it contains", () =>
+  it.effect("are one write and one fsync per batch, however many writes it contains", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* open({ directory })
@@ -98,14 +96,14 @@ describe("the storage's calls of the disk", () => {
 
       yield* live({ directory, disk: recording(calls) }, (storage) => {
         calls.length = 0
-        return storage.write(Array.from({ length: 2000 }, (_, place) => entry(place + 1)))
+        return storage.write(Array.from({ length: 2000 }, (_, at) => entry(at + 1)))
       })
 
       assert.deepStrictEqual(calls, [`write log at ${headerSize}`, "sync data of log"])
       assert.strictEqual((yield* open({ directory })).log.last, 2000)
     }))
 
-  it.effect("write the zeros behind the records once for many batches", () =>
+  it.effect("preallocate zeros once for many batches", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       let written = 0
@@ -125,7 +123,7 @@ describe("the storage's calls of the disk", () => {
       assert.isBelow(written, 4096)
     }))
 
-  it.effect("cut off a torn end and write the last batch once more, and sync both before the log is used", () =>
+  it.effect("truncate a torn write, rewrite the last batch, and fsync both before using the log", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const { bytes, ends } = yield* record(directory, [writes.slice(0, 2), writes.slice(2, 4), writes.slice(4)])
@@ -146,7 +144,7 @@ describe("the storage's calls of the disk", () => {
       assert.deepStrictEqual(readLog(directory), bytes.subarray(0, end))
     }))
 
-  it.effect("begin a new log if an earlier one never got its name", () =>
+  it.effect("create a new log if an earlier one was never renamed", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       writeFileSync(`${logPath(directory)}.draft`, "half a header".repeat(1000))
@@ -157,18 +155,18 @@ describe("the storage's calls of the disk", () => {
     }))
 })
 
-describe("a disk that writes only a part of the data", () => {
-  for (const most of [1, 7, 100, 4097]) {
-    it.effect(`gets the rest (${most} bytes at a time)`, () =>
+describe("a disk with short writes", () => {
+  for (const maxBytes of [1, 7, 100, 4097]) {
+    it.effect(`receives the remaining bytes (${maxBytes} at a time)`, () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
         const disk = filesWith((file) => ({
           sync: Effect.void,
           syncData: Effect.void,
-          read: (buffer, position) => file.read(buffer.subarray(0, most), position),
+          read: (buffer, position) => file.read(buffer.subarray(0, maxBytes), position),
           write: (buffers, position) => {
             const first = buffers[0]
-            return first === undefined ? Effect.succeed(0) : file.write([first.subarray(0, most)], position)
+            return first === undefined ? Effect.succeed(0) : file.write([first.subarray(0, maxBytes)], position)
           }
         }))
         const large = write({ entries: commands(5, 3, "x".repeat(10_000), "y") })
@@ -183,11 +181,11 @@ describe("a disk that writes only a part of the data", () => {
       }))
   }
 
-  it.effect("gets the rest of a blocking write", () =>
+  it.effect("receives the remaining bytes of a blocking write", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const disk = withBlockingWrites((usual, [first = Buffer.alloc(0)], position) =>
-        usual([first.subarray(0, 7)], position)
+      const disk = withBlockingWrites((realWrite, [first = Buffer.alloc(0)], position) =>
+        realWrite([first.subarray(0, 7)], position)
       )
 
       yield* live({ directory, disk, syncOn: "event-loop" }, (storage) => storage.write(writes))
@@ -195,7 +193,7 @@ describe("a disk that writes only a part of the data", () => {
       assert.deepStrictEqual(yield* open({ directory }), states.at(-1))
     }))
 
-  it.effect("is not asked for ever if it then writes nothing", () =>
+  it.effect("is not retried forever if it then writes nothing", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* open({ directory })
@@ -206,27 +204,29 @@ describe("a disk that writes only a part of the data", () => {
       assert.isTrue(found._tag === "Failed" && found.operation === "write" && found.offset === headerSize)
     }))
 
-  it.effect("is not asked for ever by blocking calls either", () =>
+  it.effect("is not retried forever by blocking calls either", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* open({ directory })
-      let asked = 0
-      const disk = withBlockingWrites((usual, buffers, position) => ++asked < 10 ? 0 : usual(buffers, position))
+      let attempts = 0
+      const disk = withBlockingWrites((realWrite, buffers, position) =>
+        ++attempts < 10 ? 0 : realWrite(buffers, position)
+      )
 
       yield* reason(live({ directory, disk, syncOn: "event-loop" }, (storage) => storage.write([entry(1)])))
 
-      assert.strictEqual(asked, 1)
+      assert.strictEqual(attempts, 1)
     }))
 })
 
-describe("an error of the disk", () => {
+describe("a disk error", () => {
   it.effect("names the file and the offset at which a read, a write or a truncation failed", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const path = join(directory, "file")
       writeFileSync(path, "full")
       const disk = yield* Disk
-      // A file that is open for reading cannot be written, and a directory cannot be read.
+      // A read-only file cannot be written, and a directory cannot be read.
       const [file, above] = [yield* disk.open(path, "read"), yield* disk.open(directory, "read")]
       const calls = [
         above.read(Buffer.alloc(4), 512),
@@ -240,8 +240,8 @@ describe("an error of the disk", () => {
 
       const found = yield* Effect.forEach(calls, reason)
 
-      const places = found.map((each) => each._tag === "Failed" && [each.operation, each.path, each.offset])
-      assert.deepStrictEqual(places, [
+      const locations = found.map((each) => each._tag === "Failed" && [each.operation, each.path, each.offset])
+      assert.deepStrictEqual(locations, [
         ["read", directory, 512],
         ["write", path, 8192],
         ["write", path, 12_288],
@@ -253,20 +253,20 @@ describe("an error of the disk", () => {
 
 describe("a disk that fails", () => {
   const failing: ReadonlyArray<readonly [string, (calls: { count: number }) => (file: File) => Partial<File>]> = [
-    ["has no space left", (calls) => () => ({ write: () => (calls.count++, refusal("write", "ENOSPC")) })],
-    ["takes a part and has no space left", (calls) => (file) => ({
+    ["has no space left", (calls) => () => ({ write: () => (calls.count++, failWith("write", "ENOSPC")) })],
+    ["runs out of space during a write", (calls) => (file) => ({
       write: (buffers, position) =>
         calls.count++ === 0
           ? file.write([(buffers[0] ?? Buffer.of()).subarray(0, 30)], position)
-          : refusal("write", "ENOSPC")
+          : failWith("write", "ENOSPC")
     })],
-    ["cannot sync", (calls) => () => ({
-      syncData: Effect.suspend(() => (calls.count++ === 0 ? refusal("sync", "EIO") : Effect.void))
+    ["cannot fsync", (calls) => () => ({
+      syncData: Effect.suspend(() => (calls.count++ === 0 ? failWith("sync", "EIO") : Effect.void))
     })]
   ]
 
   for (const [name, fault] of failing) {
-    it.effect(`because it ${name} gets no further calls, and keeps all acknowledged writes`, () =>
+    it.effect(`because it ${name} receives no further calls, and keeps all acknowledged writes`, () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
         yield* live({ directory }, (storage) => storage.write([entry(1), entry(2)]))
@@ -301,14 +301,14 @@ describe("a disk that fails", () => {
       }))
   }
 
-  it.effect("because it has no room for the zeros behind the records does not stop the node", () =>
+  it.effect("because it has no space for preallocation does not stop the node", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* open({ directory })
       let count = 0
       const disk = filesWith((file) => ({
         write: (buffers, position) =>
-          count++ === 0 ? file.write(buffers.slice(0, 1), position) : refusal("write", "ENOSPC")
+          count++ === 0 ? file.write(buffers.slice(0, 1), position) : failWith("write", "ENOSPC")
       }))
 
       yield* live({ directory, disk }, (storage) => storage.write([entry(1)]))
@@ -317,26 +317,26 @@ describe("a disk that fails", () => {
       assert.strictEqual((yield* open({ directory })).log.last, 1)
     }))
 
-  it.effect("because it has no room for the records either is asked twice by blocking calls, and not for ever", () =>
+  it.effect("because it has no space for the records either receives two blocking calls, not endless retries", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* open({ directory })
-      let asked = 0
-      const disk = withBlockingWrites(() => ++asked < 10 ? errorWith("write", "ENOSPC") : 0)
+      let attempts = 0
+      const disk = withBlockingWrites(() => ++attempts < 10 ? errorWith("write", "ENOSPC") : 0)
 
       yield* reason(live({ directory, disk, syncOn: "event-loop" }, (storage) => storage.write([entry(1)])))
 
-      assert.strictEqual(asked, 2)
+      assert.strictEqual(attempts, 2)
     }))
 
   it.effect.each(["ENOSPC", "EDQUOT"])(
-    "because it refuses the records together with the zeros gets the records alone (%s)",
+    "to write the records together with the preallocated zeros receives the records alone (%s)",
     (code) =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
         yield* open({ directory })
         const disk = filesWith((file) => ({
-          write: (buffers, position) => buffers.length === 1 ? file.write(buffers, position) : refusal("write", code)
+          write: (buffers, position) => buffers.length === 1 ? file.write(buffers, position) : failWith("write", code)
         }))
 
         yield* live({ directory, disk }, (storage) => storage.write([entry(1)]))
@@ -345,95 +345,95 @@ describe("a disk that fails", () => {
       })
   )
 
-  it.effect("while the storage is opened does not prevent another attempt", () =>
+  it.effect("during open does not prevent another attempt", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const once = (change: (file: File) => Partial<File>): Life => ({ directory, disk: filesWith(change) })
-      const lives = [
-        once(() => ({ write: () => refusal("write", "ENOSPC") })),
-        once(() => ({ sync: refusal("sync", "EIO") })),
-        { directory, disk: diskWith(() => ({ rename: () => refusal("rename", "EIO") })) },
-        { directory, disk: diskWith(() => ({ syncDirectory: () => refusal("sync", "EIO") })) },
-        once(() => ({ read: () => refusal("read", "EIO") }))
+      const once = (change: (file: File) => Partial<File>): StorageOptions => ({ directory, disk: filesWith(change) })
+      const cases = [
+        once(() => ({ write: () => failWith("write", "ENOSPC") })),
+        once(() => ({ sync: failWith("sync", "EIO") })),
+        { directory, disk: diskWith(() => ({ rename: () => failWith("rename", "EIO") })) },
+        { directory, disk: diskWith(() => ({ syncDirectory: () => failWith("sync", "EIO") })) },
+        once(() => ({ read: () => failWith("read", "EIO") }))
       ]
-      for (const life of lives) assert.strictEqual((yield* reason(open(life)))._tag, "Failed")
+      for (const storageOptions of cases) assert.strictEqual((yield* reason(open(storageOptions)))._tag, "Failed")
       assert.deepStrictEqual(yield* open({ directory }), states[0])
 
       yield* live({ directory }, (storage) => storage.write(writes))
-      for (const life of lives.filter((_, place) => place !== 2)) {
-        assert.strictEqual((yield* reason(open(life)))._tag, "Failed")
+      for (const storageOptions of cases.filter((_, at) => at !== 2)) {
+        assert.strictEqual((yield* reason(open(storageOptions)))._tag, "Failed")
       }
       assert.deepStrictEqual(yield* open({ directory }), states[7])
     }))
 })
 
 describe("a storage", () => {
-  it.effect("finishes a write under way when it is closed, even if no caller waits for it", () =>
+  it.effect("completes an in-flight write when it is closed, even if no caller waits for it", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const began = yield* Deferred.make<void>()
+      const started = yield* Deferred.make<void>()
       const gate = yield* Deferred.make<void>()
       const order: Array<string> = []
       const disk = filesWith((file) => ({
-        syncData: Effect.andThen(Deferred.succeed(began, undefined), Deferred.await(gate)).pipe(
+        syncData: Effect.andThen(Deferred.succeed(started, undefined), Deferred.await(gate)).pipe(
           Effect.andThen(file.syncData),
           Effect.andThen(Effect.sync(() => order.push("synced")))
         )
       }))
-      const life = yield* Effect.forkChild(
+      const storageOptions = yield* Effect.forkChild(
         live({ directory, disk }, (storage) =>
           Effect.gen(function*() {
             yield* Effect.forkDetach(storage.write([entry(1)]), { startImmediately: true })
-            yield* Deferred.await(began)
+            yield* Deferred.await(started)
           })).pipe(Effect.andThen(Effect.sync(() => order.push("closed"))))
       )
-      yield* Deferred.await(began)
-      for (let turn = 0; turn < 10; turn++) yield* Effect.yieldNow
+      yield* Deferred.await(started)
+      for (let iteration = 0; iteration < 10; iteration++) yield* Effect.yieldNow
       assert.deepStrictEqual(order, [])
       assert.strictEqual((yield* reason(open({ directory })))._tag, "Locked")
 
       yield* Deferred.succeed(gate, undefined)
-      yield* Fiber.join(life)
+      yield* Fiber.join(storageOptions)
 
       assert.deepStrictEqual(order, ["synced", "closed"])
       assert.strictEqual((yield* open({ directory })).log.last, 1)
     }))
 
-  it.effect("gives up a snapshot without end when it is closed, and leaves no file of it", () =>
+  it.effect("cancels an endless snapshot when it is closed, and leaves no file behind", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const begun = yield* Deferred.make<void>()
+      const started = yield* Deferred.make<void>()
       const endless = Stream.concat(
         Stream.make(Buffer.alloc(100_000)),
-        Stream.fromEffect(Effect.andThen(Deferred.succeed(begun, undefined), Effect.never))
+        Stream.fromEffect(Effect.andThen(Deferred.succeed(started, undefined), Effect.never))
       )
 
       const taking = yield* live({ directory }, (storage) =>
         Effect.gen(function*() {
           const fiber = yield* Effect.forkDetach(reason(storage.takeSnapshot(0, endless)))
-          yield* Deferred.await(begun)
+          yield* Deferred.await(started)
           assert.include(readdirSync(directory), "taken.draft")
           return fiber
         }))
 
-      assert.match((yield* Fiber.join(taking)).message, /it was closed/)
+      assert.match((yield* Fiber.join(taking)).message, /the storage is closed/)
       assert.deepStrictEqual(readdirSync(directory).sort(), [basename(logPath(directory)), "lock"])
     }))
 
-  it.effect("finishes a write whose fiber is interrupted, and goes on after it", () =>
+  it.effect("completes a write whose fiber is interrupted, and continues afterwards", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const began = yield* Deferred.make<void>()
+      const started = yield* Deferred.make<void>()
       const gate = yield* Deferred.make<void>()
       const disk = filesWith((file) => ({
-        syncData: Effect.andThen(Deferred.succeed(began, undefined), Deferred.await(gate)).pipe(
+        syncData: Effect.andThen(Deferred.succeed(started, undefined), Deferred.await(gate)).pipe(
           Effect.andThen(file.syncData)
         )
       }))
       yield* live({ directory, disk }, (storage) =>
         Effect.gen(function*() {
           const writing = yield* Effect.forkChild(storage.write([entry(1), entry(2)]))
-          yield* Deferred.await(began)
+          yield* Deferred.await(started)
           const interrupting = yield* Effect.forkChild(Fiber.interrupt(writing), { startImmediately: true })
           yield* Deferred.succeed(gate, undefined)
           yield* Fiber.join(interrupting)
@@ -445,7 +445,7 @@ describe("a storage", () => {
       assert.strictEqual((yield* open({ directory })).log.last, 3)
     }))
 
-  it.effect("refuses a record above its limit before it writes anything", () =>
+  it.effect("rejects an oversized record before it writes anything", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const large = write({ entries: commands(2, 1, "x".repeat(5000)) })
@@ -454,11 +454,11 @@ describe("a storage", () => {
         live({ directory, maxRecordBytes: 4096 }, (storage) => storage.write([entry(1), large]))
       )
 
-      assert.include(found.message, "maxRecordBytes is 4096")
+      assert.include(found.message, "exceeds maxRecordBytes (4096)")
       assert.strictEqual(readLog(directory).length, headerSize)
     }))
 
-  it.effect("dies of a write that does not fit its log, and writes nothing of the batch", () =>
+  it.effect("dies on a write that is inconsistent with its log, and writes nothing of the batch", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
 
@@ -475,36 +475,41 @@ describe("a storage", () => {
       assert.strictEqual((yield* open({ directory })).log.last, 0)
     }))
 
-  it.effect("names the entries that it has if others are asked for", () =>
+  it.effect("reports its range of entries when a read is out of range", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* live({ directory }, (storage) =>
         Effect.gen(function*() {
           yield* storage.write([entry(1), entry(2)])
           for (const [from, to] of [[0, 1], [1, 3], [3, 3], [2, 1]] as const) {
-            assert.include((yield* reason(storage.read(from, to, 1000))).message, "1 to 2 are")
+            assert.include((yield* reason(storage.read(from, to, 1000))).message, "the log has 1 to 2")
           }
         }))
     }))
 
-  it.effect("refuses invalid options", () =>
+  it.effect("rejects invalid options", () =>
     Effect.gen(function*() {
       const given = (options: Partial<FileStorage.Options>) =>
         reason(Effect.scoped(FileStorage.make({ directory: "unused", ...options })))
-      const odd = [{ maxRecordBytes: 0 }, { scanBytes: 1.5 }, { maxRecordBytes: Number.NaN }, { scanBytes: 2 ** 31 }]
-      for (const options of [...odd, { syncBytes: 4095 }]) {
-        assert.include((yield* given(options)).message, "whole number from 4096")
+      const invalid = [
+        { maxRecordBytes: 0 },
+        { scanBytes: 1.5 },
+        { maxRecordBytes: Number.NaN },
+        { scanBytes: 2 ** 31 }
+      ]
+      for (const options of [...invalid, { syncBytes: 4095 }]) {
+        assert.include((yield* given(options)).message, "an integer from 4096")
       }
-      // The header of a file alone can be that large.
-      assert.include((yield* given({ segmentBytes: 65_535 })).message, "whole number from 65536")
+      // A segment header alone can be that large.
+      assert.include((yield* given({ segmentBytes: 65_535 })).message, "an integer from 65536")
       assert.include((yield* given({ directory: "" })).message, "directory is empty")
     }))
 
-  it.effect("makes no directory called ~, and uses one that is there", () =>
+  it.effect("does not create a directory named ~, but uses an existing one", () =>
     Effect.gen(function*() {
       const home = join(yield* temporaryDirectory, "~")
       for (const directory of [home, join(home, "data", "n1")]) {
-        assert.include((yield* reason(open({ directory }))).message, "write the whole path")
+        assert.include((yield* reason(open({ directory }))).message, "use the full path")
       }
       assert.isFalse(existsSync(home))
       mkdirSync(home)

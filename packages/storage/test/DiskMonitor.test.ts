@@ -1,4 +1,4 @@
-/** Tests that a storage notices when its files are lost, whoever has removed them. */
+/** Tests that a storage detects the loss of its files. */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, it } from "@effect/vitest"
@@ -18,15 +18,15 @@ const kinds = {
   SqliteStorage: { make: (directory: string) => SqliteStorage.make({ file: join(directory, "n1.db") }), file: "n1.db" }
 }
 
-const harms: Readonly<Record<string, (directory: string, file: string) => void>> = {
+const sabotages: Readonly<Record<string, (directory: string, file: string) => void>> = {
   "the directory is deleted": (directory) => rmSync(directory, { recursive: true }),
-  "the directory is deleted and made again": (directory) => {
+  "the directory is deleted and recreated": (directory) => {
     rmSync(directory, { recursive: true })
     mkdirSync(directory)
   },
   "the directory is moved": (directory) => renameSync(directory, `${directory}.old`),
   "the file is deleted": (_, file) => rmSync(file),
-  "a copy takes the place of the file": (_, file) => {
+  "the file is replaced by a copy": (_, file) => {
     copyFileSync(file, `${file}.copy`)
     renameSync(`${file}.copy`, file)
   }
@@ -40,7 +40,7 @@ const entry = (index: number): StorageWrite => ({
 })
 
 const watch = (storage: Storage["Service"]) =>
-  Effect.forkChild(storage.watch?.(() => Effect.void) ?? assert.fail("it does not watch"))
+  Effect.forkChild(storage.watch?.(() => Effect.void) ?? assert.fail("the storage has no monitor"))
 
 const opened = Effect.fnUntraced(function*(kind: keyof typeof kinds) {
   const directory = join(yield* temporaryDirectory, "n1")
@@ -49,23 +49,23 @@ const opened = Effect.fnUntraced(function*(kind: keyof typeof kinds) {
   return { directory, storage, watching: yield* watch(storage) }
 })
 
-it.live("a storage notices within seconds that its files are lost", () =>
+it.live("a storage detects within seconds that its files are lost", () =>
   Effect.forEach(
     (["FileStorage", "SqliteStorage"] as const).flatMap((kind) =>
-      Object.entries(harms).map(([what, harm]) => [kind, what, harm] as const)
+      Object.entries(sabotages).map(([what, sabotage]) => [kind, what, sabotage] as const)
     ),
-    Effect.fnUntraced(function*([kind, what, harm]) {
+    Effect.fnUntraced(function*([kind, what, sabotage]) {
       const { directory, watching } = yield* opened(kind)
       yield* Effect.sleep(1200)
-      harm(directory, join(directory, kinds[kind].file))
+      sabotage(directory, join(directory, kinds[kind].file))
       const error = yield* Effect.timeoutOption(Effect.flip(Fiber.join(watching)), 10_000)
-      const expected = /^find failed on .*n1.* while the node used it, and its writes are lost$/
+      const expected = /^find failed on .*n1.* while the node was using it, so its writes are lost$/
       assert.match(Option.isSome(error) ? error.value.message : "nothing", expected, `${kind}: ${what}`)
     }),
     { concurrency: "unbounded", discard: true }
   ))
 
-it.live("a storage whose files come and go by its own work goes on", () =>
+it.live("a storage keeps running while it creates and deletes its own files", () =>
   Effect.gen(function*() {
     const { storage, watching } = yield* opened("FileStorage")
     for (let index = 1; index <= 60; index++) {

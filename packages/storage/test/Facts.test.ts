@@ -1,4 +1,4 @@
-/** Tests that the storages tell what the contract leaves open: the size of the data, and the age of the snapshot. */
+/** Tests the optional parts of the `Storage` contract: the data size and the snapshot age. */
 import { FileStorage } from "@effect-raft/storage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, describe, it } from "@effect/vitest"
@@ -14,7 +14,7 @@ const layers = {
   SqliteStorage: (directory: string) => SqliteStorage.layer({ file: join(directory, "node.db") })
 }
 
-describe("a storage tells its size and the age of its snapshot", () => {
+describe("a storage reports its size and the age of its snapshot", () => {
   for (const [name, layerIn] of Object.entries(layers)) {
     it.live(`${name}`, () =>
       Effect.gen(function*() {

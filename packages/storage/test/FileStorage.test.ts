@@ -7,14 +7,14 @@ import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 StorageTest.suite("FileStorage", Effect.map(temporaryDirectory, (directory) => FileStorage.layer({ directory })))
 
-/** Changes a letter of the entry on the disk. */
+/** Corrupts one byte of the entry on disk. */
 const damage = (directory: string, index: number) =>
   Effect.sync(() => {
     for (const name of readdirSync(directory).filter((each) => each.endsWith(".wal"))) {
       const bytes = readFileSync(join(directory, name))
-      const place = bytes.indexOf(`entry ${index} of term`)
-      if (place < 0) continue
-      bytes[place] = 0
+      const offset = bytes.indexOf(`entry ${index} of term`)
+      if (offset < 0) continue
+      bytes[offset] = 0
       return writeFileSync(join(directory, name), bytes)
     }
   })

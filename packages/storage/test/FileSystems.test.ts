@@ -11,13 +11,13 @@ import { limitWrites, patched, systemError } from "./PatchedSystem.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { commands, live, open, reason, write } from "./workload.ts"
 
-/** The disk of this machine, with all its calls. */
+/** The real disk, with no calls replaced. */
 const disk = Layer.empty
 
 const entry = (index: number) => write({ entries: commands(index, 1, `entry ${index}`) })
 
-/** The code of the error with which opening the directory fails. */
-const refusal = (directory: string) =>
+/** Returns the error code with which opening the directory fails. */
+const openErrorCode = (directory: string) =>
   Effect.map(
     reason(open({ directory, disk })),
     (found) =>
@@ -28,7 +28,7 @@ const isDirectory = (descriptor: number) => fs.fstatSync(descriptor).isDirectory
 
 type Done = (error?: Error | null) => void
 
-describe("a directory of FileStorage", () => {
+describe("a FileStorage directory", () => {
   it.effect("works if successful calls return undefined", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
@@ -42,14 +42,14 @@ describe("a directory of FileStorage", () => {
       assert.strictEqual((yield* open({ directory, disk })).log.last, 1)
     }))
 
-  /** Syncs fail with this code: of directories, or of files. */
+  /** Makes fsync fail with this code, either for directories or for files. */
   const unsyncable = (code: string, ofDirectories: boolean) =>
     patched(({ fsync }) => ({
       fsync: (descriptor: number, done: Done) =>
         isDirectory(descriptor) === ofDirectories ? done(systemError(code)) : fsync(descriptor, done)
     }))
 
-  it.effect("works if a directory cannot be synced, which EINVAL reports", () =>
+  it.effect("works if fsync of a directory fails with EINVAL", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* unsyncable("EINVAL", true)
@@ -59,71 +59,71 @@ describe("a directory of FileStorage", () => {
       assert.strictEqual((yield* open({ directory, disk })).log.last, 1)
     }))
 
-  it.effect("is refused if syncing a directory fails for another reason, or syncing a file for any reason", () =>
+  it.effect("fails to open if fsync of a directory fails with another code, or fsync of a file with any code", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
 
       const codes = [
-        yield* Effect.scoped(Effect.andThen(unsyncable("EIO", true), refusal(directory))),
-        yield* Effect.scoped(Effect.andThen(unsyncable("EINVAL", false), refusal(directory)))
+        yield* Effect.scoped(Effect.andThen(unsyncable("EIO", true), openErrorCode(directory))),
+        yield* Effect.scoped(Effect.andThen(unsyncable("EINVAL", false), openErrorCode(directory)))
       ]
 
       assert.deepStrictEqual(codes, ["EIO", "EINVAL"])
     }))
 
-  it.effect("is refused if it is unknown whether there is a note of damage", () =>
+  it.effect("fails to open if the check for a corruption marker fails", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* patched(() => ({ access: (_: string, done: Done) => done(systemError("EIO")) }))
 
-      assert.strictEqual(yield* refusal(directory), "EIO")
+      assert.strictEqual(yield* openErrorCode(directory), "EIO")
     }))
 
-  it.effect("that cannot be made because the volume is read-only is refused with that reason", () =>
+  it.effect("that cannot be created on a read-only volume fails with that reason", () =>
     Effect.gen(function*() {
       const above = yield* temporaryDirectory
-      // With `recursive`, Node says that the directory above does not exist.
+      // With `recursive`, Node reports that the parent directory does not exist.
       yield* patched(() => ({
         mkdir: (_: string, options: unknown, done: Done) =>
           done(systemError(typeof options === "object" ? "ENOENT" : "EROFS"))
       }))
 
-      assert.strictEqual(yield* refusal(join(above, "data")), "EROFS")
+      assert.strictEqual(yield* openErrorCode(join(above, "data")), "EROFS")
     }))
 
   it.effect.each(["event-loop", "thread-pool"] as const)(
-    "works where a system writes 4 KiB at a time (%s)",
+    "works on a system that writes 4 KiB at a time (%s)",
     (syncOn) =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
         yield* limitWrites((size) => Math.min(size, 4096))
-        const life = { directory, disk: Layer.empty, syncOn }
-        // The third one is too large for a direct write.
-        const texts = ["a", "b".repeat(20_000), "c".repeat(1_200_000), "d", "e".repeat(5000)]
+        const storageOptions = { directory, disk: Layer.empty, syncOn }
+        // The third payload is too large for a direct write.
+        const payloads = ["a", "b".repeat(20_000), "c".repeat(1_200_000), "d", "e".repeat(5000)]
 
         yield* live(
-          life,
+          storageOptions,
           (storage) =>
-            Effect.forEach(texts, (text, place) => storage.write([write({ entries: commands(place + 1, 1, text) })]))
+            Effect.forEach(payloads, (text, at) => storage.write([write({ entries: commands(at + 1, 1, text) })]))
         )
 
-        const { bytes } = yield* live(life, (storage) => storage.read(1, texts.length, 1e9))
-        assert.isTrue(Buffer.from(bytes).equals(Buffer.from(commands(1, 1, ...texts).bytes)))
+        const { bytes } = yield* live(storageOptions, (storage) => storage.read(1, payloads.length, 1e9))
+        assert.isTrue(Buffer.from(bytes).equals(Buffer.from(commands(1, 1, ...payloads).bytes)))
       })
   )
 
-  it.effect("begins its next files even if the process has no free file descriptor", () =>
+  it.effect("creates new files even if the process has run out of file descriptors", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const program = [process.execPath, join(import.meta.dirname, "exhausted.ts"), directory]
+      const command = [process.execPath, join(import.meta.dirname, "exhausted.ts"), directory]
 
-      const output = execFileSync("sh", ["-c", `ulimit -n 80; exec "$@"`, "sh", ...program])
+      const output = execFileSync("sh", ["-c", `ulimit -n 80; exec "$@"`, "sh", ...command])
 
       assert.strictEqual(`${output}`, "40\n")
       assert.isAbove(fs.readdirSync(directory).filter((name) => name.endsWith(".wal")).length, 4)
     }))
 
-  it.effect("can be read by its owner alone", () =>
+  it.effect("is readable only by its owner", () =>
     Effect.gen(function*() {
       const directory = join(yield* temporaryDirectory, "above", "data")
       const before = process.umask(0)
@@ -139,7 +139,7 @@ describe("a directory of FileStorage", () => {
     }))
 })
 
-describe("on Windows, a renaming", () => {
+describe("on Windows, a rename", () => {
   const busy = (times: number, code: string) => {
     let count = 0
     return Effect.suspend(() =>
@@ -147,7 +147,7 @@ describe("on Windows, a renaming", () => {
     )
   }
 
-  it.effect("is tried again while another program reads the file", () =>
+  it.effect("is retried while another process reads the file", () =>
     Effect.gen(function*() {
       const renaming = yield* Effect.forkChild(retryWhileBusy(busy(5, "EPERM"), true))
       yield* TestClock.adjust("10 seconds")
@@ -155,7 +155,7 @@ describe("on Windows, a renaming", () => {
       assert.strictEqual(yield* Fiber.join(renaming), 6)
     }))
 
-  it.effect("fails at once for any other reason, and on other systems", () =>
+  it.effect("fails immediately for any other reason, and on other systems", () =>
     Effect.gen(function*() {
       const codes = yield* Effect.forEach([
         retryWhileBusy(busy(1, "ENOSPC"), true),
@@ -166,24 +166,24 @@ describe("on Windows, a renaming", () => {
     }))
 })
 
-describe("a file system that refuses direct writes", () => {
+describe("a file system that rejects direct writes", () => {
   const disk = Layer.empty
 
-  /** Counts direct writes, and fails those of more than `most` bytes with this code. */
-  const refusing = Effect.fnUntraced(function*(code: string, most: number) {
+  /** Counts direct writes, and fails those larger than `maxBytes` with this code. */
+  const rejectDirectWrites = Effect.fnUntraced(function*(code: string, maxBytes: number) {
     const sizes: Array<number> = []
     yield* limitWrites((size) => {
       sizes.push(size)
-      return size > most ? systemError(code) : size
+      return size > maxBytes ? systemError(code) : size
     })
     return sizes
   })
 
   for (const syncOn of ["event-loop", "thread-pool"] as const) {
-    it.effect(`gets normal writes after the first refusal (${syncOn})`, () =>
+    it.effect(`receives buffered writes after the first rejection (${syncOn})`, () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
-        const sizes = yield* refusing("EINVAL", 0)
+        const sizes = yield* rejectDirectWrites("EINVAL", 0)
 
         yield* live({ directory, disk, syncOn }, (storage) =>
           Effect.gen(function*() {
@@ -195,7 +195,7 @@ describe("a file system that refuses direct writes", () => {
         assert.strictEqual((yield* open({ directory })).log.last, 2)
       }))
 
-    it.effect(`with too little space gets the records without the zeros behind them (${syncOn})`, () =>
+    it.effect(`for lack of space receives the records without preallocation (${syncOn})`, () =>
       Effect.gen(function*() {
         for (const code of ["ENOSPC", "EDQUOT"]) {
           const directory = yield* temporaryDirectory
@@ -204,7 +204,7 @@ describe("a file system that refuses direct writes", () => {
               yield* storage.write([write({ entries: commands(1, 1, "one") })])
               yield* storage.write([write({ entries: commands(2, 1, "two") })])
             }))
-          yield* Effect.scoped(Effect.andThen(refusing(code, 4096), writing))
+          yield* Effect.scoped(Effect.andThen(rejectDirectWrites(code, 4096), writing))
 
           assert.strictEqual((yield* open({ directory })).log.last, 2)
         }

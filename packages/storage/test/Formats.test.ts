@@ -5,14 +5,14 @@ import * as Entries from "effect-raft/Entries"
 import { readdirSync, readFileSync } from "node:fs"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
-import { lifeOn } from "./afterlife.ts"
+import { optionsOn } from "./afterlife.ts"
 import { powerLoss, SimulatedDisk } from "./SimulatedDisk.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { commands, live, logPath, open, put, reason, record, write } from "./workload.ts"
 
-describe("a log file of another format", () => {
+describe("a segment of another format version", () => {
   for (const [name, version] of [["newer", 99], ["older", 3], ["older", 1]] as const) {
-    it.effect(`(${name}: ${version}) is refused with its version, and is not changed`, () =>
+    it.effect(`(${name}: ${version}) is rejected with its version, and is not changed`, () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
         const { bytes } = yield* record(directory)
@@ -29,39 +29,39 @@ describe("a log file of another format", () => {
       }))
   }
 
-  it.effect("follows no newer one, whatever is written later", () =>
+  it.effect("never follows a newer one, whatever is written later", () =>
     Effect.gen(function*() {
-      const life = { directory: yield* temporaryDirectory, segmentBytes: 8192 }
-      const gate = { ...Membership.make([{ id: "n1", address: "host:1" }]), format: 1 as const, origin: 7 }
-      yield* live(life, (storage) =>
+      const storageOptions = { directory: yield* temporaryDirectory, segmentBytes: 8192 }
+      const upgraded = { ...Membership.make([{ id: "n1", address: "host:1" }]), format: 1 as const, origin: 7 }
+      yield* live(storageOptions, (storage) =>
         Effect.gen(function*() {
-          yield* storage.write([write({ entries: Entries.membership(1, 1, gate) })])
+          yield* storage.write([write({ entries: Entries.membership(1, 1, upgraded) })])
           for (let index = 2; index <= 10; index++) {
             yield* storage.write([write({ entries: commands(index, 1, "x".repeat(3000)) })])
           }
         }))
 
-      const versions = readdirSync(life.directory).filter((name) => name.endsWith(".wal")).sort()
-        .map((name) => readFileSync(join(life.directory, name)).readUInt32LE(8))
+      const versions = readdirSync(storageOptions.directory).filter((name) => name.endsWith(".wal")).sort()
+        .map((name) => readFileSync(join(storageOptions.directory, name)).readUInt32LE(8))
       assert.isAbove(versions.length, 3)
       assert.deepStrictEqual([...new Set(versions.slice(1))], [5])
     }))
 
-  it.effect("ends with its last record when the next one begins, also if the power fails then", () =>
+  it.effect("ends at its last record when the next one starts, even after a power loss at that point", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
-      const life = lifeOn("simulated", disk, 65_536)
+      const storageOptions = optionsOn("simulated", disk, 65_536)
       const membership = { ...Membership.make([{ id: "n1", address: "host:1" }]), format: 1 as const, origin: 7 }
-      yield* live(life, (storage) =>
+      yield* live(storageOptions, (storage) =>
         Effect.gen(function*() {
-          // The first file is not full, so zeros follow its records.
+          // The first segment is not full, so zeros follow its records.
           yield* storage.write([write({ entries: commands(1, 1, "one", "two") })])
           yield* storage.write([write({ boundary: { index: 0, term: 0, membership } })])
         }))
       assert.lengthOf(disk.names, 2)
 
       const left = new SimulatedDisk(powerLoss(disk.state, { keepsSector: () => false, keepsName: () => false }))
-      const { damaged, log } = yield* open(lifeOn("simulated", left, 65_536))
+      const { damaged, log } = yield* open(optionsOn("simulated", left, 65_536))
 
       assert.deepStrictEqual([damaged, log.last], [undefined, 2])
     }))

@@ -1,7 +1,4 @@
-/**
- * Makes logs in memory for tests that damage them. Each log knows where its records are, and which state is correct
- * after each of them.
- */
+/** Generates in-memory logs for corruption tests, with the offset of each record and the expected state after it. */
 import { Effect, Exit, Scope } from "effect"
 import type { State } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
@@ -19,7 +16,7 @@ import { identity, write } from "./workload.ts"
 export interface Placed {
   readonly offset: number
   readonly end: number
-  /** The number of the batch that contains the record. */
+  /** The index of the batch that contains the record. */
   readonly batch: number
 }
 
@@ -27,32 +24,32 @@ export interface LogFile {
   readonly sequence: number
   readonly bytes: Buffer
   readonly records: ReadonlyArray<Placed>
-  /** The number of writes in earlier files. */
+  /** The number of writes in earlier segments. */
   readonly before: number
 }
 
 export interface FuzzedLog {
   readonly files: ReadonlyArray<LogFile>
-  /** The correct states after no write, after one, after two, and so on. */
+  /** The expected state after each number of writes, starting at zero. */
   readonly states: ReadonlyArray<string>
 }
 
 const header = Buffer.from(SegmentHeader.encode(identity) ?? [])
 export const seed = SegmentHeader.seedOf(header)
 
-/** Shows the parts of a state in which states can differ. */
+/** Formats the parts of a state that the tests compare. */
 export const print = ({ hardState, log }: State.Recovered): string =>
   `${hardState.term} ${hardState.votedFor} ${log.boundary.index} ${log.last} ${
     log.runs.map(({ start, term }) => `${start}:${term}`).join()
   }`
 
 const payload = (chance: Chance): Uint8Array => {
-  // Without zeros, so that no sector looks as if it were missing.
+  // Avoid zeros, so that no sector appears unwritten.
   const bytes = new Uint8Array(chance.pick([0, 3, 20, 90, 700]))
   return bytes.fill(chance.between(1, 256))
 }
 
-/** A random write that fits the state. */
+/** Generates a random write that is consistent with the state. */
 const next = (chance: Chance, { hardState, log }: State.Recovered): StorageWrite => {
   const kind = chance.between(0, 8)
   if (kind === 0) return write({ hardState: { term: hardState.term + 1, votedFor: chance.pick(["n1", "n2"]) } })
@@ -62,51 +59,54 @@ const next = (chance: Chance, { hardState, log }: State.Recovered): StorageWrite
   return write({ truncateAfter: cut, entries: Entries.commands(first, hardState.term, payloads) })
 }
 
-/** Makes a log with `batches` batches, in one file or in two. */
+/** Generates a log with `batches` batches, in one or two segments. */
 export const make = (chance: Chance, batches: number, isSplit: boolean): FuzzedLog => {
   const hardState = { term: 1, votedFor: "n1" }
-  // A membership takes long to decode, so only some logs begin with one.
+  // Decoding a membership is slow, so only some logs start with one.
   const first = isSplit ? write({ hardState, boundary: boundaryAt(0, 0) }) : write({ hardState })
   let recovered = Recovery.after(Recovery.fresh, first)
   const states = [print(Recovery.fresh)]
   const files: Array<LogFile> = []
-  let pieces: Array<Uint8Array> = [header]
+  let buffers: Array<Uint8Array> = [header]
   let records: Array<Placed> = []
   let [sequence, firstSequence, before, end] = [1, 1, 0, header.length]
   const add = (record: Uint8Array, batch: number) => {
     records.push({ offset: end, end: end + record.length, batch })
-    pieces.push(record)
+    buffers.push(record)
     end += record.length
     sequence++
   }
-  const close = () => files.push({ sequence: firstSequence, bytes: Buffer.concat(pieces), records, before })
+  const close = () => files.push({ sequence: firstSequence, bytes: Buffer.concat(buffers), records, before })
   for (let batch = 0; batch < batches; batch++) {
     if (isSplit && batch === batches >> 1) {
       close()
-      ;[pieces, records, firstSequence, before, end] = [[header], [], sequence, states.length - 1, header.length]
+      ;[buffers, records, firstSequence, before, end] = [[header], [], sequence, states.length - 1, header.length]
       add(WalRecord.encodeCheckpoint(seed, sequence, recovered), batch)
     }
     const count = chance.between(1, 4)
-    for (let place = 0; place < count; place++) {
+    for (let batchPosition = 0; batchPosition < count; batchPosition++) {
       const each = states.length === 1 ? first : next(chance, recovered)
       recovered = Recovery.after(recovered, each)
       states.push(print(recovered))
-      add(Buffer.concat(WalRecord.encode(seed, sequence, place, each, Recovery.reachOf(recovered)).pieces), batch)
+      add(
+        Buffer.concat(WalRecord.encode(seed, sequence, batchPosition, each, Recovery.reachOf(recovered)).buffers),
+        batch
+      )
     }
   }
   close()
   return { files, states }
 }
 
-const unused = failed("write", "memory", new Error("nothing is written"))
+const unused = failed("write", "memory", new Error("the file is read-only"))
 
-/** A file that can only be read. A read above the limits fails the test. */
+/** A read-only file. An oversized read fails the test. */
 const fileOf = (bytes: Buffer, largest: number): File => {
   return {
     path: "memory",
     size: Effect.succeed(bytes.length),
     read: (buffer, position) => {
-      if (buffer.length > largest) return Effect.die(new Error(`${buffer.length} bytes at once`))
+      if (buffer.length > largest) return Effect.die(new Error(`oversized read of ${buffer.length} bytes`))
       return Effect.succeed(bytes.copy(buffer, 0, Math.min(position, bytes.length)))
     },
     write: () => Effect.fail(unused),
@@ -121,32 +121,29 @@ const scope = Scope.makeUnsafe()
 const options = { maxRecordBytes: 16_384, scanBytes: 4096 }
 
 export interface Outcome {
-  /** The state that was found, and whether damage was reported. The state is undefined if the log was refused. */
+  /** The recovered state, and whether corruption was reported. The state is undefined if the log was rejected. */
   readonly found: string | undefined
   readonly isDamaged: boolean
 }
 
-/**
- * Reads the files as the storage does when it is opened. Throws unless it succeeds or refuses the log with a typed
- * error.
- */
+/** Recovers the segments as `open` does. Throws unless recovery succeeds or fails with a typed error. */
 export const readBack = (files: ReadonlyArray<{ readonly sequence: number; readonly bytes: Buffer }>): Outcome => {
-  const refused = { found: undefined, isDamaged: true }
+  const rejected = { found: undefined, isDamaged: true }
   const segments: Array<Segment> = []
   for (const { bytes, sequence } of files) {
     const decoded = SegmentHeader.decode(bytes.subarray(0, SegmentHeader.maxSize))
-    if (decoded._tag !== "Header") return refused
+    if (decoded._tag !== "Header") return rejected
     const file = fileOf(bytes, Math.max(options.maxRecordBytes, 64 * 1024))
     segments.push({ sequence, file, header: decoded.header, scope, readers: 0, isRetired: false })
   }
   const reading = Effect.gen(function*() {
-    const there = yield* LogRecovery.recover(options, segments)
-    const damaged = yield* LogRecovery.damageIn(there, undefined, options)
-    return { found: print(there.recovered), isDamaged: damaged !== undefined }
+    const recovery = yield* LogRecovery.recover(options, segments)
+    const damaged = yield* LogRecovery.damageIn(recovery, undefined, options)
+    return { found: print(recovery.recovered), isDamaged: damaged !== undefined }
   })
   const exit = Effect.runSyncExit(reading)
   if (Exit.isSuccess(exit)) return exit.value
   const [reason] = exit.cause.reasons
-  if (reason?._tag === "Fail" && reason.error.reason._tag === "Corrupt") return refused
-  throw new Error(`neither read nor refused: ${exit.cause}`)
+  if (reason?._tag === "Fail" && reason.error.reason._tag === "Corrupt") return rejected
+  throw new Error(`neither recovered nor rejected: ${exit.cause}`)
 }

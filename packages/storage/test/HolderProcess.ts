@@ -1,12 +1,12 @@
-/** Starts and kills other processes that have a storage open (`holder.ts`), and reads what they print. */
+/** Starts and kills child processes that hold a storage open (`holder.ts`), and reads their output. */
 import { Effect } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
 import { join } from "node:path"
 
 interface Launch {
-  /** A command for the shell that starts the process. */
+  /** A shell command to run before the process starts. */
   readonly shell?: string
-  /** The user that the process becomes before it opens the storage. */
+  /** The user that the process switches to before it opens the storage. */
   readonly uid?: number | undefined
 }
 
@@ -19,7 +19,7 @@ export const start = (
 ) =>
   Effect.acquireRelease(
     Effect.sync(() => {
-      // Another user may not be allowed to read Node or the sources, for instance in the home of the user 0.
+      // The other user may be unable to read Node or the sources, for example under root's home directory.
       const command = [
         process.execPath,
         join(import.meta.dirname, "holder.ts"),
@@ -28,10 +28,10 @@ export const start = (
         `${count}`,
         `${uid ?? ""}`
       ]
-      const [program = "", ...rest] = shell === undefined
+      const [executable = "", ...rest] = shell === undefined
         ? command
         : ["sh", "-c", `${shell}; exec "$@"`, "sh", ...command]
-      return spawn(program, rest, { stdio: ["pipe", "pipe", "inherit"] })
+      return spawn(executable, rest, { stdio: ["pipe", "pipe", "inherit"] })
     }),
     (child) => kill(child)
   )
@@ -43,19 +43,22 @@ export const kill = (child: ChildProcess) =>
     child.kill("SIGKILL")
   })
 
-/** Waits until the process has printed `line`, and returns all lines that it has printed. */
-export const hear = (child: ChildProcess, line: string) =>
+/** Waits until the process prints `line`, and returns all lines printed so far. */
+export const waitForLine = (child: ChildProcess, line: string) =>
   Effect.callback<ReadonlyArray<string>>((resume) => {
-    let heard = ""
+    let printed = ""
     child.stdout?.on("data", (chunk) => {
-      heard += chunk
-      const lines = heard.split("\n").slice(0, -1)
+      printed += chunk
+      const lines = printed.split("\n").slice(0, -1)
       if (lines.includes(line)) resume(Effect.succeed(lines))
     })
     child.once("error", (cause) => resume(Effect.die(cause)))
-    child.once("exit", (code) => resume(Effect.die(new Error(`the process ended with ${code} and had said: ${heard}`))))
+    child.once(
+      "exit",
+      (code) => resume(Effect.die(new Error(`the process exited with ${code} after printing: ${printed}`)))
+    )
   })
 
 /** Returns the index of the last entry that the process reported as durable. */
-export const lastSaid = (lines: ReadonlyArray<string>): number =>
+export const lastDurable = (lines: ReadonlyArray<string>): number =>
   Math.max(0, ...lines.filter((line) => /^\d+$/.test(line)).map(Number))

@@ -1,6 +1,6 @@
 /**
- * Lets databases share threads. A suite opens hundreds of databases one after the other, and to start a thread takes
- * longer than most of its cases.
+ * A pool of database worker threads. A suite opens hundreds of databases in sequence, and starting a thread takes
+ * longer than most test cases.
  */
 import { Effect, Layer } from "effect"
 import { Databases, inThreads, Thread } from "../src/internal/sqlite/database.ts"
@@ -12,5 +12,5 @@ const borrowed = Effect.acquireRelease(
   (thread) => Effect.sync(() => void idle.push(thread))
 )
 
-/** The threads do not keep the process alive, and end with it. */
+/** The threads do not keep the process alive, and exit with it. */
 export const idleThreads: Layer.Layer<never> = Layer.succeed(Databases, inThreads(borrowed))

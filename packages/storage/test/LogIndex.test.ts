@@ -6,11 +6,11 @@ const row = (first: number, last: number): Row => ({ segment: 1, offset: first *
 /** An index with this many records of three entries each. */
 const filled = (records: number) => {
   const index = new LogIndex()
-  for (let place = 0; place < records; place++) index.add(row(place * 3 + 1, place * 3 + 3), 30)
+  for (let at = 0; at < records; at++) index.add(row(at * 3 + 1, at * 3 + 3), 30)
   return index
 }
 
-describe("the index of a log", () => {
+describe("the log index", () => {
   it("finds the record of every entry in a log of any length", () => {
     const index = filled(2000)
     for (let entry = 1; entry <= 6000; entry++) {
@@ -19,7 +19,7 @@ describe("the index of a log", () => {
     }
   })
 
-  it("gives the rest of a truncated record", () => {
+  it("returns the remaining entries of a truncated record", () => {
     const index = filled(3)
     index.truncateAfter(5)
     assert.deepStrictEqual(index.between(1, 5, 1000), [row(1, 3), { ...row(4, 6), last: 5 }])
@@ -28,16 +28,16 @@ describe("the index of a log", () => {
     assert.deepStrictEqual(index.between(5, 7, 1000), [{ ...row(4, 6), last: 5 }, { ...row(6, 7), offset: 999 }])
   })
 
-  it("gives all records that fit beside the rest of a truncated one", () => {
+  it("returns all records that fit in addition to the remainder of a truncated one", () => {
     const index = filled(2)
     index.truncateAfter(4)
     const next = { ...row(5, 5), offset: 999 }
     index.add(next, 10)
-    // The second record had 30 bytes of entries, and one of its three entries is left.
+    // The second record had 30 payload bytes, and one of its three entries remains.
     assert.deepStrictEqual(index.between(1, 5, 20), [row(1, 3), { ...row(4, 6), last: 4 }, next])
   })
 
-  it("keeps no record without entries after the boundary", () => {
+  it("drops records that have no entries after the compaction boundary", () => {
     const index = filled(4)
     index.dropThrough(7)
     assert.deepStrictEqual(index.between(1, 12, 1000), [row(7, 9), row(10, 12)])
@@ -48,14 +48,14 @@ describe("the index of a log", () => {
     assert.deepStrictEqual(index.between(21, 23, 1000), [row(21, 23)])
   })
 
-  it("does not change under a reader", () => {
+  it("returns rows that later changes do not affect", () => {
     const index = filled(3)
     const rows = index.between(1, 9, 1000)
     index.truncateAfter(1)
     assert.deepStrictEqual(rows, [row(1, 3), row(4, 6), row(7, 9)])
   })
 
-  it("works for files with sequence numbers above 32 bits, even once it has grown", () => {
+  it("supports segment sequence numbers above 32 bits, also after growing", () => {
     const index = filled(1000)
     const late = { ...row(3001, 3002), segment: 2 ** 32 + 7 }
     index.add(late, 30)
@@ -63,7 +63,7 @@ describe("the index of a log", () => {
 
     index.dropThrough(3000)
     assert.strictEqual(index.oldestSegment, 2 ** 32 + 7)
-    for (let place = 0; place < 1000; place++) index.add({ ...late, first: 3003 + place, last: 3003 + place }, 30)
+    for (let at = 0; at < 1000; at++) index.add({ ...late, first: 3003 + at, last: 3003 + at }, 30)
     assert.deepStrictEqual(index.between(3001, 3001, 0), [late])
   })
 })

@@ -1,6 +1,6 @@
 /**
- * The life of a node on its disk, with everything that can happen to a log and its snapshots. It gives the correct
- * state after each part of it: the log with its payloads, and every byte of the snapshot.
+ * A long workload that covers every operation on a log and its snapshots, with a model of the expected contents after
+ * each step: the log with its payloads, and every byte of the snapshot.
  */
 import { assert } from "@effect/vitest"
 import { Effect, Stream } from "effect"
@@ -14,7 +14,7 @@ import { commands, write } from "./workload.ts"
 const membership = Membership.make([{ id: "n1", address: "host:1" }])
 
 export const stateOf = (size: number, seed: number): Uint8Array =>
-  Uint8Array.from({ length: size }, (_, place) => (place * 31 + (place >> 8) * 7 + seed * 101) & 0xff)
+  Uint8Array.from({ length: size }, (_, at) => (at * 31 + (at >> 8) * 7 + seed * 101) & 0xff)
 
 export const snapshotOf = (index: number, term: number, bytes: Uint8Array): Log.Snapshot => ({
   index,
@@ -28,9 +28,9 @@ export const boundaryAt = (index: number, term: number): Log.Boundary => ({ inde
 
 /** Entries with payloads that contain their index and term. Some payloads are large. */
 export const entries = (first: number, term: number, count: number, size = 20): Entries.Entries =>
-  commands(first, term, ...Array.from({ length: count }, (_, place) => `${first + place}/${term} `.repeat(size)))
+  commands(first, term, ...Array.from({ length: count }, (_, at) => `${first + at}/${term} `.repeat(size)))
 
-/** One call of the storage. */
+/** One storage call. */
 export type Step =
   | { readonly _tag: "Write"; readonly writes: ReadonlyArray<StorageWrite> }
   | { readonly _tag: "Take"; readonly index: number; readonly bytes: Uint8Array }
@@ -44,8 +44,7 @@ const taking = (index: number, bytes: Uint8Array): Step => ({ _tag: "Take", inde
 export const chunksOf = (snapshot: Log.Snapshot, bytes: Uint8Array, size: number): ReadonlyArray<StorageWrite> =>
   Array.from(
     { length: Math.ceil(bytes.length / size) },
-    (_, place) =>
-      write({ chunk: { snapshot, offset: place * size, bytes: bytes.subarray(place * size, (place + 1) * size) } })
+    (_, at) => write({ chunk: { snapshot, offset: at * size, bytes: bytes.subarray(at * size, (at + 1) * size) } })
   )
 
 const [taken, unused, later, sent, early, last] = [
@@ -60,7 +59,7 @@ const received = snapshotOf(50, 4, sent)
 const abandoned = snapshotOf(60, 4, early)
 const none = { ...boundaryAt(53, 5), size: 0, checksum: 0 }
 
-/** The steps, which begin with an empty disk. */
+/** The steps of the workload, starting from an empty disk. */
 export const steps: ReadonlyArray<Step> = [
   writing({ boundary: boundaryAt(0, 0) }, { hardState: { term: 1, votedFor: "n1" } }),
   writing({ entries: entries(1, 1, 5) }),
@@ -96,7 +95,7 @@ export const steps: ReadonlyArray<Step> = [
   writing({ entries: entries(56, 6, 1) })
 ]
 
-/** The correct contents of a storage. */
+/** The expected contents of a storage. */
 export interface Expected {
   readonly recovered: State.Recovered
   readonly payloads: ReadonlyMap<number, string>
@@ -110,7 +109,7 @@ export const textOf = (found: Entries.Entries, index: number): string =>
     new TextDecoder().decode(Entries.payloadAt(found, index))
   }`
 
-/** The sizes of entries are hints and may be lost. */
+/** Entry sizes are hints and need not be recovered. */
 export const withoutSizes = (recovered: State.Recovered): State.Recovered => ({
   ...recovered,
   log: { ...recovered.log, sizes: [] }
@@ -132,15 +131,13 @@ const following = (before: Expected, each: StorageWrite, states: ReadonlyArray<U
   return { recovered, payloads: new Map(kept), snapshot }
 }
 
-/**
- * The correct contents after no write, after one, after two, and so on. `states` are the possible bytes of snapshots.
- */
+/** The expected contents after each number of writes, starting at zero. `states` are the possible snapshot contents. */
 export const expectations = (
-  life: ReadonlyArray<Step>,
+  storageOptions: ReadonlyArray<Step>,
   states: ReadonlyArray<Uint8Array> = [taken, unused, later, sent, early, last],
   from: Expected = fresh
 ): ReadonlyArray<Expected> =>
-  life.flatMap((step) => (step._tag === "Write" ? step.writes : [])).reduce<ReadonlyArray<Expected>>(
+  storageOptions.flatMap((step) => (step._tag === "Write" ? step.writes : [])).reduce<ReadonlyArray<Expected>>(
     (all, each) => [...all, following(all[all.length - 1] ?? from, each, states)],
     [from]
   )
@@ -152,12 +149,12 @@ export const perform = (storage: Storage["Service"], step: Step): Effect.Effect<
       storage.takeSnapshot(step.index, Stream.make(step.bytes.subarray(0, 1000), step.bytes.subarray(1000)))
     )
 
-/** The number of writes up to each step, including it. */
-export const writesUpTo = (life: ReadonlyArray<Step>, count: number): number =>
-  life.slice(0, count).reduce((sum, step) => sum + (step._tag === "Write" ? step.writes.length : 0), 0)
+/** The number of writes up to and including a step. */
+export const writesUpTo = (storageOptions: ReadonlyArray<Step>, count: number): number =>
+  storageOptions.slice(0, count).reduce((sum, step) => sum + (step._tag === "Write" ? step.writes.length : 0), 0)
 
-/** Reads everything and compares it. */
-export const isAllThere = Effect.fnUntraced(function*(
+/** Reads all contents and compares them with the expected contents. */
+export const assertContents = Effect.fnUntraced(function*(
   storage: Storage["Service"],
   { payloads, recovered, snapshot }: Expected
 ) {

@@ -1,4 +1,4 @@
-/** A lock in memory, for directories that are not on a disk. */
+/** An in-memory directory lock for simulated disks. */
 import { Effect, Layer } from "effect"
 import { Locked, StorageError } from "effect-raft/Storage"
 import { DirectoryLock } from "../src/internal/disk/directoryLock.ts"

@@ -1,4 +1,4 @@
-/** Replaces functions of `node:fs` until the scope closes, so that they behave as on another system. */
+/** Patches functions of `node:fs` until the scope closes, to emulate other systems. */
 import { Effect } from "effect"
 import fs from "node:fs"
 import { syncBuiltinESMExports } from "node:module"
@@ -22,22 +22,22 @@ export const patched = (calls: (original: typeof fs) => object) =>
 type Done = (error: Error | null, count: number) => void
 
 /**
- * Limits each write at a position until the scope closes. `limit` gets the size of the write. It returns how many bytes
- * the system writes, or the error with which the write fails.
+ * Limits each positional write until the scope closes. `limit` receives the size of the write, and returns the number
+ * of bytes to write or the error to fail with.
  */
 export const limitWrites = (limit: (size: number) => number | Error) =>
   patched(({ write, writeSync }) => ({
     writeSync: (descriptor: number, bytes: Buffer, offset: number, size: number, position: number) => {
-      const most = limit(size)
-      if (typeof most !== "number") throw most
-      return writeSync(descriptor, bytes, offset, most, position)
+      const allowed = limit(size)
+      if (typeof allowed !== "number") throw allowed
+      return writeSync(descriptor, bytes, offset, allowed, position)
     },
     write: (descriptor: number, bytes: Buffer, offset: number, size: number, position: number, done: Done) => {
-      const most = limit(size)
-      if (typeof most !== "number") return done(most, 0)
-      write(descriptor, bytes, offset, most, position, done)
+      const allowed = limit(size)
+      if (typeof allowed !== "number") return done(allowed, 0)
+      write(descriptor, bytes, offset, allowed, position, done)
     }
   }))
 
-/** An error of the operating system. */
+/** An operating system error. */
 export const systemError = (code: string): NodeJS.ErrnoException => Object.assign(new Error(code), { code })

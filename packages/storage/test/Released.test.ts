@@ -1,4 +1,4 @@
-/** Tests the storages of a released version and of this one on the same disk. */
+/** Tests on-disk compatibility between a released version and the current one. */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, describe, it } from "@effect/vitest"
@@ -16,10 +16,10 @@ import { identity, write } from "./workload.ts"
 
 const release = unpack("8e6ccef")
 
-/** Programs in this folder import the packages of the release. */
-const programs = join(release, "programs")
-mkdirSync(programs, { recursive: true })
-copyFileSync(join(import.meta.dirname, "ReleasedProgram.mjs"), join(programs, "storage.mjs"))
+/** Scripts in this folder import the released packages. */
+const scripts = join(release, "programs")
+mkdirSync(scripts, { recursive: true })
+copyFileSync(join(import.meta.dirname, "ReleasedProgram.mjs"), join(scripts, "storage.mjs"))
 
 const kinds = {
   FileStorage: (directory: string) => FileStorage.layer({ directory }),
@@ -29,17 +29,17 @@ const kinds = {
 type Kind = keyof typeof kinds
 
 /**
- * Opens the storage with the released version and adds `count` commands. Returns the last entry that it found, or why
- * it refuses.
+ * Opens the storage with the released version and appends `count` commands. Returns the last entry that it recovered,
+ * or its error.
  */
-const old = (kind: Kind, directory: string, count: number): unknown =>
-  JSON.parse(execFileSync(process.execPath, [join(programs, "storage.mjs"), kind, directory, `${count}`], {
+const runReleased = (kind: Kind, directory: string, count: number): unknown =>
+  JSON.parse(execFileSync(process.execPath, [join(scripts, "storage.mjs"), kind, directory, `${count}`], {
     encoding: "utf8",
     stdio: ["ignore", "pipe", "ignore"]
   }))
 
-/** Does the same with this version and these writes. */
-const now = (kind: Kind, directory: string, writes: (last: number) => ReadonlyArray<StorageWrite>) =>
+/** Opens the storage with the current version and applies these writes. */
+const runCurrent = (kind: Kind, directory: string, writes: (last: number) => ReadonlyArray<StorageWrite>) =>
   Effect.scoped(Effect.gen(function*() {
     const storage = Context.get(yield* Layer.build(Layer.fresh(kinds[kind](directory))), Storage)
     const loaded = yield* storage.open(identity)
@@ -51,7 +51,7 @@ const keepAlarms = (kind: Kind, directory: string, text: string) =>
   Effect.scoped(Effect.gen(function*() {
     const storage = Context.get(yield* Layer.build(Layer.fresh(kinds[kind](directory))), Storage)
     yield* storage.open(identity)
-    yield* storage.keepAlarms?.(text) ?? assert.fail("it keeps none")
+    yield* storage.keepAlarms?.(text) ?? assert.fail("the storage does not store alarms")
   }))
 
 const damageAlarms = (kind: Kind, directory: string): void => {
@@ -67,15 +67,15 @@ const damageAlarms = (kind: Kind, directory: string): void => {
 
 /** The entries that `ReleasedProgram.mjs` writes. */
 const commands = (count: number) => (last: number) =>
-  Array.from({ length: count }, (_, place) => {
-    const index = last + 1 + place
+  Array.from({ length: count }, (_, at) => {
+    const index = last + 1 + at
     return write({ entries: Entries.commands(index, 1, [Buffer.from(`entry ${index}`)]) })
   })
 
 const members = [{ id: "n1", address: "host:1" }]
-const gate: Membership.Membership = { ...Membership.make(members), format: 1, origin: 4711 }
+const upgraded: Membership.Membership = { ...Membership.make(members), format: 1, origin: 4711 }
 
-/** The contents of all files, or of all rows, because the pages of SQLite contain a counter. */
+/** The contents of all files. For SQLite, all rows instead, because its pages contain a change counter. */
 const contentsOf = (kind: Kind, directory: string): unknown => {
   if (kind === "FileStorage") {
     return readdirSync(directory).map((name) => [name, readFileSync(join(directory, name)).toString("latin1")])
@@ -90,56 +90,56 @@ const contentsOf = (kind: Kind, directory: string): unknown => {
 
 for (const kind of ["FileStorage", "SqliteStorage"] as const) {
   describe(`${kind} of 8e6ccef and of this version`, () => {
-    it.effect("write the same data, and each continues where the other ended", () =>
+    it.effect("write the same data, and each can continue from the other", () =>
       Effect.gen(function*() {
         const [one, other] = [yield* temporaryDirectory, yield* temporaryDirectory]
-        old(kind, one, 5)
-        yield* now(kind, other, commands(5))
+        runReleased(kind, one, 5)
+        yield* runCurrent(kind, other, commands(5))
         assert.deepStrictEqual(contentsOf(kind, other), contentsOf(kind, one))
 
-        assert.strictEqual((yield* now(kind, one, commands(2))).log.last, 5)
-        assert.deepStrictEqual(old(kind, one, 2), { last: 7 })
-        assert.strictEqual((yield* now(kind, one, commands(0))).log.last, 9)
+        assert.strictEqual((yield* runCurrent(kind, one, commands(2))).log.last, 5)
+        assert.deepStrictEqual(runReleased(kind, one, 2), { last: 7 })
+        assert.strictEqual((yield* runCurrent(kind, one, commands(0))).log.last, 9)
       }))
 
-    it.effect("pass on the alarms of the node, and read a damaged text of them as an empty one", () =>
+    it.effect("preserve the node's alarms, and read corrupt alarms as an empty string", () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
-        yield* now(kind, directory, commands(2))
+        yield* runCurrent(kind, directory, commands(2))
         yield* keepAlarms(kind, directory, "the disk is old")
 
-        assert.deepStrictEqual(old(kind, directory, 2), { last: 2 })
+        assert.deepStrictEqual(runReleased(kind, directory, 2), { last: 2 })
 
-        const { alarms, log } = yield* now(kind, directory, commands(0))
+        const { alarms, log } = yield* runCurrent(kind, directory, commands(0))
         assert.deepStrictEqual([alarms, log.last], ["the disk is old", 4])
         damageAlarms(kind, directory)
-        assert.strictEqual((yield* now(kind, directory, commands(0))).alarms, "")
+        assert.strictEqual((yield* runCurrent(kind, directory, commands(0))).alarms, "")
       }))
 
     for (
-      const [what, gated] of [
-        ["an entry", (last: number) => [write({ entries: Entries.membership(last + 1, 1, gate) })]],
-        ["a boundary", () => [write({ boundary: { index: 0, term: 0, membership: gate } })]]
+      const [what, upgradeWrite] of [
+        ["an entry", (last: number) => [write({ entries: Entries.membership(last + 1, 1, upgraded) })]],
+        ["a boundary", () => [write({ boundary: { index: 0, term: 0, membership: upgraded } })]]
       ] as const
     ) {
-      it.effect(`differ from ${what} once a format is on: the old version refuses the data and does not change it`, () =>
+      it.effect(`differ from ${what} once a format is enabled: the old version rejects the data and does not change it`, () =>
         Effect.gen(function*() {
           const directory = yield* temporaryDirectory
-          old(kind, directory, 5)
-          yield* now(kind, directory, gated)
+          runReleased(kind, directory, 5)
+          yield* runCurrent(kind, directory, upgradeWrite)
           const copy = join(yield* temporaryDirectory, "copy")
           cpSync(directory, copy, { recursive: true })
 
-          assert.deepStrictEqual(old(kind, directory, 5), {
+          assert.deepStrictEqual(runReleased(kind, directory, 5), {
             refusal: "UnsupportedFormat",
             version: kind === "FileStorage" ? 5 : 2
           })
 
           assert.deepStrictEqual(contentsOf(kind, directory), contentsOf(kind, copy))
-          const { log } = yield* now(kind, directory, commands(3))
+          const { log } = yield* runCurrent(kind, directory, commands(3))
           const [{ membership } = log.boundary] = log.memberships
-          assert.deepStrictEqual(membership, gate)
-          assert.strictEqual((yield* now(kind, directory, commands(0))).log.last, log.last + 3)
+          assert.deepStrictEqual(membership, upgraded)
+          assert.strictEqual((yield* runCurrent(kind, directory, commands(0))).log.last, log.last + 3)
         }))
     }
   })

@@ -1,4 +1,4 @@
-/** Opens a storage, adds commands to its log, and prints the last entry that was there, or why it was refused. */
+/** Opens a storage, appends commands to its log, and prints the last entry that it recovered, or the error. */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import * as Entries from "effect-raft/Entries"
@@ -21,6 +21,6 @@ const program = Effect.gen(function*() {
   return { last }
 })
 
-const refused = ({ reason: { _tag: refusal, version } }) => Effect.succeed({ refusal, version })
+const reportError = ({ reason: { _tag: refusal, version } }) => Effect.succeed({ refusal, version })
 
-console.log(JSON.stringify(await Effect.runPromise(Effect.catch(Effect.provide(program, layer), refused))))
+console.log(JSON.stringify(await Effect.runPromise(Effect.catch(Effect.provide(program, layer), reportError))))

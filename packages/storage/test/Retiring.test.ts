@@ -5,15 +5,15 @@ import * as Entries from "effect-raft/Entries"
 import { readdirSync, statSync } from "node:fs"
 import { join } from "node:path"
 import { failed } from "../src/internal/disk/file.ts"
-import { lifeOn } from "./afterlife.ts"
+import { optionsOn } from "./afterlife.ts"
 import { boundaryAt, chunksOf, entries, perform, snapshotOf, stateOf, textOf } from "./LongLife.ts"
 import { SimulatedDisk } from "./SimulatedDisk.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { diskWith, filesWith, live, type Opened, states, write, writes } from "./workload.ts"
 
-/** A real disk with a read that waits, once it is asked to, until the test releases it. */
+/** A real disk on which the test can block a read until it releases it. */
 const gated = Effect.gen(function*() {
-  const [begun, gate] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
+  const [started, gate] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
   const state = { isGated: false }
   const disk = filesWith((file) => ({
     sync: Effect.void,
@@ -22,24 +22,24 @@ const gated = Effect.gen(function*() {
       Effect.suspend(() => {
         if (!state.isGated) return file.read(buffer, position)
         state.isGated = false
-        return Deferred.succeed(begun, undefined).pipe(
+        return Deferred.succeed(started, undefined).pipe(
           Effect.andThen(Deferred.await(gate)),
           Effect.andThen(file.read(buffer, position))
         )
       })
   }))
-  /** Runs `writing` while `reading` is under way, and returns what `reading` has found. */
-  const meanwhile = Effect.fnUntraced(
+  /** Runs `writing` while `reading` is in flight, and returns the result of `reading`. */
+  const concurrently = Effect.fnUntraced(
     function*<A, E, B, E2>(reading: Effect.Effect<A, E>, writing: Effect.Effect<B, E2>) {
       state.isGated = true
       const fiber = yield* Effect.forkChild(reading)
-      yield* Deferred.await(begun)
+      yield* Deferred.await(started)
       yield* writing
       yield* Deferred.succeed(gate, undefined)
       return yield* Fiber.join(fiber)
     }
   )
-  return { disk, meanwhile }
+  return { disk, concurrently }
 })
 
 const emptyAt = (index: number, term: number) => {
@@ -47,16 +47,16 @@ const emptyAt = (index: number, term: number) => {
   return write({ boundary, snapshot: { ...boundary, size: 0, checksum: 0 } })
 }
 
-describe("a file of the log that is being read", () => {
-  it.effect("is removed only afterwards, even if a snapshot covers its entries, and so are the files that are read next", () =>
+describe("a file that is being read", () => {
+  it.effect("is removed only afterwards, even if a snapshot covers its entries, as are the segments that are read next", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const { disk, meanwhile } = yield* gated
+      const { disk, concurrently } = yield* gated
       yield* live({ directory, disk, segmentBytes: 4096 }, (storage) =>
         Effect.gen(function*() {
           for (const first of [1, 3, 5, 7]) yield* storage.write([write({ entries: entries(first, 1, 2) })])
 
-          const found = yield* meanwhile(storage.read(1, 8, 100_000), storage.write([emptyAt(8, 1)]))
+          const found = yield* concurrently(storage.read(1, 8, 100_000), storage.write([emptyAt(8, 1)]))
 
           assert.strictEqual(Entries.last(found), 8)
           const expected = entries(1, 1, 8)
@@ -71,7 +71,7 @@ describe("a file of the log that is being read", () => {
   it.effect("is removed only afterwards, even if another snapshot has replaced it", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const { disk, meanwhile } = yield* gated
+      const { disk, concurrently } = yield* gated
       const [before, after] = [stateOf(200_000, 1), stateOf(100, 2)]
       const [first, second] = [snapshotOf(1, 1, before), snapshotOf(2, 1, after)]
       yield* live({ directory, disk }, (storage) =>
@@ -81,7 +81,7 @@ describe("a file of the log that is being read", () => {
           yield* storage.write([write({ snapshot: first })])
           yield* perform(storage, { _tag: "Take", index: 2, bytes: after })
 
-          const found = yield* meanwhile(
+          const found = yield* concurrently(
             storage.readSnapshot(first, 0, 200_000),
             storage.write([write({ snapshot: second })])
           )
@@ -94,62 +94,68 @@ describe("a file of the log that is being read", () => {
     }))
 })
 
-/** A simulated disk with a data sync that waits, once it is asked to, until the test releases it. */
+/** A simulated disk on which the test can block an fdatasync until it releases it. */
 const heldSync = Effect.gen(function*() {
-  const [begun, gate] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
+  const [started, gate] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
   const state = { isHeld: false }
   const disk = new SimulatedDisk()
   const files = filesWith((file) => ({
     syncData: Effect.suspend(() => {
       if (!state.isHeld) return file.syncData
       state.isHeld = false
-      return Deferred.succeed(begun, undefined).pipe(
+      return Deferred.succeed(started, undefined).pipe(
         Effect.andThen(Deferred.await(gate)),
         Effect.andThen(file.syncData)
       )
     })
   }))
-  return { begun, gate, state, disk, life: { directory: "simulated", disk: Layer.provideMerge(files, disk.layer) } }
+  return {
+    started,
+    gate,
+    state,
+    disk,
+    storageOptions: { directory: "simulated", disk: Layer.provideMerge(files, disk.layer) }
+  }
 })
 
 describe("a new snapshot", () => {
-  for (const meanwhile of [[1], [2], [1, 2]]) {
-    it.effect(`stays while a record that makes it current is written, even if others are taken at ${meanwhile}`, () =>
+  for (const concurrently of [[1], [2], [1, 2]]) {
+    it.effect(`is retained while the record that makes it current is written, even if others are taken at ${concurrently}`, () =>
       Effect.gen(function*() {
-        const { begun, disk, gate, life, state } = yield* heldSync
+        const { started, disk, gate, storageOptions, state } = yield* heldSync
         const [bytes, others] = [stateOf(3000, 1), stateOf(2000, 2)]
         const snapshot = snapshotOf(1, 1, bytes)
-        yield* live(life, (storage) =>
+        yield* live(storageOptions, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ entries: entries(1, 1, 3) })])
             yield* perform(storage, { _tag: "Take", index: 1, bytes })
             state.isHeld = true
             const writing = yield* Effect.forkChild(storage.write([write({ snapshot })]))
-            yield* Deferred.await(begun)
-            for (const index of meanwhile) {
+            yield* Deferred.await(started)
+            for (const index of concurrently) {
               yield* perform(storage, { _tag: "Take", index, bytes: index === 1 ? bytes : others })
             }
-            // The power may fail at any time, and it is unknown whether the snapshot is current by then.
+            // Power may be lost at any time, and the snapshot may or may not be current by then.
             assert.include(disk.names.join(), "0000000000000001-3000-")
 
             yield* Deferred.succeed(gate, undefined)
             yield* Fiber.join(writing)
 
             assert.strictEqual(Buffer.compare(yield* storage.readSnapshot(snapshot, 0, 3000), bytes), 0)
-            if (!meanwhile.includes(2)) return
+            if (!concurrently.includes(2)) return
             const second = snapshotOf(2, 1, others)
             yield* storage.write([write({ snapshot: second })])
             assert.strictEqual(Buffer.compare(yield* storage.readSnapshot(second, 0, 2000), others), 0)
           }))
         yield* live(
-          life,
-          ({ found }) => Effect.sync(() => assert.strictEqual(found.snapshot?.index, Math.max(...meanwhile)))
+          storageOptions,
+          ({ found }) => Effect.sync(() => assert.strictEqual(found.snapshot?.index, Math.max(...concurrently)))
         )
         assert.strictEqual(disk.names.filter((name) => name.endsWith(".snapshot")).length, 1)
       }))
   }
 
-  it.effect("is synced in parts while it is written", () =>
+  it.effect("is fsynced incrementally while it is written", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
       yield* live(
@@ -157,7 +163,7 @@ describe("a new snapshot", () => {
         (storage) =>
           Effect.gen(function*() {
             disk.calls.length = 0
-            yield* storage.takeSnapshot(0, Stream.range(0, 9).pipe(Stream.map((place) => stateOf(100_000, place))))
+            yield* storage.takeSnapshot(0, Stream.range(0, 9).pipe(Stream.map((at) => stateOf(100_000, at))))
           })
       )
 
@@ -174,14 +180,14 @@ describe("a new snapshot", () => {
     }))
 })
 
-describe("an incomplete snapshot from another node", () => {
-  it.effect("is removed once a current one reaches as far, and continued if it reaches further", () =>
+describe("a partially received snapshot", () => {
+  it.effect("is removed once the current snapshot reaches its index, and continued if its index is higher", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
       const [sent, own] = [stateOf(4000, 1), stateOf(2000, 2)]
       yield* live({ directory: "simulated", disk: disk.layer }, (storage) =>
         Effect.gen(function*() {
-          const drafts = () => disk.names.filter((name) => name.endsWith(".draft"))
+          const tempFiles = () => disk.names.filter((name) => name.endsWith(".draft"))
           const count = Effect.fnUntraced(function*(index: number) {
             yield* perform(storage, { _tag: "Take", index, bytes: own })
             yield* storage.write([write({ snapshot: snapshotOf(index, 1, own) })])
@@ -191,26 +197,26 @@ describe("an incomplete snapshot from another node", () => {
             ...chunksOf(snapshotOf(4, 1, sent), sent, 3000).slice(0, 1)
           ])
           yield* count(3)
-          assert.lengthOf(drafts(), 1)
+          assert.lengthOf(tempFiles(), 1)
           yield* count(5)
-          assert.isEmpty(drafts())
+          assert.isEmpty(tempFiles())
         }))
     }))
 })
 
-describe("files that nobody needs", () => {
-  it.effect("are deleted later if that failed the first time", () =>
+describe("obsolete files", () => {
+  it.effect("are deleted later if the first attempt failed", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      let isRefused = true
+      let assertRejected = true
       const disk = diskWith(({ remove }) => ({
-        remove: (path) => isRefused ? Effect.fail(failed("remove", path, new Error("it is in use"))) : remove(path)
+        remove: (path) => assertRejected ? Effect.fail(failed("remove", path, new Error("it is in use"))) : remove(path)
       }))
       yield* live({ directory, disk, segmentBytes: 4096 }, (storage) =>
         Effect.gen(function*() {
           for (const first of [1, 3, 5, 7]) yield* storage.write([write({ entries: entries(first, 1, 2) })])
           yield* storage.write([emptyAt(4, 1)])
-          isRefused = false
+          assertRejected = false
           yield* storage.write([emptyAt(8, 1)])
 
           const files = readdirSync(directory).filter((name) => name.endsWith(".wal"))
@@ -218,7 +224,7 @@ describe("files that nobody needs", () => {
         }))
     }))
 
-  it.effect("are deleted later if one is gone, but could not be made to stay so", () =>
+  it.effect("are deleted later if an earlier deletion could not be made durable", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       let [isBroken, isRemoving] = [true, false]
@@ -245,7 +251,7 @@ describe("files that nobody needs", () => {
         }))
     }))
 
-  it.effect("are all taken snapshots but the newest, if no record names them", () =>
+  it.effect("include all taken snapshots except the latest, if no record references them", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       yield* live({ directory }, (storage) =>
@@ -258,16 +264,16 @@ describe("files that nobody needs", () => {
       assert.deepStrictEqual(files.map((name) => name.slice(0, 16)), ["0000000000000005"])
     }))
 
-  it.effect("are closed when another snapshot replaces one that was read or has arrived in part", () =>
+  it.effect("are closed when another snapshot replaces one that was read or partially received", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
-      yield* live(lifeOn("data", disk), (storage) =>
+      yield* live(optionsOn("data", disk), (storage) =>
         Effect.gen(function*() {
           const openAfter = Effect.fnUntraced(function*(index: number) {
             const bytes = stateOf(1000, index)
             const snapshot = snapshotOf(index, 1, bytes)
             const [first, ...others] = chunksOf(snapshot, bytes, 400)
-            // The sender begins again.
+            // The sender restarts the transfer.
             yield* storage.write(first === undefined ? [] : [first])
             yield* storage.write(first === undefined ? [] : [first])
             yield* storage.write([...others, write({ snapshot, boundary: boundaryAt(index, 1) })])
@@ -281,10 +287,10 @@ describe("files that nobody needs", () => {
         }))
     }))
 
-  it.effect("are closed, also if the first write needs a file of another version", () =>
+  it.effect("are closed, also if the first write needs a segment of another format version", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
-      yield* live(lifeOn("data", disk), (storage) =>
+      yield* live(optionsOn("data", disk), (storage) =>
         Effect.gen(function*() {
           const before = disk.openFiles
           const membership = { ...Membership.make([{ id: "n1", address: "a" }]), format: 1 as const, origin: 7 }
@@ -295,31 +301,31 @@ describe("files that nobody needs", () => {
     }))
 })
 
-describe("a long life of a node", () => {
-  it.effect("needs no more files than a short one, on the disk or open", () =>
+describe("a long-running node", () => {
+  it.effect("needs no more files than a short-running one, on disk or open", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const disk = new SimulatedDisk()
-      /** Fifty entries, the last ten of which remain behind a snapshot that is taken, received, or taken twice. */
-      const round = Effect.fnUntraced(function*(storage: Opened, place: number) {
-        const index = place * 50
+      /** Appends fifty entries, and compacts all but ten with a snapshot that is taken, received, or taken twice. */
+      const round = Effect.fnUntraced(function*(storage: Opened, at: number) {
+        const index = at * 50
         for (let first = index + 1; first <= index + 50; first += 5) {
           yield* storage.write([write({ entries: entries(first, 1, 5) })])
         }
-        const bytes = stateOf(1000, place)
+        const bytes = stateOf(1000, at)
         const snapshot = snapshotOf(index + 40, 1, bytes)
-        if (place % 3 === 0) yield* Effect.forEach(chunksOf(snapshot, bytes, 400), (chunk) => storage.write([chunk]))
-        if (place % 3 === 2) yield* perform(storage, { _tag: "Take", index: index + 30, bytes: stateOf(10, place) })
-        if (place % 3 > 0) yield* perform(storage, { _tag: "Take", index: index + 40, bytes })
+        if (at % 3 === 0) yield* Effect.forEach(chunksOf(snapshot, bytes, 400), (chunk) => storage.write([chunk]))
+        if (at % 3 === 2) yield* perform(storage, { _tag: "Take", index: index + 30, bytes: stateOf(10, at) })
+        if (at % 3 > 0) yield* perform(storage, { _tag: "Take", index: index + 40, bytes })
         yield* storage.write([write({ snapshot, boundary: boundaryAt(index + 40, 1) })])
       })
 
-      for (let life = 0; life < 3; life++) {
-        yield* live(lifeOn(directory, disk), (storage) =>
+      for (let storageOptions = 0; storageOptions < 3; storageOptions++) {
+        yield* live(optionsOn(directory, disk), (storage) =>
           Effect.gen(function*() {
-            for (let place = life * 20; place < life * 20 + 20; place++) {
-              yield* round(storage, place)
-              // Two files with the last ten entries, one for each write since, and the snapshot.
+            for (let at = storageOptions * 20; at < storageOptions * 20 + 20; at++) {
+              yield* round(storage, at)
+              // Two segments with the last ten entries, one for each write since, and the snapshot.
               assert.isAtMost(disk.names.length, 8, disk.names.join())
               assert.isAtMost(disk.openFiles, 8)
             }
@@ -328,27 +334,27 @@ describe("a long life of a node", () => {
       }
     }))
 
-  it.effect("accepts a snapshot of many megabytes piece by piece", () =>
+  it.effect("streams a snapshot of many megabytes chunk by chunk", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const piece = 100_000
+      const chunkSize = 100_000
       const sizes: Array<number> = []
-      const bytes = Stream.mapEffect(Stream.range(0, 99), (place) =>
+      const bytes = Stream.mapEffect(Stream.range(0, 99), (at) =>
         Effect.sync(() => {
           sizes.push(statSync(join(directory, "taken.draft")).size)
-          return stateOf(piece, place)
+          return stateOf(chunkSize, at)
         }))
 
       const taken = yield* live({ directory }, (storage) => storage.takeSnapshot(1, bytes))
 
-      assert.strictEqual(taken.size, 100 * piece)
-      // When a piece is requested, the last but one is already being written.
-      for (const [place, size] of sizes.entries()) assert.isAtLeast(size, (place - 1) * piece - 65_536)
+      assert.strictEqual(taken.size, 100 * chunkSize)
+      // When a chunk is pulled, the second-to-last one is already being written.
+      for (const [at, size] of sizes.entries()) assert.isAtLeast(size, (at - 1) * chunkSize - 65_536)
     }))
 })
 
 describe("a snapshot that is about to become current", () => {
-  it.effect("is not removed by another one that is taken while its file is opened", () =>
+  it.effect("is not removed by another one that is taken while its file is being opened", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const [isOpened, mayOpen] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]

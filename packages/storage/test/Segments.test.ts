@@ -6,24 +6,24 @@ import { basename } from "node:path"
 import { Disk } from "../src/internal/disk/disk.ts"
 import * as SegmentHeader from "../src/internal/wal/segmentHeader.ts"
 import * as WalRecord from "../src/internal/wal/walRecord.ts"
-import { all, lifeOn } from "./afterlife.ts"
-import { boundaryAt, entries, isAllThere, perform, snapshotOf, stateOf, steps, textOf } from "./LongLife.ts"
+import { all, optionsOn } from "./afterlife.ts"
+import { assertContents, boundaryAt, entries, perform, snapshotOf, stateOf, steps, textOf } from "./LongLife.ts"
 import { removed, replaced, SimulatedDisk, type State } from "./SimulatedDisk.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { commands, diskWith, headerSize, identity, live, open, reason, write } from "./workload.ts"
 
-/** A directory with several files of the log, all of which are needed, and a snapshot. */
+/** A directory with several segments, all still needed, and a snapshot. */
 const filled = Effect.gen(function*() {
   const directory = yield* temporaryDirectory
   const disk = new SimulatedDisk()
   // The last write installs a snapshot from another node. Entries follow.
-  yield* live(lifeOn(directory, disk), (storage) =>
+  yield* live(optionsOn(directory, disk), (storage) =>
     Effect.andThen(
       Effect.forEach(steps.slice(0, 17), (step) => perform(storage, step)),
       storage.write([write({ entries: entries(56, 6, 1) })])
     ))
-  // The next start removes files that are no longer needed.
-  yield* live(lifeOn(directory, disk), () => Effect.void)
+  // The next start deletes obsolete files.
+  yield* live(optionsOn(directory, disk), () => Effect.void)
   const logs = disk.names.filter((name) => name.endsWith(".wal"))
   const snapshot = disk.names.find((name) => name.endsWith(".snapshot")) ?? assert.fail("no snapshot")
   const [oldest, second, newest] = [logs[0] ?? "", logs[1] ?? "", logs.at(-1) ?? ""]
@@ -31,8 +31,8 @@ const filled = Effect.gen(function*() {
   return { directory, disk, logs, snapshot, oldest, second, newest }
 })
 
-/** Checks that opening the directory fails, and that no file is changed. */
-const isRefused = Effect.fnUntraced(function*(
+/** Asserts that opening the directory fails, and that no file changes. */
+const assertRejected = Effect.fnUntraced(function*(
   directory: string,
   state: State,
   name: string,
@@ -41,7 +41,7 @@ const isRefused = Effect.fnUntraced(function*(
 ) {
   const disk = new SimulatedDisk(state)
   const before = new Map(disk.names.map((each) => [each, disk.bytesOf(each)]))
-  const found = yield* reason(live(lifeOn(directory, disk), () => Effect.void))
+  const found = yield* reason(live(optionsOn(directory, disk), () => Effect.void))
   if (found._tag !== "Corrupt") return assert.fail(`${found._tag}: ${found.message}`)
   assert.deepStrictEqual([basename(found.path), found.offset], [name, offset])
   assert.match(found.detail, detail)
@@ -49,14 +49,11 @@ const isRefused = Effect.fnUntraced(function*(
   assert.deepStrictEqual(disk.calls, [])
 })
 
-/**
- * Checks that opening the directory reports the loss of everything up to entry 56 of term 6, and that no file is
- * changed.
- */
-const isReported = Effect.fnUntraced(function*(directory: string, state: State, name: string, offset: number) {
+/** Asserts that opening the directory reports a loss up to entry 56 of term 6, and that no file changes. */
+const assertReported = Effect.fnUntraced(function*(directory: string, state: State, name: string, offset: number) {
   const disk = new SimulatedDisk(state)
-  const { damaged } = yield* live(lifeOn(directory, disk), ({ found }) => Effect.succeed(found))
-  if (damaged === undefined) return assert.fail("nothing is reported")
+  const { damaged } = yield* live(optionsOn(directory, disk), ({ found }) => Effect.succeed(found))
+  if (damaged === undefined) return assert.fail("no corruption was reported")
   assert.deepStrictEqual([basename(damaged.found.path), damaged.found.offset], [name, offset])
   assert.deepStrictEqual([damaged.last, damaged.lastTerm], [56, 6])
   assert.deepStrictEqual(disk.calls, [])
@@ -68,106 +65,115 @@ const flipped = (bytes: Buffer, offset: number): Buffer => {
   return result
 }
 
-/** The offsets of the records of a file, and the end of the last one. */
-const placesIn = (bytes: Buffer): ReadonlyArray<number> => {
+/** The offsets of a segment's records, and the end of the last one. */
+const offsetsIn = (bytes: Buffer): ReadonlyArray<number> => {
   const decoded = SegmentHeader.decode(bytes)
   if (decoded._tag !== "Header") return assert.fail("no header")
-  const places = [decoded.header.size]
+  const offsets = [decoded.header.size]
   for (let at = decoded.header.size; at < bytes.length;) {
-    at += WalRecord.headSize + (WalRecord.decodeHead(decoded.header.seed, bytes.subarray(at))?.size ?? assert.fail())
-    places.push(at)
+    at += WalRecord.headerSize +
+      (WalRecord.decodeHeader(decoded.header.seed, bytes.subarray(at))?.size ?? assert.fail())
+    offsets.push(at)
   }
-  return places
+  return offsets
 }
 
-describe("damage to one file of a log", () => {
-  it.effect("is reported in each file but the last, even at its very end, because no crash can have torn it", () =>
+describe("corruption in one segment", () => {
+  it.effect("is reported in every segment but the last, even at its very end, where it cannot be a torn write", () =>
     Effect.gen(function*() {
       const { directory, disk, oldest, second } = yield* filled
       for (const name of [oldest, second]) {
         const bytes = disk.bytesOf(name)
-        const places = placesIn(bytes)
-        // Each file but the first begins with a checkpoint.
-        for (const [count, place] of places.slice(0, -1).entries()) {
+        const offsets = offsetsIn(bytes)
+        // Every segment but the first starts with a checkpoint.
+        for (const [count, position] of offsets.slice(0, -1).entries()) {
           if (count === 0) continue
-          const end = places[count + 1] ?? 0
-          for (const offset of [place, place + 9, place + WalRecord.headSize, (place + end) >> 1, end - 1]) {
-            yield* isReported(directory, replaced(disk.state, name, flipped(bytes, offset)), name, place)
+          const end = offsets[count + 1] ?? 0
+          for (
+            const offset of [position, position + 9, position + WalRecord.headerSize, (position + end) >> 1, end - 1]
+          ) {
+            yield* assertReported(directory, replaced(disk.state, name, flipped(bytes, offset)), name, position)
           }
         }
-        const last = places.at(-2) ?? 0
-        yield* isReported(directory, replaced(disk.state, name, bytes.subarray(0, bytes.length - 1)), name, last)
+        const last = offsets.at(-2) ?? 0
+        yield* assertReported(directory, replaced(disk.state, name, bytes.subarray(0, bytes.length - 1)), name, last)
         const longer = Buffer.concat([bytes, Buffer.alloc(20)])
-        yield* isReported(directory, replaced(disk.state, name, longer), name, bytes.length)
+        yield* assertReported(directory, replaced(disk.state, name, longer), name, bytes.length)
       }
     }))
 
-  it.effect("is refused in a checkpoint, even if it is the only record of the last file or the only file", () =>
+  it.effect("is rejected in a checkpoint, even if that is the only record of the last or only segment", () =>
     Effect.gen(function*() {
       const { directory, disk, logs, newest } = yield* filled
       const bytes = disk.bytesOf(newest)
-      const [start = 0, end = 0] = placesIn(bytes)
+      const [start = 0, end = 0] = offsetsIn(bytes)
       const alone = replaced(disk.state, newest, bytes.subarray(0, end))
       const only = logs.slice(0, -1).reduce(removed, alone)
       for (const state of [disk.state, alone, only]) {
-        const there = new SimulatedDisk(state).bytesOf(newest)
-        for (const offset of [start, start + 5, start + WalRecord.headSize, end - 1]) {
-          yield* isRefused(directory, replaced(state, newest, flipped(there, offset)), newest, start)
+        const existing = new SimulatedDisk(state).bytesOf(newest)
+        for (const offset of [start, start + 5, start + WalRecord.headerSize, end - 1]) {
+          yield* assertRejected(directory, replaced(state, newest, flipped(existing, offset)), newest, start)
         }
       }
       for (const size of [start, start + 1, start + 100, end - 1]) {
         for (const state of [alone, only]) {
-          yield* isRefused(directory, replaced(state, newest, bytes.subarray(0, size)), newest, start)
+          yield* assertRejected(directory, replaced(state, newest, bytes.subarray(0, size)), newest, start)
         }
       }
     }))
 
-  it.effect("is refused if a file is missing, in the middle or at the beginning", () =>
+  it.effect("is rejected if the first or a middle segment is missing", () =>
     Effect.gen(function*() {
       const { directory, disk, logs, oldest, second } = yield* filled
-      for (const [place, name] of logs.slice(1, -1).entries()) {
-        yield* isRefused(directory, removed(disk.state, name), logs[place + 2] ?? "", 0, /a file is missing/)
+      for (const [position, name] of logs.slice(1, -1).entries()) {
+        yield* assertRejected(directory, removed(disk.state, name), logs[position + 2] ?? "", 0, /a segment is missing/)
       }
-      yield* isRefused(directory, removed(disk.state, oldest), second, 0, /entries 51 to \d+ are in no file/)
+      yield* assertRejected(
+        directory,
+        removed(disk.state, oldest),
+        second,
+        0,
+        /entries 51 to \d+ are not in any segment/
+      )
     }))
 
-  it.effect("is refused if a later file begins without a checkpoint", () =>
+  it.effect("is rejected if a later segment starts without a checkpoint", () =>
     Effect.gen(function*() {
       const { disk, second } = yield* diskAfter({ entries: entries(1, 1, 1) }, {})
       const header = disk.bytesOf(second).subarray(0, headerSize)
       const record = WalRecord.encode(SegmentHeader.seedOf(header), 2, 0, write({}), { term: 0, last: 1, lastTerm: 1 })
-      const bytes = Buffer.concat([header, ...record.pieces])
+      const bytes = Buffer.concat([header, ...record.buffers])
 
-      yield* isRefused("data", replaced(disk.state, second, bytes), second, headerSize, /begin with a checkpoint/)
+      yield* assertRejected("data", replaced(disk.state, second, bytes), second, headerSize, /start with a checkpoint/)
     }))
 
-  it.effect("is refused if a file of another disk of the same node is among them", () =>
+  it.effect("is rejected if a segment comes from another disk of the same node", () =>
     Effect.gen(function*() {
       const { directory, disk, second } = yield* filled
-      const there = SegmentHeader.encode({ ...identity, incarnation: 8 }) ?? assert.fail()
-      const seed = SegmentHeader.seedOf(there)
+      const existing = SegmentHeader.encode({ ...identity, incarnation: 8 }) ?? assert.fail()
+      const seed = SegmentHeader.seedOf(existing)
       const foreign = Buffer.concat([
-        there,
-        ...WalRecord.encode(seed, Number(second.slice(0, 16)), 0, write({}), { term: 9, last: 0, lastTerm: 0 }).pieces
+        existing,
+        ...WalRecord.encode(seed, Number(second.slice(0, 16)), 0, write({}), { term: 9, last: 0, lastTerm: 0 }).buffers
       ])
 
-      yield* isRefused(directory, replaced(disk.state, second, foreign), second, 0, /incarnation 8/)
+      yield* assertRejected(directory, replaced(disk.state, second, foreign), second, 0, /incarnation 8/)
     }))
 })
 
-/** The first files of a log, each with one write. Two such disks are copies of one disk that went on separately. */
+/** The first segments of a log, with one write each. Two such disks model copies of one disk that have diverged. */
 const diskAfter = Effect.fnUntraced(function*(...writes: ReadonlyArray<Partial<StorageWrite>>) {
   const disk = new SimulatedDisk()
   yield* live(
-    lifeOn("data", disk),
+    optionsOn("data", disk),
     (storage) => Effect.forEach(writes, (each) => storage.write([write(each)]))
   )
   const [, second = "", third = ""] = disk.names
   return { disk, second, third }
 })
 
-describe("a file from another copy of the same disk", () => {
-  it.effect("is refused if its checkpoint contradicts the records before it in any part", () =>
+describe("a segment from another copy of the same disk", () => {
+  it.effect("is rejected if any field of its checkpoint contradicts the preceding records", () =>
     Effect.gen(function*() {
       const emptyAt = (index: number) => ({ ...boundaryAt(index, 2), size: 0, checksum: 0 })
       const first = {
@@ -188,87 +194,87 @@ describe("a file from another copy of the same disk", () => {
       for (const other of others) {
         const copy = yield* diskAfter({ ...first, ...other }, {})
         const mixed = replaced(disk.state, second, copy.disk.bytesOf(second))
-        yield* isRefused("data", mixed, second, headerSize, /its checkpoint contradicts what stands before it/)
+        yield* assertRejected("data", mixed, second, headerSize, /its checkpoint contradicts the preceding records/)
       }
     }))
 
-  it.effect("does not tell how much is lost if it is older than what is left", () =>
+  it.effect("is not used to determine the loss if it is older than the intact log", () =>
     Effect.gen(function*() {
       const history = (term: number) =>
         diskAfter({ hardState: { term, votedFor: "n1" } }, { entries: entries(1, 1, 1) }, {})
       const [{ disk, second, third }, old] = [yield* history(5), yield* history(1)]
       const bytes = disk.bytesOf(second)
-      const place = placesIn(bytes)[1] ?? 0
+      const position = offsetsIn(bytes)[1] ?? 0
 
-      const mixed = replaced(replaced(disk.state, second, flipped(bytes, place)), third, old.disk.bytesOf(third))
+      const mixed = replaced(replaced(disk.state, second, flipped(bytes, position)), third, old.disk.bytesOf(third))
 
-      yield* isRefused("data", mixed, second, place, /the log continues in another file/)
+      yield* assertRejected("data", mixed, second, position, /the log continues in a later segment/)
     }))
 })
 
-describe("damage to one file of a directory", () => {
-  it.effect("is refused before the torn end of the log is cut off or any file is removed", () =>
+describe("corruption in one file of a directory", () => {
+  it.effect("is rejected before a torn write is truncated or any file is removed", () =>
     Effect.gen(function*() {
       const { directory, disk, newest, oldest, second, snapshot } = yield* filled
       const bytes = disk.bytesOf(newest)
       const torn = replaced(disk.state, newest, bytes.subarray(0, bytes.length - 1))
-      const crowded = new SimulatedDisk(torn)
+      const withLeftovers = new SimulatedDisk(torn)
       yield* Effect.scoped(Effect.gen(function*() {
         const { open } = yield* Disk
         for (const name of ["taken.draft", "received.draft", `${newest}.draft`]) yield* open(name, "empty")
-      })).pipe(Effect.provide(crowded.layer))
-      const { state } = crowded
-      // Without the damage the same directory is opened and cleaned up.
-      const sound = new SimulatedDisk(state)
-      yield* live(lifeOn(directory, sound), () => Effect.void)
-      assert.deepStrictEqual(sound.names, disk.names)
-      assert.isBelow(sound.bytesOf(newest).length, bytes.length)
+      })).pipe(Effect.provide(withLeftovers.layer))
+      const { state } = withLeftovers
+      // Without the corruption, the same directory is opened and cleaned up.
+      const intact = new SimulatedDisk(state)
+      yield* live(optionsOn(directory, intact), () => Effect.void)
+      assert.deepStrictEqual(intact.names, disk.names)
+      assert.isBelow(intact.bytesOf(newest).length, bytes.length)
 
-      yield* isRefused(directory, removed(state, snapshot), snapshot, 0)
-      yield* isRefused(directory, replaced(state, snapshot, flipped(disk.bytesOf(snapshot), 20)), snapshot, 0)
-      yield* isRefused(directory, removed(state, oldest), second, 0)
-      yield* isRefused(directory, replaced(state, oldest, flipped(disk.bytesOf(oldest), 0)), oldest, 0)
+      yield* assertRejected(directory, removed(state, snapshot), snapshot, 0)
+      yield* assertRejected(directory, replaced(state, snapshot, flipped(disk.bytesOf(snapshot), 20)), snapshot, 0)
+      yield* assertRejected(directory, removed(state, oldest), second, 0)
+      yield* assertRejected(directory, replaced(state, oldest, flipped(disk.bytesOf(oldest), 0)), oldest, 0)
     }))
 
-  it.effect("is found if there is a snapshot without a log, and no new log is begun", () =>
+  it.effect("is detected if there is a snapshot without a log, and no new log is created", () =>
     Effect.gen(function*() {
       const { directory, disk, logs, snapshot } = yield* filled
-      yield* isRefused(directory, logs.reduce(removed, disk.state), snapshot, 0, /no log/)
+      yield* assertRejected(directory, logs.reduce(removed, disk.state), snapshot, 0, /no log/)
     }))
 })
 
-describe("a snapshot that the log refers to", () => {
-  it.effect("is refused if it is missing, another one, misplaced, or without its header or its end", () =>
+describe("a snapshot that the log references", () => {
+  it.effect("is rejected if it is missing, different, misplaced, or lacks its header or its end", () =>
     Effect.gen(function*() {
       const { directory, disk, snapshot: name } = yield* filled
       const bytes = disk.bytesOf(name)
-      yield* isRefused(directory, removed(disk.state, name), name, 0, /missing/)
+      yield* assertRejected(directory, removed(disk.state, name), name, 0, /missing/)
       for (let offset = 0; offset < 40; offset++) {
-        yield* isRefused(directory, replaced(disk.state, name, flipped(bytes, offset)), name, 0)
+        yield* assertRejected(directory, replaced(disk.state, name, flipped(bytes, offset)), name, 0)
       }
       for (const size of [0, 100, 4096, bytes.length - 1]) {
         const offset = size < 4096 ? 0 : size
-        yield* isRefused(directory, replaced(disk.state, name, bytes.subarray(0, size)), name, offset)
+        yield* assertRejected(directory, replaced(disk.state, name, bytes.subarray(0, size)), name, offset)
       }
       const longer = Buffer.concat([bytes, Buffer.alloc(1)])
-      yield* isRefused(directory, replaced(disk.state, name, longer), name, bytes.length)
+      yield* assertRejected(directory, replaced(disk.state, name, longer), name, bytes.length)
     }))
 
-  it.effect("is refused if it belongs to another node", () =>
+  it.effect("is rejected if it belongs to another node", () =>
     Effect.gen(function*() {
       const { directory, disk, snapshot: name } = yield* filled
       const others: Identity = { ...identity, node: "n2" }
       const elsewhere = new SimulatedDisk()
       yield* live(
-        lifeOn(directory, elsewhere),
+        optionsOn(directory, elsewhere),
         (storage) => Effect.forEach(steps.slice(0, 17), (step) => perform(storage, step)),
         others
       )
 
-      yield* isRefused(directory, replaced(disk.state, name, elsewhere.bytesOf(name)), name, 0)
+      yield* assertRejected(directory, replaced(disk.state, name, elsewhere.bytesOf(name)), name, 0)
     }))
 
-  it.effect("is refused block by block when it is read, only where it is damaged", () =>
+  it.effect("fails only on reads of its corrupt blocks", () =>
     Effect.gen(function*() {
       const { directory, disk, snapshot: name } = yield* filled
       const expected = all.find(({ recovered }) => recovered.snapshot?.index === 50) ?? assert.fail()
@@ -278,7 +284,7 @@ describe("a snapshot that the log refers to", () => {
       misplaced.copyWithin(second, 4096, 4096 + 14_468)
       for (const bytes of [flipped(disk.bytesOf(name), second), misplaced]) {
         yield* live(
-          lifeOn(directory, new SimulatedDisk(replaced(disk.state, name, bytes))),
+          optionsOn(directory, new SimulatedDisk(replaced(disk.state, name, bytes))),
           (storage) =>
             Effect.gen(function*() {
               assert.strictEqual((yield* storage.readSnapshot(snapshot, 0, 65_536)).length, 65_536)
@@ -293,23 +299,23 @@ describe("a snapshot that the log refers to", () => {
     }))
 })
 
-it.effect("the files of a log are read in their order, however the system lists them", () =>
+it.effect("segments are read in sequence order, whatever the order of the directory listing", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const disk = diskWith(({ list }) => ({
       list: (path) => Effect.map(list(path), (names) => [...names].sort().reverse())
     }))
-    const life = { directory, disk, segmentBytes: 4096 }
+    const storageOptions = { directory, disk, segmentBytes: 4096 }
     yield* live(
-      life,
+      storageOptions,
       (storage) => Effect.forEach([1, 2, 3], (index) => storage.write([write({ entries: entries(index, 1, 1) })]))
     )
 
-    assert.strictEqual((yield* open(life)).log.last, 3)
+    assert.strictEqual((yield* open(storageOptions)).log.last, 3)
   }))
 
-describe("entries in two files", () => {
-  it.effect("are read from both, even if the records in one begin where those in the other end", () =>
+describe("entries in two segments", () => {
+  it.effect("are read from both, even if the records in one start at the offset where those in the other end", () =>
     Effect.gen(function*() {
       const after = (first: string) =>
         Effect.gen(function*() {
@@ -318,7 +324,7 @@ describe("entries in two files", () => {
             { entries: commands(2, 1, "b") }
           )
           const [oldest = ""] = disk.names
-          const [, begin = 0] = placesIn(disk.bytesOf(second))
+          const [, begin = 0] = offsetsIn(disk.bytesOf(second))
           return { disk, missing: begin - disk.bytesOf(oldest).length }
         })
       const { missing } = yield* after("")
@@ -326,45 +332,45 @@ describe("entries in two files", () => {
       const { disk, missing: none } = yield* after(first)
       assert.strictEqual(none, 0)
 
-      const found = yield* live(lifeOn("data", disk), (storage) => storage.read(1, 2, 1000))
+      const found = yield* live(optionsOn("data", disk), (storage) => storage.read(1, 2, 1000))
 
       for (const index of [1, 2]) assert.strictEqual(textOf(found, index), textOf(commands(1, 1, first, "b"), index))
     }))
 })
 
 describe("a checkpoint", () => {
-  it.effect("may be larger than the limit for writes", () =>
+  it.effect("may exceed the size limit for records", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const disk = new SimulatedDisk()
-      const life = { ...lifeOn(directory, disk), maxRecordBytes: 4096 }
-      yield* live(life, (storage) =>
+      const storageOptions = { ...optionsOn(directory, disk), maxRecordBytes: 4096 }
+      yield* live(storageOptions, (storage) =>
         Effect.forEach(
-          Array.from({ length: 500 }, (_, place) => place + 1),
+          Array.from({ length: 500 }, (_, position) => position + 1),
           (index) => storage.write([write({ entries: entries(index, index, 1, 1) })])
         ))
 
-      const found = yield* live(life, (storage) => Effect.succeed(storage.found))
+      const found = yield* live(storageOptions, (storage) => Effect.succeed(storage.found))
 
       assert.strictEqual(found.log.runs.length, 500)
     }))
 
-  it.effect("is enough if the snapshot covers all entries", () =>
+  it.effect("is sufficient if the snapshot covers all entries", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const disk = new SimulatedDisk()
       const bytes = stateOf(100, 1)
       const snapshot = snapshotOf(3, 1, bytes)
-      yield* live(lifeOn(directory, disk), (storage) =>
+      yield* live(optionsOn(directory, disk), (storage) =>
         Effect.gen(function*() {
           yield* storage.write([write({ hardState: { term: 1, votedFor: "n1" }, entries: entries(1, 1, 3) })])
           yield* perform(storage, { _tag: "Take", index: 3, bytes })
           yield* storage.write([write({ snapshot, boundary: boundaryAt(3, 1) })])
         }))
 
-      const found = yield* live(lifeOn(directory, disk), (storage) =>
+      const found = yield* live(optionsOn(directory, disk), (storage) =>
         Effect.as(
-          isAllThere(storage, { recovered: storage.found, payloads: new Map(), snapshot: bytes }),
+          assertContents(storage, { recovered: storage.found, payloads: new Map(), snapshot: bytes }),
           storage.found
         ))
 

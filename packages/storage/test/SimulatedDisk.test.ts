@@ -3,24 +3,24 @@ import { Effect } from "effect"
 import { existsSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { lifeOn } from "./afterlife.ts"
+import { optionsOn } from "./afterlife.ts"
 import { SimulatedDisk } from "./SimulatedDisk.ts"
 import { live, open, reason, states, writes } from "./workload.ts"
 
 describe("a storage on a simulated disk", () => {
-  it.effect("does not use the real one, and still locks its directory", () =>
+  it.effect("does not use the real disk, and still locks its directory", () =>
     Effect.gen(function*() {
       const directory = join(tmpdir(), "effect-raft-that-nobody-makes")
       const disk = new SimulatedDisk()
-      const life = lifeOn(directory, disk)
+      const storageOptions = optionsOn(directory, disk)
 
-      yield* live(life, (storage) =>
+      yield* live(storageOptions, (storage) =>
         Effect.gen(function*() {
           yield* storage.write(writes)
-          assert.strictEqual((yield* reason(open(life)))._tag, "Locked")
+          assert.strictEqual((yield* reason(open(storageOptions)))._tag, "Locked")
         }))
 
-      assert.deepStrictEqual(yield* open(life), states[7])
+      assert.deepStrictEqual(yield* open(storageOptions), states[7])
       assert.isFalse(disk.isHeld)
       assert.isFalse(existsSync(directory))
     }))

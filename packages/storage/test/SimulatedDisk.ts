@@ -1,20 +1,20 @@
 /**
- * A directory on a disk in memory. Writes are visible at once. After a power failure, only synced data is certain to be
- * there.
+ * An in-memory disk with one directory, for crash testing. Writes are visible immediately, but only fsynced data is
+ * guaranteed to survive a power loss.
  *
- * The disk records every call that changes something, so that one run shows all moments at which a program can be
- * interrupted: `history` has the disk between its calls, and `powerLoss` returns what is left of one. As in the kernel,
- * a file and its name in the directory are synced separately.
+ * The disk records every mutating call, so one run yields every possible crash point: `history` holds the state between
+ * calls, and `powerLoss` computes what survives of a state. As in the kernel, a file and its directory entry are
+ * fsynced separately.
  */
 import { Effect, Layer } from "effect"
 import { Chance } from "effect-raft/engine"
 import type { StorageError } from "effect-raft/Storage"
 import { basename } from "node:path"
-import { Disk, type Opening } from "../src/internal/disk/disk.ts"
+import { Disk, type OpenMode } from "../src/internal/disk/disk.ts"
 import { failed, type File } from "../src/internal/disk/file.ts"
 import { MemoryLock } from "./MemoryLock.ts"
 
-/** A call that changes something. Files are numbered, because their names change. */
+/** A mutating call. Files are identified by number, because their names can change. */
 export type Call =
   | { readonly _tag: "Create"; readonly name: string; readonly file: number }
   | { readonly _tag: "Write"; readonly file: number; readonly position: number; readonly bytes: Buffer }
@@ -66,7 +66,9 @@ const renamed = (names: Names, call: Naming): Names => {
   return result
 }
 
-/** Returns the disk after the call. A failed sync makes nothing durable, and the next sync does not repair that. */
+/**
+ * Returns the state after the call. A failed fsync makes nothing durable, and a later fsync does not recover that data.
+ */
 const after = (state: State, call: Call, isFailing = false): State => {
   switch (call._tag) {
     case "SyncDirectory": {
@@ -90,31 +92,31 @@ const after = (state: State, call: Call, isFailing = false): State => {
 
 const empty: Contents = { visible: nothing, durable: nothing, pending: [] }
 
-/** Decides which unsynced data survives a power failure. */
-export interface Luck {
+/** A crash model: determines which unsynced data survives a power loss. */
+export interface CrashModel {
   readonly keepsSector: () => boolean
   readonly keepsName: () => boolean
-  /** What is left of the writes to a file, if more than single sectors decide about it. */
+  /** Selects the surviving writes of a file, for models that do not treat sectors independently. */
   readonly remains?: (pending: ReadonlyArray<Content>) => ReadonlyArray<Content>
 }
 
-/** Random decisions from a seed. */
-export const lucky = (seed: number): Luck => {
+/** A seeded random crash model. */
+export const randomCrashModel = (seed: number): CrashModel => {
   let state = seed
-  const draw = () => {
+  const nextBoolean = () => {
     const [value, next] = Chance.draw(state)
     state = next
     return value % 2 === 0
   }
-  return { keepsSector: draw, keepsName: draw }
+  return { keepsSector: nextBoolean, keepsName: nextBoolean }
 }
 
 export const sectorSize = 512
 
-/** Returns the disk after a power failure. A sector is written as a whole or not at all. */
-export const powerLoss = (state: State, luck: Luck): State => {
-  const { remains = (pending) => pending.flatMap(sectors).filter(luck.keepsSector) } = luck
-  const names = state.pending.filter(luck.keepsName).reduce(renamed, state.durable)
+/** Returns the state after a power loss. Sector writes are atomic. */
+export const powerLoss = (state: State, model: CrashModel): State => {
+  const { remains = (pending) => pending.flatMap(sectors).filter(model.keepsSector) } = model
+  const names = state.pending.filter(model.keepsName).reduce(renamed, state.durable)
   const files = new Map<number, Contents>()
   for (const file of names.values()) {
     const { durable, pending } = state.files.get(file) ?? empty
@@ -124,7 +126,7 @@ export const powerLoss = (state: State, luck: Luck): State => {
   return { files, visible: names, durable: names, pending: [] }
 }
 
-/** The sectors of a write, each as a write of its own. */
+/** Splits a write into one write per sector. */
 export const sectors = (call: Content): ReadonlyArray<Content> => {
   if (call._tag === "Truncate") return [call]
   const parts: Array<Content> = []
@@ -136,7 +138,7 @@ export const sectors = (call: Content): ReadonlyArray<Content> => {
   return parts
 }
 
-/** The failure of a call. It does nothing, or it writes a part first. */
+/** An injected failure of a call, which has no effect or performs a partial write. */
 export interface Fault {
   readonly code: "EIO" | "ENOSPC"
   readonly isPartly: boolean
@@ -144,19 +146,19 @@ export interface Fault {
 
 export class SimulatedDisk {
   readonly calls: Array<Call> = []
-  /** The state before each of the calls, and the state at the end. */
+  /** The state before each call, and the final state. */
   readonly history: Array<State>
-  /** Decides before each call whether it fails. */
+  /** Called before each call to inject a fault. */
   faultAt: (call: Call) => Fault | undefined = () => undefined
   openFiles = 0
   readonly lock = new MemoryLock()
-  readonly #remembers: boolean
+  readonly #keepsHistory: boolean
   #nextFile: number
 
-  /** Nodes that run for long need a disk that forgets its calls and its former states. */
-  constructor(start: State = blank, remembers = true) {
+  /** Long-running tests disable the history of calls and states. */
+  constructor(start: State = blank, keepsHistory = true) {
     this.history = [start]
-    this.#remembers = remembers
+    this.#keepsHistory = keepsHistory
     this.#nextFile = Math.max(0, ...start.files.keys()) + 1
   }
 
@@ -177,18 +179,18 @@ export class SimulatedDisk {
     return this.state.files.get(this.state.visible.get(name) ?? 0)?.visible ?? nothing
   }
 
-  /** Gives the disk other contents, as a fault does. */
-  become(state: State): void {
+  /** Replaces the contents of the disk, to inject a fault. */
+  reset(state: State): void {
     this.history[this.history.length - 1] = state
   }
 
-  /** Changes bytes that are durable, without a call of the program. */
+  /** Overwrites durable bytes without recording a call. */
   overwrite(name: string, position: number, bytes: Buffer): void {
     const file = this.state.visible.get(name) ?? 0
     const { durable, pending, visible } = this.state.files.get(file) ?? empty
     const call: Content = { _tag: "Write", file, position, bytes }
     const contents = { durable: changed(durable, call), visible: changed(visible, call), pending }
-    this.become({ ...this.state, files: new Map(this.state.files).set(file, contents) })
+    this.reset({ ...this.state, files: new Map(this.state.files).set(file, contents) })
   }
 
   readonly disk: Disk = {
@@ -206,13 +208,13 @@ export class SimulatedDisk {
     open: (path, as) => Effect.acquireRelease(this.#open(path, as), () => Effect.sync(() => this.openFiles--))
   }
 
-  /** The disk with the directory's lock. Programs that run on it do not use the real disk. */
+  /** Provides this disk and its directory lock in place of the real ones. */
   readonly layer: Layer.Layer<never> = Layer.mergeAll(
     Layer.succeed(Disk, this.disk),
     this.lock.layer
   )
 
-  #open(path: string, as: Opening): Effect.Effect<File, StorageError> {
+  #open(path: string, as: OpenMode): Effect.Effect<File, StorageError> {
     return Effect.suspend(() => {
       const name = basename(path)
       const file = this.state.visible.get(name)
@@ -252,8 +254,8 @@ export class SimulatedDisk {
     }
   }
 
-  #note(call: Call, state: State): void {
-    if (!this.#remembers) return this.become(state)
+  #record(call: Call, state: State): void {
+    if (!this.#keepsHistory) return this.reset(state)
     this.calls.push(call)
     this.history.push(state)
   }
@@ -265,29 +267,29 @@ export class SimulatedDisk {
     })
   }
 
-  /** Makes the call, or fails with the reason. */
+  /** Performs the call, or returns the injected error. */
   #makeNow(path: string, call: Call): StorageError | undefined {
     const fault = this.faultAt(call)
     if (fault === undefined) {
-      this.#note(call, after(this.state, call))
+      this.#record(call, after(this.state, call))
       return undefined
     }
-    if (call._tag === "Sync") this.#note(call, after(this.state, call, true))
+    if (call._tag === "Sync") this.#record(call, after(this.state, call, true))
     if (call._tag === "Write" && fault.isPartly) {
       const part = { ...call, bytes: call.bytes.subarray(0, call.bytes.length >> 1) }
-      this.#note(part, after(this.state, part))
+      this.#record(part, after(this.state, part))
     }
     return failed(call._tag, path, Object.assign(new Error(fault.code), { code: fault.code }))
   }
 }
 
-/** The disk with other bytes in one of its files. */
+/** Returns the state with the contents of one file replaced. */
 export const replaced = (state: State, name: string, bytes: Buffer): State => {
   const file = state.visible.get(name) ?? 0
   return { ...state, files: new Map(state.files).set(file, { visible: bytes, durable: bytes, pending: [] }) }
 }
 
-/** The disk without one of its files. */
+/** Returns the state with one file removed. */
 export const removed = (state: State, name: string): State => {
   const call: Naming = { _tag: "Remove", name }
   return { ...state, visible: renamed(state.visible, call), durable: renamed(state.durable, call) }

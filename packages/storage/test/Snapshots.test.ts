@@ -1,17 +1,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { lifeOn } from "./afterlife.ts"
+import { optionsOn } from "./afterlife.ts"
 import { boundaryAt, chunksOf, entries, perform, snapshotOf, stateOf } from "./LongLife.ts"
 import { replaced, SimulatedDisk } from "./SimulatedDisk.ts"
 import { live, open, type Opened, reason, write } from "./workload.ts"
 
-describe("earlier snapshots", () => {
-  it.effect("stay as long as they are among the newest, even if the storage is opened with another limit", () =>
+describe("older snapshots", () => {
+  it.effect("are retained while they are among the latest, even if the storage is reopened with another limit", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
       const indices = () =>
         disk.names.filter((name) => name.endsWith(".snapshot")).map((name) => Number(name.slice(0, 16)))
-      const life = (snapshotsKept: number) => ({ ...lifeOn("simulated", disk), snapshotsKept })
+      const storageOptions = (snapshotsKept: number) => ({ ...optionsOn("simulated", disk), snapshotsKept })
       const advance = (storage: Opened, index: number) =>
         Effect.gen(function*() {
           const bytes = stateOf(100, index)
@@ -20,31 +20,31 @@ describe("earlier snapshots", () => {
           yield* storage.write([write({ snapshot: snapshotOf(index, 1, bytes), boundary: boundaryAt(index, 1) })])
         })
 
-      yield* live(life(3), (storage) => Effect.forEach([1, 2, 3, 4, 5], (index) => advance(storage, index)))
+      yield* live(storageOptions(3), (storage) => Effect.forEach([1, 2, 3, 4, 5], (index) => advance(storage, index)))
       assert.deepStrictEqual(indices(), [3, 4, 5])
 
-      // The snapshot that never became current does not count.
-      yield* live(life(3), (storage) =>
+      // The snapshot that never became current is not counted.
+      yield* live(storageOptions(3), (storage) =>
         Effect.gen(function*() {
           yield* advance(storage, 6)
           yield* storage.write([write({ entries: entries(7, 1, 1) })])
           yield* perform(storage, { _tag: "Take", index: 7, bytes: stateOf(10, 7) })
           assert.deepStrictEqual(indices(), [4, 5, 6, 7])
         }))
-      yield* live(life(3), () => Effect.void)
+      yield* live(storageOptions(3), () => Effect.void)
       assert.deepStrictEqual(indices(), [4, 5, 6])
 
-      yield* live(life(1), () => Effect.void)
+      yield* live(storageOptions(1), () => Effect.void)
       assert.deepStrictEqual(indices(), [6])
     }))
 
-  it.effect("stay even if they were taken again while they were current or kept", () =>
+  it.effect("are retained even if they were taken again while current or retained", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
-      const life = { ...lifeOn("simulated", disk), snapshotsKept: 3 }
+      const storageOptions = { ...optionsOn("simulated", disk), snapshotsKept: 3 }
       const take = (storage: Opened, index: number) =>
         perform(storage, { _tag: "Take", index, bytes: stateOf(100, index) })
-      yield* live(life, (storage) =>
+      yield* live(storageOptions, (storage) =>
         Effect.gen(function*() {
           yield* storage.write([write({ entries: entries(1, 1, 9) })])
           for (const again of [[], [1], [1, 2]]) {
@@ -60,14 +60,14 @@ describe("earlier snapshots", () => {
     }))
 })
 
-describe("a snapshot whose blocks changed places", () => {
-  it.effect("is refused when it is read, though each block is sound", () =>
+describe("a snapshot with swapped blocks", () => {
+  it.effect("is rejected when it is read, although each block is intact", () =>
     Effect.gen(function*() {
       const disk = new SimulatedDisk()
       const bytes = stateOf(3 * 65_536, 1)
       bytes.fill(0, 65_536, 2 * 65_536)
       const snapshot = snapshotOf(1, 1, bytes)
-      yield* live(lifeOn("simulated", disk), (storage) =>
+      yield* live(optionsOn("simulated", disk), (storage) =>
         Effect.gen(function*() {
           yield* storage.write([write({ entries: entries(1, 1, 1) })])
           yield* perform(storage, { _tag: "Take", index: 1, bytes })
@@ -81,7 +81,7 @@ describe("a snapshot whose blocks changed places", () => {
       const changed = replaced(disk.state, name, Buffer.concat([...parts, file.subarray(rest)]))
 
       const found = yield* live(
-        lifeOn("simulated", new SimulatedDisk(changed)),
+        optionsOn("simulated", new SimulatedDisk(changed)),
         (storage) => reason(storage.readSnapshot(snapshot, 0, bytes.length))
       )
 
@@ -94,7 +94,7 @@ it.effect("a snapshot that never became current is deleted once a later one does
     const disk = new SimulatedDisk()
     const [own, sent] = [stateOf(100, 1), stateOf(200, 2)]
     const snapshot = snapshotOf(5, 1, sent)
-    yield* live(lifeOn("simulated", disk), (storage) =>
+    yield* live(optionsOn("simulated", disk), (storage) =>
       Effect.gen(function*() {
         yield* storage.write([write({ entries: entries(1, 1, 6) })])
         yield* perform(storage, { _tag: "Take", index: 3, bytes: own })
@@ -106,12 +106,12 @@ it.effect("a snapshot that never became current is deleted once a later one does
       }))
   }))
 
-describe("a record that names a snapshot", () => {
-  it.effect("is not written if another one was received, because the log would need a file that does not exist", () =>
+describe("a record that references a snapshot", () => {
+  it.effect("is not written if a different snapshot was received, because the referenced file would not exist", () =>
     Effect.gen(function*() {
-      const life = lifeOn("simulated", new SimulatedDisk())
+      const storageOptions = optionsOn("simulated", new SimulatedDisk())
       const [sent, other] = [stateOf(4000, 1), stateOf(4000, 2)]
-      yield* live(life, (storage) =>
+      yield* live(storageOptions, (storage) =>
         Effect.gen(function*() {
           yield* storage.write([write({ entries: entries(1, 1, 6) })])
           yield* storage.write(chunksOf(snapshotOf(4, 1, sent), sent, 3000))
@@ -120,6 +120,6 @@ describe("a record that names a snapshot", () => {
 
           assert.strictEqual(found._tag, "Corrupt")
         }))
-      assert.strictEqual((yield* open(life)).log.last, 6)
+      assert.strictEqual((yield* open(storageOptions)).log.last, 6)
     }))
 })

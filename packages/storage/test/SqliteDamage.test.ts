@@ -7,10 +7,10 @@ import { change, journalOf, live, newFile, open } from "./sqliteFile.ts"
 import { commands, identity, reason, write } from "./workload.ts"
 
 const membership = Membership.make([{ id: "n1", address: "host:1" }])
-const state = new Uint8Array(600_000).map((_, place) => place * 31)
+const state = new Uint8Array(600_000).map((_, at) => at * 31)
 const snapshot: Log.Snapshot = { index: 6, term: 1, membership, size: state.length, checksum: crc32(state) }
 
-/** Ten entries, each in a row of its own, and a snapshot of the first six. */
+/** Ten entries, one per row, and a snapshot of the first six. */
 const filled = Effect.tap(newFile, (file) =>
   live(file, (storage) =>
     Effect.gen(function*() {
@@ -22,15 +22,15 @@ const filled = Effect.tap(newFile, (file) =>
       yield* storage.write([write({ snapshot, boundary: { index: 3, term: 1, membership } })])
     })))
 
-describe("a damaged SQLite file", () => {
+describe("a corrupt SQLite file", () => {
   for (
     const [what, sql] of [
-      ["the facts of the node", "UPDATE facts SET value = replace(value, 'n1', 'n2') WHERE name = 'progress'"],
-      ["a fact that is gone", "DELETE FROM facts WHERE name = 'beginning'"],
-      ["a snapshot of which a part is gone", "DELETE FROM blocks WHERE place = 1"]
+      ["corrupt metadata", "UPDATE facts SET value = replace(value, 'n1', 'n2') WHERE name = 'progress'"],
+      ["a missing metadata row", "DELETE FROM facts WHERE name = 'beginning'"],
+      ["a partly missing snapshot", "DELETE FROM blocks WHERE place = 1"]
     ] as const
   ) {
-    it.effect(`is refused for ${what}`, () =>
+    it.effect(`is rejected for ${what}`, () =>
       Effect.gen(function*() {
         const file = yield* filled
         change(file, sql)
@@ -43,7 +43,7 @@ describe("a damaged SQLite file", () => {
       }))
   }
 
-  it.effect("reports the page in which a block of a snapshot is damaged, when it is read", () =>
+  it.effect("reports the page of a corrupt snapshot block when it is read", () =>
     Effect.gen(function*() {
       const file = yield* filled
       change(file, "UPDATE blocks SET bytes = zeroblob(length(bytes)) WHERE place = 1")
@@ -56,7 +56,7 @@ describe("a damaged SQLite file", () => {
         }))
     }))
 
-  it.effect("loses the entries from the first missing or damaged one on, and reports how many there were", () =>
+  it.effect("loses all entries from the first missing or corrupt one, and reports the former end of the log", () =>
     Effect.gen(function*() {
       for (
         const sql of [
@@ -76,7 +76,7 @@ describe("a damaged SQLite file", () => {
       }
     }))
 
-  it.effect("loses the entries from a row on that comes from an earlier time", () =>
+  it.effect("loses all entries starting at a stale row", () =>
     Effect.gen(function*() {
       const file = yield* filled
       change(file, "CREATE TABLE old AS SELECT * FROM entries WHERE first = 8")
@@ -105,14 +105,14 @@ describe("a damaged SQLite file", () => {
       assert.deepStrictEqual([damaged?.last, damaged?.lastTerm, log.last], [10, 1, 7])
     }))
 
-  it.effect("stays as it is until the first write", () =>
+  it.effect("stays unchanged until the first write", () =>
     Effect.gen(function*() {
       const file = yield* filled
       yield* open(file)
       change(file, "UPDATE entries SET checksum = 1 WHERE first = 5; PRAGMA wal_checkpoint(TRUNCATE)")
       const before = readFileSync(file)
 
-      // The thread of the database answers these reads after everything that was asked before.
+      // The worker thread handles these reads after all earlier requests.
       yield* live(file, (storage) =>
         Effect.gen(function*() {
           for (let times = 0; times < 5; times++) yield* storage.readSnapshot(snapshot, 0, 1000)
@@ -121,7 +121,7 @@ describe("a damaged SQLite file", () => {
       assert.isTrue(readFileSync(file).equals(before))
     }))
 
-  it.effect("does not need entries that a snapshot covers, and goes on after it", () =>
+  it.effect("does not need entries that a snapshot covers, and continues after the snapshot", () =>
     Effect.gen(function*() {
       const file = yield* filled
       change(file, "UPDATE entries SET checksum = 1 WHERE first = 5")
@@ -138,7 +138,7 @@ describe("a damaged SQLite file", () => {
     }))
 })
 
-it.effect("entries that are truncated during a read are reported as missing, and later damage as damage", () =>
+it.effect("entries truncated during a read are reported as missing, and later corruption as corruption", () =>
   Effect.gen(function*() {
     const file = yield* filled
     yield* live(file, (storage) =>
@@ -154,8 +154,8 @@ it.effect("entries that are truncated during a read are reported as missing, and
       }))
   }))
 
-describe("a file with other contents", () => {
-  it.effect("is refused if it belongs to another node, as a page of its own says", () =>
+describe("a file with foreign contents", () => {
+  it.effect("is rejected if it belongs to another node, with the offset of the owner's page", () =>
     Effect.gen(function*() {
       const file = yield* newFile
       yield* open(file)
@@ -165,7 +165,7 @@ describe("a file with other contents", () => {
       assert.isTrue(found._tag === "Foreign" && found.offset === 4096)
     }))
 
-  it.effect("is refused and not changed: text, another database, a later version, a journal without its database", () =>
+  it.effect("is rejected and not changed: plain text, another database, a newer version, a WAL without its database", () =>
     Effect.gen(function*() {
       const [text, other, later, alone] = [yield* newFile, yield* newFile, yield* newFile, yield* newFile]
       writeFileSync(text, "no database".repeat(500))

@@ -12,26 +12,26 @@ import { DatabaseSync } from "node:sqlite"
 import { setTimeout } from "node:timers/promises"
 import { Connection } from "../src/internal/sqlite/connection.ts"
 import { Databases, type Statement, Thread } from "../src/internal/sqlite/database.ts"
-import { refusalOf } from "../src/internal/sqlite/statements.ts"
-import { hear, lastSaid, start } from "./HolderProcess.ts"
+import { failureOf } from "../src/internal/sqlite/statements.ts"
+import { lastDurable, start, waitForLine } from "./HolderProcess.ts"
 import { boundaryAt, chunksOf, snapshotOf, stateOf } from "./LongLife.ts"
-import { change, isAllThere, live, newFile, open } from "./sqliteFile.ts"
+import { assertContents, change, live, newFile, open } from "./sqliteFile.ts"
 import { commands, identity, reason, write } from "./workload.ts"
 
-/** Makes the transaction number `place` of an operation fail. */
-const faulty = (operation: string, place: number, asked: Array<string>): Layer.Layer<never> => {
+/** Fails the transaction at `position` among those of an operation. */
+const faulty = (operation: string, position: number, operations: Array<string>): Layer.Layer<never> => {
   const impossible: Statement = { sql: "SELECT json('{')", values: [] }
   let count = 0
   return Layer.effect(
     Databases,
     Effect.map(Databases, (databases) => ({
       ...databases,
-      open: (path, mark) =>
-        Effect.map(databases.open(path, mark), (database) => ({
+      open: (path, applicationId) =>
+        Effect.map(databases.open(path, applicationId), (database) => ({
           ...database,
           run: (name, statements) => {
-            asked.push(name)
-            const isHit = name === operation && ++count === place
+            operations.push(name)
+            const isHit = name === operation && ++count === position
             return database.run(name, isHit ? [...statements, impossible] : statements)
           }
         }))
@@ -39,24 +39,24 @@ const faulty = (operation: string, place: number, asked: Array<string>): Layer.L
   )
 }
 
-it.effect("a large snapshot goes to SQLite in parts, and is never in memory as a whole", () =>
+it.effect("a large snapshot is written to SQLite in batches, and is never fully in memory", () =>
   Effect.gen(function*() {
-    const asked: Array<string> = []
-    const pieces = Stream.fromIterable(Array.from({ length: 64 }, (_, place) => stateOf(65_536, place)))
+    const operations: Array<string> = []
+    const chunks = Stream.fromIterable(Array.from({ length: 64 }, (_, position) => stateOf(65_536, position)))
     yield* live(
       yield* newFile,
-      (storage) => storage.takeSnapshot(0, pieces),
+      (storage) => storage.takeSnapshot(0, chunks),
       identity,
-      faulty("none", 0, asked)
+      faulty("none", 0, operations)
     )
-    assert.isAbove(asked.filter((name) => name === "take a snapshot").length, 3)
+    assert.isAbove(operations.filter((name) => name === "take a snapshot").length, 3)
   }))
 
-describe("a SQLite database that refuses", () => {
-  it.effect("a write gets no further one, and keeps the earlier ones", () =>
+describe("a SQLite database that fails", () => {
+  it.effect("a write receives no further writes, and keeps the earlier ones", () =>
     Effect.gen(function*() {
       const file = yield* newFile
-      const asked: Array<string> = []
+      const operations: Array<string> = []
       yield* live(
         file,
         (storage) =>
@@ -64,23 +64,23 @@ describe("a SQLite database that refuses", () => {
             yield* storage.write([write({ entries: commands(1, 1, "one", "two") })])
             const found = yield* reason(storage.write([write({ entries: commands(3, 1, "three") })]))
             assert.isTrue(found._tag === "Failed" && found.operation === "write" && found.path === file)
-            const count = asked.length
+            const count = operations.length
             const calls: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
               storage.write([write({})]),
               storage.read(1, 2, 1000),
               storage.takeSnapshot(2, Stream.empty)
             ]
             for (const call of calls) assert.strictEqual((yield* reason(call))._tag, "Failed")
-            assert.strictEqual(asked.length, count)
+            assert.strictEqual(operations.length, count)
           }),
         identity,
-        faulty("write", 2, asked)
+        faulty("write", 2, operations)
       )
 
       assert.strictEqual((yield* open(file)).log.last, 2)
     }))
 
-  it.effect("a part of a snapshot gets no further write, because both share one file", () =>
+  it.effect("to store part of a snapshot receives no further writes, because the log is in the same file", () =>
     Effect.gen(function*() {
       const file = yield* newFile
       yield* live(
@@ -98,23 +98,23 @@ describe("a SQLite database that refuses", () => {
       assert.strictEqual((yield* open(file)).log.last, 1)
     }))
 
-  it.effect("because its disk is full keeps all acknowledged writes, and goes on once there is room", () =>
+  it.effect("because its disk is full keeps all acknowledged writes, and continues once there is space", () =>
     Effect.gen(function*() {
       const file = yield* newFile
-      // A limit on the size of the file replaces a full disk.
+      // A file size limit simulates a full disk.
       const child = yield* start("SqliteStorage", file, 100_000, { shell: "ulimit -f 400" })
-      const heard = yield* hear(child, "Failed")
+      const printed = yield* waitForLine(child, "Failed")
 
-      const last = yield* live(file, (storage) => isAllThere(storage))
-      assert.isAtLeast(last, lastSaid(heard))
-      assert.isAbove(lastSaid(heard), 10)
+      const last = yield* live(file, (storage) => assertContents(storage))
+      assert.isAtLeast(last, lastDurable(printed))
+      assert.isAbove(lastDurable(printed), 10)
     }))
 })
 
-it.effect("SQLite syncs each transaction before the storage reports it as durable", () =>
+it.effect("SQLite fsyncs each transaction before the storage reports it as durable", () =>
   Effect.gen(function*() {
     const connection = Connection.open(yield* newFile, 1)
-    // On macOS only the last two make the disk itself write. Other systems ignore them.
+    // On macOS, only the last two flush the drive's cache. Other systems ignore them.
     const names = ["synchronous", "journal_mode", "locking_mode", "fullfsync", "checkpoint_fullfsync"]
     const found = connection.run(names.map((name) => ({ sql: `PRAGMA ${name}`, values: [] }))).flat()
     connection.close()
@@ -122,7 +122,7 @@ it.effect("SQLite syncs each transaction before the storage reports it as durabl
     assert.deepStrictEqual(found.flatMap(Object.values), [2, "wal", "normal", 1, 1])
   }))
 
-it.effect("a SQLite file that is refused is not locked afterwards", () =>
+it.effect("a SQLite file that fails to open is not left locked", () =>
   Effect.gen(function*() {
     const file = yield* newFile
     writeFileSync(file, "no database".repeat(500))
@@ -131,7 +131,7 @@ it.effect("a SQLite file that is refused is not locked afterwards", () =>
         Connection.open(file, 1).close()
         return "nothing"
       } catch (cause) {
-        return refusalOf(file, cause)._tag
+        return failureOf(file, cause)._tag
       }
     })
 
@@ -157,10 +157,10 @@ it.effect("a SQLite file reuses the space of old snapshots", () =>
         }))
       sizes.push(statSync(file).size)
     }
-    // Eight snapshots were written in each round. A few may exist at once.
+    // Each round wrote eight snapshots. A few may exist at the same time.
     assert.isAtMost(Math.max(...sizes), 4_000_000)
 
-    // While no node runs, the owner can shrink the file.
+    // The file can be shrunk while no node is running.
     const { snapshot } = yield* open(file)
     change(file, "VACUUM")
     assert.isBelow(statSync(file).size, sizes.at(-1) ?? 0)
@@ -175,10 +175,10 @@ const rowsOf = (file: string, table: "entries" | "blocks"): number => {
   return found.length
 }
 
-/** The storage deletes rows in a thread, so no virtual time passes meanwhile. */
-const soon = (sentence: string, holds: () => boolean) => TestClock.withLive(eventually(sentence, holds))
+/** Waits in real time, because the storage deletes rows in a worker thread. */
+const waitUntil = (description: string, holds: () => boolean) => TestClock.withLive(eventually(description, holds))
 
-it.effect("a SQLite file loses what snapshots replace, while the node runs", () =>
+it.effect("a running SQLite storage deletes the rows that snapshots make obsolete", () =>
   Effect.gen(function*() {
     const file = yield* newFile
     yield* live(file, (storage) =>
@@ -194,12 +194,12 @@ it.effect("a SQLite file loses what snapshots replace, while the node runs", () 
           yield* storage.write([write({ snapshot, boundary: boundaryAt(last, 1) })])
 
           const isSwept = () => rowsOf(file, "entries") <= 1 && rowsOf(file, "blocks") === 1
-          yield* soon(`the rows are gone after ${last} entries`, isSwept)
+          yield* waitUntil(`the rows are deleted after ${last} entries`, isSwept)
         }
       }))
   }))
 
-it.effect("a SQLite file loses a snapshot that was taken or has arrived in part when a later one becomes current", () =>
+it.effect("a SQLite storage deletes a taken or partially received snapshot when a later one becomes current", () =>
   Effect.gen(function*() {
     const file = yield* newFile
     const bytes = stateOf(600_000, 1)
@@ -210,53 +210,53 @@ it.effect("a SQLite file loses a snapshot that was taken or has arrived in part 
         yield* storage.takeSnapshot(1, Stream.make(bytes))
         yield* storage.write(chunksOf(snapshotOf(2, 1, bytes), bytes, 300_000))
         yield* count(2)
-        yield* soon("the taken one is gone", () => rowsOf(file, "blocks") === 3)
+        yield* waitUntil("the taken snapshot is deleted", () => rowsOf(file, "blocks") === 3)
 
         yield* storage.write(chunksOf(snapshotOf(3, 1, bytes), bytes, 300_000).slice(0, 1))
         yield* storage.takeSnapshot(4, Stream.make(bytes))
         yield* count(4)
-        yield* soon("the received one is gone", () => rowsOf(file, "blocks") === 3)
+        yield* waitUntil("the received snapshot is deleted", () => rowsOf(file, "blocks") === 3)
       }))
   }))
 
-it.effect("a SQLite file loses the blocks of a snapshot that failed", () =>
+it.effect("a SQLite storage deletes the blocks of a failed snapshot", () =>
   Effect.gen(function*() {
     const file = yield* newFile
     yield* live(file, (storage) =>
       Effect.gen(function*() {
         const failing = Stream.concat(Stream.make(stateOf(3_000_000, 1)), Stream.fail("interrupted"))
         assert.isTrue(Exit.isFailure(yield* Effect.exit(storage.takeSnapshot(1, failing))))
-        yield* soon("the blocks are gone", () => rowsOf(file, "blocks") === 0)
+        yield* waitUntil("the blocks are deleted", () => rowsOf(file, "blocks") === 0)
       }))
   }))
 
-it.effect("a SQLite file loses the blocks that a killed process has left when it is opened", () =>
+it.effect("a SQLite storage deletes, on open, the blocks that a killed process left behind", () =>
   Effect.gen(function*() {
     const file = yield* newFile
     yield* open(file)
     change(file, "INSERT INTO blocks VALUES (7, 0, zeroblob(1000), 0)")
 
-    yield* live(file, () => soon("the blocks are gone", () => rowsOf(file, "blocks") === 0))
+    yield* live(file, () => waitUntil("the blocks are deleted", () => rowsOf(file, "blocks") === 0))
   }))
 
-it.effect("a caller learns that the thread of a database has ended", () =>
+it.effect("calls fail when the database's worker thread exits", () =>
   Effect.gen(function*() {
     const thread = new Thread()
     const database = yield* thread.open(yield* newFile, 1)
-    // A thread can end between two statements, but not within one. These take several seconds in all.
+    // A thread can be terminated between statements, but not during one. These take several seconds in total.
     const count = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 5000) SELECT count(*) FROM n"
     const statements = Array.from({ length: 10_000 }, () => ({ sql: count, values: [] }))
-    const asking = yield* Effect.forkChild(Effect.exit(database.run("read", statements)), { startImmediately: true })
+    const request = yield* Effect.forkChild(Effect.exit(database.run("read", statements)), { startImmediately: true })
     yield* Effect.promise(() => setTimeout(50))
 
     yield* thread.end
 
-    assert.include(`${yield* Fiber.join(asking)}`, "its thread has ended")
-    assert.include(`${yield* Effect.exit(database.run("read", []))}`, "its thread has ended")
+    assert.include(`${yield* Fiber.join(request)}`, "the worker thread exited")
+    assert.include(`${yield* Effect.exit(database.run("read", []))}`, "the worker thread exited")
   }))
 
 describe("the options of SqliteStorage", () => {
-  it.effect("are refused if they are invalid", () =>
+  it.effect("are rejected if they are invalid", () =>
     Effect.gen(function*() {
       const file = yield* newFile
       const wrong: ReadonlyArray<SqliteStorage.Options> = [
@@ -271,7 +271,7 @@ describe("the options of SqliteStorage", () => {
       }
     }))
 
-  it.effect("can come from the configuration, and missing directories are made", () =>
+  it.effect("can be read from Config, and missing directories are created", () =>
     Effect.gen(function*() {
       const file = join(dirname(yield* newFile), "some", "where", "deep.db")
       const provider = ConfigProvider.layer(ConfigProvider.fromUnknown({ DATABASE: file }))

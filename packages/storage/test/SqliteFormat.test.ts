@@ -4,7 +4,7 @@ import { Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import { change, live, newFile } from "./sqliteFile.ts"
 
-/** A database of version 1, row by row. It never changes, because such files exist. */
+/** A version 1 database, row by row. Never change it: such files exist. */
 const version1 = `
   PRAGMA journal_mode = WAL;
   PRAGMA application_id = 1382114932;
@@ -30,7 +30,7 @@ const version1 = `
     209530726);
   INSERT INTO blocks VALUES (1, 0, x'7374617465', 3865558386)`
 
-it.effect("a SQLite file of the first version is still read", () =>
+it.effect("a SQLite file of format version 1 is still readable", () =>
   Effect.gen(function*() {
     const file = yield* newFile
     change(file, version1)

@@ -8,13 +8,13 @@ import { readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Databases } from "../src/internal/sqlite/database.ts"
-import { hear, kill, lastSaid, start } from "./HolderProcess.ts"
+import { kill, lastDurable, start, waitForLine } from "./HolderProcess.ts"
 import { idleThreads } from "./IdleThreads.ts"
-import { change, copy, isAllThere, journalOf, live, newFile, type Opened } from "./sqliteFile.ts"
+import { assertContents, change, copy, journalOf, live, newFile, type Opened } from "./sqliteFile.ts"
 import { commands, identity, reason, write } from "./workload.ts"
 
 const membership = Membership.make([{ id: "n1", address: "host:1" }])
-const state = new Uint8Array(600_000).map((_, place) => place * 31)
+const state = new Uint8Array(600_000).map((_, at) => at * 31)
 const snapshot: Log.Snapshot = { index: 6, term: 1, membership, size: state.length, checksum: crc32(state) }
 
 const fill = Effect.fnUntraced(function*(storage: Opened) {
@@ -29,10 +29,10 @@ const fill = Effect.fnUntraced(function*(storage: Opened) {
 /** Ten entries, the first three of which were deleted, and a snapshot of the first six in three blocks. */
 const filled = Effect.tap(newFile, (file) => live(file, fill))
 
-/** Inspects the directory, and checks that no file was changed. */
+/** Inspects the directory, and asserts that no file changed. */
 const inspect = Effect.fnUntraced(function*(file: string) {
   const directory = dirname(file)
-  // SQLite's file for shared memory may change.
+  // SQLite's shared-memory file may change.
   const names = () => readdirSync(directory).filter((name) => !name.endsWith("-shm")).sort()
   const contents = () => names().map((name) => [name, readFileSync(join(directory, name))])
   const before = contents()
@@ -43,7 +43,7 @@ const inspect = Effect.fnUntraced(function*(file: string) {
 
 const kinds = ({ damage }: Inspection.Report) => damage.map(({ _tag }) => _tag)
 
-/** Damages the first page of a table or an index, and returns its offset. */
+/** Corrupts the first page of a table or an index, and returns its offset. */
 const breakPage = (file: string, name: string): number => {
   const database = new DatabaseSync(file)
   const found = database.prepare("SELECT rootpage FROM sqlite_schema WHERE name = ?").get(name)
@@ -56,7 +56,7 @@ const breakPage = (file: string, name: string): number => {
 }
 
 describe("an inspection of a SQLite file", () => {
-  it.effect("names the node and describes the contents, given the directory or the file", () =>
+  it.effect("identifies the node and describes the contents, given the directory or the file", () =>
     Effect.gen(function*() {
       const file = yield* filled
 
@@ -76,15 +76,15 @@ describe("an inspection of a SQLite file", () => {
       }
     }).pipe(Effect.provide(idleThreads)))
 
-  it.effect("finds the same damage as a node, and damaged snapshots at once", () =>
+  it.effect("finds the same corruption as a node, and finds corrupt snapshots immediately", () =>
     Effect.gen(function*() {
-      const harms: ReadonlyArray<readonly [string, ReadonlyArray<Inspection.Damage["_tag"]>, boolean]> = [
+      const sabotages: ReadonlyArray<readonly [string, ReadonlyArray<Inspection.Damage["_tag"]>, boolean]> = [
         ["UPDATE entries SET checksum = 1 WHERE first = 8", ["Lost"], true],
         ["UPDATE blocks SET checksum = 1 WHERE place > 0", ["Snapshot", "Snapshot"], false],
         ["DELETE FROM blocks WHERE place = 1", ["Refused"], false],
         ["UPDATE facts SET checksum = 1 WHERE name = 'progress'", ["Refused"], false]
       ]
-      for (const [sql, expected, isSnapshotWhole] of harms) {
+      for (const [sql, expected, isSnapshotWhole] of sabotages) {
         const file = yield* filled
         change(file, sql)
 
@@ -102,10 +102,10 @@ describe("an inspection of a SQLite file", () => {
       }
     }).pipe(Effect.provide(idleThreads)))
 
-  it.effect("checks how the pages are linked, even where a node does not look before it writes", () =>
+  it.effect("checks the page structure, including pages that a node does not read before it writes", () =>
     Effect.gen(function*() {
       const [early, late] = [yield* filled, yield* filled]
-      const places = [breakPage(early, "entries"), breakPage(late, "sqlite_autoindex_facts_1")]
+      const offsets = [breakPage(early, "entries"), breakPage(late, "sqlite_autoindex_facts_1")]
 
       const [refused, hidden] = [yield* inspect(early), yield* inspect(late)]
 
@@ -113,14 +113,14 @@ describe("an inspection of a SQLite file", () => {
         [new Set(kinds(refused)), new Set(kinds(hidden))],
         [new Set(["Refused"]), new Set(["Hidden"])]
       )
-      assert.deepStrictEqual([refused, hidden].map(({ damage }) => damage[0]?.offset), places)
+      assert.deepStrictEqual([refused, hidden].map(({ damage }) => damage[0]?.offset), offsets)
       const found = yield* reason(live(early, () => Effect.void))
-      assert.isTrue(found._tag === "Corrupt" && found.offset === places[0])
+      assert.isTrue(found._tag === "Corrupt" && found.offset === offsets[0])
       const writing = live(late, (storage) => storage.write([write({ hardState: { term: 2, votedFor: undefined } })]))
       assert.strictEqual((yield* reason(writing))._tag, "Corrupt")
     }).pipe(Effect.provide(idleThreads)))
 
-  it.effect("fails if the directory has no database of a node, or several", () =>
+  it.effect("fails if the directory has no node database, or several", () =>
     Effect.gen(function*() {
       const [text, other, several] = [yield* newFile, yield* newFile, yield* newFile]
       writeFileSync(text, "no database".repeat(500))
@@ -133,22 +133,22 @@ describe("an inspection of a SQLite file", () => {
       }
       assert.match(
         (yield* Effect.flip(Inspection.inspect(dirname(several)))).message,
-        /it contains node.db and other: name one of them/
+        /it contains node.db and other: specify one of them/
       )
       assert.deepStrictEqual((yield* Inspection.inspect(several)).damage, [])
 
-      // The lock beside the file shows that a node has tried to use it, and will try again.
+      // The lock file shows that a node has tried to use this file, and will try again.
       yield* reason(live(text, () => Effect.void))
       assert.deepStrictEqual(kinds(yield* inspect(text)), ["Refused"])
     }).pipe(Effect.provide(idleThreads)))
 })
 
 describe("an inspection of a SQLite file that was copied from a running node", () => {
-  it.effect("includes the journal, and leaves no further file behind", () =>
+  it.effect("includes the WAL, and leaves no extra file behind", () =>
     Effect.gen(function*() {
       const [file, other] = [yield* newFile, yield* newFile]
       const child = yield* start("SqliteStorage", file, 20)
-      yield* hear(child, "20")
+      yield* waitForLine(child, "20")
       copy(file, other)
       const names = readdirSync(dirname(other))
 
@@ -159,13 +159,13 @@ describe("an inspection of a SQLite file that was copied from a running node", (
     }))
 })
 
-describe("an inspection of a SQLite file while a node runs", () => {
+describe("an inspection of the SQLite file of a running node", () => {
   it.effect("sees all acknowledged writes, and does not disturb the node", () =>
     Effect.gen(function*() {
       const file = yield* newFile
       const child = yield* start("SqliteStorage", file, 1000)
-      let last = lastSaid(yield* hear(child, "20"))
-      const writing = yield* Effect.forkChild(hear(child, "1000"), { startImmediately: true })
+      let last = lastDurable(yield* waitForLine(child, "20"))
+      const writing = yield* Effect.forkChild(waitForLine(child, "1000"), { startImmediately: true })
       while (writing.pollUnsafe() === undefined) {
         const { damage, entries } = yield* Inspection.inspect(dirname(file))
         assert.deepStrictEqual(damage, [])
@@ -178,7 +178,7 @@ describe("an inspection of a SQLite file while a node runs", () => {
 
       const { damage, entries } = yield* inspect(file)
       assert.deepStrictEqual(damage, [])
-      assert.strictEqual(yield* live(file, isAllThere), entries?.last)
+      assert.strictEqual(yield* live(file, assertContents), entries?.last)
     }).pipe(Effect.provide(idleThreads)))
 
   it.effect("does not release the lock of a node in the same process", () =>
@@ -188,17 +188,17 @@ describe("an inspection of a SQLite file while a node runs", () => {
         Effect.gen(function*() {
           yield* fill(storage)
           assert.deepStrictEqual((yield* Inspection.inspect(file)).snapshot, snapshot)
-          yield* hear(yield* start("SqliteStorage", file, 0), "Locked")
+          yield* waitForLine(yield* start("SqliteStorage", file, 0), "Locked")
           yield* storage.write([write({ entries: commands(11, 1, "eleven") })])
         }).pipe(Effect.provide(idleThreads)))
       assert.strictEqual((yield* inspect(file)).entries?.last, 11)
     }).pipe(Effect.provide(idleThreads)))
 
-  it.effect("discards its results if a node has been started on the file meanwhile", () =>
+  it.effect("discards its results if a node is started on the file in the meantime", () =>
     Effect.gen(function*() {
       const file = yield* filled
       const databases = yield* Databases
-      const look = Effect.flatMap(databases.look(file), (view) =>
+      const readView = Effect.flatMap(databases.openReadOnly(file), (view) =>
         Effect.gen(function*() {
           const count = view.run("read", [{ sql: "SELECT count(*) AS count FROM entries", values: [] }])
           assert.deepStrictEqual((yield* count)[0]?.[0]?.["count"], 10)
@@ -207,29 +207,29 @@ describe("an inspection of a SQLite file while a node runs", () => {
             () => Effect.flatMap(reason(count), ({ _tag }) => Effect.sync(() => assert.strictEqual(_tag, "Locked")))
           )
         }).pipe(Effect.provide(idleThreads)))
-      yield* Effect.scoped(look)
+      yield* Effect.scoped(readView)
     }).pipe(Effect.provide(idleThreads)))
 
-  it.effect("reports damage to the journal of a killed process, with its offset", () =>
+  it.effect("reports corruption in the WAL of a killed process, with its offset", () =>
     Effect.gen(function*() {
       const file = yield* newFile
       const child = yield* start("SqliteStorage", file, 20)
-      yield* hear(child, "20")
+      yield* waitForLine(child, "20")
       yield* kill(child)
       const journal = readFileSync(journalOf(file))
-      const place = journal.indexOf("entry 3")
-      journal[place] = 0
+      const at = journal.indexOf("entry 3")
+      journal[at] = 0
       writeFileSync(journalOf(file), journal)
 
       const { damage: [found], owner } = yield* inspect(file)
 
       assert.deepStrictEqual([found?._tag, found && basename(found.path), owner], ["Refused", "node.db-wal", identity])
-      assert.isTrue(found !== undefined && found.offset <= place && found.offset + 4120 > place)
+      assert.isTrue(found !== undefined && found.offset <= at && found.offset + 4120 > at)
     }).pipe(Effect.provide(idleThreads)))
 })
 
 describe("a backup of a SQLite file", () => {
-  it.effect("contains the current snapshot, even after a crash, and is refused if that is damaged", () =>
+  it.effect("contains the current snapshot, even after a crash, and fails if the snapshot is corrupt", () =>
     Effect.gen(function*() {
       const file = yield* newFile
       const crashed = join(dirname(yield* newFile), "crashed.db")
@@ -240,7 +240,7 @@ describe("a backup of a SQLite file", () => {
 
       assert.deepStrictEqual([description.index, description.checksum, entriesBehind], [6, snapshot.checksum, 4])
       const { bytes } = yield* Backup.open(target)
-      const size = yield* Stream.runFold(bytes, () => 0, (sum, piece) => sum + piece.length)
+      const size = yield* Stream.runFold(bytes, () => 0, (sum, chunk) => sum + chunk.length)
       assert.strictEqual(size, state.length)
 
       change(file, "UPDATE blocks SET checksum = 1 WHERE place = 2")

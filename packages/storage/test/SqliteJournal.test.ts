@@ -1,4 +1,4 @@
-/** Tests the journal of a SQLite file, and who may read and open the file besides. */
+/** Tests the WAL of a SQLite file, read-only views, and reopening. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readFileSync, statSync, writeFileSync } from "node:fs"
@@ -14,7 +14,7 @@ import { journalOf, newFile } from "./sqliteFile.ts"
 const insert = (size: number) => ({ sql: `INSERT INTO letters VALUES (zeroblob(${size}))`, values: [] })
 
 /** A database with a table. The scope closes it. */
-const begun = Effect.gen(function*() {
+const withTable = Effect.gen(function*() {
   const file = yield* newFile
   const connection = yield* Effect.acquireRelease(
     Effect.sync(() => Connection.open(file, 1)),
@@ -24,9 +24,9 @@ const begun = Effect.gen(function*() {
   return { file, connection }
 })
 
-it.effect("the journal is synced where SQLite cannot move all of it into the database", () =>
+it.effect("the WAL is fsynced if SQLite cannot checkpoint all of it", () =>
   Effect.gen(function*() {
-    const { connection, file } = yield* begun
+    const { connection, file } = yield* withTable
     const synced: Array<number> = []
     const closed: Array<number> = []
     yield* patched(({ closeSync, fsyncSync }) => ({
@@ -43,7 +43,7 @@ it.effect("the journal is synced where SQLite cannot move all of it into the dat
     connection.makeDurable(true)
     assert.lengthOf(synced, 1)
 
-    // The reader needs the pages as they were.
+    // The reader pins the old pages.
     const reader = new DatabaseSync(file, { readOnly: true })
     reader.exec("BEGIN; SELECT * FROM letters")
     connection.run([insert(10_000)])
@@ -56,9 +56,9 @@ it.effect("the journal is synced where SQLite cannot move all of it into the dat
     assert.deepStrictEqual(closed, synced)
   }))
 
-it.effect("the journal gives back the space of a large transaction", () =>
+it.effect("the WAL releases the space of a large transaction", () =>
   Effect.gen(function*() {
-    const { connection, file } = yield* begun
+    const { connection, file } = yield* withTable
     connection.run([insert(24_000_000)])
     assert.isAbove(statSync(journalOf(file)).size, 24_000_000)
 
@@ -68,9 +68,9 @@ it.effect("the journal gives back the space of a large transaction", () =>
     assert.isAtMost(statSync(journalOf(file)).size, 16 * 1024 * 1024)
   }))
 
-it.effect("the journal is closed after it was examined", () =>
+it.effect("the WAL is closed after it is checked", () =>
   Effect.gen(function*() {
-    const { file } = yield* begun
+    const { file } = yield* withTable
     const open = new Set<number>()
     yield* patched(({ closeSync, openSync }) => ({
       openSync: (path: string, flags: string) => {
@@ -89,9 +89,9 @@ it.effect("the journal is closed after it was examined", () =>
     assert.strictEqual(open.size, 0)
   }))
 
-it.effect("the journal may lack any page of the last transaction, but none of an earlier one", () =>
+it.effect("the WAL may lack any page of the last transaction, but none of an earlier one", () =>
   Effect.gen(function*() {
-    const { connection, file } = yield* begun
+    const { connection, file } = yield* withTable
     const journal = journalOf(file)
     const begin = statSync(journal).size
     connection.run([insert(20_000)])
@@ -111,7 +111,7 @@ it.effect("the journal may lack any page of the last transaction, but none of an
 
 it.effect("a view shows a database as it was when the view was opened", () =>
   Effect.gen(function*() {
-    const { connection, file } = yield* begun
+    const { connection, file } = yield* withTable
     const view = yield* Effect.acquireRelease(
       Effect.sync(() => new ReadOnlyView(file)),
       (each) => Effect.sync(() => each.close())
@@ -122,7 +122,7 @@ it.effect("a view shows a database as it was when the view was opened", () =>
     assert.deepStrictEqual(view.run([{ sql: "SELECT 1 FROM letters", values: [] }]), [[]])
   }))
 
-it.effect("a database can be opened again after it was closed", () =>
+it.effect("a database can be reopened after it is closed", () =>
   Effect.gen(function*() {
     const file = yield* newFile
 

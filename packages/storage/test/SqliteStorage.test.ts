@@ -9,12 +9,12 @@ const layerOf = (file: string) => Layer.provide(SqliteStorage.layer({ file }), i
 
 StorageTest.suite("SqliteStorage", Effect.map(newFile, layerOf))
 
-/** Changes a letter of the entry, wherever it is in the file. */
+/** Corrupts one byte of every copy of the entry in the file. */
 const damage = (file: string, index: number) =>
   Effect.sync(() => {
     const bytes = readFileSync(file)
     const text = `entry ${index} of term`
-    for (let place = bytes.indexOf(text); place >= 0; place = bytes.indexOf(text)) bytes[place] = 0
+    for (let offset = bytes.indexOf(text); offset >= 0; offset = bytes.indexOf(text)) bytes[offset] = 0
     writeFileSync(file, bytes)
   })
 

@@ -1,4 +1,4 @@
-/** Tests that the thread of a database does not outlive its use. */
+/** Tests that a database's worker thread does not outlive its use. */
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -7,14 +7,14 @@ import { existsSync, readdirSync } from "node:fs"
 import { join } from "node:path"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
-it.effect("a process ends when it has nothing to do, also with an open database", () =>
+it.effect("an idle process exits, even with an open database", () =>
   Effect.gen(function*() {
     const file = join(yield* temporaryDirectory, "node.db")
     const program = [join(import.meta.dirname, "idleDatabase.ts"), file]
     assert.strictEqual(`${execFileSync(process.execPath, program, { timeout: 240_000 })}`, "done\n")
   }))
 
-it.effect("a closed database has no thread any more", () =>
+it.effect("closing a database terminates its thread", () =>
   Effect.gen(function*() {
     if (!existsSync("/proc/self/task")) return
     const directory = yield* temporaryDirectory

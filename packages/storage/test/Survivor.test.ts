@@ -1,4 +1,4 @@
-/** Tests backups of a node whose cluster has lost its majority. */
+/** Tests backups of a node after quorum loss. */
 import * as Backup from "@effect-raft/storage/Backup"
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as Survival from "@effect-raft/storage/Survival"
@@ -16,7 +16,7 @@ const quiet = Effect.provideService(References.MinimumLogLevel, "None")
 
 const words = ["to", "be", "or", "not", "to", "be"]
 
-/** A state machine that keeps all words. */
+/** A state machine that stores all words. */
 const machine = () => {
   let kept: ReadonlyArray<string> = []
   return StateMachine.make({
@@ -27,7 +27,7 @@ const machine = () => {
   })
 }
 
-/** Starts a cluster of three on files, which has the words, and stops two of the nodes. */
+/** Starts a three-node cluster on `FileStorage`, writes the words, and stops two nodes. */
 const survive = Effect.gen(function*() {
   const root = yield* temporaryDirectory
   const network = Layer.succeed(MemoryNetwork.MemoryNetwork, MemoryNetwork.make())
@@ -51,7 +51,7 @@ const survive = Effect.gen(function*() {
   return { root, directory: join(root, "n1"), survivor: n1, restart: start("n1") }
 })
 
-/** Backs a node up, and returns the words in the backup. */
+/** Backs up a node, and returns the words in the backup. */
 const backedUp = Effect.fnUntraced(function*(root: string, atLeast: number) {
   const file = join(root, "backup")
   yield* Backup.make({ directory: join(root, "n1"), file, atLeast })
@@ -60,21 +60,21 @@ const backedUp = Effect.fnUntraced(function*(root: string, atLeast: number) {
   return text.slice(text.indexOf("[\"to\""))
 })
 
-describe("the survivor of a lost majority", () => {
-  it.live("is backed up without a leader, with all that it had applied", () =>
+describe("the survivor of a quorum loss", () => {
+  it.live("is backed up without a leader, including everything it had applied", () =>
     Effect.gen(function*() {
       const { root, survivor } = yield* survive
       assert.strictEqual(yield* backedUp(root, yield* survivor.raft.snapshot), JSON.stringify(words))
     }).pipe(Effect.scoped, quiet))
 
-  it.live("does not know after a restart what was committed, and is backed up after the last resort", () =>
+  it.live("loses its commit index on restart, and is backed up after disaster recovery", () =>
     Effect.gen(function*() {
       const { directory, restart, root, survivor } = yield* survive
       yield* Scope.close(survivor.scope, Exit.void)
       const restarted = yield* restart
       assert.strictEqual(yield* restarted.raft.snapshot, 0)
-      const refused = yield* Effect.flip(Backup.make({ directory, file: join(root, "backup") }))
-      assert.include(refused.message, "the node has taken no snapshot yet")
+      const error = yield* Effect.flip(Backup.make({ directory, file: join(root, "backup") }))
+      assert.include(error.message, "the node has not taken a snapshot yet")
       yield* Scope.close(restarted.scope, Exit.void)
 
       const plan = LastResort.plan([yield* Survival.summarize(directory)])

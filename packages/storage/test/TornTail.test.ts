@@ -21,13 +21,13 @@ import {
 /** The number of complete records in the first `size` bytes. */
 const wholeBefore = ({ ends }: Recorded, size: number) => ends.filter((end) => end <= size).length - 1
 
-/** The number of unchanged records. Zeros behind the end may complete a record that ends with zeros. */
+/** The number of unchanged records. Trailing zeros may complete a record that ends in zeros. */
 const wholeIn = (recorded: Recorded, bytes: Buffer) => {
-  const changed = recorded.bytes.findIndex((byte, place) => byte !== bytes[place])
+  const changed = recorded.bytes.findIndex((byte, offset) => byte !== bytes[offset])
   return wholeBefore(recorded, changed < 0 ? recorded.bytes.length : changed)
 }
 
-/** Opens the log, adds an entry, and opens it again. Only the torn end may be missing. */
+/** Opens the log, appends an entry, and reopens it. Only the torn write may be missing. */
 const survives = Effect.fnUntraced(function*(directory: string, whole: number, recorded: Recorded) {
   const expected = states[whole] ?? Recovery.fresh
   const added = write({ entries: commands(expected.log.last + 1, 9, "after the crash") })
@@ -45,36 +45,36 @@ const survives = Effect.fnUntraced(function*(directory: string, whole: number, r
     }))
 })
 
-/** The end of each record, and every `step` bytes another offset. The seed decides about the first one. */
-const placesIn = ({ bytes, ends }: Recorded, step: number): ReadonlyArray<number> => {
-  const places = [...ends]
-  for (let place = (ends[0] ?? 0) + Seeds.first % step; place <= bytes.length; place += step) places.push(place)
-  return places
+/** The end of each record, plus an offset every `step` bytes. The seed determines the first offset. */
+const offsetsIn = ({ bytes, ends }: Recorded, step: number): ReadonlyArray<number> => {
+  const offsets = [...ends]
+  for (let offset = (ends[0] ?? 0) + Seeds.first % step; offset <= bytes.length; offset += step) offsets.push(offset)
+  return offsets
 }
 
-describe("a log that a crash has torn", () => {
-  it.effect("has exactly its complete records, wherever it was cut", () =>
+describe("a log with a torn write", () => {
+  it.effect("recovers exactly its complete records, wherever it was truncated", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const recorded = yield* record(directory)
       assert.strictEqual(wholeBefore(recorded, recorded.bytes.length), writes.length)
 
-      for (const size of placesIn(recorded, 5)) {
+      for (const size of offsetsIn(recorded, 5)) {
         put(directory, recorded.bytes.subarray(0, size))
         yield* survives(directory, wholeBefore(recorded, size), recorded)
       }
     }))
 
-  it.effect("has exactly its complete records, whatever follows: zeros, noise or parts of records", () =>
+  it.effect("recovers exactly its complete records, whether zeros, noise or partial records follow", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const recorded = yield* record(directory)
-      const noise = Buffer.from(Array.from({ length: 5000 }, (_, place) => (place * place * 31 + place) >> 3))
+      const noise = Buffer.from(Array.from({ length: 5000 }, (_, offset) => (offset * offset * 31 + offset) >> 3))
       const head = recorded.bytes.subarray(recorded.ends[0], (recorded.ends[0] ?? 0) + 27)
       const magics = Buffer.concat(Array.from({ length: 200 }, () => head))
       const tails = [Buffer.alloc(1), Buffer.alloc(4096), Buffer.alloc(70_000), Buffer.alloc(99, 0xff), noise, magics]
 
-      for (const size of placesIn(recorded, 41)) {
+      for (const size of offsetsIn(recorded, 41)) {
         for (const tail of tails) {
           const bytes = Buffer.concat([recorded.bytes.subarray(0, size), tail])
           put(directory, bytes)
@@ -87,7 +87,7 @@ describe("a log that a crash has torn", () => {
       }
     }))
 
-  it.effect("has the records before the first damaged one, whichever sectors of the last batch were written", () =>
+  it.effect("recovers the records before the first invalid one, whichever sectors of the last batch were written", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const batch = [1, 2, 3, 4].map((index) => write({ entries: commands(index, 1, `${index}`.repeat(700)) }))
@@ -99,8 +99,8 @@ describe("a log that a crash has torn", () => {
 
       for (let missing = 0; missing < 2 ** sectors; missing++) {
         const bytes = Buffer.from(together)
-        const lost = Array.from({ length: sectors }, (_, place) => start + place * 512)
-          .filter((_, place) => (missing & (1 << place)) !== 0)
+        const lost = Array.from({ length: sectors }, (_, offset) => start + offset * 512)
+          .filter((_, offset) => (missing & (1 << offset)) !== 0)
         for (const from of lost) bytes.fill(0, from, Math.min(from + 512, end))
         put(directory, bytes)
         const { damaged, log } = yield* open({ directory })
@@ -109,7 +109,7 @@ describe("a log that a crash has torn", () => {
       }
     }))
 
-  it.effect("has exactly its complete records, even if a payload contains a copy of the log", () =>
+  it.effect("recovers exactly its complete records, even if a payload contains a copy of the log", () =>
     Effect.gen(function*() {
       const first = write({ entries: commands(1, 1, "one") })
       const { bytes: log } = yield* record(yield* temporaryDirectory, [[first]])
@@ -120,24 +120,27 @@ describe("a log that a crash has torn", () => {
       const withoutFirstSector = Buffer.from(bytes).fill(0, begin, Math.ceil(begin / 512) * 512)
 
       const from = bytes.lastIndexOf(log.subarray(headerSize))
-      const sizes = [begin, from, from + log.length - headerSize, end - 1].flatMap((place) => [place, place + 1])
+      const sizes = [begin, from, from + log.length - headerSize, end - 1].flatMap((offset) => [offset, offset + 1])
       for (let size = begin + Seeds.first % 5; size < end; size += 5) sizes.push(size)
 
-      for (const size of sizes.filter((place) => place < end)) {
+      for (const size of sizes.filter((offset) => offset < end)) {
         for (const torn of [bytes, withoutFirstSector]) {
           put(directory, torn.subarray(0, size))
           const { damaged, log } = yield* open({ directory })
-          assert.deepStrictEqual([damaged, log.last], [undefined, 1], `cut at ${size - begin}`)
+          assert.deepStrictEqual([damaged, log.last], [undefined, 1], `truncated at ${size - begin}`)
         }
       }
     }))
 
-  it.effect("is opened with a window that is smaller than its records", () =>
+  it.effect("opens with a read buffer smaller than its records", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
-      const texts = Array.from({ length: 40 }, (_, place) => `${place}`.repeat(300 + place * 11))
-      const large = texts.map((text, place) => write({ entries: commands(place + 1, 1, text, text.slice(1)) }))
-        .map((each, place) => ({ ...each, entries: commands(place * 2 + 1, 1, texts[place] ?? "", "x".repeat(9000)) }))
+      const payloads = Array.from({ length: 40 }, (_, offset) => `${offset}`.repeat(300 + offset * 11))
+      const large = payloads.map((text, offset) => write({ entries: commands(offset + 1, 1, text, text.slice(1)) }))
+        .map((each, offset) => ({
+          ...each,
+          entries: commands(offset * 2 + 1, 1, payloads[offset] ?? "", "x".repeat(9000))
+        }))
       const recorded = yield* record(directory, large.map((each) => [each]))
 
       for (const size of [0, 1, 5000, 20_000]) {

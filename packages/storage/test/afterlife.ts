@@ -1,14 +1,14 @@
 /**
- * Opens what a crash or a fault has left of a long life on a simulated disk, and continues from there.
+ * Recovery checks: opens a simulated disk after a crash or fault during the long workload, and continues writing to it.
  */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import {
+  assertContents,
   boundaryAt,
   entries,
   expectations,
   type Expected,
-  isAllThere,
   perform,
   snapshotOf,
   stateOf,
@@ -18,14 +18,14 @@ import {
   writesUpTo
 } from "./LongLife.ts"
 import { SimulatedDisk, type State } from "./SimulatedDisk.ts"
-import { isClean } from "./tidiness.ts"
-import { type Life, live, write } from "./workload.ts"
+import { assertClean } from "./tidiness.ts"
+import { live, type StorageOptions, write } from "./workload.ts"
 
 /**
- * The smallest files hold one write each, and the thread pool may sync a batch. Larger files have zeros behind the
- * records, and small batches are synced on the event loop.
+ * With the smallest segments, each holds one write and batches may be fsynced in the thread pool. Larger segments have
+ * preallocated zeros, and small batches are fsynced on the event loop.
  */
-export const lifeOn = (directory: string, disk: SimulatedDisk, segmentBytes = 4096): Life => ({
+export const optionsOn = (directory: string, disk: SimulatedDisk, segmentBytes = 4096): StorageOptions => ({
   directory,
   disk: disk.layer,
   segmentBytes,
@@ -36,17 +36,17 @@ export const lifeOn = (directory: string, disk: SimulatedDisk, segmentBytes = 40
 export const recorded = Effect.fnUntraced(function*(directory: string, segmentBytes?: number) {
   const disk = new SimulatedDisk()
   const acknowledged: Array<number> = []
-  const note = (count: number) => {
+  const acknowledge = (count: number) => {
     while (acknowledged.length <= disk.calls.length) acknowledged.push(count)
   }
   yield* live(
-    lifeOn(directory, disk, segmentBytes),
+    optionsOn(directory, disk, segmentBytes),
     (storage) =>
-      Effect.forEach(steps, (step, place) =>
+      Effect.forEach(steps, (step, stepIndex) =>
         Effect.map(perform(storage, step), () => {
           // A write is acknowledged after its last call.
-          while (acknowledged.length < disk.calls.length) acknowledged.push(writesUpTo(steps, place))
-          note(writesUpTo(steps, place + 1))
+          while (acknowledged.length < disk.calls.length) acknowledged.push(writesUpTo(steps, stepIndex))
+          acknowledge(writesUpTo(steps, stepIndex + 1))
         }), { discard: true })
   )
   return { disk, acknowledged }
@@ -54,15 +54,15 @@ export const recorded = Effect.fnUntraced(function*(directory: string, segmentBy
 
 export const all = expectations(steps)
 
-/** Finds out which of the states after a write the storage has. At least `least` writes must be in it. */
-const findIn = (found: Expected["recovered"], least: number, what: string): Expected => {
+/** Returns the expected state that matches the recovered one. It must include at least `minWrites` writes. */
+const findIn = (found: Expected["recovered"], minWrites: number, what: string): Expected => {
   const plain = JSON.stringify(withoutSizes(found))
-  const expected = all.slice(least).find(({ recovered }) => JSON.stringify(withoutSizes(recovered)) === plain)
-  return expected ?? assert.fail(`${what}: found ${plain}, which is none of the states after ${least} writes`)
+  const expected = all.slice(minWrites).find(({ recovered }) => JSON.stringify(withoutSizes(recovered)) === plain)
+  return expected ?? assert.fail(`${what}: found ${plain}, which matches no state after ${minWrites} or more writes`)
 }
 
-/** Further writes of the node on this disk. */
-export const goesOn = Effect.fnUntraced(function*(
+/** Performs further writes on the recovered disk. */
+export const continueWriting = Effect.fnUntraced(function*(
   directory: string,
   disk: SimulatedDisk,
   from: Expected,
@@ -82,32 +82,32 @@ export const goesOn = Effect.fnUntraced(function*(
   ]
   const expected = expectations(more, [state], from).at(-1) ?? from
   yield* live(
-    lifeOn(directory, disk, segmentBytes),
+    optionsOn(directory, disk, segmentBytes),
     (storage) => Effect.forEach(more, (step) => perform(storage, step))
   )
-  yield* live(lifeOn(directory, disk, segmentBytes), (storage) => {
+  yield* live(optionsOn(directory, disk, segmentBytes), (storage) => {
     assert.deepStrictEqual(withoutSizes(storage.found), expected.recovered, `${runs.length}`)
-    return isAllThere(storage, expected)
+    return assertContents(storage, expected)
   })
-  isClean(disk)
+  assertClean(disk)
 })
 
 /**
- * Opens the disk. Checks that its state is one of the correct ones, that no file is left over, and that all of it can
- * be read.
+ * Opens the disk, and asserts that its state is an expected one, that no obsolete file remains, and that all data is
+ * readable.
  */
-export const opens = Effect.fnUntraced(function*(
+export const assertRecovers = Effect.fnUntraced(function*(
   directory: string,
   start: State,
-  least: number,
+  minWrites: number,
   what: string,
   segmentBytes?: number
 ) {
   const disk = new SimulatedDisk(start)
-  const expected = yield* live(lifeOn(directory, disk, segmentBytes), (storage) => {
-    const state = findIn(storage.found, least, what)
-    isClean(disk)
-    return Effect.as(isAllThere(storage, state), state)
+  const expected = yield* live(optionsOn(directory, disk, segmentBytes), (storage) => {
+    const state = findIn(storage.found, minWrites, what)
+    assertClean(disk)
+    return Effect.as(assertContents(storage, state), state)
   })
   assert.strictEqual(disk.openFiles, 0)
   return { disk, expected }

@@ -1,4 +1,4 @@
-/** Tests where a node keeps its data if the configuration gives the path. */
+/** Tests data paths that are read from configuration. */
 import { assert, describe, it } from "@effect/vitest"
 import { Config, ConfigProvider, Effect, Layer } from "effect"
 import { Storage } from "effect-raft"
@@ -10,16 +10,16 @@ import * as SqliteStorage from "../src/SqliteStorage.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 import { identity } from "./workload.ts"
 
-const place = Config.String("PLACE")
+const configured = Config.String("PLACE")
 
 const storages = {
-  FileStorage: FileStorage.layerConfig({ directory: place }),
-  SqliteStorage: SqliteStorage.layerConfig({ file: place })
+  FileStorage: FileStorage.layerConfig({ directory: configured }),
+  SqliteStorage: SqliteStorage.layerConfig({ file: configured })
 }
 
-describe("a path from the configuration", () => {
+describe("a configured path", () => {
   for (const [name, storage] of Object.entries(storages)) {
-    it.effect(`may be in quotes, which are no part of it: ${name}`, () =>
+    it.effect(`has surrounding quotes stripped: ${name}`, () =>
       Effect.gen(function*() {
         const directory = yield* temporaryDirectory
         const open = (path: string) =>
@@ -31,7 +31,7 @@ describe("a path from the configuration", () => {
       }))
   }
 
-  it.effect("is used as it is if data is already there", () =>
+  it.effect("is used unchanged if it already exists", () =>
     Effect.gen(function*() {
       const path = join(yield* temporaryDirectory, "data ")
       assert.notStrictEqual(configuredPath(path), path)

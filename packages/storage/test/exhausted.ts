@@ -1,4 +1,4 @@
-/** A process that uses up its file descriptors, as clients can, and then opens more files for its storage. */
+/** A process that exhausts its file descriptors, as clients can, and then opens more files for its storage. */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import { Effect, Stream } from "effect"
 import * as Entries from "effect-raft/Entries"

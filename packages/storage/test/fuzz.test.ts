@@ -8,10 +8,10 @@ import { headerSize } from "./workload.ts"
 
 const sector = 512
 
-/** The number of inputs made from each log. */
+/** The number of inputs generated from each log. */
 const perLog = 50
 
-/** Runs `input` this many times, on one log after another. Every eighth log has two files. */
+/** Runs `input` this many times, on a series of logs. Every eighth log has two segments. */
 const fuzz = (inputs: number, input: (chance: Chance, log: FuzzedLog) => void): void => {
   const { stackTraceLimit } = Error
   for (let round = 0; round < inputs / perLog; round++) {
@@ -19,7 +19,7 @@ const fuzz = (inputs: number, input: (chance: Chance, log: FuzzedLog) => void): 
     const chance = new Chance(seed)
     const log = make(chance, chance.between(2, 7), round % 8 === 0)
     try {
-      // Most inputs are refused, and errors without a stack trace cost much less.
+      // Most inputs are rejected, and errors are much cheaper without a stack trace.
       Error.stackTraceLimit = 0
       for (let count = 0; count < perLog; count++) input(chance, log)
     } catch (cause) {
@@ -32,13 +32,13 @@ const fuzz = (inputs: number, input: (chance: Chance, log: FuzzedLog) => void): 
 
 const lastOf = (log: FuzzedLog): LogFile => log.files.at(-1) ?? assert.fail()
 
-const isCheckpoint = (file: LogFile, place: number) => file.sequence > 1 && place === 0
+const isCheckpoint = (file: LogFile, recordIndex: number) => file.sequence > 1 && recordIndex === 0
 
 /** The number of writes that end before `offset`. */
 const wholeBefore = (file: LogFile, offset: number): number =>
-  file.before + file.records.filter(({ end }, place) => end <= offset && !isCheckpoint(file, place)).length
+  file.before + file.records.filter(({ end }, recordIndex) => end <= offset && !isCheckpoint(file, recordIndex)).length
 
-/** The first offset at which the file differs from the original. Zeros behind the end of the last file do not count. */
+/** The first offset at which the file differs from the original, ignoring trailing zeros in the last segment. */
 const firstChange = (log: FuzzedLog, { bytes }: LogFile, changed: Buffer, from: number): number | undefined => {
   const isLast = bytes === lastOf(log).bytes
   const end = Math.max(bytes.length, changed.length)
@@ -62,22 +62,24 @@ const isProven = (log: FuzzedLog, file: LogFile, changed: Buffer, offset: number
 const readWith = (log: FuzzedLog, file: LogFile, bytes: Buffer) =>
   readBack(log.files.map((each) => (each === file ? { sequence: file.sequence, bytes } : each)))
 
-/** Checks that the state before the first change is found, and that a loss of durable data is reported. */
-const isHonest = (log: FuzzedLog, file: LogFile, changed: Buffer, from: number): void => {
+/** Asserts that the state before the first change is recovered, and that any loss of durable data is reported. */
+const assertRecovery = (log: FuzzedLog, file: LogFile, changed: Buffer, from: number): void => {
   const outcome = readWith(log, file, changed)
   const change = firstChange(log, file, changed, from)
   const everything = log.states.at(-1)
   if (change === undefined) return assert.deepStrictEqual(outcome, { found: everything, isDamaged: false })
   if (outcome.found === undefined) return
-  // The rest of the header has no meaning.
+  // The rest of the header is padding.
   if (change < headerSize) return assert.deepStrictEqual(outcome, { found: everything, isDamaged: false })
   if (outcome.found !== log.states[wholeBefore(file, change)]) assert.fail(`byte ${change}: found ${outcome.found}`)
-  if (!outcome.isDamaged && isProven(log, file, changed, change)) assert.fail(`byte ${change}: nothing is said of it`)
+  if (!outcome.isDamaged && isProven(log, file, changed, change)) {
+    assert.fail(`byte ${change}: the loss was not reported`)
+  }
 }
 
-const nasty = [0, 1, 0x7f, 0x80, 0xed, 0xef, 0xff]
+const edgeBytes = [0, 1, 0x7f, 0x80, 0xed, 0xef, 0xff]
 
-/** Damages the file after its header. Returns it with the first offset that may differ. */
+/** Corrupts the file after its header. Returns the result and the first offset that may differ. */
 const damage = (chance: Chance, log: FuzzedLog, file: LogFile): readonly [changed: Buffer, from: number] => {
   const { bytes, records } = file
   const at = chance.between(headerSize, bytes.length)
@@ -85,7 +87,7 @@ const damage = (chance: Chance, log: FuzzedLog, file: LogFile): readonly [change
   const changed = Buffer.from(bytes)
   switch (chance.between(0, 9)) {
     case 0:
-      changed[at] = chance.pick(nasty)
+      changed[at] = chance.pick(edgeBytes)
       return [changed, at]
     case 1:
       changed[at] = (changed[at] ?? 0) ^ (1 << chance.between(0, 8))
@@ -95,15 +97,15 @@ const damage = (chance: Chance, log: FuzzedLog, file: LogFile): readonly [change
     case 3:
       return [changed.subarray(0, at), at]
     case 4:
-      return [Buffer.concat([changed, Buffer.alloc(chance.between(1, 5000), chance.pick(nasty))]), bytes.length]
+      return [Buffer.concat([changed, Buffer.alloc(chance.between(1, 5000), chance.pick(edgeBytes))]), bytes.length]
     case 5:
-      // Replaces one record, or a part of it, by another.
+      // Overwrites a record, or part of one, with another.
       bytes.copy(changed, other.offset, one.offset, one.end)
       return [changed, other.offset]
     case 6:
       return [Buffer.concat([bytes.subarray(0, one.offset), bytes.subarray(one.end)]), one.offset]
     case 7:
-      // Replaces the rest by the same records with the checksums of another node's file.
+      // Replaces the tail with the same records, checksummed as for another node.
       return [Buffer.concat([bytes.subarray(0, one.offset), foreign(log, one.offset, file)]), one.offset]
     default:
       changed[chance.between(0, headerSize)] = chance.between(0, 256)
@@ -111,34 +113,34 @@ const damage = (chance: Chance, log: FuzzedLog, file: LogFile): readonly [change
   }
 }
 
-/** The records from `offset` on, with checksums that start from another seed. */
+/** The records starting at `offset`, with checksums from another seed. */
 const foreign = (log: FuzzedLog, offset: number, file: LogFile): Buffer => {
   assert.include(log.files, file)
   const records = file.records.filter((each) => each.offset >= offset)
   return Buffer.concat(
-    records.map((each) => sealed(Buffer.from(file.bytes.subarray(each.offset, each.end)), fileSeed + 1))
+    records.map((each) => withChecksums(Buffer.from(file.bytes.subarray(each.offset, each.end)), fileSeed + 1))
   )
 }
 
-/** The record with new checksums. */
-const sealed = (record: Buffer, seed: number): Buffer => {
-  const seal = record.length - WalRecord.sealSize
-  record.writeUInt32LE(crc32(record.subarray(seal, -5), seed), record.length - 5)
-  record.writeUInt32LE(crc32(record.subarray(WalRecord.headSize), seed), 24)
-  record.writeUInt32LE(crc32(record.subarray(8, WalRecord.headSize), seed), 4)
+/** The record with recomputed checksums. */
+const withChecksums = (record: Buffer, seed: number): Buffer => {
+  const trailer = record.length - WalRecord.trailerSize
+  record.writeUInt32LE(crc32(record.subarray(trailer, -5), seed), record.length - 5)
+  record.writeUInt32LE(crc32(record.subarray(WalRecord.headerSize), seed), 24)
+  record.writeUInt32LE(crc32(record.subarray(8, WalRecord.headerSize), seed), 4)
   return record
 }
 
-describe("a damaged log", () => {
-  it("is read up to the first damage, which is reported, or refused", () => {
+describe("a corrupt log", () => {
+  it("is either rejected, or recovered up to the first corruption, which is reported", () => {
     fuzz(Seeds.amount(10_000, 150_000), (chance, log) => {
       const file = chance.pick(log.files)
       const [changed, from] = damage(chance, log, file)
-      isHonest(log, file, changed, from)
+      assertRecovery(log, file, changed, from)
     })
   })
 
-  it("is read up to the torn end of its last batch, without a report of damage", () => {
+  it("is recovered up to a torn write in its last batch, without reporting corruption", () => {
     fuzz(Seeds.amount(7_000, 100_000), (chance, log) => {
       const file = lastOf(log)
       const { batch } = file.records.at(-1) ?? assert.fail()
@@ -164,12 +166,12 @@ describe("a damaged log", () => {
     })
   })
 
-  it("is read or refused if it has valid checksums and impossible contents", () => {
+  it("is recovered or rejected if it has valid checksums and inconsistent contents", () => {
     fuzz(Seeds.amount(3_500, 50_000), (chance, log) => {
       const file = chance.pick(log.files)
       const { end, offset } = chance.pick(file.records)
       const changed = Buffer.from(file.bytes)
-      sealed(nonsense(chance, file.bytes.subarray(offset, end)), fileSeed).copy(changed, offset)
+      withChecksums(garble(chance, file.bytes.subarray(offset, end)), fileSeed).copy(changed, offset)
       const { found } = readWith(log, file, changed)
       if (found !== undefined) assert.notMatch(found, /NaN|Infinity/)
     })
@@ -177,31 +179,31 @@ describe("a damaged log", () => {
 })
 
 /** The record with one to four wrong numbers. */
-const nonsense = (chance: Chance, record: Uint8Array): Buffer => {
+const garble = (chance: Chance, record: Uint8Array): Buffer => {
   const changed = Buffer.from(record)
   for (let count = chance.between(1, 4); count > 0; count--) {
     const at = chance.between(8, changed.length)
-    if (chance.between(0, 2) === 0) changed[at] = chance.pick(nasty)
+    if (chance.between(0, 2) === 0) changed[at] = chance.pick(edgeBytes)
     else changed.writeUInt32LE(chance.pick([0, 1, 0x7fff_ffff, 0xffff_ffff]), Math.min(at, changed.length - 4))
   }
   return changed
 }
 
-describe("the body of a record", () => {
-  it("is decoded to valid numbers, or refused", () => {
-    let believed = 0
+describe("a record body", () => {
+  it("is either decoded to valid numbers or rejected", () => {
+    let accepted = 0
     fuzz(Seeds.amount(50_000, 1_000_000), (chance, log) => {
       const file = chance.pick(log.files)
       const { end, offset } = chance.pick(file.records)
-      const body = nonsense(chance, file.bytes.subarray(offset, end)).subarray(WalRecord.headSize)
+      const body = garble(chance, file.bytes.subarray(offset, end)).subarray(WalRecord.headerSize)
       const decoded = WalRecord.decodeBody(body)
       if (decoded?._tag !== "Write") return
-      believed++
+      accepted++
       const { entries, hardState, truncateAfter } = decoded.write
       // Payloads are views and are not copied.
       if (entries !== undefined && entries.bytes.buffer !== body.buffer) assert.fail("payloads were copied")
       if (!Number.isSafeInteger(hardState?.term ?? 0) || !Number.isSafeInteger(truncateAfter ?? 0)) assert.fail()
     })
-    assert.isAbove(believed, 50)
+    assert.isAbove(accepted, 50)
   })
 })

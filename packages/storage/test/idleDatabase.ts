@@ -1,4 +1,4 @@
-/** A program that opens a database, writes to it, and then has nothing more to do. It does not close the database. */
+/** A process that opens a database, writes to it, and becomes idle without closing it. */
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { Effect, Scope } from "effect"
 

@@ -1,4 +1,4 @@
-/** Starts a node on the directory of one that is still being stopped, as a program does that is reloaded. */
+/** Tests starting a node on the directory of one that is still shutting down, as in a hot reload. */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert, it } from "@effect/vitest"
@@ -17,7 +17,7 @@ class Counter extends Replicated.Service<Counter>()("test/Counter", {
 }
 
 for (const kind of ["FileStorage", "SqliteStorage"] as const) {
-  it.live(`a second start waits for a node that still has its ${kind}`, () =>
+  it.live(`a second start waits until the first node releases its ${kind}`, () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const start = Effect.fnUntraced(function*() {
@@ -34,7 +34,7 @@ for (const kind of ["FileStorage", "SqliteStorage"] as const) {
       })
       const first = yield* start()
       assert.strictEqual(yield* first.add, 1)
-      // The program has more to close than the node.
+      // The application has other finalizers in addition to the node's.
       yield* Scope.addFinalizer(first.scope, Effect.sleep(500))
       yield* Effect.forkChild(Scope.close(first.scope, Exit.void), { startImmediately: true })
       const second = yield* start()

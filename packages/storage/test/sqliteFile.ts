@@ -1,4 +1,4 @@
-/** Opens, copies and changes the SQLite file of a node. */
+/** Helpers to open, copy and modify a node's SQLite file. */
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { assert } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
@@ -15,7 +15,7 @@ export const newFile = Effect.map(temporaryDirectory, (directory) => join(direct
 
 export type Opened = Storage["Service"] & { readonly loaded: Loaded }
 
-/** Opens the storage, uses it, closes it. */
+/** Opens the storage, runs `use`, and closes it. */
 export const live = <A, E, R>(
   file: string,
   use: (storage: Opened) => Effect.Effect<A, E, R>,
@@ -30,8 +30,8 @@ export const live = <A, E, R>(
 
 export const open = (file: string) => live(file, ({ loaded }) => Effect.succeed(loaded))
 
-/** Checks that each entry has the contents that `holder.ts` wrote. */
-export const isAllThere = Effect.fnUntraced(function*({ loaded: { log }, read }: Opened) {
+/** Asserts that each entry has the contents that `holder.ts` wrote. */
+export const assertContents = Effect.fnUntraced(function*({ loaded: { log }, read }: Opened) {
   for (let next = log.boundary.index + 1; next <= log.last;) {
     const entries = yield* read(next, log.last, 100_000)
     for (; next <= Entries.last(entries); next++) {
@@ -41,7 +41,7 @@ export const isAllThere = Effect.fnUntraced(function*({ loaded: { log }, read }:
   return log.last
 })
 
-/** Changes the database by SQL, as a person could while no node runs. */
+/** Modifies the database with SQL, as an operator could while no node is running. */
 export const change = (file: string, sql: string): void => {
   const database = new DatabaseSync(file)
   database.exec(sql)
@@ -50,7 +50,7 @@ export const change = (file: string, sql: string): void => {
 
 export const journalOf = (file: string): string => `${file}-wal`
 
-/** Copies the database and its journal as they are on the disk. */
+/** Copies the database and its WAL file byte for byte. */
 export const copy = (file: string, to: string): void => {
   for (const name of [String, journalOf]) if (existsSync(name(file))) copyFileSync(name(file), name(to))
 }

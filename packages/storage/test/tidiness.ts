@@ -1,4 +1,4 @@
-/** Checks that a directory has no superfluous files after a storage has opened it. */
+/** Asserts that a directory has no obsolete files after a storage has opened it. */
 import { assert } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
@@ -7,15 +7,15 @@ import * as WalRecord from "../src/internal/wal/walRecord.ts"
 import type { SimulatedDisk } from "./SimulatedDisk.ts"
 import { written } from "./workload.ts"
 
-/** The contents of the records of a file of the log. */
+/** The decoded record bodies of a segment. */
 const bodiesIn = (bytes: Buffer): ReadonlyArray<WalRecord.Body> => {
   const decoded = SegmentHeader.decode(bytes)
   if (decoded._tag !== "Header") return assert.fail("no header")
   const { seed, size } = decoded.header
   const bodies: Array<WalRecord.Body> = []
   for (let at = size; at < bytes.length;) {
-    const head = WalRecord.decodeHead(seed, bytes.subarray(at))
-    const start = at + WalRecord.headSize
+    const head = WalRecord.decodeHeader(seed, bytes.subarray(at))
+    const start = at + WalRecord.headerSize
     const body = head && WalRecord.decodeBody(bytes.subarray(start, start + head.size))
     if (head === undefined || body === undefined) return assert.fail(`no record at ${at}`)
     bodies.push(body)
@@ -24,11 +24,8 @@ const bodiesIn = (bytes: Buffer): ReadonlyArray<WalRecord.Body> => {
   return bodies
 }
 
-/**
- * Files whose entries are all covered by a snapshot are removed, except for the last one, and so are snapshots that are
- * not current.
- */
-export const isClean = (disk: SimulatedDisk): void => {
+/** Asserts that fully compacted segments, except the last, and snapshots that are not current have been removed. */
+export const assertClean = (disk: SimulatedDisk): void => {
   const logs = disk.names.filter((name) => name.endsWith(".wal"))
   const others = disk.names.filter((name) => !name.endsWith(".wal"))
   let recovered = Recovery.fresh
@@ -39,6 +36,6 @@ export const isClean = (disk: SimulatedDisk): void => {
   const isLive = (body: WalRecord.Body) =>
     body._tag === "Write" && body.write.entries !== undefined
     && Entries.last(body.write.entries) > recovered.log.boundary.index
-  if (bodies.length > 1) assert.isTrue(bodies[0]?.some(isLive), `${logs[0]} is covered`)
+  if (bodies.length > 1) assert.isTrue(bodies[0]?.some(isLive), `${logs[0]} is fully compacted but was not removed`)
   assert.strictEqual(others.length, (recovered.snapshot?.size ?? 0) > 0 ? 1 : 0, others.join())
 }

@@ -1,4 +1,4 @@
-/** Writes a log file for tests that damage it, and gives its correct contents. */
+/** A short workload that writes a log for corruption tests, with its expected states. */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import { Effect, Layer } from "effect"
 import { Membership, type State } from "effect-raft/engine"
@@ -26,10 +26,10 @@ export const filesWith = (change: (file: File) => Partial<File>): Layer.Layer<ne
       Effect.map(disk.open(path, as), (file) => ({ ...file, onEventLoop: undefined, ...change(file) }))
   }))
 
-/** No power fails in these tests, so they need no syncs. */
-const quickDisk = filesWith(() => ({ sync: Effect.void, syncData: Effect.void }))
+/** These tests simulate no power loss, so they can skip fsync. */
+const diskWithoutFsync = filesWith(() => ({ sync: Effect.void, syncData: Effect.void }))
 
-export interface Life {
+export interface StorageOptions {
   readonly directory: string
   readonly disk?: Layer.Layer<never>
   readonly maxRecordBytes?: number
@@ -42,23 +42,23 @@ export interface Life {
 
 export type Opened = Storage["Service"] & { readonly found: State.Recovered & Pick<Loaded, "damaged"> }
 
-/** Opens the storage, uses it and closes it. Its files may be smaller than the options of `FileStorage` allow. */
+/** Opens the storage, runs `use`, and closes it. Allows smaller segments than `FileStorage` does. */
 export const live = <A, E, R>(
-  { disk, ...options }: Life,
+  { disk, ...options }: StorageOptions,
   use: (storage: Opened) => Effect.Effect<A, E, R>,
   self: Identity = identity
 ) =>
   Effect.scoped(Effect.gen(function*() {
     const making = DirectoryStorage.make({ ...FileStorage.defaults, ...options })
-    const storage = yield* Effect.provide(making, disk ?? quickDisk)
+    const storage = yield* Effect.provide(making, disk ?? diskWithoutFsync)
     const { damaged, hardState, log, snapshot } = yield* storage.open(self)
     const found = { hardState, log, ...(snapshot && { snapshot }), ...(damaged && { damaged }) }
     return yield* use({ ...storage, found })
   }))
 
-export const open = (life: Life) => live(life, ({ found }) => Effect.succeed(found))
+export const open = (storageOptions: StorageOptions) => live(storageOptions, ({ found }) => Effect.succeed(found))
 
-/** The reason of the failure. */
+/** Returns the reason of the effect's `StorageError`. */
 export const reason = <A, E, R>(effect: Effect.Effect<A, E | StorageError, R>) =>
   Effect.flatMap(
     Effect.flip(effect),
@@ -73,23 +73,23 @@ export const write = (parts: Partial<StorageWrite>): StorageWrite => ({
   ...parts
 })
 
-export const commands = (first: number, term: number, ...texts: ReadonlyArray<string>): Entries.Entries =>
-  Entries.commands(first, term, texts.map((text) => new TextEncoder().encode(text)))
+export const commands = (first: number, term: number, ...payloads: ReadonlyArray<string>): Entries.Entries =>
+  Entries.commands(first, term, payloads.map((text) => new TextEncoder().encode(text)))
 
-const alone = Membership.make([{ id: "n1", address: "host:1" }])
+const singleMember = Membership.make([{ id: "n1", address: "host:1" }])
 
-/** A membership in the middle of a change, with all of its fields set. */
+/** A joint configuration with all fields set. */
 const joint: Membership.Membership = {
   members: [{ id: "n2", address: "host:2" }, { id: "n3", address: "" }],
   voters: ["n2"],
   outgoing: ["n1"],
-  departing: alone.members,
+  departing: singleMember.members,
   promoting: ["n3"]
 }
 
-/** Each kind of write once. */
+/** One write of each kind. */
 export const writes: ReadonlyArray<StorageWrite> = [
-  write({ boundary: { index: 0, term: 0, membership: alone } }),
+  write({ boundary: { index: 0, term: 0, membership: singleMember } }),
   write({ hardState: { term: 1, votedFor: "n1" } }),
   write({ entries: Entries.noop(1, 1) }),
   write({ entries: commands(2, 1, "one", "", "three") }),
@@ -98,13 +98,13 @@ export const writes: ReadonlyArray<StorageWrite> = [
   write({ entries: commands(3, 3, "a", "b"), hardState: { term: 3, votedFor: "" } })
 ]
 
-/** The correct states after no write, after one, after two, and so on. */
+/** The expected state after each number of writes, starting at zero. */
 export const states: ReadonlyArray<State.Recovered> = writes.reduce<ReadonlyArray<State.Recovered>>(
   (found, each) => [...found, Recovery.after(found[found.length - 1] ?? Recovery.fresh, each)],
   [Recovery.fresh]
 )
 
-/** The log without the zeros behind its records. The last record does not end with a zero. */
+/** The log without its preallocated zeros. The last record does not end in a zero. */
 export const written = (bytes: Buffer): Buffer => {
   const last = bytes.findLastIndex((byte) => byte !== 0)
   return bytes.subarray(0, Math.max(headerSize, last + 1))
@@ -112,11 +112,11 @@ export const written = (bytes: Buffer): Buffer => {
 
 export interface Recorded {
   readonly bytes: Buffer
-  /** The offset at which each write's record ends, after the offset of the first record. */
+  /** The offset of the first record, followed by the end offset of each write's record. */
   readonly ends: ReadonlyArray<number>
 }
 
-/** Writes each of them as a batch of its own, and measures how the log grows. */
+/** Writes each batch, and records the end offset of the log after it. */
 export const record = (
   directory: string,
   each: ReadonlyArray<ReadonlyArray<StorageWrite>> = writes.map((one) => [one])
@@ -132,7 +132,7 @@ export const record = (
       return recorded
     }))
 
-/** Replaces the log by these bytes. */
+/** Replaces the log with these bytes. */
 export const put = (directory: string, bytes: Uint8Array) => {
   mkdirSync(directory, { recursive: true })
   writeFileSync(logPath(directory), bytes)

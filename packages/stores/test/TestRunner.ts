@@ -1,4 +1,4 @@
-/** A runner of Effect Cluster, alone and in virtual time. Its stores are on a node in memory. */
+/** A single Effect Cluster runner in virtual time, with its stores on an in-memory node. */
 import { RunningClock } from "@effect-raft/testing"
 import { Layer } from "effect"
 import { MemoryNetwork, MemoryStorage, Replicated } from "effect-raft"
@@ -11,7 +11,7 @@ const node = Replicated.node(Stores.services, { id: "n1", bootstrap: { members: 
   Layer.provide(Layer.fresh(MemoryNetwork.layer()))
 )
 
-/** The runner, with its stores and with the services behind them, into which a test can look. */
+/** The runner and its stores, plus the underlying services so that a test can inspect them. */
 export const layer = (options: Stores.Options = {}) =>
   ClusterWorkflowEngine.layer.pipe(
     Layer.provideMerge(Sharding.layer),

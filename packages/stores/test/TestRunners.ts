@@ -1,7 +1,4 @@
-/**
- * Three nodes in virtual time, each with a runner of Effect Cluster. The runners hear of each other by the stores
- * alone.
- */
+/** Three nodes in virtual time, each with an Effect Cluster runner. The runners communicate only through the stores. */
 import { assert } from "@effect/vitest"
 import { Context, Effect, Layer, Option } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
@@ -10,7 +7,7 @@ import * as Stores from "../src/index.ts"
 
 export const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
-/** Starts a node whose runner has these entities. It looks for messages by itself only at long intervals. */
+/** Starts a node whose runner hosts these entities and polls for messages only at long intervals. */
 const start = (id: string, entities: Layer.Layer<never, never, Sharding.Sharding>, pollInterval: number) =>
   entities.pipe(
     Layer.provideMerge(Sharding.layer),
@@ -29,7 +26,7 @@ const start = (id: string, entities: Layer.Layer<never, never, Sharding.Sharding
 
 type Node = Effect.Success<ReturnType<typeof start>>
 
-/** Starts all three, and waits until they have shared the shards out. Returns the leader and the others. */
+/** Starts all three nodes and waits until the shards are distributed. Returns the leader and the followers. */
 export const three = Effect.fnUntraced(function*(
   entitiesOf: (id: string) => Layer.Layer<never, never, Sharding.Sharding>,
   pollInterval: number
@@ -42,9 +39,9 @@ export const three = Effect.fnUntraced(function*(
   return { leader, follower, leaderId: members[at]?.id ?? assert.fail() }
 })
 
-/** Returns the ids of entities that this node's runner has. */
+/** Returns entity IDs that are assigned to this node's runner. */
 export const entitiesAt = (node: Node): ReadonlyArray<string> => {
   const sharding = Context.get(node, Sharding.Sharding)
-  return Array.from({ length: 99 }, (_, place) => String(place))
+  return Array.from({ length: 99 }, (_, index) => String(index))
     .filter((each) => sharding.hasShardId(sharding.getShardId(EntityId.make(each), "default")))
 }

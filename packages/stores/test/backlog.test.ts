@@ -1,9 +1,9 @@
-/** What an outage leaves behind. Ten times as many messages cost ten times as much, and not a hundred times. */
+/** Draining the backlog after an outage. The cost must be linear in the number of messages, not quadratic. */
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
 import { MessageStorage, ShardId } from "effect/cluster"
 import * as Cluster from "../src/internal/cluster/layer.ts"
-import { file } from "../src/internal/cluster/service/indexes.ts"
+import { putRequest } from "../src/internal/cluster/service/indexes.ts"
 import { IndexSet, schema } from "../src/internal/cluster/service/indexSet.ts"
 import { type Payload, queries } from "../src/internal/cluster/service/mailboxesApi.ts"
 import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
@@ -14,12 +14,12 @@ const address = { shardId: { group: "g", id: 1 }, entityType: "Mail", entityId: 
 const common = { type: "Mail", entity: "ann", tag: "Send", shard: "g:1", key: null, deliverAt: 0 }
 const rest: Omit<Request, "text" | "place"> = { ...common, replies: [], notes: [], keepUntil: null }
 
-/** A cluster in which so many requests wait, and how many characters go there and back. */
+/** A cluster with `count` pending requests, which measures the characters sent and received. */
 const clusterWith = (count: number, length: number) => {
   let state = initial
-  const cost = { characters: 0, longestQuestion: 0 }
-  for (let place = 0; place < count; place++) {
-    const requestId = String(1_000_000 + place)
+  const cost = { characters: 0, longestQuery: 0 }
+  for (let position = 0; position < count; position++) {
+    const requestId = String(1_000_000 + position)
     const text = JSON.stringify({
       _tag: "Request",
       requestId,
@@ -28,18 +28,18 @@ const clusterWith = (count: number, length: number) => {
       payload: "x".repeat(length),
       headers: {}
     })
-    state = file(state, requestId, { ...rest, text, place: 3 * place })
+    state = putRequest(state, requestId, { ...rest, text, place: 3 * position })
   }
   const query = <T extends "Unread" | "Letters" | "Requests">(
     tag: T,
-    answer: (state: typeof initial, payload: Payload<T>) => unknown
+    response: (state: typeof initial, payload: Payload<T>) => unknown
   ) => {
     const codec: Schema.Codec<Payload<T>, unknown> = Schema.toCodecJson(queries[tag].payload as never)
     return (payload: Payload<T>) =>
       Effect.sync(() => {
         const text = JSON.stringify(Schema.encodeSync(codec)(payload))
-        const found = answer(state, Schema.decodeUnknownSync(codec)(JSON.parse(text)))
-        cost.longestQuestion = Math.max(cost.longestQuestion, text.length)
+        const found = response(state, Schema.decodeUnknownSync(codec)(JSON.parse(text)))
+        cost.longestQuery = Math.max(cost.longestQuery, text.length)
         cost.characters += text.length + JSON.stringify(found).length
         return found
       })
@@ -53,40 +53,42 @@ const clusterWith = (count: number, length: number) => {
   return { cost, layer: Layer.succeed(Mailboxes, client as never) }
 }
 
-/** Lets a runner without a disk read all messages, and returns what that takes. */
+/** Reads all messages with a remote runner, and returns the cost. */
 const read = Effect.fnUntraced(function*(count: number, limit: number | undefined, length: number) {
   const { cost, layer } = clusterWith(count, length)
   const built = yield* Layer.build(Layer.provide(Cluster.layer({}, true), layer))
   const storage = Context.get(built, MessageStorage.MessageStorage)
   const found = new Set<unknown>()
   while (true) {
-    const part = yield* storage.unprocessedMessages([ShardId.make("g", 1)], { limit })
-    if (part.length === 0) break
-    for (const { envelope } of part) found.add(envelope.requestId)
+    const page = yield* storage.unprocessedMessages([ShardId.make("g", 1)], { limit })
+    if (page.length === 0) break
+    for (const { envelope } of page) found.add(envelope.requestId)
   }
   assert.strictEqual(found.size, count)
   return cost
 })
 
-it("a set of places has those that were added and not deleted, also after a journey", () => {
+it("an IndexSet contains the positions added and not deleted, also after a round trip", () => {
   const all = Array.from({ length: 300 }, (_, each) => 5 * each + 2 ** 33)
-  const places = IndexSet.of(all)
-  for (const place of all.slice(0, 290)) places.delete(place)
+  const positions = IndexSet.of(all)
+  for (const position of all.slice(0, 290)) positions.delete(position)
   const codec = Schema.toCodecJson(schema)
-  const back = Schema.decodeSync(codec)(Schema.encodeSync(codec)(places))
-  for (const each of [places, back]) assert.deepStrictEqual(all.filter((place) => each.has(place)), all.slice(290))
-  assert.isFalse(back.has(2 ** 33 + 1451))
-  assert.isAtMost(back.toNumbers().length, 6)
+  const decoded = Schema.decodeSync(codec)(Schema.encodeSync(codec)(positions))
+  for (const each of [positions, decoded]) {
+    assert.deepStrictEqual(all.filter((position) => each.has(position)), all.slice(290))
+  }
+  assert.isFalse(decoded.has(2 ** 33 + 1451))
+  assert.isAtMost(decoded.toNumbers().length, 6)
 })
 
-it.effect("a runner reads many messages at the price of few", () =>
+it.effect("a runner's cost per message does not grow with the backlog", () =>
   Effect.gen(function*() {
     const [few, many] = [yield* read(500, 32, 10), yield* read(4000, 32, 10)]
     assert.isBelow(many.characters / 4000, 1.5 * few.characters / 500)
   }).pipe(Effect.scoped))
 
-it.effect("a runner asks for long messages part by part", () =>
+it.effect("a runner fetches long messages in pages", () =>
   Effect.gen(function*() {
-    const { longestQuestion } = yield* read(3000, undefined, 2000)
-    assert.isBelow(longestQuestion, 30_000)
+    const { longestQuery } = yield* read(3000, undefined, 2000)
+    assert.isBelow(longestQuery, 30_000)
   }).pipe(Effect.scoped))

@@ -1,4 +1,4 @@
-/** What many callers store goes together, and none of them notices the others. */
+/** Concurrent writes are batched, and callers do not affect each other. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber, Scope } from "effect"
@@ -12,8 +12,8 @@ interface Item {
 const itemOf = (id: string, text = id): Item => ({ id, text })
 
 /**
- * Stores items by commands of 10 ms each, which note what they had. Those with a `bad` one fail. Each caller gets the
- * id of its item.
+ * Stores items with commands that take 10 ms and record their batch. A batch with the item `bad` fails. Each caller
+ * receives the ID of its item.
  */
 const start = Effect.gen(function*() {
   const commands: Array<ReadonlyArray<string>> = []
@@ -29,26 +29,26 @@ const start = Effect.gen(function*() {
 
 const together = { concurrency: "unbounded" } as const
 
-it.effect("those who ask together share a command, and those who come meanwhile the next one", () =>
+it.effect("concurrent callers share a command, and later arrivals share the next one", () =>
   Effect.gen(function*() {
     const { commands, store } = yield* start
-    const begin = yield* Clock.currentTimeMillis
+    const startedAt = yield* Clock.currentTimeMillis
     const storeAll = (ids: ReadonlyArray<string>) => Effect.forEach(ids, (id) => store(itemOf(id)), together)
     const late = yield* Effect.forkScoped(Effect.delay(storeAll(["c", "d"]), 1))
     assert.deepStrictEqual(yield* storeAll(["a", "b"]), ["a", "b"])
     assert.deepStrictEqual(yield* Fiber.join(late), ["c", "d"])
-    assert.strictEqual((yield* Clock.currentTimeMillis) - begin, 20)
+    assert.strictEqual((yield* Clock.currentTimeMillis) - startedAt, 20)
     yield* store(itemOf("e"))
-    assert.strictEqual((yield* Clock.currentTimeMillis) - begin, 30)
+    assert.strictEqual((yield* Clock.currentTimeMillis) - startedAt, 30)
     assert.deepStrictEqual(commands, [["a", "b"], ["c", "d"], ["e"]])
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
-it.effect("a command takes those with it who are ready to ask, and does not wait for ever more of them", () =>
+it.effect("a batch includes runnable callers, but waits for only a bounded number of yields", () =>
   Effect.gen(function*() {
     const { commands, store } = yield* start
-    const callers = Array.from({ length: 40 }, (_, place) => {
-      const turns = Effect.replicateEffect(Effect.yieldNow, Math.floor(place / 2), { discard: true })
-      return Effect.andThen(turns, store(itemOf(String(place))))
+    const callers = Array.from({ length: 40 }, (_, index) => {
+      const turns = Effect.replicateEffect(Effect.yieldNow, Math.floor(index / 2), { discard: true })
+      return Effect.andThen(turns, store(itemOf(String(index))))
     })
     yield* Effect.all(callers, together)
     const sizes = commands.map((ids) => ids.length)
@@ -57,24 +57,24 @@ it.effect("a command takes those with it who are ready to ask, and does not wait
     assert.lengthOf(commands.flat(), 40)
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
-it.effect("an item that is refused fails alone", () =>
+it.effect("a rejected item fails only its own caller", () =>
   Effect.gen(function*() {
     const { store } = yield* start
     const exits = yield* Effect.forEach(["a", "b", "bad", "c"], (id) => Effect.exit(store(itemOf(id))), together)
     assert.deepStrictEqual(exits, [Exit.succeed("a"), Exit.succeed("b"), Exit.fail("refused"), Exit.succeed("c")])
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
-it.effect("no caller waits long for another one", () =>
+it.effect("a slow command delays other callers only briefly", () =>
   Effect.gen(function*() {
     const { store } = yield* start
-    const begin = yield* Clock.currentTimeMillis
+    const startedAt = yield* Clock.currentTimeMillis
     yield* Effect.forkScoped(store(itemOf("slow")))
     yield* Effect.sleep(1)
     yield* store(itemOf("a"))
-    assert.strictEqual((yield* Clock.currentTimeMillis) - begin, 60)
+    assert.strictEqual((yield* Clock.currentTimeMillis) - startedAt, 60)
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
-it.effect("large items go by commands of their own", () =>
+it.effect("large items are sent in separate commands", () =>
   Effect.gen(function*() {
     const { commands, store } = yield* start
     const large = "x".repeat(60_000)
@@ -82,17 +82,17 @@ it.effect("large items go by commands of their own", () =>
     assert.deepStrictEqual(commands, [["a"], ["b"], ["c", "d"]])
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
-it.effect("callers do not wait for a store that has closed", () =>
+it.effect("callers do not wait for a closed store", () =>
   Effect.gen(function*() {
     const scope = yield* Scope.make()
     const { store } = yield* Effect.provideService(start, Scope.Scope, scope)
     const storeAll = (ids: ReadonlyArray<string>) =>
       Effect.forEach(ids, (id) => Effect.exit(Effect.timeout(store(itemOf(id)), "1 second")), together)
-    const underWay = yield* Effect.forkChild(storeAll(["slow", "a"]))
+    const inFlight = yield* Effect.forkChild(storeAll(["slow", "a"]))
     const waiting = yield* Effect.forkChild(Effect.delay(storeAll(["b"]), 5))
     yield* Effect.sleep(10)
     yield* Scope.close(scope, Exit.void)
-    const exits = [...yield* Fiber.join(underWay), ...yield* Fiber.join(waiting), ...yield* storeAll(["c"])]
+    const exits = [...yield* Fiber.join(inFlight), ...yield* Fiber.join(waiting), ...yield* storeAll(["c"])]
     assert.deepStrictEqual(exits.map((exit) => Exit.isFailure(exit) && Exit.hasInterrupts(exit)), [
       true,
       true,

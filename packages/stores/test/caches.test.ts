@@ -1,4 +1,4 @@
-/** What Effect's `Persistence` keeps in the cluster, and for how long. */
+/** What Effect's `Persistence` stores in the cluster, and when it expires. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Context, Effect, Exit, Layer, Schema } from "effect"
@@ -20,15 +20,15 @@ const one = new Report({ id: "one" })
 type Backing = Persistence.BackingPersistence | KeyValueStore.KeyValueStore
 
 const layers: Readonly<Record<string, Layer.Layer<Persistence.Persistence, never, Backing>>> = {
-  "a `BackingPersistence` of its own": Persistence.layer,
+  "the native `BackingPersistence`": Persistence.layer,
   "`KeyValueStore`": Persistence.layerKvs
 }
 
 for (const [name, layer] of Object.entries(layers)) {
-  const provide = Effect.provide([Layer.provideMerge(layer, TestStores.alone), RunningClock.layer])
+  const provide = Effect.provide([Layer.provideMerge(layer, TestStores.singleNode), RunningClock.layer])
 
-  describe(`Persistence by ${name}`, () => {
-    it.effect("keeps values, errors and defects for as long as they say, and then nothing of them", () =>
+  describe(`Persistence backed by ${name}`, () => {
+    it.effect("keeps values, errors and defects for their TTL, and then deletes them", () =>
       Effect.gen(function*() {
         const persistence = yield* Persistence.Persistence
         const { size } = yield* KeyValueStore.KeyValueStore
@@ -45,11 +45,11 @@ for (const [name, layer] of Object.entries(layers)) {
         assert.isUndefined(yield* store.get(one))
       }).pipe(Effect.scoped, provide))
 
-    it.effect("keeps others for ever, and each store for itself", () =>
+    it.effect("keeps entries without a TTL forever, and isolates stores from each other", () =>
       Effect.gen(function*() {
         const persistence = yield* Persistence.Persistence
         const stores = yield* Effect.forEach(["a", "a:", "a:b"], (storeId) => persistence.make({ storeId }))
-        for (const [place, store] of stores.entries()) yield* store.set(one, Exit.succeed(String(place)))
+        for (const [index, store] of stores.entries()) yield* store.set(one, Exit.succeed(String(index)))
         yield* Effect.sleep("10 days")
         const [first = assert.fail(), ...others] = stores
         yield* first.clear
@@ -62,9 +62,9 @@ for (const [name, layer] of Object.entries(layers)) {
   })
 }
 
-it.effect("one store reads what the other one has written", () =>
+it.effect("each backing reads what the other has written", () =>
   Effect.gen(function*() {
-    const context = yield* Layer.build(TestStores.alone)
+    const context = yield* Layer.build(TestStores.singleNode)
     const make = (layer: Layer.Layer<Persistence.Persistence, never, Backing>) =>
       Effect.gen(function*() {
         const built = yield* Layer.build(Layer.provide(layer, Layer.succeedContext(context)))
@@ -77,13 +77,13 @@ it.effect("one store reads what the other one has written", () =>
     assert.deepStrictEqual(yield* own.get(one), Exit.succeed("other"))
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 
-it.effect("a program outside of the cluster reads and writes many large values at once", () =>
+it.effect("a remote client reads and writes many large values in one call", () =>
   Effect.gen(function*() {
     yield* TestStores.three
-    const outside = Layer.succeedContext(yield* TestStores.outside)
-    const built = yield* Layer.build(Layer.provide(Persistence.layer, outside))
+    const remote = Layer.succeedContext(yield* TestStores.remoteClient)
+    const built = yield* Layer.build(Layer.provide(Persistence.layer, remote))
     const store = yield* Context.get(built, Persistence.Persistence).make({ storeId: "s" })
-    // Together they have 24 MB, more than any message may have.
+    // They total 24 MB, which exceeds the message size limit.
     const reports = Array.from({ length: 60 }, (_, id) => new Report({ id: String(id) }))
     yield* store.setMany(reports.map((report) => [report, Exit.succeed(report.id.padEnd(400_000, "."))] as const))
     const found = yield* store.getMany([...reports, new Report({ id: "none" })])
@@ -91,9 +91,9 @@ it.effect("a program outside of the cluster reads and writes many large values a
     assert.deepStrictEqual(texts, [...reports.map(({ id }) => id), undefined])
   }).pipe(Effect.scoped, Effect.provide([MemoryNetwork.layer(), RunningClock.layer])))
 
-it.effect("a value is not read after its end, although members of the earlier release keep it", () =>
+it.effect("an expired value is not returned, although members on the older version keep it", () =>
   Effect.gen(function*() {
-    const context = yield* TestStores.aloneWithServices
+    const context = yield* TestStores.singleNodeWithServices
     const store = yield* Context.get(context, Persistence.BackingPersistence).make("s")
     const text = JSON.stringify([{ is: 1 }, (yield* Clock.currentTimeMillis) + 5000])
     yield* Context.get(context, Keys).Set({ key: "s:a", value: { text, isBinary: false } })
@@ -106,10 +106,10 @@ it.effect("a value is not read after its end, although members of the earlier re
 const ways = Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>
 
 it.effect.each(ways)(
-  "one request that %s: the caller hears of it, and the next one has its effect",
+  "a request that %s: the caller receives the error, and the next request succeeds",
   (way) =>
     Effect.gen(function*() {
-      const context = yield* TestStores.aloneWithServices
+      const context = yield* TestStores.singleNodeWithServices
       const requests = {
         SetMany: (store: Persistence.BackingPersistenceStore) =>
           store.setMany([["a", { is: 1 }, undefined], ["b", { is: 2 }, undefined]]),
@@ -120,7 +120,7 @@ it.effect.each(ways)(
         const built = yield* Layer.build(Layer.provide(Caches.layer, Layer.succeed(Keys, faulty)))
         const store = yield* Context.get(built, Persistence.BackingPersistence).make("s")
         const exit = yield* Effect.exit<unknown, Persistence.PersistenceError, never>(requests[tag](store))
-        // What members of earlier releases refuse is done one by one.
+        // A batch that older versions reject falls back to single requests.
         assert.strictEqual(Exit.isSuccess(exit), way === "is refused by a busy node")
         assert.isTrue(fault.hasHappened)
         yield* requests[tag](store)

@@ -9,7 +9,7 @@ const idempotencyKey = ({ id }: { readonly id: string }) => id
 const Parcel = Workflow.make("Parcel", { payload, success: Schema.String, idempotencyKey })
 const Shipment = Workflow.make("Shipment", { payload, success: Schema.String, idempotencyKey })
 
-/** A workflow that begins another one and waits for it. */
+/** A workflow that starts a child workflow and waits for it. */
 const layer = Layer.merge(
   Parcel.toLayer(Effect.fnUntraced(function*({ id }) {
     yield* DurableClock.sleep({ name: "wait", duration: "2 seconds", inMemoryThreshold: 0 })
@@ -19,7 +19,7 @@ const layer = Layer.merge(
 )
 
 describe("a workflow that waits for a child", () => {
-  it.effect("begins the child although the cluster takes no new work, or neither would ever end", () =>
+  it.effect("starts the child even when the cluster rejects new work, so that both can finish", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* Shipment.execute({ id: "ann" }), "parcel of ann")
       assert.include(String(yield* Effect.exit(Parcel.execute({ id: "bob" }))), "maxRequests")

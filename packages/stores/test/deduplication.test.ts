@@ -1,34 +1,34 @@
-/** How long names are kept of what was done and can no longer be seen. */
+/** The retention of deduplication IDs. */
 import { assert, it } from "@effect/vitest"
 import { HashSet } from "effect"
-import { file } from "../src/internal/cluster/service/indexes.ts"
+import { putRequest } from "../src/internal/cluster/service/indexes.ts"
 import { initial, type Request } from "../src/internal/cluster/service/mailboxesState.ts"
 import * as Deduplication from "../src/internal/deduplication.ts"
 
 const once = (name: string): Deduplication.Once => ({ name, millis: 100 })
-const begin: { readonly spent?: Deduplication.Names } = {}
+const initialState: { readonly spent?: Deduplication.RecentIds } = {}
 
-it("a name is known for as long as its command may be repeated, and not for ever", () => {
-  const first = Deduplication.note(begin, once("first"), 1000)
-  const second = Deduplication.note(first, once("second"), 1099)
-  assert.isTrue(Deduplication.isRepeated(second, once("first")))
-  const third = Deduplication.note(second, once("third"), 1198)
-  assert.isTrue(Deduplication.isRepeated(third, once("second")), "99 ms later")
-  const fourth = Deduplication.note(third, once("fourth"), 1298)
-  assert.isFalse(Deduplication.isRepeated(fourth, once("second")), "199 ms later")
-  assert.isTrue(Deduplication.isRepeated(fourth, once("third")))
+it("an ID is kept while its command may be retried, and then expires", () => {
+  const first = Deduplication.record(initialState, once("first"), 1000)
+  const second = Deduplication.record(first, once("second"), 1099)
+  assert.isTrue(Deduplication.isDuplicate(second, once("first")))
+  const third = Deduplication.record(second, once("third"), 1198)
+  assert.isTrue(Deduplication.isDuplicate(third, once("second")), "99 ms later")
+  const fourth = Deduplication.record(third, once("fourth"), 1298)
+  assert.isFalse(Deduplication.isDuplicate(fourth, once("second")), "199 ms later")
+  assert.isTrue(Deduplication.isDuplicate(fourth, once("third")))
   const { spent } = Deduplication.refresh(fourth, 1498)
-  assert.strictEqual(spent && HashSet.size(spent.newer) + HashSet.size(spent.older), 0, "after a long silence")
+  assert.strictEqual(spent && HashSet.size(spent.newer) + HashSet.size(spent.older), 0, "after a long idle period")
 })
 
-it("members of earlier releases see no names before all have this one", () => {
-  assert.strictEqual(Deduplication.refresh(begin, 1000), begin)
-  assert.strictEqual(Deduplication.add(begin, "name"), begin)
-  assert.strictEqual(Deduplication.note(begin, undefined, 1000), begin)
-  assert.isFalse(Deduplication.isRepeated(begin, undefined))
+it("the state has no IDs until all members are upgraded", () => {
+  assert.strictEqual(Deduplication.refresh(initialState, 1000), initialState)
+  assert.strictEqual(Deduplication.add(initialState, "name"), initialState)
+  assert.strictEqual(Deduplication.record(initialState, undefined, 1000), initialState)
+  assert.isFalse(Deduplication.isDuplicate(initialState, undefined))
 })
 
-it("a state without names has the index of earlier releases, and loses it with its first name", () => {
+it("a state without IDs keeps the index for older versions, and drops it with the first ID", () => {
   const request: Request = {
     text: "{}",
     type: "User",
@@ -42,9 +42,9 @@ it("a state without names has the index of earlier releases, and loses it with i
     notes: [],
     keepUntil: null
   }
-  const one = file(initial, "1", request)
+  const one = putRequest(initial, "1", request)
   assert.deepStrictEqual(Array.from(one.waiting, ([key]) => key), [["default:1", 0, "1"]])
-  const both = file(Deduplication.note(one, once("name"), 0), "2", { ...request, key: null, place: 2 })
+  const both = putRequest(Deduplication.record(one, once("name"), 0), "2", { ...request, key: null, place: 2 })
   assert.deepStrictEqual(Array.from(both.waiting), [])
-  assert.deepStrictEqual(Array.from(file(both, "1", undefined).keys), [])
+  assert.deepStrictEqual(Array.from(putRequest(both, "1", undefined).keys), [])
 })

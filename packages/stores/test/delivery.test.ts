@@ -1,4 +1,4 @@
-/** What becomes of requests, acknowledgements and interrupts that come twice, at once, or for a later run. */
+/** Delivery of requests, acknowledgements and interrupts that are duplicated, concurrent, or meant for a later run. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -12,7 +12,7 @@ const ann = Fixtures.address("User", "ann")
 
 const start = Effect.gen(function*() {
   const storage = yield* MessageStorage.MessageStorage
-  /** The messages that a runner gets when it begins with the shard. */
+  /** The messages that a runner receives when it takes over the shard. */
   const waiting = Effect.andThen(
     storage.resetShards([ann.shardId]),
     Effect.map(
@@ -20,45 +20,45 @@ const start = Effect.gen(function*() {
       (found) => found.map(({ envelope }) => envelope._tag === "Request" ? "request" : envelope.id)
     )
   )
-  return { letters: yield* Fixtures.make, storage, waiting }
+  return { fixtures: yield* Fixtures.make, storage, waiting }
 })
 
-const alone = Effect.provide([TestStores.alone, RunningClock.layer])
+const alone = Effect.provide([TestStores.singleNode, RunningClock.layer])
 
 describe("a request", () => {
-  it.effect("keeps its reply when its sender, who has had no answer, saves it again", () =>
+  it.effect("keeps its reply when its sender retries after a lost response", () =>
     Effect.gen(function*() {
-      const { letters, storage } = yield* start
+      const { fixtures, storage } = yield* start
       const send = Effect.fnUntraced(function*<R extends Rpc.Any>(message: Message.OutgoingRequest<R>) {
         yield* storage.saveRequest(message)
-        yield* storage.saveReply(letters.exit(message.envelope.requestId))
+        yield* storage.saveReply(fixtures.exit(message.envelope.requestId))
         assert.strictEqual((yield* storage.saveRequest(message))._tag, "Success")
         assert.lengthOf(yield* storage.repliesFor([message]), 1)
       })
-      yield* send(letters.plain(ann))
-      yield* send(letters.keyed(ann, "key"))
+      yield* send(fixtures.plain(ann))
+      yield* send(fixtures.keyed(ann, "key"))
     }).pipe(alone))
 
-  it.effect("is stored once if two callers send it at the same moment", () =>
+  it.effect("is stored once if two callers send it concurrently", () =>
     Effect.gen(function*() {
-      const { letters, storage, waiting } = yield* start
-      const messages = [letters.keyed(ann, "key"), letters.keyed(ann, "key")]
+      const { fixtures, storage, waiting } = yield* start
+      const messages = [fixtures.keyed(ann, "key"), fixtures.keyed(ann, "key")]
       const saved = yield* Effect.forEach(messages, (message) => storage.saveRequest(message), { concurrency: 2 })
       assert.deepStrictEqual(saved.map(({ _tag }) => _tag), ["Success", "Duplicate"])
       assert.deepStrictEqual(yield* waiting, ["request"])
     }).pipe(alone))
 
-  it.effect("that answers in chunks goes on behind the newest acknowledgement, once none is missing", () =>
+  it.effect("with a chunked reply resumes after the latest acknowledgement, once all chunks are acknowledged", () =>
     Effect.gen(function*() {
-      const { letters, storage, waiting } = yield* start
-      const message = letters.many(ann)
+      const { fixtures, storage, waiting } = yield* start
+      const message = fixtures.many(ann)
       const { requestId } = message.envelope
       yield* storage.saveRequest(message)
-      const interrupt = letters.interrupt(ann, requestId)
+      const interrupt = fixtures.interrupt(ann, requestId)
       yield* storage.saveEnvelope(interrupt)
-      const chunks = [letters.chunk(requestId, 0), letters.chunk(requestId, 1)]
-      const acks = chunks.map(({ reply }) => letters.ack(ann, requestId, reply.id))
-      // Chunks do not wait for the end of a transaction.
+      const chunks = [fixtures.chunk(requestId, 0), fixtures.chunk(requestId, 1)]
+      const acks = chunks.map(({ reply }) => fixtures.ack(ann, requestId, reply.id))
+      // Chunks are not buffered until the transaction ends.
       const saving = Effect.forEach(chunks, (chunk) => storage.saveReply(chunk))
       assert.lengthOf(yield* storage.withTransaction(Effect.andThen(saving, storage.repliesFor([message]))), 2)
       yield* Effect.forEach(acks.slice(0, 1), (ack) => storage.saveEnvelope(ack))
@@ -66,21 +66,21 @@ describe("a request", () => {
       assert.deepStrictEqual((yield* storage.repliesFor([message])).map(({ id }) => id), [chunks[1]?.reply.id])
       yield* Effect.forEach(acks.slice(1), (ack) => storage.saveEnvelope(ack))
       assert.deepStrictEqual(yield* waiting, ["request", interrupt.envelope.id, acks[1]?.envelope.id])
-      yield* storage.saveEnvelope(letters.interrupt(ann, requestId))
+      yield* storage.saveEnvelope(fixtures.interrupt(ann, requestId))
       assert.lengthOf(yield* waiting, 4)
-      // A new run has sent nothing yet that was acknowledged.
+      // A new run starts with no acknowledged chunks.
       yield* storage.clearReplies(requestId)
       assert.lengthOf(yield* waiting, 3)
     }).pipe(alone))
 })
 
 describe("a finished request", () => {
-  it.effect("is deleted up to any time and any number, as its runner asks", () =>
+  it.effect("is deleted for any time and count limit that its runner passes", () =>
     Effect.gen(function*() {
-      const { letters, storage } = yield* start
-      const message = letters.plain(ann)
+      const { fixtures, storage } = yield* start
+      const message = fixtures.plain(ann)
       yield* storage.saveRequest(message)
-      yield* storage.saveReply(letters.exit(message.envelope.requestId))
+      yield* storage.saveReply(fixtures.exit(message.envelope.requestId))
       const remove = (completedBefore: number, limit: number) =>
         storage.deleteProcessed({ entityType: "User", completedBefore, limit })
       const found = [yield* remove(NaN, 9), yield* remove(-Infinity, 9), yield* remove(Infinity, 0.5)]
@@ -89,7 +89,7 @@ describe("a finished request", () => {
 })
 
 describe("a message that a runner has read", () => {
-  it("is read again after ten minutes, if it still waits", () => {
+  it("is read again after ten minutes if it is still unprocessed", () => {
     const claims = new Claims()
     const address = { shardId: { group: "g", id: 1 }, entityType: "User", entityId: "ann" }
     claims.add({ _tag: "Interrupt", id: "7", requestId: "1", address }, 7, 1000)
@@ -98,18 +98,18 @@ describe("a message that a runner has read", () => {
 })
 
 describe("an interrupt", () => {
-  it.effect("is delivered once, and again only if the request had no exit after it", () =>
+  it.effect("is delivered once, and again only if no exit followed it", () =>
     Effect.gen(function*() {
-      const { letters, storage, waiting } = yield* start
-      const message = letters.plain(ann)
+      const { fixtures, storage, waiting } = yield* start
+      const message = fixtures.plain(ann)
       const { requestId } = message.envelope
-      const [early, late] = [letters.interrupt(ann, requestId), letters.interrupt(ann, requestId)]
+      const [early, late] = [fixtures.interrupt(ann, requestId), fixtures.interrupt(ann, requestId)]
       yield* storage.saveRequest(message)
       yield* storage.saveEnvelope(early)
       yield* storage.saveEnvelope(early)
       assert.deepStrictEqual(yield* waiting, ["request", early.envelope.id])
 
-      yield* storage.saveReply(letters.exit(requestId))
+      yield* storage.saveReply(fixtures.exit(requestId))
       yield* storage.saveEnvelope(early)
       yield* storage.saveEnvelope(late)
       assert.deepStrictEqual(yield* waiting, [])

@@ -17,7 +17,7 @@ const Power = Workflow.make("Power", {
   idempotencyKey: ({ id }) => String(id)
 })
 
-/** Waits four times for a worker. */
+/** Waits for a queue worker four times. */
 const powers = Power.toLayer(Effect.fnUntraced(function*({ id }) {
   let value = 1
   for (let step = 0; step < 4; step++) value = yield* DurableQueue.process(Doubles, { id: `${id}/${step}`, value })
@@ -32,7 +32,7 @@ const layer = Layer.merge(powers, workers).pipe(
 )
 
 describe("workflows that wait for a queue", () => {
-  it.effect("all end, however many wait at once", () =>
+  it.effect("all finish, however many wait concurrently", () =>
     Effect.gen(function*() {
       const ids = Array.from({ length: 40 }, (_, id) => id)
       const found = yield* Effect.forEach(ids, (id) => Power.execute({ id }), { concurrency: "unbounded" })

@@ -1,4 +1,4 @@
-/** While some member has an earlier release, requests are stored one by one. */
+/** While a member runs an older version, requests are stored individually. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
@@ -9,15 +9,15 @@ import * as Cluster from "../src/internal/cluster/layer.ts"
 import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 import * as TestStores from "./TestStores.ts"
 
-it.effect("callers notice nothing of earlier members, which are seldom asked whether they know more", () =>
+it.effect("older members do not affect callers, and SaveAll is retried only occasionally", () =>
   Effect.gen(function*() {
-    const mailboxes = Context.get(yield* TestStores.aloneWithServices, Mailboxes)
-    const letters = yield* Fixtures.make
-    let [isUpgraded, refused, stored] = [false, 0, 0]
+    const mailboxes = Context.get(yield* TestStores.singleNodeWithServices, Mailboxes)
+    const fixtures = yield* Fixtures.make
+    let [isUpgraded, rejected, stored] = [false, 0, 0]
     const SaveAll: typeof mailboxes.SaveAll = (payload) =>
       Effect.suspend(() => {
         if (isUpgraded) stored += payload.requests.length
-        else refused++
+        else rejected++
         return isUpgraded ? mailboxes.SaveAll(payload) : Effect.fail(new RaftError.Busy({ retryAfter: 1000 }))
       })
     const client = Layer.succeed(Mailboxes, Mailboxes.of({ ...mailboxes, SaveAll }))
@@ -26,13 +26,13 @@ it.effect("callers notice nothing of earlier members, which are seldom asked whe
       MessageStorage.MessageStorage
     )
     const ann = Fixtures.address("User", "ann")
-    const saveFour = Effect.forEach([1, 2, 3, 4], () => messages.saveRequest(letters.plain(ann)), {
+    const saveFour = Effect.forEach([1, 2, 3, 4], () => messages.saveRequest(fixtures.plain(ann)), {
       concurrency: "unbounded"
     })
-    for (let turn = 0; turn < 20; turn++) yield* Effect.andThen(saveFour, Effect.sleep(100))
+    for (let round = 0; round < 20; round++) yield* Effect.andThen(saveFour, Effect.sleep(100))
     assert.strictEqual(yield* mailboxes.Size(), 80)
-    assert.isAtLeast(refused, 2)
-    assert.isAtMost(refused, 3)
+    assert.isAtLeast(rejected, 2)
+    assert.isAtMost(rejected, 3)
     isUpgraded = true
     yield* Effect.sleep("1 second")
     yield* saveFour

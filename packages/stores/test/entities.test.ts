@@ -28,7 +28,7 @@ const reports = Report.toLayer({
 })
 
 describe("an entity", () => {
-  it.effect("whose reply is too large for the log answers with a defect at once, and works on", () =>
+  it.effect("whose reply is too large for the log returns a defect immediately, and keeps working", () =>
     Effect.gen(function*() {
       const text = (yield* Text.client)("a")
       const large = yield* Effect.timeout(Effect.exit(text.Repeat({ text: "x", times: 5_000_000 })), "1 second")
@@ -37,7 +37,7 @@ describe("an entity", () => {
       assert.strictEqual(yield* text.Repeat({ text: "x", times: 3 }), "xxx")
     }).pipe(Effect.provide(Layer.provideMerge(texts, TestRunner.layer()))))
 
-  it.effect("does not get a request that is too large for the log", () =>
+  it.effect("does not receive a request that is too large for the log", () =>
     Effect.gen(function*() {
       const text = (yield* Text.client)("a")
       const error = yield* Effect.flip(text.Repeat({ text: "x".repeat(5_000_000), times: 1 }))
@@ -45,7 +45,7 @@ describe("an entity", () => {
       assert.strictEqual(yield* text.Repeat({ text: "x", times: 3 }), "xxx")
     }).pipe(Effect.provide(Layer.provideMerge(texts, TestRunner.layer()))))
 
-  it.effect("answers once if such a reply belongs to a transaction", () =>
+  it.effect("replies once if an oversized reply belongs to a transaction", () =>
     Effect.gen(function*() {
       const report = (yield* Report.client)("a")
       assert.include(String(yield* Effect.exit(report.Write())), "the reply cannot be stored")
@@ -53,7 +53,7 @@ describe("an entity", () => {
       assert.lengthOf(written, 1)
     }).pipe(Effect.provide(Layer.provideMerge(reports, TestRunner.layer()))))
 
-  it.effect("ends a stream with such a chunk, and works on", () =>
+  it.effect("ends a stream at an oversized chunk, and keeps working", () =>
     Effect.gen(function*() {
       const report = (yield* Report.client)("a")
       const read: Array<string> = []

@@ -1,4 +1,4 @@
-/** Nodes crash, networks part and disks are slow, while clients on nodes and outside use the services of the stores. */
+/** Runs local and remote clients of the stores' services under crashes, network partitions and slow disks. */
 import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
@@ -9,16 +9,16 @@ import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 import { Keys } from "../src/internal/keyValue/keysService.ts"
 import { Queues } from "../src/internal/queue/queuesService.ts"
 
-/** No lease ends during a run. */
+/** Long enough that no lease expires during a run. */
 const lease = 3_600_000
 
 const oneOf = <A>(...choices: ReadonlyArray<A>) =>
-  Effect.map(Random.nextIntBetween(0, choices.length - 1), (place) => choices[place] ?? assert.fail())
+  Effect.map(Random.nextIntBetween(0, choices.length - 1), (index) => choices[index] ?? assert.fail())
 
-/** Sets a value, or changes it as `modify` does. */
+/** Sets a value, or changes it with compare-and-swap as `modify` does. */
 interface Change {
   readonly key: string
-  /** Empty to set the value, whatever it is. */
+  /** Empty to set the value unconditionally. */
   readonly before: string
   readonly after: string
 }
@@ -42,7 +42,7 @@ const keys: TestCluster.Subject<Keys, Keys["Service"], string, Change, boolean> 
   })
 }
 
-/** A runner takes the lock of a shard, or gives it back. */
+/** A runner acquires or releases a shard lock. */
 interface Locking {
   readonly shard: string
   readonly address: string
@@ -101,7 +101,7 @@ const run = async <Self, Service, State, Action, Result>(
   { task }: TestContext,
   subject: TestCluster.Subject<Self, Service, State, Action, Result>
 ) => {
-  const seeds = Array.from({ length: Seeds.amount(2, 5) }, (_, place) => Seeds.first + place)
+  const seeds = Array.from({ length: Seeds.amount(2, 5) }, (_, index) => Seeds.first + index)
   let count = 0
   for (const seed of seeds) {
     const options = { seed, clients: 1, outside: 1, pages: 1, faults: 4 }
@@ -115,7 +115,7 @@ const run = async <Self, Service, State, Action, Result>(
 }
 
 describe("under faults", () => {
-  it("keys change only as their callers have seen them", (test) => run(test, keys))
+  it("key updates are linearizable", (test) => run(test, keys))
   it("a lock never has two owners", (test) => run(test, locks))
-  it("each element of a queue is taken once, and in order", (test) => run(test, queues))
+  it("each queue element is taken once, in order", (test) => run(test, queues))
 })

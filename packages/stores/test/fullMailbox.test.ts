@@ -1,4 +1,4 @@
-/** More requests wait for an entity than it takes at a time. Effect leaves the others in the storage. */
+/** More requests are pending for an entity than its mailbox holds. Effect leaves the rest in storage. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Clock, type Context, Effect, Layer, Option, Schema } from "effect"
@@ -24,7 +24,7 @@ const Mail = Entity.make("Mail", [Rpc.make("Send", { payload: { number: Schema.I
 
 const count = 300
 
-/** A runner that takes few messages at a time. */
+/** A runner that reads only a few messages at a time. */
 const layer = (
   entities: Layer.Layer<never, never, Sharding.Sharding>,
   stores: Context.Context<MessageStorage.MessageStorage | RunnerStorage.RunnerStorage>
@@ -40,11 +40,11 @@ const layer = (
     }))
   )
 
-for (const place of ["on a member", "outside of the cluster"] as const) {
-  it.effect(`a runner ${place} goes on reading at once`, () =>
+for (const location of ["on a member", "on a remote client"] as const) {
+  it.effect(`a runner ${location} continues reading immediately`, () =>
     Effect.gen(function*() {
       const [node = assert.fail()] = yield* TestStores.three
-      const context = place === "on a member" ? node.services : yield* TestStores.outside
+      const context = location === "on a member" ? node.services : yield* TestStores.remoteClient
       const sent: Array<number> = []
       const mails = Mail.toLayer({ Send: ({ payload }) => Effect.sync(() => void sent.push(payload.number)) })
       const sharding = yield* Layer.build(layer(mails, context))
@@ -54,28 +54,28 @@ for (const place of ["on a member", "outside of the cluster"] as const) {
         (number) => send("ann").Send({ number }, { discard: true }),
         { concurrency: 50, discard: true }
       )
-      const begin = yield* Clock.currentTimeMillis
+      const startedAt = yield* Clock.currentTimeMillis
       while (sent.length < count) yield* Effect.sleep(500)
-      assert.isBelow((yield* Clock.currentTimeMillis) - begin, 10_000)
+      assert.isBelow((yield* Clock.currentTimeMillis) - startedAt, 10_000)
       assert.strictEqual(new Set(sent).size, count)
     }).pipe(Effect.scoped, Effect.provide([MemoryNetwork.layer(), RunningClock.layer])))
 }
 
-it.effect("a runner that gives messages back does not read them again at once", () =>
+it.effect("a runner that returns messages does not reread them immediately", () =>
   Effect.gen(function*() {
     let wakes = 0
     const address = { shardId: { group: "g", id: 1 }, entityType: "Mail", entityId: "ann" }
     const text = JSON.stringify({ _tag: "Request", requestId: "1", address, tag: "Send", payload: {}, headers: {} })
     const options = {
       self: {},
-      gathering: { unread: () => Effect.succeed({ letters: [{ text, last: null, place: 7 }], isCut: false }) },
-      expected: { noteRead: () => {}, readAgain: Effect.sync(() => wakes++) },
+      pagination: { unread: () => Effect.succeed({ letters: [{ text, last: null, place: 7 }], isTruncated: false }) },
+      localReads: { markRead: () => {}, readAgain: Effect.sync(() => wakes++) },
       claims: new Claims()
     }
     const { resetAddresses, unprocessedMessages } = incoming(options as never)
     const read = Effect.map(unprocessedMessages(["g:1"], 0, { limit: 1 }), () => wakes)
-    const giveBack = resetAddresses([address as never])
+    const returnMessages = resetAddresses([address as never])
     assert.deepStrictEqual([yield* read, yield* read], [1, 2])
-    yield* giveBack
+    yield* returnMessages
     assert.deepStrictEqual([yield* read, yield* read], [2, 3])
   }))

@@ -1,4 +1,4 @@
-/** Effect makes ids of the time and the number of a machine. Two messages of one id are two messages all the same. */
+/** Effect builds IDs from the time and a machine ID, so they can collide. Messages with the same ID stay distinct. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
@@ -10,29 +10,29 @@ import * as TestStores from "./TestStores.ts"
 const ann = Fixtures.address("User", "ann")
 const inCluster = Effect.provide([MemoryNetwork.layer(), RunningClock.layer])
 
-/** Two programs outside of the cluster, each with its own stores. */
-const programs = Effect.gen(function*() {
+/** Two remote clients, each with its own stores. */
+const clients = Effect.gen(function*() {
   yield* TestStores.three
-  const storages = [yield* TestStores.outside, yield* TestStores.outside]
+  const storages = [yield* TestStores.remoteClient, yield* TestStores.remoteClient]
   const [one = assert.fail(), other = assert.fail()] = storages.map((services) =>
     Context.get(services, MessageStorage.MessageStorage)
   )
-  return { one, other, letters: yield* Fixtures.make }
+  return { one, other, fixtures: yield* Fixtures.make }
 })
 
-/** Asks an entity for a number, under an id that another request has. */
-const under = ({ envelope }: ReturnType<LettersOf["plain"]>, other: ReturnType<LettersOf["plain"]>) =>
+/** Gives the request `other` the ID of another request. */
+const withIdOf = ({ envelope }: ReturnType<MessageFixtures["plain"]>, other: ReturnType<MessageFixtures["plain"]>) =>
   new Message.OutgoingRequest({ ...other, envelope: { ...other.envelope, requestId: envelope.requestId } })
-type LettersOf = Effect.Success<typeof Fixtures.make>
+type MessageFixtures = Effect.Success<typeof Fixtures.make>
 
-describe("two programs that make the same id", () => {
+describe("two clients that generate the same ID", () => {
   for (const value of [1, 2]) {
-    it.effect(`get an error for the second request, which asks for ${value === 1 ? "the same" : "something else"}`, () =>
+    it.effect(`get an error for the second request, which has ${value === 1 ? "the same" : "a different"} payload`, () =>
       Effect.gen(function*() {
-        const { letters, one, other } = yield* programs
-        const first = letters.plain(ann, 1)
+        const { fixtures, one, other } = yield* clients
+        const first = fixtures.plain(ann, 1)
         yield* one.saveRequest(first)
-        const second = under(first, letters.plain(ann, value))
+        const second = withIdOf(first, fixtures.plain(ann, value))
         const error = yield* Effect.flip(other.saveRequest(second))
         assert.include(String(error.cause), "another message has the id")
         assert.strictEqual((yield* one.saveRequest(first))._tag, "Success")
@@ -40,10 +40,10 @@ describe("two programs that make the same id", () => {
       }).pipe(Effect.scoped, inCluster))
   }
 
-  it.effect("interrupt both of their requests, and do not hide one behind an interrupt", () =>
+  it.effect("interrupt both of their requests, and an interrupt with the same ID does not hide a request", () =>
     Effect.gen(function*() {
-      const { letters, one, other } = yield* programs
-      const [first, second, third] = [letters.plain(ann, 1), letters.plain(ann, 2), letters.plain(ann, 3)]
+      const { fixtures, one, other } = yield* clients
+      const [first, second, third] = [fixtures.plain(ann, 1), fixtures.plain(ann, 2), fixtures.plain(ann, 3)]
       yield* Effect.forEach([first, second, third], (request) => one.saveRequest(request))
       const id = third.envelope.requestId
       const interrupt = (request: typeof first) =>
@@ -61,13 +61,13 @@ describe("two programs that make the same id", () => {
     }).pipe(Effect.scoped, inCluster))
 })
 
-it.effect("a reply that has the id of another one is refused, and does not pass for a repetition", () =>
+it.effect("a reply with the ID of a different reply is rejected rather than treated as a retry", () =>
   Effect.gen(function*() {
-    const { letters, one } = yield* programs
-    const message = letters.many(ann)
+    const { fixtures, one } = yield* clients
+    const message = fixtures.many(ann)
     const { requestId } = message.envelope
     yield* one.saveRequest(message)
-    const chunk = letters.chunk(requestId, 0)
+    const chunk = fixtures.chunk(requestId, 0)
     yield* one.saveReply(chunk)
     yield* one.saveReply(chunk)
     const next = new Reply.ReplyWithContext({
@@ -75,6 +75,6 @@ it.effect("a reply that has the id of another one is refused, and does not pass 
       reply: new Reply.Chunk({ requestId, id: chunk.reply.id, sequence: 1, values: [1] })
     })
     const error = yield* Effect.flip(one.saveReply(next))
-    assert.include(String(error.cause), "has another reply")
+    assert.include(String(error.cause), "already has a different reply")
     assert.lengthOf(yield* one.repliesForUnfiltered([requestId]), 1)
   }).pipe(Effect.scoped, inCluster))

@@ -1,6 +1,6 @@
 /**
- * Effect changes these interfaces in patch releases. Without a new method its own modules may fail with a `TypeError`.
- * `node scripts/effectRelease.ts VERSION` runs these tests with another release.
+ * Effect changes these interfaces in patch versions, and its modules may throw a `TypeError` if a new method is
+ * missing. `node scripts/effectRelease.ts VERSION` runs these tests against another version.
  */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, expectTypeOf, it } from "@effect/vitest"
@@ -13,8 +13,8 @@ import * as TestStores from "./TestStores.ts"
 const namesOf = (service: object) => Object.keys(service).sort()
 
 describe("the stores", () => {
-  // Only the type checker looks at these. It also notices a method that Effect has added as an optional one.
-  it("were written for these methods", () => {
+  // These are type-level checks. They also catch a method that Effect adds as optional.
+  it("implement exactly these methods", () => {
     expectTypeOf<keyof MessageStorage.Encoded>().toEqualTypeOf<
       | "saveEnvelope"
       | "saveReply"
@@ -56,7 +56,7 @@ describe("the stores", () => {
     >()
   })
 
-  it.effect("have the methods that Effect's own stores have", () =>
+  it.effect("have the same methods as Effect's own stores", () =>
     Effect.gen(function*() {
       const ownMessages = namesOf(yield* MessageStorage.MessageStorage)
       assert.deepStrictEqual(ownMessages, namesOf(MessageStorage.noop))
@@ -74,9 +74,9 @@ describe("the stores", () => {
         RateLimiter.RateLimiterStore
       ])
       assert.deepStrictEqual((yield* three).map(namesOf), (yield* inMemory(three)).map(namesOf))
-    }).pipe(Effect.provide([TestStores.alone, RunningClock.layer])))
+    }).pipe(Effect.provide([TestStores.singleNode, RunningClock.layer])))
 
-  it("were tested with the release of Effect that is installed", () => {
+  it("were tested with the installed version of Effect", () => {
     const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8")
     const { version } = JSON.parse(read("../node_modules/effect/package.json"))
     const [, tested = ""] = read("../README.md").split("were tested with")

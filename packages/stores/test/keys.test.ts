@@ -10,8 +10,8 @@ import { Keys } from "../src/internal/keyValue/keysService.ts"
 import * as KeyValues from "../src/internal/keyValue/keyValueStore.ts"
 import * as TestStores from "./TestStores.ts"
 
-KeyValueStoreTest.suite("Stores", TestStores.alone)
-KeyValueStoreTest.suite("Effect's memory", KeyValueStore.layerMemory)
+KeyValueStoreTest.suite("Stores", TestStores.singleNode)
+KeyValueStoreTest.suite("Effect's in-memory store", KeyValueStore.layerMemory)
 
 const text = (value: string) => ({ text: value, isBinary: false })
 
@@ -41,10 +41,10 @@ StateMachineTest.suite("Keys", {
 })
 
 describe("modify", () => {
-  it.effect("counts every change of nodes and clients that change the same key at once", () =>
+  it.effect("applies every update when nodes and clients modify the same key concurrently", () =>
     Effect.gen(function*() {
       const nodes = yield* TestStores.three
-      const contexts = [...nodes.map(({ services }) => services), yield* TestStores.outside]
+      const contexts = [...nodes.map(({ services }) => services), yield* TestStores.remoteClient]
       const stores = contexts.map((context) => Context.get(context, KeyValueStore.KeyValueStore))
       yield* Effect.forEach(stores.slice(0, 1), (store) => store.set("count", "0"))
 
@@ -57,38 +57,38 @@ describe("modify", () => {
 })
 
 describe("a value that is too large for the log", () => {
-  it.effect("is refused with an error that says so", () =>
+  it.effect("is rejected with an error that states the cause", () =>
     Effect.gen(function*() {
       const store = yield* KeyValueStore.KeyValueStore
       const error = yield* Effect.flip(store.set("large", "x".repeat(5_000_000)))
       assert.match(error.message, /large|limit|bytes/)
       yield* store.set("small", "x")
-    }).pipe(Effect.provide([TestStores.alone, RunningClock.layer])))
+    }).pipe(Effect.provide([TestStores.singleNode, RunningClock.layer])))
 })
 
 describe("many keys", () => {
-  it.effect("are listed and cleared by a program outside of the cluster, though no message could hold them", () =>
+  it.effect("are listed and cleared by a remote client, although they exceed the message size limit", () =>
     Effect.gen(function*() {
       const [node = assert.fail()] = yield* TestStores.three
       const keys = Context.get(node.services, KeyValueStore.KeyValueStore)
-      const names = Array.from({ length: 20_000 }, (_, place) => `${place % 2}/${String(place).padEnd(1000, ".")}`)
+      const names = Array.from({ length: 20_000 }, (_, index) => `${index % 2}/${String(index).padEnd(1000, ".")}`)
       yield* Effect.forEach(names, (name) => keys.set(name, ""), { concurrency: 500, discard: true })
-      const outside = Context.get(yield* TestStores.outside, KeyValueStore.KeyValueStore)
-      assert.deepStrictEqual(yield* outside.keys, names.toSorted())
-      yield* outside.clearPrefix("1/")
-      assert.strictEqual(yield* outside.size, 10_000)
-      yield* outside.clear
-      assert.deepStrictEqual([yield* outside.size, yield* outside.keys], [0, []])
+      const remote = Context.get(yield* TestStores.remoteClient, KeyValueStore.KeyValueStore)
+      assert.deepStrictEqual(yield* remote.keys, names.toSorted())
+      yield* remote.clearPrefix("1/")
+      assert.strictEqual(yield* remote.size, 10_000)
+      yield* remote.clear
+      assert.deepStrictEqual([yield* remote.size, yield* remote.keys], [0, []])
     }).pipe(Effect.scoped, Effect.provide([MemoryNetwork.layer(), RunningClock.layer])))
 })
 
 describe("one request", () => {
   const ways = Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>
   it.effect.each(ways)(
-    "that %s: the caller hears of it, and the next one has its effect",
+    "that %s: the caller receives the error, and the next request succeeds",
     (way) =>
       Effect.gen(function*() {
-        const context = yield* TestStores.aloneWithServices
+        const context = yield* TestStores.singleNodeWithServices
         const requests = {
           Set: (store: KeyValueStore.KeyValueStore) => store.set("a", "1"),
           Replace: (store: KeyValueStore.KeyValueStore) => store.modify("a", (value) => `${value}2`),
@@ -101,16 +101,16 @@ describe("one request", () => {
         const left: Array<string | undefined> = []
         for (const tag of ["Set", "Replace", "Remove", "Set", "ClearSome", "Get", "ListAfter"] as const) {
           const [faulty, fault] = OneFault.make(Context.get(context, Keys), tag, way)
-          const harmed = yield* Effect.provide(
+          const affected = yield* Effect.provide(
             KeyValueStore.KeyValueStore,
             Layer.provide(KeyValues.layer, Layer.succeed(Keys, faulty))
           )
-          const exit = yield* Effect.exit<unknown, KeyValueStore.KeyValueStoreError, never>(requests[tag](harmed))
-          // A busy node refuses what members of earlier releases do not know. Then there is another way.
-          const hasOther = way === "is refused by a busy node" && (tag === "ClearSome" || tag === "ListAfter")
-          assert.strictEqual(Exit.isSuccess(exit), hasOther, tag)
+          const exit = yield* Effect.exit<unknown, KeyValueStore.KeyValueStoreError, never>(requests[tag](affected))
+          // `Busy` is also how older versions reject unknown requests, so it triggers the fallback.
+          const hasFallback = way === "is refused by a busy node" && (tag === "ClearSome" || tag === "ListAfter")
+          assert.strictEqual(Exit.isSuccess(exit), hasFallback, tag)
           assert.isTrue(fault.hasHappened)
-          yield* requests[tag](harmed)
+          yield* requests[tag](affected)
           left.push(yield* store.get("a"))
         }
         const twice = way === "loses its answer" ? "122" : "12"

@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { fileURLToPath } from "node:url"
 
-const program = `
+const source = `
 import * as Stores from "@effect-raft/stores"
 import { Replicated } from "effect-raft"
 import { Schema } from "effect"
@@ -32,13 +32,13 @@ const compilerOptions = {
   outDir: "out"
 }
 
-it("a library can export nodes and stores, because all types have names that it may use", ({ onTestFinished }) => {
-  // Outside of the package: inside, all types can be named by their files.
+it("a library can export nodes and stores, because all their types are publicly nameable", ({ onTestFinished }) => {
+  // Compile outside the package, because inside it every type can be named by file path.
   const results = `${root}results`
   mkdirSync(results, { recursive: true })
   const folder = mkdtempSync(`${results}/library-`)
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  writeFileSync(`${folder}/index.ts`, program)
+  writeFileSync(`${folder}/index.ts`, source)
   writeFileSync(`${folder}/tsconfig.json`, JSON.stringify({ compilerOptions, files: ["index.ts"] }))
   const { stdout } = spawnSync("tsc", ["-p", folder], { encoding: "utf8" })
   assert.isTrue(existsSync(`${folder}/out`), stdout)

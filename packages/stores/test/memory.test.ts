@@ -1,4 +1,4 @@
-/** The memory of the stores has a bound, and what a dead process had taken is given to others. */
+/** The stores' memory use is bounded, and work held by a dead process is reassigned. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Cron, Duration, Effect, Layer, Schema } from "effect"
@@ -6,7 +6,7 @@ import { MemoryNetwork, MemoryStorage, Raft, Replicated, SortedMap } from "effec
 import { ClusterCron } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
 import * as Stores from "../src/index.ts"
-import { file } from "../src/internal/cluster/service/indexes.ts"
+import { putRequest } from "../src/internal/cluster/service/indexes.ts"
 import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 import { initial, MailboxesState, type Request } from "../src/internal/cluster/service/mailboxesState.ts"
 import * as QueueHandlers from "../src/internal/queue/queueHandlers.ts"
@@ -14,7 +14,7 @@ import { Queues } from "../src/internal/queue/queuesService.ts"
 import * as QueueStates from "../src/internal/queue/queuesState.ts"
 import { Limits } from "../src/internal/rateLimiter/limitsService.ts"
 import * as LimitStates from "../src/internal/rateLimiter/limitsState.ts"
-import { takeOfWindow } from "../src/internal/rateLimiter/windowAndBucket.ts"
+import { takeFromWindow } from "../src/internal/rateLimiter/windowAndBucket.ts"
 import * as TestRunner from "./TestRunner.ts"
 
 const node = Replicated.node(Stores.services, { id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }).pipe(
@@ -24,10 +24,10 @@ const node = Replicated.node(Stores.services, { id: "n1", bootstrap: { members: 
 )
 const onNode = Effect.provide([node, RunningClock.layer])
 
-describe("an element of a queue", () => {
+describe("a queue element", () => {
   const take = (ticket: string, maxAttempts = 2) => ({ queue: "q", ticket, maxAttempts, lease: 10_000 })
 
-  it.effect("goes to another worker when nothing is heard of the first, whose result does not count any more", () =>
+  it.effect("is redelivered when its worker is unresponsive, and that worker's result is ignored", () =>
     Effect.gen(function*() {
       const queues = yield* Queues
       yield* queues.Offer({ queue: "q", id: "a", text: "1", delay: 0, isRenewable: false })
@@ -44,7 +44,7 @@ describe("an element of a queue", () => {
       assert.strictEqual((yield* queues.Take(take("last")))?.attempts, 2)
     }).pipe(onNode))
 
-  it.effect("is given up when its last worker dies", () =>
+  it.effect("fails when its last worker dies", () =>
     Effect.gen(function*() {
       const queues = yield* Queues
       yield* queues.Offer({ queue: "q", id: "a", text: "1", delay: 0, isRenewable: false })
@@ -56,39 +56,39 @@ describe("an element of a queue", () => {
 })
 
 describe("a request that is removed", () => {
-  it("leaves nothing behind, whether it waits or has its reply", () => {
+  it("leaves no state behind, whether it is pending or has a reply", () => {
     const common = { text: "", type: "User", entity: "ann", tag: "t", shard: "g:1", deliverAt: 0, place: 1, notes: [] }
     const reply = { id: "r", text: "", sequence: null, isAcked: false, at: 5 }
     const open: Request = { ...common, key: "a", replies: [], keepUntil: null }
     const done: Request = { ...common, key: "b", replies: [reply], keepUntil: 9 }
-    const full = file(file(initial, "1", open), "2", done)
-    const left = file(file(full, "1", undefined), "2", undefined)
+    const full = putRequest(putRequest(initial, "1", open), "2", done)
+    const left = putRequest(putRequest(full, "1", undefined), "2", undefined)
     assert.deepStrictEqual(Schema.encodeSync(MailboxesState)(left), Schema.encodeSync(MailboxesState)(initial))
   })
 })
 
-describe("a workflow that has ended", () => {
+describe("a finished workflow", () => {
   const retention = 10_000
 
-  /** Stores parts of the workflow o1, and answers all but the last one. */
+  /** Stores requests of the workflow o1, and replies to all but the last. */
   const start = Effect.fnUntraced(function*(parts: ReadonlyArray<readonly [tag: string, type: string]>) {
     const mailboxes = yield* Mailboxes
     const common = { shard: "g:1", entity: "o1", text: "", key: null, deliverAt: 0, limit: null }
     yield* Effect.forEach(
       parts,
-      ([tag, type], place) => mailboxes.Save({ ...common, id: String(place), tag, type }),
+      ([tag, type], index) => mailboxes.Save({ ...common, id: String(index), tag, type }),
       { concurrency: "unbounded" }
     )
-    const answers = parts.map(([tag], place) => {
-      // An activity that waits for something has an exit too.
-      const reply = { id: `reply ${place}`, text: "", sequence: null, at: 0, isFinal: tag === "run" }
-      return mailboxes.Reply({ replies: [{ ...reply, request: String(place) }], runner: null, retention })
+    const replies = parts.map(([tag], index) => {
+      // A suspended activity also has an exit.
+      const reply = { id: `reply ${index}`, text: "", sequence: null, at: 0, isFinal: tag === "run" }
+      return mailboxes.Reply({ replies: [{ ...reply, request: String(index) }], runner: null, retention })
     })
-    yield* Effect.all(answers.slice(0, -1), { concurrency: "unbounded", discard: true })
-    return { mailboxes, end: answers.at(-1) ?? assert.fail() }
+    yield* Effect.all(replies.slice(0, -1), { concurrency: "unbounded", discard: true })
+    return { mailboxes, end: replies.at(-1) ?? assert.fail() }
   })
 
-  it.effect("is forgotten with its parts after the retention, and nothing is written until then", () =>
+  it.effect("is deleted with all its requests after the retention, with no writes until then", () =>
     Effect.gen(function*() {
       const { end, mailboxes } = yield* start([
         ["charge", "User"],
@@ -107,10 +107,10 @@ describe("a workflow that has ended", () => {
       assert.strictEqual(yield* mailboxes.Size(), 1)
     }).pipe(onNode))
 
-  it.effect("is forgotten bit by bit if it has many parts, the run last, so that no part runs again", () =>
+  it.effect("is deleted in batches if it has many requests, with the run last so that none runs again", () =>
     Effect.gen(function*() {
       const clocks = Array.from({ length: 150 }, () => ["run", "Workflow/-/DurableClock"] as const)
-      // The name comes before that of the clocks.
+      // This name sorts before the durable clock's.
       const type = "Workflow/+1"
       const { end, mailboxes } = yield* start([...clocks, ["charge", type], ["run", type]])
       yield* end
@@ -122,13 +122,13 @@ describe("a workflow that has ended", () => {
         yield* Effect.sleep(10)
       }
       assert.deepStrictEqual([...new Set(sizes)], [152, 52])
-      // Others have some time in between.
+      // Other commands can run between batches.
       assert.isAtLeast(sizes.filter((size) => size === 52).length, 4)
     }).pipe(onNode))
 })
 
-describe("elements that have ended", () => {
-  it("leave nothing behind once they are forgotten", () => {
+describe("finished elements", () => {
+  it("leave no state behind once deleted", () => {
     let state = QueueStates.initial
     for (const result of ["done", "failed"] as const) {
       const common = { queue: "q", lease: 9, maxAttempts: 1, delay: 0, isRenewable: false }
@@ -147,7 +147,7 @@ describe("elements that have ended", () => {
     assert.deepStrictEqual(encode({ ...state, nextPlace: 0 }), encode(QueueStates.initial))
   })
 
-  it.effect("are forgotten by one cleanup, however many there are", () =>
+  it.effect("are all deleted by one cleanup, however many there are", () =>
     Effect.gen(function*() {
       const queues = yield* Queues
       const store = yield* PersistedQueue.PersistedQueueStore
@@ -162,10 +162,10 @@ describe("elements that have ended", () => {
     }).pipe(Effect.provide([Layer.provideMerge(Stores.layerStores(), node), RunningClock.layer])))
 })
 
-describe("what changes by itself", () => {
-  const many = Array.from({ length: 1500 }, (_, place) => String(place))
+describe("time-driven state changes", () => {
+  const many = Array.from({ length: 1500 }, (_, index) => String(index))
 
-  it("does so in bites, between which other commands have their turn", () => {
+  it("are applied in batches so that other commands can interleave", () => {
     const resting = many.reduce(
       (state, id) => QueueHandlers.offer(state, { queue: "q", id, text: "", delay: 5, isRenewable: false }, 0),
       QueueStates.initial
@@ -174,7 +174,7 @@ describe("what changes by itself", () => {
     assert.deepStrictEqual([some, QueueHandlers.onDue(some, 5)].map(({ line }) => SortedMap.size(line)), [1000, 1500])
 
     const open = many.reduce(
-      (state, key) => takeOfWindow(state, { key, tokens: 1, refill: 5, limit: 1 }, 0)[0],
+      (state, key) => takeFromWindow(state, { key, tokens: 1, refill: 5, limit: 1 }, 0)[0],
       LimitStates.initial
     )
     const left = LimitStates.sweep(open, 5)
@@ -185,12 +185,12 @@ describe("what changes by itself", () => {
 })
 
 describe("a rate limit", () => {
-  it.effect("is forgotten when it is over", () =>
+  it.effect("is deleted when it expires", () =>
     Effect.gen(function*() {
       const limits = yield* Limits
-      const ask = (key: string, refill: number) => limits.TakeOfWindow({ key, tokens: 1, refill, limit: 1 })
-      yield* Effect.forEach(["a", "b", "c"], (key) => ask(key, 1000))
-      yield* ask("d", 600_000)
+      const consume = (key: string, refill: number) => limits.TakeOfWindow({ key, tokens: 1, refill, limit: 1 })
+      yield* Effect.forEach(["a", "b", "c"], (key) => consume(key, 1000))
+      yield* consume("d", 600_000)
       assert.strictEqual(yield* limits.Size(), 4)
       yield* Effect.sleep("2 minutes")
       assert.strictEqual(yield* limits.Size(), 1)
@@ -208,7 +208,7 @@ describe("a cron job", () => {
     )
   })
 
-  it.effect("runs once each time, also in a full cluster, and its runs are forgotten after the retention", () =>
+  it.effect("runs once per tick even in a full cluster, and its runs are deleted after the retention", () =>
     Effect.gen(function*() {
       yield* Effect.sleep("3 minutes")
       assert.isAtLeast(times.length, 14)

@@ -3,5 +3,5 @@ import { Layer } from "effect"
 import { MessageStorage, ShardingConfig } from "effect/cluster"
 import * as TestStores from "./TestStores.ts"
 
-MessageStorageTest.suite("Stores", TestStores.alone)
-MessageStorageTest.suite("Effect's memory", Layer.provide(MessageStorage.layerMemory, ShardingConfig.layer()))
+MessageStorageTest.suite("Stores", TestStores.singleNode)
+MessageStorageTest.suite("Effect's in-memory store", Layer.provide(MessageStorage.layerMemory, ShardingConfig.layer()))

@@ -1,6 +1,6 @@
 /**
- * Steady work leaves nothing behind: after a month the state is as large as after a day. Without `SEED`, five days
- * pass.
+ * A steady workload does not leak: the state is no larger after a month than after a day. Without `SEED`, the test
+ * simulates five days.
  */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
@@ -12,7 +12,7 @@ import * as Stores from "../src/index.ts"
 
 const disk = MemoryStorage.makeDisk()
 
-/** A month has few heartbeats. */
+/** A long heartbeat interval keeps the simulated month cheap. */
 const config = RaftConfig.layer({
   electionTimeout: 300_000,
   heartbeatInterval: 60_000,
@@ -40,13 +40,13 @@ class Weather extends Persistable.Class<{ payload: { readonly time: number } }>(
   success: Schema.String
 }) {}
 
-/** How many bytes a snapshot has. */
+/** The snapshot size, in bytes. */
 const size = Effect.gen(function*() {
   yield* (yield* Raft.Raft).snapshot
   return disk.snapshot.reduce((sum, { length }) => sum + length, 0)
 })
 
-it.effect("the members need as much memory after weeks of steady work as after the first day", () =>
+it.effect("members use no more memory after weeks of steady work than after the first day", () =>
   Effect.gen(function*() {
     const mails = yield* PersistedQueue.make({ name: "mails", schema: Schema.Number })
     const limiter = yield* RateLimiter.RateLimiter

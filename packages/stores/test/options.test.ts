@@ -1,4 +1,4 @@
-/** Options that say "for ever" or "no limit", and options that make no sense. */
+/** Infinite and invalid option values. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Duration, Effect, Exit, Layer, Option, Schedule, Schema } from "effect"
@@ -16,7 +16,7 @@ const Greeting = Workflow.make("Greeting", {
 })
 
 describe("a workflow", () => {
-  it.effect("can be kept for ever, and requests without a limit", () =>
+  it.effect("can be retained forever, with no request limit", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* Greeting.execute({ name: "Ada" }), "Hello, Ada")
       yield* Effect.sleep("10 seconds")
@@ -31,7 +31,7 @@ describe("a workflow", () => {
     ))
 })
 
-it.effect("an element of a queue can rest for ever, and the ids of those that are done can be kept", () =>
+it.effect("a queue element can be delayed forever, and finished IDs can be retained forever", () =>
   Effect.gen(function*() {
     const store = yield* PersistedQueue.PersistedQueueStore
     const queue = yield* PersistedQueue.make({
@@ -50,23 +50,23 @@ it.effect("an element of a queue can rest for ever, and the ids of those that ar
 
     yield* queue.offer(3, { id: "done" })
     assert.isTrue(Option.isNone(yield* Effect.timeoutOption(queue.take(Effect.succeed), "4 seconds")))
-  }).pipe(Effect.provide([Layer.provideMerge(PersistedQueue.layer, TestStores.alone), RunningClock.layer])))
+  }).pipe(Effect.provide([Layer.provideMerge(PersistedQueue.layer, TestStores.singleNode), RunningClock.layer])))
 
 for (const algorithm of ["fixed-window", "token-bucket"] as const) {
   it.effect(`a rate limit can have an infinite window, or allow everything: ${algorithm}`, () =>
     Effect.gen(function*() {
       const limiter = yield* RateLimiter.make
-      const ask = (limit: number, window: Duration.Input) =>
+      const consume = (limit: number, window: Duration.Input) =>
         Effect.exit(limiter.consume({ key: `${limit}`, algorithm, limit, window }))
 
-      const first = yield* ask(1, Duration.infinity)
+      const first = yield* consume(1, Duration.infinity)
       yield* Effect.sleep("10 seconds")
-      const second = yield* ask(1, Duration.infinity)
-      const others = yield* Effect.replicateEffect(ask(Number.POSITIVE_INFINITY, "1 second"), 3)
+      const second = yield* consume(1, Duration.infinity)
+      const others = yield* Effect.replicateEffect(consume(Number.POSITIVE_INFINITY, "1 second"), 3)
 
       assert.isTrue([first, ...others].every(Exit.isSuccess))
       assert.include(String(second), "Rate limit exceeded")
-    }).pipe(Effect.provide([TestStores.alone, RunningClock.layer])))
+    }).pipe(Effect.provide([TestStores.singleNode, RunningClock.layer])))
 }
 
 describe("an option", () => {
@@ -80,7 +80,7 @@ describe("an option", () => {
       ["maxRequests is -1, and must be 0 or more", { maxRequests: -1 }]
     ] as const
   ) {
-    it(`is refused: ${message}`, () => {
+    it(`is rejected: ${message}`, () => {
       assert.throws(() => Stores.layerStores(options), message)
     })
   }

@@ -1,6 +1,4 @@
-/**
- * While the nodes do not reach each other, the cluster has no leader. Callers and runners wait, and go on after that.
- */
+/** During a full network partition the cluster has no leader. Callers and runners wait, and resume afterwards. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Fiber, Schema } from "effect"
@@ -13,17 +11,17 @@ const Job = Entity.make("Job", [
   Rpc.make("Do", { payload: { id: Schema.String }, success: Schema.String, primaryKey: ({ id }) => id })
 ]).annotateRpcs(ClusterSchema.Persisted, true)
 
-/** A job takes ten seconds. `begun` has the ids of those that a runner has begun. */
-const jobs = (begun: Array<string>) =>
+/** A job takes ten seconds. `started` records the IDs of the jobs that a runner has started. */
+const jobs = (started: Array<string>) =>
   Job.toLayer({
     Do: ({ payload: { id } }) =>
       Effect.suspend(() => {
-        begun.push(id)
+        started.push(id)
         return Effect.delay(Effect.succeed(`${id} is done`), "10 seconds")
       })
   })
 
-/** No node reaches another one for so long. */
+/** Partitions all nodes from each other for `millis` milliseconds. */
 const outage = Effect.fnUntraced(function*(millis: number) {
   const network = yield* MemoryNetwork.MemoryNetwork
   yield* Effect.forEach(TestRunners.members, ({ id }) => network.isolate(id))
@@ -33,12 +31,12 @@ const outage = Effect.fnUntraced(function*(millis: number) {
 
 const inCluster = Effect.provide([MemoryNetwork.layer({ delay: [1, 1] }), RunningClock.layer])
 
-describe("an outage that is shorter than the locks last", () => {
+describe("an outage shorter than the lock expiration", () => {
   for (const [when, start] of [["during", 3000], ["at the end of", 8000]] as const) {
-    it.effect(`${when} a job does not let it run twice, and its caller gets the result`, () =>
+    it.effect(`${when} a job does not make it run twice, and its caller receives the result`, () =>
       Effect.gen(function*() {
-        const begun: Array<string> = []
-        const { follower, leader } = yield* TestRunners.three(() => jobs(begun), 500)
+        const started: Array<string> = []
+        const { follower, leader } = yield* TestRunners.three(() => jobs(started), 500)
         const ids = [...TestRunners.entitiesAt(leader).slice(0, 3), ...TestRunners.entitiesAt(follower).slice(0, 3)]
         const client = yield* Effect.provideContext(Job.client, follower)
         const callers = yield* Effect.forEach(ids, (id) => Effect.forkChild(client(id).Do({ id })))
@@ -46,14 +44,14 @@ describe("an outage that is shorter than the locks last", () => {
         yield* outage(6000)
         const results = yield* Effect.forEach(callers, (caller) => Fiber.join(caller))
         assert.deepStrictEqual(results, ids.map((id) => `${id} is done`))
-        assert.deepStrictEqual([...begun].sort(), [...ids].sort())
+        assert.deepStrictEqual([...started].sort(), [...ids].sort())
       }).pipe(Effect.scoped, inCluster))
   }
 
-  it.effect("makes callers wait who send new work", () =>
+  it.effect("delays callers that send new work", () =>
     Effect.gen(function*() {
-      const begun: Array<string> = []
-      const { follower } = yield* TestRunners.three(() => jobs(begun), 500)
+      const started: Array<string> = []
+      const { follower } = yield* TestRunners.three(() => jobs(started), 500)
       const [id = assert.fail()] = TestRunners.entitiesAt(follower)
       const client = yield* Effect.provideContext(Job.client, follower)
       yield* Effect.forkChild(outage(8000))

@@ -1,11 +1,11 @@
-/** Answers come in parts that fit into a message, however much waits. */
+/** Results are paginated to fit in a message, however large the backlog. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { MessageStorage, Reply } from "effect/cluster"
 import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
-import { file } from "../src/internal/cluster/service/indexes.ts"
+import { putRequest } from "../src/internal/cluster/service/indexes.ts"
 import { IndexSet } from "../src/internal/cluster/service/indexSet.ts"
 import { initial, type Request } from "../src/internal/cluster/service/mailboxesState.ts"
 import * as ReadHandlers from "../src/internal/cluster/service/readHandlers.ts"
@@ -14,17 +14,17 @@ import * as TestStores from "./TestStores.ts"
 const ann = Fixtures.address("User", "ann")
 const inCluster = Effect.provide([MemoryNetwork.layer(), RunningClock.layer])
 
-/** A text of 200,000 characters, so that five of them fill an answer. */
+/** A string of 200,000 characters, so that five fill a response. */
 const long = "x".repeat(200_000)
 const count = 12
 
-describe("a program outside of the cluster", () => {
-  it.effect("gets all messages, requests and replies in their order, although each answer has only some", () =>
+describe("a remote client", () => {
+  it.effect("receives all messages, requests and replies in order across pages", () =>
     Effect.gen(function*() {
       yield* TestStores.three
-      const storage = Context.get(yield* TestStores.outside, MessageStorage.MessageStorage)
-      const letters = yield* Fixtures.make
-      const requests = Array.from({ length: count }, (_, place) => letters.keyed(ann, `${place} ${long}`))
+      const storage = Context.get(yield* TestStores.remoteClient, MessageStorage.MessageStorage)
+      const fixtures = yield* Fixtures.make
+      const requests = Array.from({ length: count }, (_, index) => fixtures.keyed(ann, `${index} ${long}`))
       yield* Effect.forEach(requests, (request) => storage.saveRequest(request))
       const ids = requests.map(({ envelope }) => envelope.requestId)
 
@@ -36,7 +36,7 @@ describe("a program outside of the cluster", () => {
       assert.lengthOf(yield* storage.requestsForAddress({ address: ann, tag: "WithKey" }), count)
 
       for (const requestId of ids) {
-        const reply = letters.exit(requestId)
+        const reply = fixtures.exit(requestId)
         const exit = Exit.die(long)
         yield* storage.saveReply(
           new Reply.ReplyWithContext({ ...reply, reply: new Reply.WithExit({ requestId, id: reply.reply.id, exit }) })
@@ -50,26 +50,26 @@ describe("a program outside of the cluster", () => {
     }).pipe(Effect.scoped, inCluster))
 })
 
-describe("an answer", () => {
+describe("a response", () => {
   const reply = { text: long, isAcked: true, at: 0 }
-  const request = (place: number): Request => ({
+  const request = (index: number): Request => ({
     text: long,
     type: "User",
     entity: "ann",
     tag: "t",
     shard: "g:1",
     key: null,
-    deliverAt: place % 2,
-    place,
+    deliverAt: index % 2,
+    place: index,
     replies: Array.from({ length: count }, (_, sequence) => ({ ...reply, id: String(sequence), sequence })),
     notes: [],
     keepUntil: null
   })
-  const state = Array.from({ length: count }, (_, place) => place)
-    .reduce((state, place) => file(state, String(100 + place), request(place)), initial)
+  const state = Array.from({ length: count }, (_, index) => index)
+    .reduce((state, index) => putRequest(state, String(100 + index), request(index)), initial)
   const search = { shards: ["g:1"], now: 1, limit: null, addresses: null }
 
-  it("has about a million characters, or one text that is longer", () => {
+  it("holds about a million characters, or a single longer item", () => {
     const { letters, rest } = ReadHandlers.unread(state, { ...search, claimed: new IndexSet() })
     assert.deepStrictEqual(letters.map(({ place }) => place), [0, 1])
     assert.deepStrictEqual(rest[0], ["102", null])
@@ -80,7 +80,7 @@ describe("an answer", () => {
     const requests = ReadHandlers.requests(state, { type: "User", entity: "ann", tag: "t", after: "101" })
     assert.deepStrictEqual({ ...requests, texts: requests.texts.length }, { texts: 5, last: "106" })
 
-    const huge = file(initial, "1", { ...request(0), text: long.repeat(9), replies: [] })
+    const huge = putRequest(initial, "1", { ...request(0), text: long.repeat(9), replies: [] })
     assert.lengthOf(ReadHandlers.unread(huge, { ...search, claimed: new IndexSet() }).letters, 1)
   })
 })

@@ -1,4 +1,4 @@
-/** One request between a worker and the queues meets a fault, or the whole cluster is gone for a while. */
+/** Injects a fault into one request from a worker, or makes the whole cluster unavailable for a while. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Duration, Effect, Exit, Fiber, Layer, Logger, Schema } from "effect"
@@ -13,13 +13,13 @@ import * as TestStores from "./TestStores.ts"
 
 const makeMails = PersistedQueue.make({ name: "mails", schema: Schema.String, maxAttempts: 3 })
 
-const queuesAlone = Layer.effect(Queues, Effect.map(TestStores.aloneWithServices, Context.get(Queues)))
+const singleNodeQueues = Layer.effect(Queues, Effect.map(TestStores.singleNodeWithServices, Context.get(Queues)))
 
 const ways = Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>
 
 describe.each(ways)("one request that %s", (way) => {
   it.effect.each(["Add", "Offer", "Next", "Renew", "Settle"] as const)(
-    "disturbs no work: %s",
+    "does not disrupt processing: %s",
     (tag) =>
       Effect.gen(function*() {
         const queues = yield* Queues
@@ -35,13 +35,13 @@ describe.each(ways)("one request that %s", (way) => {
           yield* Effect.sleep("5 minutes")
           assert.isTrue(fault.hasHappened)
           assert.deepStrictEqual(sent, ["to Ada", "to Bob"])
-          assert.isUndefined(worker.pollUnsafe(), "the worker goes on")
+          assert.isUndefined(worker.pollUnsafe(), "the worker is still running")
           yield* Fiber.interrupt(worker)
         }).pipe(Effect.provide(Layer.provide(PersistedQueue.layer, store)))
-      }).pipe(Effect.provide([queuesAlone, RunningClock.layer]))
+      }).pipe(Effect.provide([singleNodeQueues, RunningClock.layer]))
   )
 
-  it.effect("lets a cleanup go on", () =>
+  it.effect("does not stop a cleanup", () =>
     Effect.gen(function*() {
       const queues = yield* Queues
       const [faulty, fault] = OneFault.make(queues, "Forget", way)
@@ -55,9 +55,9 @@ describe.each(ways)("one request that %s", (way) => {
         assert.isTrue(fault.hasHappened)
         assert.deepStrictEqual((yield* queues.Count({ after: null })).counts, [])
       }).pipe(Effect.provide(Layer.provideMerge(PersistedQueue.layer, store)))
-    }).pipe(Effect.provide([queuesAlone, RunningClock.layer])))
+    }).pipe(Effect.provide([singleNodeQueues, RunningClock.layer])))
 
-  it.effect("keeps no element from others when a worker gives up", () =>
+  it.effect("does not withhold an element from others when a worker is interrupted", () =>
     Effect.gen(function*() {
       const queues = yield* Queues
       const [faulty] = OneFault.make(queues, "Leave", way)
@@ -66,20 +66,20 @@ describe.each(ways)("one request that %s", (way) => {
         const mails = yield* makeMails
         yield* Effect.timeoutOption(mails.take(() => Effect.void), "1 second")
         yield* mails.offer("to Ada")
-        // If the cluster has not heard of it, the worker is called first, and nobody answers.
+        // If `Leave` did not reach the cluster, the departed worker is notified first and does not respond.
         const mail = yield* Effect.timeout(mails.take(Effect.succeed), "4 seconds")
         assert.strictEqual(mail, "to Ada")
       }).pipe(Effect.provide(Layer.provide(PersistedQueue.layer, store)))
-    }).pipe(Effect.provide([queuesAlone, RunningClock.layer])))
+    }).pipe(Effect.provide([singleNodeQueues, RunningClock.layer])))
 })
 
 describe.each(ways)("one request that %s", (way) => {
-  it.effect("disturbs no work on members of the earlier release: Take", () =>
+  it.effect("does not disrupt processing on members of the older version: Take", () =>
     Effect.gen(function*() {
       const queues = yield* Queues
       const [faulty, fault] = OneFault.make(queues, "Take", way)
-      const earlier: typeof queues = { ...faulty, Next: () => Effect.fail(new Busy({ retryAfter: 20 })) }
-      const store = Layer.provide(PersistedQueues.layer({}), Layer.succeed(Queues, earlier))
+      const older: typeof queues = { ...faulty, Next: () => Effect.fail(new Busy({ retryAfter: 20 })) }
+      const store = Layer.provide(PersistedQueues.layer({}), Layer.succeed(Queues, older))
       yield* Effect.gen(function*() {
         const mails = yield* makeMails
         yield* mails.offer("to Ada")
@@ -88,11 +88,11 @@ describe.each(ways)("one request that %s", (way) => {
         assert.deepStrictEqual([yield* attempt, yield* attempt], [["to Ada", 1], ["to Bob", 1]])
         assert.isTrue(fault.hasHappened)
       }).pipe(Effect.provide(Layer.provide(PersistedQueue.layer, store)))
-    }).pipe(Effect.provide([queuesAlone, RunningClock.layer])))
+    }).pipe(Effect.provide([singleNodeQueues, RunningClock.layer])))
 
-  it.effect("is told to the operator who retries an element, and the next one has its effect", () =>
+  it.effect("is reported to the operator who retries an element, and the next request succeeds", () =>
     Effect.gen(function*() {
-      const context = yield* TestStores.aloneWithServices
+      const context = yield* TestStores.singleNodeWithServices
       const queues = Context.get(context, Queues)
       yield* queues.Offer({ queue: "mails", id: "ada", text: "1", delay: 0, isRenewable: false })
       yield* queues.Take({ queue: "mails", ticket: "t", maxAttempts: 1, lease: 1000 })
@@ -109,13 +109,13 @@ describe.each(ways)("one request that %s", (way) => {
     }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 })
 
-it.effect("a worker that is called while its node is busy asks again, and leaves no place behind", () =>
+it.effect("a worker notified while its node is busy retries, and leaves no wait queue entry behind", () =>
   Effect.gen(function*() {
     const queues = yield* Queues
-    let asked = 0
+    let calls = 0
     const busy: typeof queues = {
       ...queues,
-      Next: (request) => ++asked === 2 ? Effect.fail(new Busy({ retryAfter: 20 })) : queues.Next(request)
+      Next: (request) => ++calls === 2 ? Effect.fail(new Busy({ retryAfter: 20 })) : queues.Next(request)
     }
     const store = Layer.provide(PersistedQueues.layer({}), Layer.succeed(Queues, busy))
     yield* Effect.gen(function*() {
@@ -128,7 +128,7 @@ it.effect("a worker that is called while its node is busy asks again, and leaves
         assert.deepStrictEqual(worker.pollUnsafe(), Exit.succeed(mail))
       }
     }).pipe(Effect.provide(Layer.provide(PersistedQueue.layer, store)))
-  }).pipe(Effect.provide([queuesAlone, RunningClock.layer])))
+  }).pipe(Effect.provide([singleNodeQueues, RunningClock.layer])))
 
 describe("an outage", () => {
   const isolateAll = Effect.flatMap(
@@ -137,11 +137,11 @@ describe("an outage", () => {
   )
   const heal = Effect.flatMap(MemoryNetwork.MemoryNetwork, ({ heal }) => heal)
 
-  for (const place of ["on a member", "outside of the cluster"] as const) {
-    it.effect(`is a pause for a worker ${place}: each element is worked on once`, () =>
+  for (const location of ["on a member", "on a remote client"] as const) {
+    it.effect(`only delays a worker ${location}: each element is processed once`, () =>
       Effect.gen(function*() {
         const [node = assert.fail()] = yield* TestStores.three
-        const context = place === "on a member" ? node.services : yield* TestStores.outside
+        const context = location === "on a member" ? node.services : yield* TestStores.remoteClient
         const mails = yield* Effect.provide(
           makeMails,
           Layer.provide(PersistedQueue.layer, Layer.succeedContext(context))
@@ -150,7 +150,7 @@ describe("an outage", () => {
         const sent: Array<string> = []
         const work = mails.take((mail) => Effect.delay(Effect.sync(() => sent.push(mail)), "1 second"))
         const worker = yield* Effect.forkChild(Effect.forever(work))
-        // The second one is longer than the lease. No other worker can take the element meanwhile.
+        // The second outage exceeds the lease, but no other worker can take the element during it.
         for (const duration of ["30 seconds", "5 minutes", "1 second"] as const) {
           yield* Effect.sleep("7500 millis")
           yield* isolateAll
@@ -158,7 +158,7 @@ describe("an outage", () => {
           yield* heal
         }
         yield* Effect.sleep("10 minutes")
-        assert.isUndefined(worker.pollUnsafe(), "the worker goes on")
+        assert.isUndefined(worker.pollUnsafe(), "the worker is still running")
         assert.deepStrictEqual(sent, Array.from({ length: 60 }, String))
         yield* Fiber.interrupt(worker)
       }).pipe(Effect.scoped, Effect.provide([MemoryNetwork.layer(), RunningClock.layer, Logger.layer([])])))

@@ -8,8 +8,8 @@ import { PersistedQueue } from "effect/persistence"
 import { Queues } from "../src/internal/queue/queuesService.ts"
 import * as TestStores from "./TestStores.ts"
 
-PersistedQueueStoreTest.suite("Stores", TestStores.alone)
-PersistedQueueStoreTest.suite("Effect's memory", PersistedQueue.layerStoreMemory)
+PersistedQueueStoreTest.suite("Stores", TestStores.singleNode)
+PersistedQueueStoreTest.suite("Effect's in-memory store", PersistedQueue.layerStoreMemory)
 
 const offer = (id: string, delay: number, isRenewable = false) =>
   Queues.encodeCommand("Offer", { queue: "q", id, text: id, delay, isRenewable })
@@ -36,11 +36,11 @@ StateMachineTest.suite("Queues", {
   queries: [{ tag: "IsReady", payload: { queue: "q" } }]
 })
 
-describe("a worker outside of the cluster", () => {
-  it.effect("gives back at once what it was taking when it was interrupted", () =>
+describe("a remote worker", () => {
+  it.effect("immediately returns an element that it was taking when it was interrupted", () =>
     Effect.gen(function*() {
       yield* TestStores.three
-      const factory = Layer.provide(PersistedQueue.layer, Layer.succeedContext(yield* TestStores.outside))
+      const factory = Layer.provide(PersistedQueue.layer, Layer.succeedContext(yield* TestStores.remoteClient))
       const queue = yield* Effect.provide(PersistedQueue.make({ name: "q", schema: Schema.Number }), factory)
       yield* queue.offer(1)
       for (let millis = 1; millis <= 12; millis++) {

@@ -1,12 +1,12 @@
-/** How often the stores make a request that may be made twice. */
+/** How often the stores retry an idempotent request. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { RaftError } from "effect-raft"
 import * as SetClock from "../../raft/test/SetClock.ts"
-import { untilKnown } from "../src/internal/retry.ts"
+import { withRetries } from "../src/internal/retry.ts"
 
-/** How long a request is repeated that always fails like this, in milliseconds, and how often it is made. */
+/** Retries a request that always fails with `error`. Returns the elapsed milliseconds and the number of attempts. */
 const repeat = Effect.fnUntraced(function*(error: Error) {
   let count = 0
   const request = Effect.suspend(() => {
@@ -14,12 +14,12 @@ const repeat = Effect.fnUntraced(function*(error: Error) {
     return Effect.fail(error)
   })
   const clock = yield* Clock.Clock
-  const begin = clock.monotonicTimeNanosUnsafe()
-  assert.strictEqual(yield* Effect.flip(untilKnown(request)), error)
-  return [Number(clock.monotonicTimeNanosUnsafe() - begin) / 1_000_000, count]
+  const startedAt = clock.monotonicTimeNanosUnsafe()
+  assert.strictEqual(yield* Effect.flip(withRetries(request)), error)
+  return [Number(clock.monotonicTimeNanosUnsafe() - startedAt) / 1_000_000, count]
 })
 
-it.effect("a request is repeated for ten seconds, even if somebody sets the clock back, and only if that helps", () =>
+it.effect("only retryable errors are retried, for ten seconds even if the clock is set back", () =>
   Effect.gen(function*() {
     const clock = yield* SetClock.setBack
     const [unknown, leaderless, busy, other] = yield* Effect.provideService(
@@ -33,7 +33,7 @@ it.effect("a request is repeated for ten seconds, even if somebody sets the cloc
       clock
     )
     assert.deepStrictEqual([unknown, leaderless], [[9900, 53], [9900, 53]])
-    // The fourth pause would be over too late.
+    // The fourth delay would end after the timeout.
     assert.deepStrictEqual(busy, [9000, 4])
     assert.deepStrictEqual(other, [0, 1])
   }).pipe(Effect.provide(RunningClock.layer)))

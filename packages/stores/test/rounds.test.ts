@@ -1,6 +1,4 @@
-/**
- * How long callers wait when a message takes a millisecond from one process to the next, and nothing else takes time.
- */
+/** Counts network round trips: each message takes one millisecond, and nothing else takes time. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Context, Effect, Schema } from "effect"
@@ -11,18 +9,18 @@ import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixt
 import * as TestRunners from "./TestRunners.ts"
 import * as TestStores from "./TestStores.ts"
 
-describe("a program outside of the cluster", () => {
-  it.effect("asks nothing before it stores new work", () =>
+describe("a remote client", () => {
+  it.effect("sends no query before it stores new work", () =>
     Effect.gen(function*() {
       yield* TestStores.three
-      const messages = Context.get(yield* TestStores.outside, MessageStorage.MessageStorage)
-      const letters = yield* Fixtures.make
-      const send = (key: string) => messages.saveRequest(letters.keyed(Fixtures.address("User", "ann"), key))
+      const messages = Context.get(yield* TestStores.remoteClient, MessageStorage.MessageStorage)
+      const fixtures = yield* Fixtures.make
+      const send = (key: string) => messages.saveRequest(fixtures.keyed(Fixtures.address("User", "ann"), key))
       yield* send("first")
       yield* Effect.sleep("1 second")
       const start = yield* Clock.currentTimeMillis
       yield* send("second")
-      // To the leader, from there to a follower, and the same way back.
+      // Client to leader, leader to follower, and back.
       assert.strictEqual((yield* Clock.currentTimeMillis) - start, 4)
     }).pipe(Effect.scoped, Effect.provide([MemoryNetwork.layer({ delay: [1, 1] }), RunningClock.layer])))
 })
@@ -31,25 +29,25 @@ const Job = Entity.make("Job", [
   Rpc.make("Do", { payload: { id: Schema.String }, primaryKey: ({ id }) => id })
 ]).annotateRpcs(ClusterSchema.Persisted, true)
 
-/** Jobs that note when they are done. */
+/** Jobs that record their completion time. */
 const jobs = (done: Map<string, number>) =>
   Job.toLayer({ Do: ({ payload }) => Effect.map(Clock.currentTimeMillis, (now) => void done.set(payload.id, now)) })
 
 const delayed = Effect.provide([MemoryNetwork.layer({ delay: [1, 1] }), RunningClock.layer])
 
 describe("a runner on a follower", () => {
-  it.effect("reads a request that its own node has without asking the leader", () =>
+  it.effect("reads a request from its local node without querying the leader", () =>
     Effect.gen(function*() {
       const { follower } = yield* TestRunners.three(() => jobs(new Map()), 60_000)
       const [entity = assert.fail()] = TestRunners.entitiesAt(follower)
       const job = (yield* Effect.provideContext(Job.client, follower))(entity)
       const start = yield* Clock.currentTimeMillis
       yield* Effect.provideContext(job.Do({ id: "first" }), follower)
-      // To store the request takes four messages one after another, and so does the reply.
+      // Storing the request takes four sequential messages, and so does storing the reply.
       assert.strictEqual((yield* Clock.currentTimeMillis) - start, 8)
     }).pipe(Effect.scoped, delayed))
 
-  it.effect("then finds what others have stored just before, although nobody tells it", () =>
+  it.effect("then finds requests that others stored just before, without being notified", () =>
     Effect.gen(function*() {
       const done = new Map<string, number>()
       const { follower, leader } = yield* TestRunners.three(() => jobs(done), 60_000)
@@ -57,7 +55,7 @@ describe("a runner on a follower", () => {
       const own = (yield* Effect.provideContext(Job.client, follower))(entity)
       const foreign = (yield* Effect.provideContext(Job.client, leader))(other)
       const start = yield* Clock.currentTimeMillis
-      // The leader stores the second one while the first one is on its way back to the follower.
+      // The leader stores the second request while the response for the first is in flight to the follower.
       yield* Effect.all([
         Effect.provideContext(own.Do({ id: "first" }), follower),
         Effect.delay(foreign.Do({ id: "second" }, { discard: true }), 2)
@@ -67,7 +65,7 @@ describe("a runner on a follower", () => {
       assert.isBelow((done.get("second") ?? Infinity) - start, 20)
     }).pipe(Effect.scoped, delayed))
 
-  it.effect("asks its own node for the messages to its workflows, and the leader for their runs", () =>
+  it.effect("queries its local node for workflow messages, and the leader for workflow runs", () =>
     Effect.gen(function*() {
       const { follower } = yield* TestRunners.three(() => jobs(new Map()), 60_000)
       const [entity = assert.fail()] = TestRunners.entitiesAt(follower)

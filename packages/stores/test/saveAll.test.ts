@@ -1,4 +1,4 @@
-/** Requests that come by one command are stored as if each had a command of its own. */
+/** `SaveAll` is equivalent to a sequence of `Save` commands. */
 import { assert, it } from "@effect/vitest"
 import { Result } from "effect"
 import { Chance } from "../../raft/test/Chance.ts"
@@ -10,63 +10,67 @@ import * as Deduplication from "../src/internal/deduplication.ts"
 
 const shards = ["default:1", "default:2"]
 
-const idOf = (chance: Chance, turn: number) => String(turn + chance.between(0, 8))
+const idOf = (random: Chance, round: number) => String(round + random.between(0, 8))
 
-/** Few ids, texts and keys, so that many requests are repeated, or take an id or a key that another one has. */
-const requestOf = (chance: Chance, turn: number) => ({
-  shard: chance.pick(shards),
+/** Uses few IDs, payloads and keys, so that many requests are duplicates or collide on an ID or key. */
+const requestOf = (random: Chance, round: number) => ({
+  shard: random.pick(shards),
   type: "User",
-  entity: chance.pick(["ann", "bob"]),
+  entity: random.pick(["ann", "bob"]),
   tag: "Get",
-  id: idOf(chance, turn),
-  text: chance.pick(["one", "other"]),
-  key: chance.pick([null, null, "a", "b"]),
-  deliverAt: chance.pick([0, 0, 5]),
-  limit: chance.pick([null, 6])
+  id: idOf(random, round),
+  text: random.pick(["one", "other"]),
+  key: random.pick([null, null, "a", "b"]),
+  deliverAt: random.pick([0, 0, 5]),
+  limit: random.pick([null, 6])
 })
 
-const noteOf = (chance: Chance, turn: number) => ({
-  id: `note ${chance.between(0, 1000)}`,
-  request: idOf(chance, turn),
+const noteOf = (random: Chance, round: number) => ({
+  id: `note ${random.between(0, 1000)}`,
+  request: idOf(random, round),
   text: "interrupt",
   reply: null
 })
 
-/** What runners get, in order. */
-const lettersOf = (state: MailboxesState) => {
+/** The messages that runners receive, in order. */
+const messagesOf = (state: MailboxesState) => {
   const request = { shards, now: 9, limit: null, addresses: null, claimed: new IndexSet() }
   return ReadHandlers.unread(state, request).letters
 }
 
-it.each([1, 2, 3, 4, 5])("with the same answers, and in the same order (%i)", (seed) => {
-  const chance = new Chance(seed)
-  // Names of what was deleted are kept from the first runner on.
-  let together: MailboxesState = Deduplication.refresh(initial, 0, 1000)
-  let [apart, index, last, count] = [together, 0, 0, 0]
-  for (let turn = 1; turn <= 60; turn++) {
-    const requests = Array.from({ length: chance.between(1, 6) }, () => requestOf(chance, turn))
-    const [next, answers] = WriteHandlers.saveAll(together, requests, ++index)
-    together = next
+it.each([1, 2, 3, 4, 5])("SaveAll gives the same results and delivery order as Save (%i)", (seed) => {
+  const random = new Chance(seed)
+  // Deduplication IDs are recorded once the first runner has registered.
+  let batched: MailboxesState = Deduplication.refresh(initial, 0, 1000)
+  let [sequential, index, last, count] = [batched, 0, 0, 0]
+  for (let round = 1; round <= 60; round++) {
+    const requests = Array.from({ length: random.between(1, 6) }, () => requestOf(random, round))
+    const [next, results] = WriteHandlers.saveAll(batched, requests, ++index)
+    batched = next
     const expected = requests.map((request) => {
-      const saved = WriteHandlers.save(apart, request, ++last)
+      const saved = WriteHandlers.save(sequential, request, ++last)
       if (Result.isResult(saved)) return Result.merge(saved)
-      apart = saved[0]
+      sequential = saved[0]
       return saved[1]
     })
-    assert.deepStrictEqual(answers, expected)
-    const note = noteOf(chance, turn)
-    const [one, other] = [WriteHandlers.note(together, note, ++index), WriteHandlers.note(apart, note, ++last)]
-    if (!Result.isResult(one)) together = one[0]
-    if (!Result.isResult(other)) apart = other[0]
-    if (chance.between(0, 4) === 0) {
-      const address = { type: "User", entity: chance.pick(["ann", "bob"]) }
-      together = WriteHandlers.clearAddress(together, address, turn)
-      apart = WriteHandlers.clearAddress(apart, address, turn)
+    assert.deepStrictEqual(results, expected)
+    const note = noteOf(random, round)
+    const [one, other] = [WriteHandlers.note(batched, note, ++index), WriteHandlers.note(sequential, note, ++last)]
+    if (!Result.isResult(one)) batched = one[0]
+    if (!Result.isResult(other)) sequential = other[0]
+    if (random.between(0, 4) === 0) {
+      const address = { type: "User", entity: random.pick(["ann", "bob"]) }
+      batched = WriteHandlers.clearAddress(batched, address, round)
+      sequential = WriteHandlers.clearAddress(sequential, address, round)
     }
-    const letters = lettersOf(together)
+    const letters = messagesOf(batched)
     count += letters.length
-    assert.deepStrictEqual(letters.map(({ text }) => text), lettersOf(apart).map(({ text }) => text))
-    assert.strictEqual(new Set(letters.map(({ place }) => place)).size, letters.length, "each has a place of its own")
+    assert.deepStrictEqual(letters.map(({ text }) => text), messagesOf(sequential).map(({ text }) => text))
+    assert.strictEqual(
+      new Set(letters.map(({ place }) => place)).size,
+      letters.length,
+      "each message has a unique position"
+    )
   }
   assert.isAbove(count, 100)
 })

@@ -1,4 +1,4 @@
-/** What a runner gets of a shard, and what it gives back. */
+/** Shard assignment: the messages that a runner receives, and the locks that it releases. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Context, Effect, Layer, Random } from "effect"
@@ -17,7 +17,7 @@ const node = Mailboxes.layer({ id: "n1", bootstrap: { members: [{ id: "n1", addr
 const onNode = Effect.provide([node, RunningClock.layer])
 
 describe("a runner", () => {
-  it.effect("gets the messages of its own shards, whether there are few or many of them", () =>
+  it.effect("receives the messages of its own shards, whether few or many", () =>
     Effect.gen(function*() {
       const mailboxes = yield* Mailboxes
       const save = (shard: string, id: string, deliverAt = 0) =>
@@ -33,8 +33,8 @@ describe("a runner", () => {
           limit: null
         })
       const shards = ["g:1", "g:3", "g:4", "g:5"]
-      const ask = mailboxes.Waiting({ shards, now: 0, limit: null, addresses: null, claimed: new Set() })
-      const waiting = Effect.map(ask, (letters) => letters.map(({ text }) => JSON.parse(text)))
+      const query = mailboxes.Waiting({ shards, now: 0, limit: null, addresses: null, claimed: new Set() })
+      const waiting = Effect.map(query, (letters) => letters.map(({ text }) => JSON.parse(text)))
 
       yield* save("g:1", "a")
       yield* save("g:2", "b")
@@ -45,7 +45,7 @@ describe("a runner", () => {
       assert.deepStrictEqual(yield* waiting, ["a", "f"])
     }).pipe(onNode))
 
-  it.effect("gives back its own locks, and none of another runner", () =>
+  it.effect("releases its own locks, and not those of another runner", () =>
     Effect.gen(function*() {
       const mailboxes = yield* Mailboxes
       const shards = ["g:1", "g:2"]
@@ -61,7 +61,7 @@ describe("a runner", () => {
     }).pipe(onNode))
 })
 
-it("a runner keeps the number of its machine, which no other one gets within a day", () => {
+it("a runner keeps its machine ID, which is not reassigned within a day", () => {
   const day = 86_400_000
   const register = (state: typeof initial, address: string, now: number) =>
     RunnerHandlers.register(state, { address, text: address, isHealthy: true, millis: 1000 }, now)
@@ -69,18 +69,18 @@ it("a runner keeps the number of its machine, which no other one gets within a d
   const [two, second] = register(one, "a", 0)
   assert.deepStrictEqual([first, second, register(two, "b", day)[1], register(two, "b", day + 1000)[1]], [1, 2, 3, 1])
   assert.strictEqual(register(two, "a", 9 * day)[1], 2)
-  assert.deepStrictEqual(RunnerHandlers.living(two, 999).map(({ text }) => text), ["z", "a"])
+  assert.deepStrictEqual(RunnerHandlers.liveRunners(two, 999).map(({ text }) => text), ["z", "a"])
 
-  const full = Array.from({ length: 1023 }, (_, place) => String(place))
+  const full = Array.from({ length: 1023 }, (_, index) => String(index))
     .reduce((state, address) => register(state, address, 0)[0], initial)
   assert.strictEqual(register(full, "last", 0)[1], 0)
 })
 
-describe("a lock that another runner has got", () => {
+describe("a lock that another runner has acquired", () => {
   const shard = ShardId.make("default", 1)
   const [ann, bob] = [RunnerAddress.make("ann", 1), RunnerAddress.make("bob", 1)]
 
-  it.effect("is not renewed, although somebody sets the clock of the machine back", () =>
+  it.effect("is not renewed, even if the clock is set back", () =>
     Effect.gen(function*() {
       const storage = yield* RunnerStorage.RunnerStorage
       yield* storage.acquire(ann, [shard])
@@ -89,23 +89,23 @@ describe("a lock that another runner has got", () => {
       assert.deepStrictEqual(yield* storage.refresh(ann, [shard]), [])
     }).pipe(
       Effect.provideServiceEffect(Clock.Clock, SetClock.setBack),
-      Effect.provide([TestStores.alone, RunningClock.layer])
+      Effect.provide([TestStores.singleNode, RunningClock.layer])
     ))
 
-  it.effect("is not renewed if the first runner has given it back itself", () =>
+  it.effect("is not renewed if the first runner released it", () =>
     Effect.gen(function*() {
       const storage = yield* RunnerStorage.RunnerStorage
       yield* storage.acquire(ann, [shard])
       yield* storage.release(ann, shard)
       yield* storage.acquire(bob, [shard])
       assert.deepStrictEqual(yield* storage.refresh(ann, [shard]), [])
-    }).pipe(Effect.provide([TestStores.alone, RunningClock.layer])))
+    }).pipe(Effect.provide([TestStores.singleNode, RunningClock.layer])))
 })
 
 describe("the runners of a new cluster", () => {
-  it.effect("see each other when they first look, and so do callers, or the first one would get all shards", () =>
+  it.effect("see each other on their first poll, as do callers, so that the first does not take all shards", () =>
     Effect.gen(function*() {
-      const look = Effect.fnUntraced(function*(id: string) {
+      const listRunners = Effect.fnUntraced(function*(id: string) {
         const { services } = yield* TestStores.start(id)
         const storage = Context.get(services, RunnerStorage.RunnerStorage)
         const address = RunnerAddress.make(id, 1)
@@ -113,16 +113,18 @@ describe("the runners of a new cluster", () => {
         return (yield* storage.getRunners).length
       })
       const call = Effect.gen(function*() {
-        const storage = Context.get(yield* TestStores.outside, RunnerStorage.RunnerStorage)
+        const storage = Context.get(yield* TestStores.remoteClient, RunnerStorage.RunnerStorage)
         return (yield* storage.getRunners).length
       })
       const callers = [0, 200, 400, 600].map((millis) => Effect.delay(call, millis))
-      const found = yield* Effect.all([look("n1"), look("n2"), look("n3"), ...callers], { concurrency: "unbounded" })
+      const found = yield* Effect.all([listRunners("n1"), listRunners("n2"), listRunners("n3"), ...callers], {
+        concurrency: "unbounded"
+      })
       assert.deepStrictEqual(found, [3, 3, 3, 3, 3, 3, 3])
     }).pipe(
       Effect.scoped,
       Effect.provide([MemoryNetwork.layer({ delay: [1, 5] }), RunningClock.layer]),
-      // Whoever asks between two registrations misses the second one. With other seeds that is one of these callers.
+      // A query between two registrations misses the second. With other seeds, one of these callers does.
       Random.withSeed("runners")
     ))
 })

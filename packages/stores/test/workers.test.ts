@@ -1,4 +1,4 @@
-/** Workers that wait for a queue, and what an operator sees of it. */
+/** Workers waiting on a queue, and the operator's view of it. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Random, Schema } from "effect"
@@ -12,20 +12,20 @@ const makeMails = PersistedQueue.make({ name: "mails", schema: Schema.String, ma
 const mailsOf = <A>(context: Context.Context<A | PersistedQueue.PersistedQueueStore>) =>
   Effect.provide(makeMails, Layer.provide(PersistedQueue.layer, Layer.succeedContext(context)))
 
-const times = (count: number) => Array.from({ length: count }, (_, place) => place)
+const times = (count: number) => Array.from({ length: count }, (_, index) => index)
 
 const run = Effect.provide([MemoryNetwork.layer(), RunningClock.layer])
 
-describe("workers of many programs", () => {
-  it.effect("get elements in turn, and one element wakes one of them", () =>
+describe("workers in many processes", () => {
+  it.effect("receive elements in order, and each element wakes one worker", () =>
     Effect.gen(function*() {
       const [node = assert.fail()] = yield* TestStores.three
       const commit = Effect.map(node.raft.status, (status) => status.commit)
       const served: Array<number> = []
-      yield* Effect.forEach(times(12), (place) =>
+      yield* Effect.forEach(times(12), (index) =>
         Effect.gen(function*() {
-          const mails = yield* mailsOf(yield* TestStores.outside)
-          const work = mails.take(() => Effect.sync(() => served.push(place)))
+          const mails = yield* mailsOf(yield* TestStores.remoteClient)
+          const work = mails.take(() => Effect.sync(() => served.push(index)))
           yield* Effect.forkScoped(Effect.forever(work), { startImmediately: true })
           yield* Effect.sleep(20)
         }))
@@ -36,16 +36,16 @@ describe("workers of many programs", () => {
         yield* mails.offer(String(mail))
         yield* Effect.sleep(100)
       }
-      // The offer, the element for the worker, its result, and its next place in the line.
+      // Four entries per element: the offer, the take, the result, and rejoining the wait queue.
       assert.isAtMost((yield* commit) - before, 4 * 18 + 5)
       assert.deepStrictEqual(served, [...times(12), ...times(6)])
     }).pipe(Effect.scoped, run))
 
-  it.effect("have tickets of their own, though they draw the same random numbers", () =>
+  it.effect("have unique tickets even if they generate the same random numbers", () =>
     Effect.gen(function*() {
       yield* TestStores.three
       const taken: Array<string> = []
-      const mails = yield* Effect.forEach(times(5), () => Effect.flatMap(TestStores.outside, mailsOf))
+      const mails = yield* Effect.forEach(times(5), () => Effect.flatMap(TestStores.remoteClient, mailsOf))
       yield* Effect.forEach(times(5), (mail) => mails[0]?.offer(String(mail)) ?? Effect.void)
       const work = mails.map((each) =>
         Random.withSeed(each.take((mail) => Effect.delay(Effect.sync(() => taken.push(mail)), "1 second")), "same")
@@ -55,10 +55,10 @@ describe("workers of many programs", () => {
     }).pipe(Effect.scoped, run))
 })
 
-describe("the service of the queues", () => {
-  it.effect("tells a worker that its ticket belongs to another one, and an offer that its id does", () =>
+describe("the Queues service", () => {
+  it.effect("reports a ticket that belongs to another worker, and an ID that belongs to another element", () =>
     Effect.gen(function*() {
-      const queues = yield* Effect.map(TestStores.aloneWithServices, Context.get(Queues))
+      const queues = yield* Effect.map(TestStores.singleNodeWithServices, Context.get(Queues))
       const offer = (queue: string, text: string) => queues.Add({ queue, id: "1", text, delay: 0 })
       const next = (queue: string) => queues.Next({ queue, ticket: "t", maxAttempts: 3, lease: 10_000 })
       assert.deepStrictEqual(
@@ -72,14 +72,14 @@ describe("the service of the queues", () => {
       yield* queues.Settle({ ticket: "t", result: "done", delay: 0 })
       yield* Effect.sleep("50 seconds")
       assert.deepStrictEqual([yield* offer("a", "x"), yield* offer("a", "y")], [true, false])
-      assert.isNull(yield* next("a"), "the offer was repeated, and the work is not")
+      assert.isNull(yield* next("a"), "a retried offer does not repeat the work")
       yield* Effect.sleep("11 seconds")
       assert.isTrue(yield* offer("a", "y"))
     }).pipe(Effect.scoped, run))
 
-  it.effect("counts elements, names those that have failed and why, and tries one again", () =>
+  it.effect("counts elements, lists failures with their reasons, and retries one", () =>
     Effect.gen(function*() {
-      const context = yield* TestStores.aloneWithServices
+      const context = yield* TestStores.singleNodeWithServices
       const queues = Context.get(context, Queues)
       const mails = yield* mailsOf(context)
       yield* Effect.forEach(times(250), (mail) => mails.offer(`mail ${mail}`, { id: String(mail) }))
@@ -97,12 +97,12 @@ describe("the service of the queues", () => {
       assert.isNull(next)
 
       const found: Array<string> = []
-      type Part = Effect.Success<ReturnType<typeof queues.Failures>>
-      let after: Part["next"] = null
+      type Page = Effect.Success<ReturnType<typeof queues.Failures>>
+      let after: Page["next"] = null
       do {
-        const part: Part = yield* queues.Failures({ queue: "mails", after })
-        for (const { failure, id } of part.failures) if (failure.includes("no such address")) found.push(id)
-        after = part.next
+        const page: Page = yield* queues.Failures({ queue: "mails", after })
+        for (const { failure, id } of page.failures) if (failure.includes("no such address")) found.push(id)
+        after = page.next
       } while (after !== null)
       assert.sameMembers(found, times(240).map(String))
       assert.deepStrictEqual((yield* queues.Failures({ queue: "others", after: null })).failures, [])
@@ -117,20 +117,20 @@ describe("the service of the queues", () => {
 })
 
 it.effect(
-  "a program outside of the cluster works through more than a message could hold",
+  "a remote client processes a backlog larger than the message size limit",
   () =>
     Effect.gen(function*() {
       const [node = assert.fail()] = yield* TestStores.three
       const mails = yield* mailsOf(node.services)
-      // Together they have 18 MB, more than any message may have.
+      // They total 18 MB, which exceeds the message size limit.
       const text = "x".repeat(100_000)
       yield* Effect.forEach(times(180), (mail) => mails.offer(`${mail} ${text}`), {
         concurrency: 500,
         discard: true
       })
-      const outside = yield* mailsOf(yield* TestStores.outside)
+      const remote = yield* mailsOf(yield* TestStores.remoteClient)
       const taken = new Set<string>()
-      const work = outside.take((mail) => Effect.sync(() => taken.add(mail)))
+      const work = remote.take((mail) => Effect.sync(() => taken.add(mail)))
       yield* Effect.forEach(times(180), () => work, { concurrency: 50, discard: true })
       assert.strictEqual(taken.size, 180)
     }).pipe(Effect.scoped, run),

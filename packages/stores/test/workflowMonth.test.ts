@@ -1,6 +1,5 @@
 /**
- * A month of steady work, or nine days without `SEED`. What the cluster keeps in the end is what it kept after the
- * first days.
+ * A month of steady work, or nine days without `SEED`. The cluster stores no more at the end than after the first days.
  */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
@@ -19,7 +18,7 @@ const Holiday = Workflow.make("Holiday", {
   idempotencyKey: ({ id }) => id
 })
 
-/** Waits for an approval, and gives up after 30 days. */
+/** Waits for an approval, with a timeout of 30 days. */
 const holidays = Holiday.toLayer(Effect.fnUntraced(function*({ id }) {
   yield* Activity.make({ name: "ask", execute: Effect.void })
   return yield* DurableDeferred.raceAll({
@@ -35,7 +34,7 @@ const holidays = Holiday.toLayer(Effect.fnUntraced(function*({ id }) {
 
 const report = ClusterCron.make({ name: "report", cron: Cron.parseUnsafe("0 12 * * *"), execute: Effect.void })
 
-/** The runner looks after itself only now and then, or a month would take too long. */
+/** Long polling intervals keep the simulated month fast. */
 const config = ShardingConfig.layer({
   shardsPerGroup: 3,
   shardLockExpiration: "1 day",
@@ -58,7 +57,7 @@ const layer = Layer.merge(holidays, report).pipe(
   Layer.provideMerge(RunningClock.layer)
 )
 
-it.effect("weeks of workflows with timers and of cron jobs leave nothing behind that the first days did not", () =>
+it.effect("weeks of workflows with timers and of cron jobs do not grow the state", () =>
   Effect.gen(function*() {
     const mailboxes = yield* Mailboxes
     const threeDays = Effect.fnUntraced(function*(id: string) {

@@ -14,7 +14,7 @@ const Order = Workflow.make("Order", {
 })
 const Approval = DurableDeferred.make("Approval", { success: Schema.String })
 
-/** Charges, sleeps on a durable clock, waits for an approval if its id says so, and ships. */
+/** Charges, sleeps on a durable clock, waits for an approval depending on its ID, and ships. */
 const orders = Order.toLayer(Effect.fnUntraced(function*({ id }) {
   yield* Activity.make({ name: "charge", execute: Effect.sync(() => void done.push(`charge ${id}`)) })
   yield* DurableClock.sleep({ name: "wait", duration: "10 seconds", inMemoryThreshold: 0 })
@@ -28,7 +28,7 @@ const run = (options: Parameters<typeof TestRunner.layer>[0]) =>
   Effect.provide(Layer.provideMerge(orders, TestRunner.layer(options)))
 
 describe("a workflow", () => {
-  it.effect("does each activity once, is forgotten after its retention, and then runs again", () =>
+  it.effect("runs each activity once, is deleted after its retention, and can then run again", () =>
     Effect.gen(function*() {
       done.length = 0
       assert.strictEqual(yield* Order.execute({ id: "a" }), "a")
@@ -43,7 +43,7 @@ describe("a workflow", () => {
       assert.lengthOf(done, 4)
     }).pipe(run({ workflowRetention: "1 minute" })))
 
-  it.effect("is not forgotten while it waits for something, however long", () =>
+  it.effect("is not deleted while it is suspended, however long", () =>
     Effect.gen(function*() {
       done.length = 0
       const executionId = yield* Order.execute({ id: "asks" }, { discard: true })
@@ -57,7 +57,7 @@ describe("a workflow", () => {
       assert.strictEqual(yield* size, 0)
     }).pipe(run({ workflowRetention: "5 seconds" })))
 
-  it.effect("goes on when the cluster is full, while new ones fail until others are forgotten", () =>
+  it.effect("continues when the cluster is full, while new workflows fail until others are deleted", () =>
     Effect.gen(function*() {
       const first = yield* Effect.forkChild(Order.execute({ id: "first" }))
       yield* Effect.sleep("2 seconds")
@@ -69,7 +69,7 @@ describe("a workflow", () => {
       assert.strictEqual(yield* Order.execute({ id: "second" }), "second")
     }).pipe(run({ workflowRetention: "5 seconds", maxRequests: 1 })))
 
-  it.effect("writes no request again that is stored already", () =>
+  it.effect("does not rewrite requests that are already stored", () =>
     Effect.gen(function*() {
       yield* Order.execute({ id: "earlier" })
       const seen: Array<string> = []
@@ -81,7 +81,7 @@ describe("a workflow", () => {
       seen.length = 0
       yield* Order.execute({ id: "counted" })
       yield* Effect.sleep("1 second")
-      // The run, two activities, the clock, and the message by which the clock wakes the workflow.
+      // The run, two activities, the clock, and the message with which the clock wakes the workflow.
       assert.lengthOf(seen.filter((tag) => tag === "Save"), 5)
     }).pipe(Effect.scoped, run({})))
 })

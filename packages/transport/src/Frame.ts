@@ -1,18 +1,19 @@
 /**
- * Frames divide the stream of bytes of a connection, and have checksums that show damage.
+ * Framing for a connection's byte stream, with checksums that detect corruption.
  *
  *     0      4        5     6         8          12
  *     │ size │ layout │ kind │ header │ checksum │ payload …
  *     │ u32  │ u8     │ u8   │ u16    │ u32      │ size bytes
  *
- * `checksum` is the CRC-32 of the payload. `header` is the low half of the CRC-32 of the six bytes before it, so a
- * damaged size is noticed at once, and not after waiting for bytes that never come. `layout` is the version of this
- * picture. What the payloads mean depends on the protocol, which the nodes agree on in the handshake. The decoder
- * checks the size of a frame before it allocates memory, and holds at most one incomplete frame of a stream.
+ * `checksum` is the CRC-32 of the payload. `header` is the low half of the CRC-32 of the preceding six bytes, so a
+ * corrupt size is detected without waiting for bytes that will never arrive. `layout` is the version of this header
+ * format. The payload format depends on the protocol version negotiated in the handshake. The decoder checks a frame's
+ * size before allocating memory, and buffers at most one incomplete frame per stream.
  *
- * A large frame may come in parts, so that small frames can go between them. The parts carry a second stream of frames,
- * with the same limits. They have no checksum of their own, because the frames inside them have one.
+ * A large frame may be fragmented so that small frames can be interleaved. The fragments (`Kind.part`) carry a second
+ * stream of frames with the same limits. They have no payload checksum, because the frames inside them do.
  *
+ * @stability experimental
  * @since 0.1.0
  */
 import * as Checksum from "effect-raft/shared/Checksum"
@@ -23,7 +24,7 @@ import { putU32 } from "./internal/wire/byteWriter.ts"
 import { WireError } from "./internal/wire/wireError.ts"
 
 /**
- * The version of the layout above.
+ * The version of the frame header format.
  *
  * @category limits
  * @since 0.1.0
@@ -31,7 +32,7 @@ import { WireError } from "./internal/wire/wireError.ts"
 export const layout = 1
 
 /**
- * The size of the header before each payload.
+ * The size of a frame header, in bytes.
  *
  * @category limits
  * @since 0.1.0
@@ -39,7 +40,7 @@ export const layout = 1
 export const headerBytes = 12
 
 /**
- * What a frame carries. Each type of message has a kind of its own, from `message` on.
+ * The frame kinds. Each Raft message type has its own kind, starting at `message`.
  *
  * @category models
  * @since 0.1.0
@@ -56,15 +57,15 @@ export const Kind = {
   message: 16
 } as const
 
-/** For up to this many bytes, a checksum in JavaScript is faster than a call of zlib. */
-const fewBytes = 128
+/** Up to this many bytes, computing the checksum in JavaScript is faster than calling zlib. */
+const maxJsChecksumBytes = 128
 
 const checksumOf = (bytes: Uint8Array, start: number, end: number): number =>
-  end - start <= fewBytes ? Checksum.crc32(bytes, 0, start, end) : crc32(bytes.subarray(start, end))
+  end - start <= maxJsChecksumBytes ? Checksum.crc32(bytes, 0, start, end) : crc32(bytes.subarray(start, end))
 
 const headerCheck = (frame: Uint8Array, offset: number): number => Checksum.crc32(frame, 0, offset, offset + 6) & 0xffff
 
-/** Writes a header, except for the checksum of the payload. */
+/** Writes a header, except for the payload checksum. */
 const putHeader = (head: Uint8Array, kind: number, size: number): void => {
   putU32(head, 0, size)
   head[4] = layout
@@ -75,8 +76,8 @@ const putHeader = (head: Uint8Array, kind: number, size: number): void => {
 }
 
 /**
- * Completes a frame. `head` has room for the header, and then the beginning of the payload. `tail` is the rest of the
- * payload, and is not copied.
+ * Completes a frame by writing its header. `head` holds space for the header followed by the start of the payload.
+ * `tail` is the rest of the payload, and is not copied.
  *
  * @category encoding
  * @since 0.1.0
@@ -89,7 +90,7 @@ export const seal = (kind: number, head: Buffer, tail?: Uint8Array): ReadonlyArr
 }
 
 /**
- * A frame without a payload.
+ * Encodes a frame without a payload.
  *
  * @category encoding
  * @since 0.1.0
@@ -97,7 +98,7 @@ export const seal = (kind: number, head: Buffer, tail?: Uint8Array): ReadonlyArr
 export const empty = (kind: number): ReadonlyArray<Uint8Array> => seal(kind, Buffer.alloc(headerBytes))
 
 /**
- * The header of a part of that many bytes.
+ * Encodes the header of a fragment of `size` bytes.
  *
  * @category encoding
  * @since 0.1.0
@@ -109,8 +110,8 @@ export const partHeader = (size: number): Buffer => {
 }
 
 /**
- * Handles a frame, and answers with an error if the frame is malformed. The payload is a view that nobody writes to
- * later.
+ * A frame handler, which returns an error if the frame is malformed. The payload is a view that is never modified
+ * afterwards.
  *
  * @category models
  * @since 0.1.0
@@ -118,87 +119,85 @@ export const partHeader = (size: number): Buffer => {
 export type OnFrame = (kind: number, payload: Buffer) => WireError | undefined
 
 /**
- * Finds the frames in a stream that arrives in chunks.
+ * An incremental decoder that extracts frames from a chunked byte stream.
  *
  * @category decoding
  * @since 0.1.0
  */
 export class FrameDecoder {
-  /** The largest payload, in bytes. May be changed between frames. */
+  /** The maximum payload size, in bytes. May be changed between frames. */
   maxBytes: number
-  /**
-   * Whether a payload that was handed out is a view of the last chunk. Otherwise the memory of that chunk can be freed.
-   */
+  /** Whether an emitted payload is a view of the last chunk. If not, that chunk's memory can be freed. */
   isLentOut = false
-  /** An incomplete frame: first only its header, then all of it. */
+  /** The buffer of an incomplete frame: sized for the header at first, then for the whole frame. */
   #partial: Buffer | undefined
   #filled = 0
   /**
-   * Decodes the stream inside the parts, once parts are allowed. `#left` is how much of the current part is missing.
+   * The decoder for the fragment stream, once enabled. `#fragmentRemaining` counts the current fragment's unread bytes.
    */
-  #parts: FrameDecoder | undefined
-  #left = 0
+  #fragments: FrameDecoder | undefined
+  #fragmentRemaining = 0
 
   constructor(maxBytes: number) {
     this.maxBytes = maxBytes
   }
 
-  /** Whether the beginning of a frame is there, and its end is not. */
+  /** Whether a frame has been partially received. */
   get isInFrame(): boolean {
-    return this.#partial !== undefined || this.#left > 0 || this.#parts?.isInFrame === true
+    return this.#partial !== undefined || this.#fragmentRemaining > 0 || this.#fragments?.isInFrame === true
   }
 
-  /** Allows parts from now on. Frames in parts have the same limit as others. */
+  /** Enables fragments. A fragmented frame has the same size limit as any other. */
   expectParts(): void {
-    this.#parts = new FrameDecoder(this.maxBytes)
+    this.#fragments = new FrameDecoder(this.maxBytes)
   }
 
-  /** Hands out the frames that end in `chunk`. Must not be called again after an error. */
+  /** Emits the frames that end in `chunk`. Must not be called again after an error. */
   push(chunk: Buffer, onFrame: OnFrame): WireError | undefined {
     let offset = 0
     this.isLentOut = false
     while (offset < chunk.length) {
-      const taken = this.#left > 0
-        ? this.#flow(chunk, offset, onFrame)
+      const taken = this.#fragmentRemaining > 0
+        ? this.#readFragment(chunk, offset, onFrame)
         : this.#partial === undefined
-        ? this.#begin(chunk, offset, onFrame)
-        : this.#continue(chunk, offset, onFrame)
+        ? this.#startFrame(chunk, offset, onFrame)
+        : this.#continueFrame(chunk, offset, onFrame)
       if (typeof taken !== "number") return taken
       offset += taken
     }
     return undefined
   }
 
-  /** Inside a part: hands its bytes to the decoder of the second stream. */
-  #flow(chunk: Buffer, offset: number, onFrame: OnFrame): number | WireError {
-    const part = chunk.subarray(offset, offset + this.#left)
-    this.#left -= part.length
-    const error = this.#parts?.push(part, onFrame)
-    this.isLentOut ||= this.#parts?.isLentOut === true
-    return error ?? part.length
+  /** Inside a fragment: forwards its bytes to the fragment decoder. */
+  #readFragment(chunk: Buffer, offset: number, onFrame: OnFrame): number | WireError {
+    const fragment = chunk.subarray(offset, offset + this.#fragmentRemaining)
+    this.#fragmentRemaining -= fragment.length
+    const error = this.#fragments?.push(fragment, onFrame)
+    this.isLentOut ||= this.#fragments?.isLentOut === true
+    return error ?? fragment.length
   }
 
-  #isPart(bytes: Buffer, offset: number): boolean {
-    return this.#parts !== undefined && bytes[offset + 5] === Kind.part
+  #isFragment(bytes: Buffer, offset: number): boolean {
+    return this.#fragments !== undefined && bytes[offset + 5] === Kind.part
   }
 
-  /** At the start of a frame: hands it out if it is complete, and otherwise keeps its beginning. */
-  #begin(chunk: Buffer, offset: number, onFrame: OnFrame): number | WireError {
+  /** At a frame boundary: emits the frame if it is complete, and otherwise buffers it. */
+  #startFrame(chunk: Buffer, offset: number, onFrame: OnFrame): number | WireError {
     const available = chunk.length - offset
-    if (available < headerBytes) return this.#keep(chunk, offset, headerBytes)
+    if (available < headerBytes) return this.#buffer(chunk, offset, headerBytes)
     const size = this.#sizeOf(chunk, offset)
     if (typeof size !== "number") return size
-    if (this.#isPart(chunk, offset)) {
-      this.#left = size - headerBytes
+    if (this.#isFragment(chunk, offset)) {
+      this.#fragmentRemaining = size - headerBytes
       return headerBytes
     }
-    if (available < size) return this.#keep(chunk, offset, size)
+    if (available < size) return this.#buffer(chunk, offset, size)
     this.isLentOut = true
-    return this.#pass(chunk, offset, size, onFrame) ?? size
+    return this.#emit(chunk, offset, size, onFrame) ?? size
   }
 
-  /** Inside an incomplete frame: adds to it, and hands it out once it is complete. */
-  #continue(chunk: Buffer, offset: number, onFrame: OnFrame): number | WireError {
+  /** Inside an incomplete frame: appends to the buffer, and emits the frame once it is complete. */
+  #continueFrame(chunk: Buffer, offset: number, onFrame: OnFrame): number | WireError {
     const partial = this.#partial ?? Buffer.alloc(0)
     const taken = chunk.copy(partial, this.#filled, offset)
     this.#filled += taken
@@ -206,23 +205,21 @@ export class FrameDecoder {
     const size = partial.length > headerBytes ? partial.length : this.#sizeOf(partial, 0)
     if (typeof size !== "number") return size
     this.#partial = undefined
-    if (this.#isPart(partial, 0)) this.#left = size - headerBytes
-    else if (size > partial.length) this.#keep(partial, 0, size)
-    else return this.#pass(partial, 0, size, onFrame) ?? taken
+    if (this.#isFragment(partial, 0)) this.#fragmentRemaining = size - headerBytes
+    else if (size > partial.length) this.#buffer(partial, 0, size)
+    else return this.#emit(partial, 0, size, onFrame) ?? taken
     return taken
   }
 
-  /**
-   * Allocates `size` bytes for a frame and copies its beginning. Not from Node's pool, because a frame may live long.
-   */
-  #keep(bytes: Buffer, offset: number, size: number): number {
+  /** Allocates `size` bytes for a frame and copies its start. Avoids Node's pool because a frame may be long-lived. */
+  #buffer(bytes: Buffer, offset: number, size: number): number {
     this.#partial = Buffer.allocUnsafeSlow(size)
     this.#filled = bytes.copy(this.#partial, 0, offset)
     return this.#filled
   }
 
-  /** Checks and hands out the frame at `offset`, which is complete and has a correct header. */
-  #pass(bytes: Buffer, offset: number, size: number, onFrame: OnFrame): WireError | undefined {
+  /** Verifies and emits the frame at `offset`, which must be complete and have a valid header. */
+  #emit(bytes: Buffer, offset: number, size: number, onFrame: OnFrame): WireError | undefined {
     const start = offset + headerBytes
     const end = offset + size
     if (checksumOf(bytes, start, end) !== u32At(bytes, offset + 8)) {
@@ -231,7 +228,7 @@ export class FrameDecoder {
     return onFrame(bytes[offset + 5] ?? 0, bytes.subarray(start, end))
   }
 
-  /** The size of the frame at `offset`, with its header. */
+  /** Validates the header at `offset` and returns the frame's size, including the header. */
   #sizeOf(bytes: Buffer, offset: number): number | WireError {
     const found = bytes[offset + 4]
     if (found !== layout) {

@@ -1,18 +1,19 @@
 /**
- * The hello, with which each node of a connection introduces itself before it sends any message.
+ * The handshake: each side of a connection sends a hello that identifies it before any other message.
  *
- * The node that dialled says hello first. The other node checks it, and then says its own. A hello names the cluster,
- * the node, and the node that the sender wants to reach. So a wrong address, a copied configuration, or a port that now
- * belongs to another cluster is noticed here, and not in the log. A node that refuses another one tells it why before
- * it hangs up. `Introduction` asks for proof of the names.
+ * The dialling node sends its hello first. The accepting node validates it and replies with its own. A hello contains
+ * the cluster name, the sender's ID and the ID of the node it expects to reach. A wrong address, a copied configuration
+ * or a port reused by another cluster is therefore detected before it can affect the log. A node that rejects a peer
+ * sends the reason before closing the connection. `Introduction` authenticates the IDs.
  *
- * Nodes of any two versions must be able to read hellos and refusals, so what these begin with never changes. Later
- * versions add fields at the end, and earlier versions ignore them. The format of all later frames is the protocol:
- * each node tells which protocols it speaks, and both speak the newest one that they have in common.
+ * Any two versions must be able to decode each other's hellos and rejections, so existing fields never change. Newer
+ * versions append fields, which older versions ignore. The format of all later frames depends on the protocol version:
+ * each node advertises a range, and both use the newest version that they share.
  *
- * A node accepts peers that are not among its members. A follower that missed a change of membership must hear its new
- * leader (§4.2), and a node that is about to join knows no members at all.
+ * A node accepts peers that are not in its membership. A follower that missed a membership change must receive messages
+ * from its new leader (§4.2), and a joining node has no membership yet.
  *
+ * @stability experimental
  * @since 0.1.0
  */
 import type { LogPosition } from "effect-raft/engine"
@@ -28,7 +29,7 @@ import { content, type WireError } from "./internal/wire/wireError.ts"
 export { decodeRefusal, encodeRefusal, Refusal, refusalCodes, refuse } from "./internal/wire/rejection.ts"
 
 /**
- * A range of protocols: the formats of all frames after the handshake.
+ * An inclusive range of protocol versions. The version determines the format of all frames after the handshake.
  *
  * @category models
  * @since 0.1.0
@@ -39,10 +40,10 @@ export interface Protocols {
 }
 
 /**
- * The protocols of this version. `newest` goes up with every change to the frames after the handshake.
+ * The supported protocol versions. `newest` increases with every change to the frames after the handshake.
  *
- * - 3: messages, of which large ones come in parts, with others between them
- * - 4: also notes, and nodes tell when their `past` has changed
+ * - 3: Raft messages; large ones are fragmented and interleaved with other frames
+ * - 4: adds side-channel messages (`note`) and cluster ID (`past`) updates
  *
  * @category limits
  * @since 0.1.0
@@ -50,7 +51,7 @@ export interface Protocols {
 export const protocols: Protocols = { oldest: 3, newest: 4 }
 
 /**
- * The largest payload of a frame in the handshake.
+ * The maximum payload size of a handshake frame, in bytes.
  *
  * @category limits
  * @since 0.1.0
@@ -58,8 +59,8 @@ export const protocols: Protocols = { oldest: 3, newest: 4 }
 export const maxHandshakeBytes = 32 * 1024
 
 /**
- * The size of the random bytes that each node draws for one connection, so that no proof is valid for another
- * connection.
+ * The size in bytes of the random nonce that each node generates per connection, so that a proof cannot be replayed on
+ * another connection.
  *
  * @category limits
  * @since 0.1.0
@@ -71,7 +72,7 @@ const magic = 0x72_61_66_74 // "raft"
 const maxAttributeBytes = 4096
 
 /**
- * Stands for the name of a node when a client does not know it. No node has this name.
+ * A wildcard node ID, for a client that does not know which node it is dialling. No node has this ID.
  *
  * @category constants
  * @since 0.1.0
@@ -79,27 +80,29 @@ const maxAttributeBytes = 4096
 export const anyNode = ""
 
 /**
+ * The first frame that each side of a connection sends.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Hello extends Omit<Self, "past" | "judge"> {
   readonly protocols: Protocols
-  /** Identifies the process of the node. Two connections of one session come from the same process. */
+  /** Identifies the sender's process. Connections with the same session come from the same process. */
   readonly session: number
-  /** The node that the sender wants to reach. A client that knows only the address says `anyNode`. */
+  /** The node that the sender expects to reach. A client that has only an address sends `anyNode`. */
   readonly expected: LogPosition.NodeId
-  /** Random bytes, drawn for this connection. */
+  /** Random bytes, generated per connection. */
   readonly nonce: Uint8Array
-  /** Whether the sender refuses peers that do not prove its secret. */
+  /** Whether the sender rejects peers that do not prove knowledge of its secret. */
   readonly hasSecret: boolean
-  /** Whether the sender can prove a secret, if the peer asks for it. */
+  /** Whether the sender can prove knowledge of a secret if the peer requires it. */
   readonly canProve: boolean
-  /** What the sender tells of its cluster. Versions before protocol 4 do not tell it. */
+  /** The sender's cluster ID. Absent before protocol 4. */
   readonly past?: Past
 }
 
 /**
- * Why a node cannot introduce itself with these facts, or undefined if it can.
+ * Validates a node's identity for use in a hello. Returns an error message, or undefined if it is valid.
  *
  * @category guards
  * @since 0.1.0
@@ -107,37 +110,39 @@ export interface Hello extends Omit<Self, "past" | "judge"> {
 export const fault = (
   self: Pick<Self, "attributes" | "cluster" | "incarnation" | "node">
 ): string | undefined => {
-  const named = faultOfName("a node", self.node) ?? faultOfName("a cluster", self.cluster)
-  if (named !== undefined) return named
+  const nameError = faultOfName("a node", self.node) ?? faultOfName("a cluster", self.cluster)
+  if (nameError !== undefined) return nameError
   if (!Number.isSafeInteger(self.incarnation) || self.incarnation < 0) {
-    return `an incarnation is a whole number, not ${self.incarnation}`
+    return `an incarnation must be a non-negative integer, not ${self.incarnation}`
   }
   const size = attributesSize(self)
-  return size > maxAttributeBytes ? `attributes of ${size} bytes, and at most ${maxAttributeBytes} are told` : undefined
+  return size > maxAttributeBytes ? `the attributes have ${size} bytes; the limit is ${maxAttributeBytes}` : undefined
 }
 
 /**
- * Why `what` cannot have this name, or undefined if it can.
+ * Validates the name of `what`, such as a node or cluster. Returns an error message, or undefined if it is valid.
  *
  * @category guards
  * @since 0.1.0
  */
 export const faultOfName = (what: string, name: string): string | undefined => {
   const size = nameSize(name) - 1
-  if (size === 0 || size > maxNameBytes) return `the name of ${what} has 1 to ${maxNameBytes} bytes, not ${size}`
-  return name.isWellFormed() ? undefined : `the name of ${what} is not Unicode`
+  if (size === 0 || size > maxNameBytes) return `the name of ${what} must have 1 to ${maxNameBytes} bytes, not ${size}`
+  return name.isWellFormed() ? undefined : `the name of ${what} is not valid Unicode`
 }
 
 const attributesSize = ({ attributes }: Pick<Self, "attributes">): number =>
   Object.entries(attributes).reduce((sum, [key, value]) => sum + textSize(key) + textSize(value), 0)
 
 /**
+ * Encodes a hello as a frame.
+ *
  * @category encoding
  * @since 0.1.0
  */
 export const encodeHello = (hello: Hello): Buffer => {
   const names = nameSize(hello.cluster) + nameSize(hello.node) + nameSize(hello.expected)
-  const tail = tellsPast(hello) ? 1 + 8 + 8 + 1 : 1
+  const tail = hasClusterFields(hello) ? 1 + 8 + 8 + 1 : 1
   const size = 4 + 4 + names + 8 + 8 + nonceBytes + 1 + 2 + attributesSize(hello) + tail
   const writer = new ByteWriter(headerBytes + size, headerBytes)
   writer.u32(magic)
@@ -157,7 +162,7 @@ export const encodeHello = (hello: Hello): Buffer => {
     writer.text(value)
   }
   writer.bool(hello.canProve)
-  if (tellsPast(hello)) {
+  if (hasClusterFields(hello)) {
     writePast(writer, hello.past ?? { origin: 0, founders: 0 })
     writer.bool(hello.isClient === true)
   }
@@ -165,7 +170,7 @@ export const encodeHello = (hello: Hello): Buffer => {
   return writer.buffer
 }
 
-const tellsPast = ({ isClient, past }: Hello): boolean => past !== undefined || isClient === true
+const hasClusterFields = ({ isClient, past }: Hello): boolean => past !== undefined || isClient === true
 
 const writePast = (writer: ByteWriter, { founders, origin }: Past): void => {
   writer.u53(origin)
@@ -175,7 +180,7 @@ const writePast = (writer: ByteWriter, { founders, origin }: Past): void => {
 const readPast = (reader: ByteReader): Past => ({ origin: reader.u53(), founders: reader.u53() })
 
 /**
- * A frame that tells a connected peer what has changed.
+ * Encodes a frame that sends an updated cluster ID (`past`) to a connected peer.
  *
  * @category encoding
  * @since 0.1.0
@@ -187,7 +192,7 @@ export const encodePast = (past: Past): ReadonlyArray<Uint8Array> => {
 }
 
 /**
- * What the payload of such a frame tells.
+ * Decodes the payload of a frame produced by `encodePast`.
  *
  * @category decoding
  * @since 0.1.0
@@ -195,41 +200,43 @@ export const encodePast = (past: Past): ReadonlyArray<Uint8Array> => {
 export const decodePast = (payload: Buffer): Result.Result<Past, WireError> => decodeWith(payload, readPast)
 
 /**
- * The hello in a payload of any version.
+ * Decodes a hello payload from any version.
  *
  * @category decoding
  * @since 0.1.0
  */
 export const decodeHello = (payload: Buffer): Result.Result<Hello, WireError> =>
   decodeWith(payload, (reader) => {
-    if (reader.u32() !== magic) throw content("this is no hello")
-    const spoken = { oldest: reader.u16(), newest: reader.u16() }
-    if (spoken.oldest > spoken.newest) throw content(`protocols from ${spoken.oldest} to ${spoken.newest}`)
+    if (reader.u32() !== magic) throw content("the frame is not a hello")
+    const supported = { oldest: reader.u16(), newest: reader.u16() }
+    if (supported.oldest > supported.newest) {
+      throw content(`invalid protocol range ${supported.oldest} to ${supported.newest}`)
+    }
     const names = { cluster: reader.name(), node: reader.name(), expected: reader.name() }
-    if (names.cluster === "" || names.node === "") throw content("a hello without a name")
+    if (names.cluster === "" || names.node === "") throw content("the hello has an empty name")
     const numbers = { incarnation: reader.u53(), session: reader.u53() }
     const proof = { nonce: reader.raw(nonceBytes), hasSecret: reader.bool() }
     const attributes = readAttributes(reader)
     const canProve = reader.remaining > 0 ? reader.bool() : proof.hasSecret
     const added = reader.remaining > 0 ? { past: readPast(reader), ...(reader.bool() && { isClient: true }) } : {}
-    reader.rest() // What later versions add.
-    return { protocols: spoken, ...names, ...numbers, ...proof, attributes, canProve, ...added }
+    reader.rest() // Skip fields added by newer versions.
+    return { protocols: supported, ...names, ...numbers, ...proof, attributes, canProve, ...added }
   })
 
 const readAttributes = (reader: ByteReader): Record<string, string> => {
   const count = reader.u16()
   const before = reader.remaining
   const attributes: Array<readonly [string, string]> = []
-  for (let place = 0; place < count; place++) {
+  for (let index = 0; index < count; index++) {
     attributes.push([reader.text(maxAttributeBytes), reader.text(maxAttributeBytes)])
     const size = before - reader.remaining
-    if (size > maxAttributeBytes) throw content(`attributes of ${size} bytes`)
+    if (size > maxAttributeBytes) throw content(`the attributes are too large: ${size} bytes`)
   }
   return Object.fromEntries(attributes)
 }
 
 /**
- * The newest protocol that two nodes have in common, or undefined.
+ * The newest protocol version that both ranges contain, or undefined.
  *
  * @category getters
  * @since 0.1.0
@@ -243,8 +250,8 @@ export const newestCommon = (one: Protocols, other: Protocols): number | undefin
 export const settle = newestCommon
 
 /**
- * Why the node `own` refuses the sender of `hello`, or undefined if it accepts it. `dialled` is the node that `own` has
- * dialled, or undefined if the peer has dialled.
+ * Checks a peer's hello against the local node `own`. Returns the rejection, or undefined if the peer is accepted.
+ * `dialled` is the node that `own` dialled, or undefined for an inbound connection.
  *
  * @category guards
  * @since 0.1.0
@@ -257,7 +264,7 @@ export const judge = (
   if (newestCommon(own.protocols, hello.protocols) === undefined) {
     return refuse(
       "Protocol",
-      `${own.node} speaks ${rangeOf(own.protocols)}, ${hello.node} speaks ${rangeOf(hello.protocols)}`
+      `${own.node} supports ${rangeOf(own.protocols)}, ${hello.node} supports ${rangeOf(hello.protocols)}`
     )
   }
   if (hello.cluster !== own.cluster) {
@@ -267,18 +274,18 @@ export const judge = (
   if (dialled !== undefined && dialled !== anyNode && hello.node !== dialled) {
     return refuse("Name", `${dialled} was dialled, and ${hello.node} answered`)
   }
-  const fitsAnyNode = hello.isClient === true && hello.expected === anyNode
-  if (hello.expected !== own.node && !fitsAnyNode) {
+  const acceptsAnyNode = hello.isClient === true && hello.expected === anyNode
+  if (hello.expected !== own.node && !acceptsAnyNode) {
     return refuse("Name", `${hello.node} dialled ${hello.expected}, and ${own.node} answered`)
   }
-  return unprovenTo(own, hello) ?? unprovenTo(hello, own)
+  return checkSecret(own, hello) ?? checkSecret(hello, own)
 }
 
-type Asking = Pick<Hello, "node" | "hasSecret" | "canProve">
+type SecretSupport = Pick<Hello, "node" | "hasSecret" | "canProve">
 
-const unprovenTo = (asking: Asking, other: Asking): Refusal | undefined =>
-  asking.hasSecret && !other.canProve
-    ? refuse("Secret", `${asking.node} asks for a secret, and ${other.node} has none`)
+const checkSecret = (verifier: SecretSupport, other: SecretSupport): Refusal | undefined =>
+  verifier.hasSecret && !other.canProve
+    ? refuse("Secret", `${verifier.node} requires a secret, and ${other.node} has none`)
     : undefined
 
 const rangeOf = ({ newest, oldest }: Protocols): string =>

@@ -1,8 +1,7 @@
 /**
- * The route at which Prometheus reads the metrics of a program: those of its nodes, and all others in Effect's
- * registry.
+ * The Prometheus scrape route. It serves every metric in Effect's registry, including those of the process's nodes.
  *
- * It needs `effect/http` and `effect/observability`, which Effect may change in a minor release. Only programs that
+ * It uses `effect/http` and `effect/observability`, which Effect may change in a minor version. Only applications that
  * import this module depend on them.
  *
  * @since 0.1.0
@@ -12,21 +11,21 @@ import * as HttpRouter from "effect/http/HttpRouter"
 import * as HttpServerResponse from "effect/http/HttpServerResponse"
 import * as PrometheusMetrics from "effect/observability/PrometheusMetrics"
 
-/** The histograms whose names lack a unit, with their help and their series, as Effect prints them. */
+/** Matches the help line and series of the histograms whose names lack a unit, in Effect's output. */
 const withoutUnit = /^# HELP (effect_raft_(?:commit|write)) (.*)\n# TYPE .*\n((?:\1_.*\n)+)/gm
 
 /**
- * Prints such a histogram without a type. Prometheus stores the same series then, and expects no unit in the name.
- * Without a type, the series of each name are a group of their own.
+ * Rewrites such a histogram as untyped metrics. Prometheus stores the same series but expects no unit in the name.
+ * Untyped series must be grouped by name.
  */
 const withoutType = (_: string, name: string, help: string, series: string): string =>
-  ["bucket", "sum", "count"].map((part) => {
-    const lines = series.split("\n").filter((line) => line.startsWith(`${name}_${part}`))
-    return [`# HELP ${name}_${part} ${help}`, ...lines, ""].join("\n")
+  ["bucket", "sum", "count"].map((suffix) => {
+    const lines = series.split("\n").filter((line) => line.startsWith(`${name}_${suffix}`))
+    return [`# HELP ${name}_${suffix} ${help}`, ...lines, ""].join("\n")
   }).join("")
 
 /**
- * The metrics as Prometheus reads them, for a server that has no `HttpRouter`.
+ * The metrics in Prometheus text format, for a server that does not use `HttpRouter`.
  *
  * @category getters
  * @since 0.1.0
@@ -37,7 +36,7 @@ export const text: Effect.Effect<string> = Effect.map(
 )
 
 /**
- * Answers with the metrics at a path: `HttpRouter.serve(MetricsRoute.layer("/metrics"))`.
+ * Serves the metrics at a path: `HttpRouter.serve(MetricsRoute.layer("/metrics"))`.
  *
  * @category layers
  * @since 0.1.0

@@ -1,5 +1,5 @@
 /**
- * The options of `TcpTransport`, each with a default.
+ * The options of `TcpTransport`, with their defaults and validation.
  *
  * @since 0.1.0
  */
@@ -14,80 +14,83 @@ import { protocols } from "./Handshake.ts"
 import type * as Credentials from "./internal/tls/credentials.ts"
 
 /**
- * All times are milliseconds. `defaults` has the value of each option that is not given.
+ * The options of `TcpTransport`. All times are in milliseconds. Omitted options take their value from `defaults`.
  *
  * @category models
  * @since 0.1.0
  */
 export interface TcpOptions {
   /**
-   * The address of this node: `host:port`, `[::1]:7000` for IPv6, or `unix:/path/to/socket`. `0.0.0.0` and `[::]` stand
-   * for all network interfaces. By default only processes of the same machine reach the node.
+   * The address to listen on: `host:port`, `[::1]:7000` for IPv6, or `unix:/path/to/socket`. `0.0.0.0` and `[::]` mean
+   * all network interfaces. Default: `127.0.0.1:7101`, which is reachable only from the same machine.
    */
   readonly listen: string
-  /** Encrypts all connections, and proves the names of the nodes: see `Credentials`. All nodes need it, or none. */
+  /** Encrypts all connections and authenticates node IDs: see `Credentials`. Set it on all nodes or on none. */
   readonly tls: Credentials.Options | undefined
   /**
-   * A text that only the nodes of the cluster know, of 16 bytes or more: better a random one. Nodes refuse peers that
-   * do not know it. It encrypts nothing, and does not protect from somebody who can change data on the network.
+   * A secret shared by the cluster's nodes, at least 16 bytes and preferably random. Nodes reject peers that do not
+   * know it. It provides no encryption, and no protection against an attacker who can modify network traffic.
    */
   readonly secret: Redacted.Redacted<string> | undefined
-  /** Another secret that this node accepts, and does not prove itself: for the time in which the secret changes. */
+  /** A second secret that this node accepts from peers but does not use itself, for secret rotation. */
   readonly otherSecret: Redacted.Redacted<string> | undefined
   /**
-   * A secret for clients outside of the cluster (`Replicated.client`), of 16 bytes or more. With it a program can send
-   * commands and queries. It can also change the members and copy the whole state, unless all nodes have
-   * `allowsRemoteChanges: false`. It cannot speak as a node. Without it, clients prove `secret`.
+   * A secret for remote clients (`Replicated.client`), at least 16 bytes. It allows commands and queries. It also
+   * allows changing the membership and copying the whole state, unless all nodes set `allowsRemoteChanges: false`. It
+   * does not allow acting as a node. If it is unset, clients authenticate with `secret`.
    */
   readonly clientSecret?: Redacted.Redacted<string> | undefined
   /**
-   * Whether the node also accepts peers without a secret: for the time in which the nodes get a secret, or give it up.
-   * Until it is off on all nodes, the secret does not protect the cluster.
+   * Whether the node also accepts peers without a secret, for use while adding or removing a secret. The secret does
+   * not protect the cluster until this is off on all nodes. Default: `false`.
    */
   readonly isSecretOptional: boolean
   /**
-   * The newest protocol that this node speaks. Set it while a cluster is upgraded, if the old version has to be able to
-   * come back. A number below the oldest protocol of this version stands for that one.
+   * The newest protocol version that this node uses. Set it during a rolling upgrade to keep a rollback possible. A
+   * value below the oldest supported version is treated as that version. Default: the newest supported version.
    */
   readonly maxProtocol: number
   /**
-   * The largest message, in bytes. The node sends no larger one, and closes a connection on which one arrives. Set the
-   * same on all nodes. Commands have to fit into one message: the node refuses larger ones, whatever `maxCommandBytes`
-   * says.
+   * The maximum message size, in bytes. The node never sends a larger message, and closes a connection that receives
+   * one. Use the same value on all nodes. A command that does not fit in one message is rejected regardless of
+   * `maxCommandBytes`. Default: 16 MiB.
    */
   readonly maxFrameBytes: number
   /**
-   * How many bytes may wait for one peer, beyond a single message. Heartbeats, votes and answers may use 64 KiB more.
-   * Notes have the same limit for themselves.
+   * The maximum number of bytes queued per peer; a single message may exceed it. Heartbeats, votes and responses may
+   * use another 64 KiB. Side-channel messages have a separate limit of the same size. Default: 32 MiB.
    */
   readonly maxQueueBytes: number
-  /** How many messages may wait for one peer. A quarter of them is kept for heartbeats, votes and answers. */
+  /**
+   * The maximum number of messages queued per peer. A quarter is reserved for heartbeats, votes and responses. Default:
+   * 8192.
+   */
   readonly maxQueueMessages: number
-  /** How many connections other nodes may have open to this node. */
+  /** The maximum number of inbound connections from other nodes. Default: 256. */
   readonly maxConnections: number
   /**
-   * How many clients outside of the cluster may be connected to this node. Eight operators find a place beyond that,
-   * unless it is 0.
+   * The maximum number of connected remote clients. Operators have eight additional slots unless this is 0. Default:
+   * 1024.
    */
   readonly maxClients?: number
-  /** How long it may take to connect, and then to introduce oneself. */
+  /** The timeout for connecting, and then again for the handshake. Default: 2000. */
   readonly handshakeTimeout: number
   /**
-   * How long a peer may be silent before the node closes the connection. The node sends a ping well before. Messages to
-   * a dead peer are lost until then, so it should not be many election timeouts.
+   * How long a connection may receive nothing before the node closes it. The node sends a ping well before that.
+   * Messages to a dead peer are lost until then, so keep it within a few election timeouts. Default: 2000.
    */
   readonly idleTimeout: number
-  /** The first pause before the node dials a peer again. Each further pause is twice as long, up to `backoffMax`. */
+  /** The initial delay before redialling a peer. It doubles after each failure, up to `backoffMax`. Default: 50. */
   readonly backoffMin: number
-  /** The longest pause before the node dials a peer again. The actual pauses are 80 to 120 percent of that. */
+  /** The maximum delay before redialling a peer. Jitter varies each delay between 80% and 120%. Default: 1000. */
   readonly backoffMax: number
 }
 
 const day = 86_400_000
 
-/** The options that are whole numbers: the default, the least and the greatest value. */
+/** The integer options, each with its default, minimum and maximum. */
 const numbers = {
-  // 2 was the oldest protocol of an earlier version.
+  // 2 was the oldest protocol of an older version.
   maxProtocol: [protocols.newest, 2, protocols.newest],
   maxFrameBytes: [16 * 1024 * 1024, 1, 1024 * 1024 * 1024],
   maxQueueBytes: [32 * 1024 * 1024, 1, Number.MAX_SAFE_INTEGER],
@@ -107,7 +110,7 @@ const numbers = {
 }
 
 /**
- * The names of the options that are whole numbers.
+ * The names of the integer options.
  *
  * @category models
  * @since 0.1.0
@@ -115,6 +118,8 @@ const numbers = {
 export const limits: ReadonlyArray<keyof typeof numbers> = Struct.keys(numbers)
 
 /**
+ * The default value of each option.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -130,7 +135,7 @@ export const defaults: TcpOptions & Required<Pick<TcpOptions, "maxClients">> = {
 const minSecretBytes = 16
 
 /**
- * An option is invalid. `value` is the value, or the size of a secret.
+ * An option is invalid. `value` is the option's value, or the size of a secret.
  *
  * @category errors
  * @since 0.1.0
@@ -139,10 +144,10 @@ export class TcpOptionsError extends Schema.TaggedError<TcpOptionsError>()("TcpO
   field: Schema.Literals([...limits, "secret", "otherSecret", "clientSecret", "isSecretOptional", "tls"]),
   value: Schema.Union([Schema.Number, Schema.String]),
   expected: Schema.String,
-  /** The whole name of the setting, if the program's configuration has the option. */
+  /** The full name of the setting, if the option came from the application's configuration. */
   setting: Schema.optionalKey(Schema.String)
 }) {
-  /** The next start would fail in the same way: see `Raft.teardown`. */
+  /** A restart would fail in the same way: see `Raft.teardown`. */
   override get [Runtime.errorExitCode]() {
     return 78
   }
@@ -156,23 +161,23 @@ export class TcpOptionsError extends Schema.TaggedError<TcpOptionsError>()("TcpO
 }
 
 /**
- * Adds the defaults and checks every option. The files of `tls` are read later.
+ * Applies the defaults and validates every option. The `tls` files are read later.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const make = (given: Partial<TcpOptions>): Effect.Effect<TcpOptions, TcpOptionsError> => {
   const options = { ...defaults, ...given }
-  const fault = faultOfNumbers(options) ?? faultOfSecrets(options)
-  return fault === undefined ? Effect.succeed(options) : Effect.fail(fault)
+  const error = validateNumbers(options) ?? validateSecrets(options)
+  return error === undefined ? Effect.succeed(options) : Effect.fail(error)
 }
 
-const faultOfNumbers = (options: TcpOptions): TcpOptionsError | undefined => {
+const validateNumbers = (options: TcpOptions): TcpOptionsError | undefined => {
   for (const field of limits) {
-    const [initial, least, most] = numbers[field]
+    const [initial, min, max] = numbers[field]
     const value = options[field] ?? initial
-    if (Number.isSafeInteger(value) && value >= least && value <= most) continue
-    return new TcpOptionsError({ field, value, expected: `a whole number from ${least} to ${most}` })
+    if (Number.isSafeInteger(value) && value >= min && value <= max) continue
+    return new TcpOptionsError({ field, value, expected: `an integer from ${min} to ${max}` })
   }
   const { backoffMax, backoffMin } = options
   if (backoffMax >= backoffMin) return undefined
@@ -183,7 +188,7 @@ const faultOfNumbers = (options: TcpOptions): TcpOptionsError | undefined => {
   })
 }
 
-const faultOfSecrets = (options: TcpOptions): TcpOptionsError | undefined => {
+const validateSecrets = (options: TcpOptions): TcpOptionsError | undefined => {
   for (const field of ["secret", "otherSecret", "clientSecret"] as const) {
     const secret = options[field]
     const size = secret === undefined ? minSecretBytes : Buffer.byteLength(Redacted.value(secret))
@@ -199,7 +204,7 @@ const faultOfSecrets = (options: TcpOptions): TcpOptionsError | undefined => {
 }
 
 /**
- * Whether a process needs a secret or a certificate to act as a node.
+ * Whether a peer needs a secret or a certificate to act as a node.
  *
  * @category guards
  * @since 0.1.0

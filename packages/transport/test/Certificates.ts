@@ -1,10 +1,10 @@
 /**
- * An authority for one test, and what it certifies: X.509 written by hand, so that no tool has to be there and nothing
- * expires in a drawer.
+ * A test certificate authority. It encodes X.509 directly, so the tests need no external tool and no checked-in
+ * certificates that could expire.
  */
 import { generateKeyPairSync, type KeyObject, sign } from "node:crypto"
 
-/** A value of ASN.1 as DER writes it: what it is, how long it is, and its bytes. */
+/** Encodes an ASN.1 value in DER: tag, length and content. */
 const der = (tag: number, ...content: ReadonlyArray<Uint8Array>): Buffer => {
   const body = Buffer.concat(content)
   const [high, low] = [body.length >> 8, body.length & 0xff]
@@ -36,12 +36,12 @@ const pem = (label: string, bytes: Buffer): Buffer => {
 
 interface Subject {
   readonly name: string
-  /** DNS names; without any, the certificate has its common name alone. */
+  /** DNS names. If omitted, the certificate has only a common name. */
   readonly alternatives?: ReadonlyArray<string>
-  /** From when and until when, as in `20991231235959Z`. */
+  /** The validity period, in the format `20991231235959Z`. */
   readonly from?: string
   readonly until?: string
-  /** What it may be used for; without any, it is not limited. */
+  /** The extended key usages. If omitted, usage is unrestricted. */
   readonly usages?: ReadonlyArray<"serverAuth" | "clientAuth">
 }
 
@@ -52,15 +52,15 @@ export class Authority {
   readonly #name: string
   readonly #key: KeyObject
 
-  /** Certifies itself, unless another authority does. */
-  constructor(name: string, above?: Authority) {
+  /** Self-signed, unless `parent` is given. */
+  constructor(name: string, parent?: Authority) {
     const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" })
     this.#name = name
     this.#key = privateKey
-    this.certificate = (above ?? this).#sign({ name }, publicKey, [isAuthority])
+    this.certificate = (parent ?? this).#sign({ name }, publicKey, [isAuthority])
   }
 
-  /** A certificate and its key, as PEM. */
+  /** Issues a certificate and its key, as PEM. */
   issue(subject: Subject): { readonly certificate: Buffer; readonly key: Buffer } {
     const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" })
     const names = subject.alternatives === undefined ? [] : [alternativeNames(subject.alternatives)]

@@ -1,4 +1,4 @@
-/** A peer that sends the bytes which a test gives it, valid or not, and records what it receives. */
+/** A fake peer that sends arbitrary bytes, valid or not, and records what it receives. */
 import { empty, FrameDecoder, headerBytes, Kind } from "@effect-raft/transport/Frame"
 import * as Handshake from "@effect-raft/transport/Handshake"
 import { Effect, Result } from "effect"
@@ -23,8 +23,8 @@ export class RawPeer {
   readonly frames: Array<{ readonly kind: number; readonly payload: Buffer }> = []
   bytesHeard = 0
   isClosed = false
-  /** Answers a ping. */
-  isPolite = false
+  /** Whether it responds to pings. */
+  respondsToPings = false
 
   constructor(socket: Net.Socket) {
     const decoder = new FrameDecoder(1 << 26)
@@ -34,7 +34,7 @@ export class RawPeer {
       this.bytesHeard += chunk.length
       decoder.push(chunk, (kind, payload) => {
         this.frames.push({ kind, payload })
-        if (kind === Kind.ping && this.isPolite) this.say(...empty(Kind.pong))
+        if (kind === Kind.ping && this.respondsToPings) this.send(...empty(Kind.pong))
         return undefined
       })
     })
@@ -44,14 +44,14 @@ export class RawPeer {
     })
   }
 
-  say(...pieces: ReadonlyArray<Uint8Array | string>): void {
-    for (const piece of pieces) this.socket.write(piece)
+  send(...buffers: ReadonlyArray<Uint8Array | string>): void {
+    for (const buffer of buffers) this.socket.write(buffer)
   }
 
-  /** Sends a hello, by default as `a` of cluster `test` that dialled `m`, and returns the answer. */
-  greet(hello: Partial<Handshake.Hello> = {}): Buffer {
+  /** Sends a hello, by default as `a` of cluster `test` dialling `m`, and returns the encoded frame. */
+  sendHello(hello: Partial<Handshake.Hello> = {}): Buffer {
     const frame = Handshake.encodeHello({ ...someHello, canProve: hello.hasSecret === true, ...hello })
-    this.say(frame)
+    this.send(frame)
     return frame.subarray(headerBytes)
   }
 
@@ -63,15 +63,15 @@ export class RawPeer {
     return this.count(Kind.hello) > 0
   }
 
-  /** The reason for which the node refused it, if it did. */
-  get refusal(): string | undefined {
+  /** The reason for which the node rejected this peer, if it did. */
+  get rejection(): string | undefined {
     const frame = this.frames.find(({ kind }) => kind === Kind.refusal)
     const decoded = frame && Handshake.decodeRefusal(frame.payload)
     return decoded && Result.isSuccess(decoded) ? decoded.success.code : undefined
   }
 }
 
-/** Connects to a port of this machine. The connection closes at the end of the test. */
+/** Connects to a local port. The connection closes at the end of the test. */
 export const connect = (port: number) =>
   Effect.acquireRelease(
     Effect.callback<RawPeer>((resume) => {

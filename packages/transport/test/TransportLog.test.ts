@@ -5,9 +5,9 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Logger, References } from "effect"
 import { TestClock } from "effect/testing"
 import { WireError } from "../src/internal/wire/wireError.ts"
-import { conversationWith } from "./conversations.ts"
+import { connectionTo } from "./conversations.ts"
 
-/** The log of the node `m`, and its lines: their levels, the peers that they name, and their messages. */
+/** Creates the log of node `m`, and captures each line's level, peer and message. */
 const make = (isClient = false, services: Context.Context<never> = Context.empty()) => {
   const lines: Array<string> = []
   const logger = Logger.make<unknown, void>(({ fiber, logLevel, message }) => {
@@ -30,27 +30,27 @@ const make = (isClient = false, services: Context.Context<never> = Context.empty
 const expired = refuse("Certificate", "certificate has expired")
 
 describe("the log", () => {
-  it("names a problem once for each peer, and again if it comes back after a connection", () => {
+  it("reports a problem once per peer, and again if it recurs after a connection", () => {
     const { lines, log } = make()
     for (const peer of ["a", "b", "a"]) log.turnedAway(peer, expired)
     assert.deepStrictEqual(lines, ["Warn a: refused", "Warn b: refused"])
 
-    log.connected(conversationWith("a"))
+    log.connected(connectionTo("a"))
     log.turnedAway("a", expired)
 
     assert.deepStrictEqual(lines.slice(2), ["Info a: connected", "Warn a: refused"])
   })
 
-  it.effect("does not repeat the refusal of a peer that this node accepts first, at each attempt", () =>
+  it.effect("does not repeat the rejection by a peer that this node accepts first at each attempt", () =>
     Effect.gen(function*() {
       const { lines, log } = make(false, yield* Effect.context<never>())
       const attempt = Effect.fnUntraced(function*(lasts: number) {
-        const conversation = conversationWith("a")
+        const connection = connectionTo("a")
         const closed = Effect.as(Effect.sleep(lasts), expired)
-        Object.defineProperties(conversation, { wasOpen: { value: true }, closed: { value: closed } })
-        log.connected(conversation)
+        Object.defineProperties(connection, { wasOpen: { value: true }, closed: { value: closed } })
+        log.connected(connection)
         yield* TestClock.adjust(lasts)
-        log.ended(conversation, expired)
+        log.ended(connection, expired)
       })
       const once = ["Info a: connected", "Warn a: refused"]
       for (let attempts = 0; attempts < 3; attempts++) yield* attempt(20)
@@ -59,37 +59,37 @@ describe("the log", () => {
       assert.deepStrictEqual(lines, [...once, ...once])
     }))
 
-  it("remembers the problems of a bounded number of peers, so strangers cannot fill the memory", () => {
+  it("tracks a bounded number of peers, so unknown peers cannot exhaust memory", () => {
     const { lines, log } = make()
     log.turnedAway("a", expired)
-    for (let stranger = 0; stranger < 1024; stranger++) log.turnedAway(`stranger ${stranger}`, expired)
+    for (let index = 0; index < 1024; index++) log.turnedAway(`unknown ${index}`, expired)
     log.turnedAway("a", expired)
 
     assert.lengthOf(lines, 1 + 1024 + 1)
   })
 
-  it("names the loss of members, and not that strangers and clients have gone", () => {
+  it("reports disconnected members, but not unknown peers or clients", () => {
     const { lines, log } = make()
     const lost = new Lost({ detail: "read ECONNRESET" })
-    const client = conversationWith("c")
+    const client = connectionTo("c")
     if (client.peer !== undefined) client.peer = { ...client.peer, isClient: true }
     Object.defineProperty(client, "wasOpen", { value: true })
     log.connected(client)
     log.ended(client, lost)
-    log.ended(conversationWith("stranger"), lost)
+    log.ended(connectionTo("stranger"), lost)
     log.turnedAway(undefined, lost)
     assert.deepStrictEqual(lines, ["Debug c: connected"])
 
     log.failed({ id: "z", address: "z:1" }, lost)
     log.failed({ id: "z", address: "z:1" }, lost)
-    // Two nodes often dial each other at the same time.
-    log.ended(conversationWith("a"), refuse("Duplicate", "a and m are connected already"))
-    log.ended(conversationWith("a"), new WireError({ reason: "Kind", detail: "a frame of kind 99" }))
+    // Two nodes often dial each other simultaneously.
+    log.ended(connectionTo("a"), refuse("Duplicate", "a and m are connected already"))
+    log.ended(connectionTo("a"), new WireError({ reason: "Kind", detail: "a frame of kind 99" }))
     log.ended(client, expired)
     assert.deepStrictEqual(lines.slice(1), ["Info z: not connected", "Warn a: malformed frame", "Warn c: refused"])
   })
 
-  it("names a message that is too large once for each peer", () => {
+  it("reports an oversized message once per peer", () => {
     const { lines, log } = make()
     for (const peer of ["a", "a", "b"]) log.oversized(peer, 5, 4)
     assert.deepStrictEqual(
@@ -98,9 +98,9 @@ describe("the log", () => {
     )
   })
 
-  it("of a client has its connections for debugging alone", () => {
+  it("of a client reports connections only at debug level", () => {
     const { lines, log } = make(true)
-    log.connected(conversationWith("n1"))
+    log.connected(connectionTo("n1"))
     assert.deepStrictEqual(lines, ["Debug n1: connected"])
   })
 })

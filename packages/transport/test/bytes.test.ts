@@ -1,11 +1,11 @@
-/** Compares our own code for numbers and checksums with Node's. */
+/** Compares the integer codecs and checksums with Node's. */
 import { ByteReader } from "@effect-raft/transport/ByteReader"
 import { ByteWriter } from "@effect-raft/transport/ByteWriter"
 import { headerBytes, Kind, partHeader, seal } from "@effect-raft/transport/Frame"
 import { assert, describe, it } from "@effect/vitest"
 import { crc32 } from "node:zlib"
 
-/** The smallest and the largest number of that many bits, and some around the middle. */
+/** The minimum, the maximum and some middle values for a bit width. */
 const numbers = (bits: number): ReadonlyArray<number> => {
   const half = 2 ** (bits - 1)
   return [0, 1, 0x7f, 0x80, 0xff, half - 1, half, 2 * half - 1]
@@ -14,7 +14,7 @@ const numbers = (bits: number): ReadonlyArray<number> => {
 describe("a number", () => {
   const plain = Buffer.alloc(8)
 
-  it("has the same bytes as in Node, and is read back from them", () => {
+  it("is encoded to the same bytes as in Node, and round-trips", () => {
     for (const value of numbers(53)) {
       const writer = new ByteWriter(8)
       writer.u53(value)
@@ -41,9 +41,9 @@ describe("a number", () => {
     }
   })
 
-  it("has the same bytes in a list, short or long", () => {
+  it("is encoded to the same bytes in a short or long list", () => {
     for (const count of [0, 1, 99, 100, 300]) {
-      const values = Array.from({ length: count }, (_, place) => 2 ** 32 - 1 - 1_234_567 * place)
+      const values = Array.from({ length: count }, (_, index) => 2 ** 32 - 1 - 1_234_567 * index)
       const writer = new ByteWriter(4 * count)
       writer.u32s(values)
 
@@ -53,7 +53,7 @@ describe("a number", () => {
     }
   })
 
-  it("that does not fit is refused", () => {
+  it("that does not fit is rejected", () => {
     const writer = new ByteWriter(8)
 
     for (const value of [-1, 0.5, Number.NaN, 2 ** 53]) assert.throws(() => writer.u53(value), RangeError)
@@ -67,7 +67,7 @@ describe("a number", () => {
 })
 
 describe("a name", () => {
-  it("is decoded to the same text, whether it was expected or not", () => {
+  it("is decoded to the same string, whether or not it was expected", () => {
     for (const name of ["n1", "n2", "n10", "", "é", "ë", "Ã©"]) {
       const writer = new ByteWriter(1 + Buffer.byteLength(name))
       writer.name(name)
@@ -80,13 +80,13 @@ describe("a name", () => {
     }
   })
 
-  it("is not taken for the expected one if bytes are missing", () => {
+  it("is not mistaken for the expected name if bytes are missing", () => {
     assert.throws(() => new ByteReader(Buffer.from([2, 0x6e])).name("n1"), "1 bytes too few")
   })
 })
 
-describe("the header of a frame", () => {
-  it("has the CRC-32 of its fields", () => {
+describe("a frame header", () => {
+  it("contains the CRC-32 of its fields", () => {
     for (const size of [0, 1, 255, 256, 70_000]) {
       for (const kind of [Kind.hello, Kind.message, 255]) {
         for (const head of [seal(kind, Buffer.alloc(headerBytes + size))[0], partHeader(size)]) {

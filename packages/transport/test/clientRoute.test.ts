@@ -17,9 +17,9 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
   static readonly layer = Counter.toLayer(0, { Add: (total, { amount }) => [total + amount, total + amount] })
 }
 
-/** One of the nodes at these addresses, which say where pages could come from. */
+/** A node of a cluster with these addresses, whose hosts are the allowed origins. */
 const nodeOf = (addresses: ReadonlyArray<string>) => {
-  const members = addresses.map((address, place) => ({ id: `n${place + 1}`, address }))
+  const members = addresses.map((address, index) => ({ id: `n${index + 1}`, address }))
   return Counter.layer({ id: "n1", bootstrap: { members } }).pipe(
     Layer.provide(MemoryStorage.layer),
     Layer.provide(MemoryNetwork.layerTransport),
@@ -27,7 +27,7 @@ const nodeOf = (addresses: ReadonlyArray<string>) => {
   )
 }
 
-/** The route that programs write without this module. */
+/** A custom route that does not use this module. */
 const plainRoute = HttpRouter.add(
   "POST",
   "/raft",
@@ -55,9 +55,10 @@ const serve = Effect.fnUntraced(function*(
 const json = { "content-type": "application/json" }
 const who = JSON.stringify({ who: "members" })
 
-const ask = (url: string, init: RequestInit) => Effect.promise(() => fetch(url, { method: "POST", body: who, ...init }))
+const send = (url: string, init: RequestInit) =>
+  Effect.promise(() => fetch(url, { method: "POST", body: who, ...init }))
 
-describe("the route for clients", () => {
+describe("ClientRoute", () => {
   it.live("serves clients", () =>
     Effect.gen(function*() {
       const url = yield* serve(ClientRoute.layer("/raft"))
@@ -65,7 +66,7 @@ describe("the route for clients", () => {
       assert.strictEqual(yield* client.Add({ amount: 3 }), 3)
     }).pipe(quiet))
 
-  it.live("gives a visitor what the route allows to the user who has signed in", () =>
+  it.live("applies the permissions of the signed-in user", () =>
     Effect.gen(function*() {
       const allows = HttpServerRequest.HttpServerRequest.use(({ headers }) =>
         Effect.succeed(headers["cookie"] === "user=ann" ? ["app/Counter.Add"] : [])
@@ -76,14 +77,14 @@ describe("the route for clients", () => {
         return yield* Effect.exit(Context.get(yield* Layer.build(client), Counter).Add({ amount: 3 }))
       })
       assert.deepStrictEqual(yield* addAs("user=ann"), Exit.succeed(3))
-      assert.include(String(yield* addAs("user=bob")), "pages may not use app/Counter.Add")
+      assert.include(String(yield* addAs("user=bob")), "browser clients may not use app/Counter.Add")
     }).pipe(quiet))
 
-  it.live("lets the pages of another port read the answers of a route that was written by hand", () =>
+  it.live("lets pages from another port read the responses of a custom route", () =>
     Effect.gen(function*() {
       const url = yield* serve(plainRoute)
       const allowed = Effect.fnUntraced(function*(origin: string) {
-        const { headers, status } = yield* ask(url, { headers: { "content-type": "text/plain", origin } })
+        const { headers, status } = yield* send(url, { headers: { "content-type": "text/plain", origin } })
         assert.strictEqual(status, 200)
         return headers.get("access-control-allow-origin")
       })
@@ -93,7 +94,7 @@ describe("the route for clients", () => {
       }
     }).pipe(quiet))
 
-  it.live("tells browsers whose pages may use it", () =>
+  it.live("reports the allowed origins in CORS headers", () =>
     Effect.gen(function*() {
       const url = yield* serve(
         ClientRoute.layer("/raft", { origins: ["https://app.example"] }),
@@ -106,8 +107,8 @@ describe("the route for clients", () => {
           "access-control-request-method": "POST",
           "access-control-request-headers": "content-type"
         }
-        const before = yield* ask(url, { method: "OPTIONS", headers: asked, body: null })
-        const after = yield* ask(url, { headers: { ...json, origin } })
+        const before = yield* send(url, { method: "OPTIONS", headers: asked, body: null })
+        const after = yield* send(url, { headers: { ...json, origin } })
         const expected = allowed.includes(origin) ? origin : null
         for (const { headers } of [before, after]) {
           assert.strictEqual(headers.get("access-control-allow-origin"), expected)
@@ -118,41 +119,41 @@ describe("the route for clients", () => {
       }
     }).pipe(quiet))
 
-  it.live("refuses what a page of any site could send without a question of the browser", () =>
+  it.live("rejects content types that any site could send without a preflight", () =>
     Effect.gen(function*() {
       const url = yield* serve(ClientRoute.layer("/raft"))
       for (const type of ["text/plain", "application/x-www-form-urlencoded", "text/plain; application/json"]) {
-        assert.strictEqual((yield* ask(url, { headers: { "content-type": type } })).status, 415)
+        assert.strictEqual((yield* send(url, { headers: { "content-type": type } })).status, 415)
       }
-      const { headers, status } = yield* ask(url, { headers: json, body: who.padEnd(2 ** 24) })
+      const { headers, status } = yield* send(url, { headers: json, body: who.padEnd(2 ** 24) })
       assert.deepStrictEqual([status, headers.get("content-type")], [200, "application/json"])
-      assert.strictEqual((yield* ask(url, { headers: json, body: "x".repeat(2 ** 24 + 1) })).status, 413)
+      assert.strictEqual((yield* send(url, { headers: json, body: "x".repeat(2 ** 24 + 1) })).status, 413)
     }).pipe(quiet))
 
-  it.live("answers only under its own names, if it is told them", () =>
+  it.live("serves only the configured host names, if any are set", () =>
     Effect.gen(function*() {
       for (
         const [hosts, expected] of [[["127.0.0.1", "app.example"], 200], [["App.Example"], 403], [[], 403]] as const
       ) {
         const url = yield* serve(ClientRoute.layer("/raft", { hosts }))
-        assert.strictEqual((yield* ask(url, { headers: json })).status, expected, hosts.join())
+        assert.strictEqual((yield* send(url, { headers: json })).status, expected, hosts.join())
       }
     }).pipe(quiet))
 
   const routes = [["of this module", ClientRoute.layer("/raft")], ["that calls `answer`", plainRoute]] as const
   for (const [name, route] of routes) {
-    it.live(`${name} does not keep a server that closes waiting for its clients`, () =>
+    it.live(`${name} does not make a closing server wait for its clients`, () =>
       Effect.gen(function*() {
         const scope = yield* Scope.make()
         const server = createServer()
         const url = yield* Scope.provide(serve(route, undefined, server), scope)
         const read = new Promise((resolve) => server.once("request", (request) => request.once("end", resolve)))
-        const poll = () => ask(url, { headers: json, body: JSON.stringify({ tell: "app/Counter", wait: 10_000 }) })
+        const poll = () => send(url, { headers: json, body: JSON.stringify({ tell: "app/Counter", wait: 10_000 }) })
         const held = yield* Effect.forkChild(
           Effect.flatMap(poll(), (response) => Effect.promise(() => response.json()))
         )
         yield* Effect.promise(() => read)
-        // From here on the request waits for nothing outside of this process.
+        // From here on, the request waits for nothing external to this process.
         yield* Effect.sleep(100)
         const closed = yield* Effect.timeoutOption(Scope.close(scope, Exit.void), 2500)
         assert.strictEqual(closed._tag, "Some")

@@ -1,4 +1,4 @@
-/** Tests the connections of clients outside of the cluster. */
+/** Tests the connections of remote clients. */
 import { eventually } from "@effect-raft/testing/Stage"
 import { clientName } from "@effect-raft/transport/Connections"
 import { empty, Kind } from "@effect-raft/transport/Frame"
@@ -8,154 +8,154 @@ import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Context, Effect, Layer, Redacted } from "effect"
 import { Transport } from "effect-raft/Transport"
-import { acquainted, alone, quiet, vote } from "./loneNode.ts"
+import { connectedPeer, quiet, startNodeM, vote } from "./loneNode.ts"
 import { connect } from "./RawPeer.ts"
 
 const secretOf = (text: string) => Redacted.make(`a secret of ${text}, and long enough`)
 
 const bytes = (text: string) => new TextEncoder().encode(text)
 
-/** Lets a client ask the node `m`, which answers with the same text. Checks whether it is answered. */
-const expectAnswer = Effect.fnUntraced(function*(
-  isAnswered: boolean,
+/** Sends a client request to node `m`, which echoes it, and asserts whether a response arrives. */
+const expectResponse = Effect.fnUntraced(function*(
+  isServed: boolean,
   node: Partial<TcpTransport.Options>,
   client: Partial<TcpTransport.Options>,
-  ask: Partial<{ readonly node: string }> = {}
+  request: Partial<{ readonly node: string }> = {}
 ) {
-  const m = yield* alone(node)
-  const c = yield* alone(client, { node: "client-1", isClient: true, ...ask })
-  const answers: Array<string> = []
+  const m = yield* startNodeM(node)
+  const c = yield* startNodeM(client, { node: "client-1", isClient: true, ...request })
+  const responses: Array<string> = []
   m.notes?.listen((text, from, isClient) => {
     assert.isTrue(isClient)
     m.notes?.send(from, text)
   })
-  c.notes?.listen((text, from) => void answers.push(`${from}: ${new TextDecoder().decode(text)}`))
+  c.notes?.listen((text, from) => void responses.push(`${from}: ${new TextDecoder().decode(text)}`))
   yield* c.setMembers([{ id: "m", address: `127.0.0.1:${m.port}` }])
   const asked = Effect.gen(function*() {
-    while (answers.length === 0) {
+    while (responses.length === 0) {
       c.notes?.send("m", bytes("hello"))
       yield* Effect.sleep(5)
     }
   })
-  // A busy machine may be late with an answer. Only the wait for none must be short.
-  yield* Effect.timeoutOption(asked, isAnswered ? "1 minute" : 400)
-  assert.deepStrictEqual(yield* m.peers, [], "the node has met no other node")
-  assert.isFalse(m.send("client-1", vote("m")), "a client gets no messages")
-  assert.strictEqual(answers[0], isAnswered ? "m: hello" : undefined)
+  // A busy machine may respond late, so only the wait for no response is short.
+  yield* Effect.timeoutOption(asked, isServed ? "1 minute" : 400)
+  assert.deepStrictEqual(yield* m.peers, [], "the node has no peers")
+  assert.isFalse(m.send("client-1", vote("m")), "a client receives no Raft messages")
+  assert.strictEqual(responses[0], isServed ? "m: hello" : undefined)
 })
 
-describe("a client is answered", () => {
+describe("a client receives a response", () => {
   const cases: ReadonlyArray<
     readonly [string, boolean, Partial<TcpTransport.Options>, Partial<TcpTransport.Options>]
   > = [
-    ["by a node without secrets", true, {}, {}],
+    ["from a node without secrets", true, {}, {}],
     [
-      "if it knows the secret for clients",
+      "if it has the client secret",
       true,
       { secret: secretOf("nodes"), clientSecret: secretOf("clients") },
       { secret: secretOf("clients") }
     ],
     [
-      "if it knows the secret of the nodes",
+      "if it has the node secret",
       true,
       { secret: secretOf("nodes"), clientSecret: secretOf("clients") },
       { secret: secretOf("nodes") }
     ],
     [
-      "if only clients need a secret, and it knows it",
+      "if only clients need a secret, and it has that secret",
       true,
       { clientSecret: secretOf("clients") },
       { secret: secretOf("clients") }
     ],
-    ["but not if it knows another secret", false, { secret: secretOf("nodes") }, { secret: secretOf("others") }],
+    ["but not if it has a different secret", false, { secret: secretOf("nodes") }, { secret: secretOf("others") }],
     ["but not without a secret, if only clients need one", false, { clientSecret: secretOf("clients") }, {}],
-    ["but not if there is no room for clients", false, { maxClients: 0 }, {}]
+    ["but not if maxClients is 0", false, { maxClients: 0 }, {}]
   ]
   for (const [name, is, node, client] of cases) {
-    it.live(name, () => expectAnswer(is, node, client).pipe(quiet))
+    it.live(name, () => expectResponse(is, node, client).pipe(quiet))
   }
 })
 
-/** The hello of a client that the test plays. */
+/** The hello of a fake client. */
 const clientHello = { node: "x", isClient: true, protocols: { oldest: 4, newest: 4 } }
 
 describe("a client", () => {
-  it.live("cannot speak as a node with the secret for clients", () =>
+  it.live("cannot act as a node with the client secret", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ secret: secretOf("nodes"), clientSecret: secretOf("clients") })
-      const n = yield* alone({ secret: secretOf("clients") }, { node: "n" })
+      const m = yield* startNodeM({ secret: secretOf("nodes"), clientSecret: secretOf("clients") })
+      const n = yield* startNodeM({ secret: secretOf("clients") }, { node: "n" })
       yield* n.setMembers([{ id: "m", address: `127.0.0.1:${m.port}` }])
       yield* Effect.sleep(100)
       assert.isFalse(n.send("m", vote("n")))
-      assert.deepStrictEqual(m.heard, [])
+      assert.deepStrictEqual(m.received, [])
     }).pipe(quiet))
 
-  it.live("loses its connection when it sends a message", () =>
+  it.live("is disconnected if it sends a Raft message", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
+      const m = yield* startNodeM()
       const peer = yield* connect(m.port)
-      peer.greet(clientHello)
-      yield* eventually("m says hello", () => peer.wasGreeted)
-      peer.say(...encode(vote("x")))
-      yield* eventually("m hangs up", () => peer.isClosed)
-      assert.deepStrictEqual(m.heard, [])
+      peer.sendHello(clientHello)
+      yield* eventually("m sends its hello", () => peer.wasGreeted)
+      peer.send(...encode(vote("x")))
+      yield* eventually("m closes the connection", () => peer.isClosed)
+      assert.deepStrictEqual(m.received, [])
     }).pipe(quiet))
 
-  it.live("that connects again loses its first connection, and is answered on the second", () =>
+  it.live("that reconnects loses its first connection, and is served on the second", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ idleTimeout: 60_000 })
-      const [first, second] = [yield* acquainted(m.port, clientHello), yield* acquainted(m.port, clientHello)]
+      const m = yield* startNodeM({ idleTimeout: 60_000 })
+      const [first, second] = [yield* connectedPeer(m.port, clientHello), yield* connectedPeer(m.port, clientHello)]
       yield* eventually("m closes the first connection", () => first.isClosed)
-      // When m answers the ping, it has also noticed that the first connection is closed.
-      second.say(...empty(Kind.ping))
-      yield* eventually("m answers the ping", () => second.count(Kind.pong) === 1)
+      // Once m has responded to the ping, it has also processed the close of the first connection.
+      second.send(...empty(Kind.ping))
+      yield* eventually("m responds to the ping", () => second.count(Kind.pong) === 1)
 
       assert.isTrue(m.notes?.send(clientName("x"), bytes("hello")))
 
-      yield* eventually("the client gets the note", () => second.count(Kind.note) === 1)
+      yield* eventually("the client receives the side-channel message", () => second.count(Kind.note) === 1)
     }).pipe(quiet))
 
-  it.live("takes the place of one that has gone", () =>
+  it.live("takes the slot of a disconnected client", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ maxClients: 1 })
-      const former = yield* acquainted(m.port, clientHello)
+      const m = yield* startNodeM({ maxClients: 1 })
+      const former = yield* connectedPeer(m.port, clientHello)
       former.socket.destroy()
 
-      const c = yield* alone({}, { node: "c", isClient: true })
+      const c = yield* startNodeM({}, { node: "c", isClient: true })
       yield* c.setMembers([{ id: "m", address: `127.0.0.1:${m.port}` }])
 
       yield* eventually("the client is connected", () => c.notes?.send("m", bytes("?")) === true)
     }).pipe(quiet))
 
-  it.live("leaves some places for operators, and operators leave its own", () =>
+  it.live("cannot take the operators' slots, and operators do not take its slot", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ maxClients: 2, idleTimeout: 60_000 })
+      const m = yield* startNodeM({ maxClients: 2, idleTimeout: 60_000 })
       const join = (node: string) =>
         Effect.gen(function*() {
           const peer = yield* connect(m.port)
-          peer.greet({ ...clientHello, node })
+          peer.sendHello({ ...clientHello, node })
           yield* eventually("m answers", () => peer.wasGreeted || peer.isClosed)
           return m.notes?.send(clientName(node), bytes("?")) === true
         })
-      const operators = Array.from({ length: 9 }, (_, place) => `operator-${place}`)
+      const operators = Array.from({ length: 9 }, (_, index) => `operator-${index}`)
       assert.deepStrictEqual(yield* Effect.forEach(operators, join), operators.map(() => true))
       assert.deepStrictEqual(yield* Effect.forEach(["a", "b", "operator-x"], join), [true, false, false])
     }).pipe(quiet))
 
-  it.live("does not take the place of a node", () =>
+  it.live("does not take a node's slot", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ maxConnections: 1, maxClients: 3, idleTimeout: 60_000 })
-      for (const node of ["a", "b", "c"]) yield* acquainted(m.port, { ...clientHello, node })
-      const n = yield* acquainted(m.port, { node: "n" })
+      const m = yield* startNodeM({ maxConnections: 1, maxClients: 3, idleTimeout: 60_000 })
+      for (const node of ["a", "b", "c"]) yield* connectedPeer(m.port, { ...clientHello, node })
+      const n = yield* connectedPeer(m.port, { node: "n" })
       assert.isFalse(n.isClosed)
       assert.deepStrictEqual((yield* m.peers).map(({ id }) => id), ["n"])
     }).pipe(quiet))
 
-  it.live("closes the connections that it has asked for when it leaves", () =>
+  it.live("closes the connections that it dialled when it shuts down", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
+      const m = yield* startNodeM()
       yield* Effect.scoped(Effect.gen(function*() {
-        const c = yield* alone({}, { node: "c", isClient: true })
+        const c = yield* startNodeM({}, { node: "c", isClient: true })
         assert.strictEqual(yield* c.dial?.({ address: `127.0.0.1:${m.port}` }) ?? Effect.succeed("nobody"), "m")
         assert.isTrue(m.notes?.send(clientName("c"), bytes("?")))
       }))
@@ -163,12 +163,12 @@ describe("a client", () => {
       yield* eventually("m has no connection to it", () => m.notes?.send(clientName("c"), bytes("?")) === false)
     }).pipe(quiet))
 
-  it.live("reaches a node whose name it does not know, and a node does not", () =>
+  it.live("can reach a node without knowing its ID, which a node cannot", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
+      const m = yield* startNodeM()
       const [client, node] = [
-        yield* alone({}, { node: "c", isClient: true }),
-        yield* alone({}, { node: "n" })
+        yield* startNodeM({}, { node: "c", isClient: true }),
+        yield* startNodeM({}, { node: "n" })
       ]
       for (const each of [client, node]) yield* each.setMembers([{ id: anyNode, address: `127.0.0.1:${m.port}` }])
       yield* eventually("the client is connected", () => client.notes?.send("m", bytes("?")) === true)
@@ -177,9 +177,9 @@ describe("a client", () => {
       assert.deepStrictEqual(yield* node.peers, [])
     }).pipe(quiet))
 
-  it.live("takes the secret from the environment of a node", () =>
+  it.live("reads the secret from a node's environment", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ secret: secretOf("nodes"), clientSecret: secretOf("clients") })
+      const m = yield* startNodeM({ secret: secretOf("nodes"), clientSecret: secretOf("clients") })
       for (const [name, who] of [["secret", "nodes"], ["clientSecret", "clients"]] as const) {
         const environment = { [`RAFT_TCP_${name}`]: Redacted.value(secretOf(who)), RAFT_TCP_listen: "0.0.0.0:1" }
         const services = yield* Layer.build(Layer.provide(
@@ -193,11 +193,11 @@ describe("a client", () => {
       }
     }).pipe(quiet))
 
-  it.live("gets no notes for a node whose name it has", () =>
+  it.live("receives no side-channel messages for a node with the same ID", () =>
     Effect.gen(function*() {
-      yield* expectAnswer(true, {}, {}, { node: "n2" })
-      const m = yield* alone()
-      const c = yield* alone({}, { node: "n2", isClient: true })
+      yield* expectResponse(true, {}, {}, { node: "n2" })
+      const m = yield* startNodeM()
+      const c = yield* startNodeM({}, { node: "n2", isClient: true })
       yield* c.setMembers([{ id: "m", address: `127.0.0.1:${m.port}` }])
       yield* eventually("the client is connected", () => c.notes?.send("m", bytes("?")) === true)
       assert.isFalse(m.notes?.send("n2", bytes("for the node")))

@@ -5,96 +5,96 @@ import { partBytes } from "@effect-raft/transport/SendQueue"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger, Scope } from "effect"
 import { LogPosition } from "effect-raft/engine"
-import { acquainted, alone, chunk, fillQueue, heartbeat, heavy, quiet, vote } from "./loneNode.ts"
+import { chunk, connectedPeer, fillQueue, heartbeat, largeAppend, quiet, startNodeM, vote } from "./loneNode.ts"
 import { connect, listen } from "./RawPeer.ts"
 
-describe("a silent peer", () => {
-  it.live("gets a ping, then its connection is closed, and it is dialled again", () =>
+describe("an unresponsive peer", () => {
+  it.live("is pinged, then disconnected, then redialled", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ idleTimeout: 40 })
+      const m = yield* startNodeM({ idleTimeout: 40 })
       const { address, peers } = yield* listen
       yield* m.setMembers([{ id: "z", address }])
       yield* eventually("m dials", () => peers[0]?.wasGreeted === true)
-      peers[0]?.greet({ node: "z" })
+      peers[0]?.sendHello({ node: "z" })
       yield* eventually("m can send", () => m.send("z", vote("m")))
 
-      yield* eventually("m gives up", () => peers[0]?.isClosed === true)
+      yield* eventually("m closes the connection", () => peers[0]?.isClosed === true)
 
       assert.isAbove(peers[0]?.count(Kind.ping) ?? 0, 0)
       yield* eventually("m dials again", () => peers.length > 1)
     }).pipe(quiet))
 
-  it.live("loses its connection also on the node that was dialled", () =>
+  it.live("is also disconnected by the node that it dialled", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ idleTimeout: 40 })
-      const a = yield* acquainted(m.port)
+      const m = yield* startNodeM({ idleTimeout: 40 })
+      const a = yield* connectedPeer(m.port)
       assert.isTrue(m.send("a", vote("m")))
 
-      yield* eventually("m gives up", () => a.isClosed)
+      yield* eventually("m closes the connection", () => a.isClosed)
 
       assert.isAbove(a.count(Kind.ping), 0)
       assert.isFalse(m.send("a", vote("m")))
     }).pipe(quiet))
 
-  it.live("stays connected while it answers pings", () =>
+  it.live("stays connected while it responds to pings", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ idleTimeout: 40 })
-      const a = yield* acquainted(m.port)
+      const m = yield* startNodeM({ idleTimeout: 40 })
+      const a = yield* connectedPeer(m.port)
       let answered = 0
 
-      yield* eventually("it has been asked twenty times", () => {
-        for (; answered < a.count(Kind.ping); answered++) a.say(...empty(Kind.pong))
+      yield* eventually("it has been pinged twenty times", () => {
+        for (; answered < a.count(Kind.ping); answered++) a.send(...empty(Kind.pong))
         return answered > 20
       })
 
       assert.isTrue(m.send("a", vote("m")))
     }).pipe(quiet))
 
-  it.live("gets an answer to its ping", () =>
+  it.live("receives a pong for its ping", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
-      const a = yield* acquainted(m.port)
+      const m = yield* startNodeM()
+      const a = yield* connectedPeer(m.port)
 
-      a.say(...empty(Kind.ping))
+      a.send(...empty(Kind.ping))
 
       yield* eventually("m answers", () => a.count(Kind.pong) === 1)
     }).pipe(quiet))
 
-  it.live("gets an answer to its ping although its queue is full", () =>
+  it.live("receives a pong even when its queue is full", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ maxQueueMessages: 10, idleTimeout: 60_000 })
-      const a = yield* acquainted(m.port)
+      const m = yield* startNodeM({ maxQueueMessages: 10, idleTimeout: 60_000 })
+      const a = yield* connectedPeer(m.port)
       yield* fillQueue(m)
 
-      a.say(...empty(Kind.ping))
+      a.send(...empty(Kind.ping))
 
       yield* eventually("m answers", () => a.count(Kind.pong) === 1)
     }).pipe(quiet))
 })
 
-/** The node sends more once the peer has confirmed the earlier data. */
-const reader = (...to: Parameters<typeof acquainted>) =>
-  Effect.tap(acquainted(...to), (peer) =>
+/** The node sends more once the peer has acknowledged the earlier data. */
+const reader = (...to: Parameters<typeof connectedPeer>) =>
+  Effect.tap(connectedPeer(...to), (peer) =>
     Effect.sync(() => {
-      peer.isPolite = true
+      peer.respondsToPings = true
     }))
 
 describe("a peer that does not read", () => {
-  it.live("gets a bounded number of bytes until it reads again", () =>
+  it.live("is sent a bounded number of bytes until it reads again", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ maxQueueBytes: 1_000_000, idleTimeout: 60_000 })
+      const m = yield* startNodeM({ maxQueueBytes: 1_000_000, idleTimeout: 60_000 })
       const a = yield* reader(m.port)
       a.socket.pause()
-      const message = heavy("m", 100_000)
+      const message = largeAppend("m", 100_000)
       let sent = 0
 
-      yield* eventually("m is full", () => {
+      yield* eventually("m's queue is full", () => {
         if (!m.send("a", message)) return true
         sent++
         return false
       })
-      // The operating system accepts some messages. Beyond those, ten wait here, and no more.
-      yield* eventually("the operating system has had enough", () => {
+      // The operating system buffers some messages. At most ten more are queued in the process.
+      yield* eventually("the socket buffer is full", () => {
         const before = sent
         while (m.send("a", message)) sent++
         return sent === before
@@ -102,13 +102,13 @@ describe("a peer that does not read", () => {
       assert.isFalse(m.send("a", message))
       a.socket.resume()
 
-      yield* eventually("all arrives", () => a.count(Kind.message + 4) === sent)
+      yield* eventually("all messages arrive", () => a.count(Kind.message + 4) === sent)
       assert.deepStrictEqual([m.send("a", message), m.send("a", message)], [true, true])
     }).pipe(quiet))
 
-  it.live("gets messages without payloads although chunks fill its queue", () =>
+  it.live("is sent messages without payloads even when chunks fill its queue", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ maxQueueBytes: 1_000_000, idleTimeout: 60_000 })
+      const m = yield* startNodeM({ maxQueueBytes: 1_000_000, idleTimeout: 60_000 })
       const a = yield* reader(m.port)
       a.socket.pause()
       const message = chunk("m", 1_000_000)
@@ -118,7 +118,7 @@ describe("a peer that does not read", () => {
         while (m.send("a", message)) chunks++
         return chunks === before
       }
-      yield* eventually("the operating system has had enough", fill)
+      yield* eventually("the socket buffer is full", fill)
 
       for (let round = 0; round < 100; round++) {
         fill()
@@ -126,27 +126,27 @@ describe("a peer that does not read", () => {
       }
 
       assert.strictEqual(notes, 100)
-      assert.deepStrictEqual([m.send("a", message), m.send("a", heavy("m", 300_000))], [false, false])
+      assert.deepStrictEqual([m.send("a", message), m.send("a", largeAppend("m", 300_000))], [false, false])
       a.socket.resume()
       yield* eventually(
-        "all arrives",
+        "all messages arrive",
         () => a.count(Kind.message + 3) === notes && a.count(Kind.message + 7) === chunks
       )
     }).pipe(quiet))
 
-  const hurried = [
+  const urgent = [
     ["a vote", vote("m"), Kind.message + 3],
-    ["a heartbeat that tests nothing", heartbeat("m", LogPosition.start), Kind.message + 4]
+    ["a heartbeat without a consistency check", heartbeat("m", LogPosition.start), Kind.message + 4]
   ] as const
-  for (const [what, envelope, awaited] of hurried) {
-    it.live(`gets ${what} before the bulk that waits here`, () =>
+  for (const [what, envelope, awaited] of urgent) {
+    it.live(`receives ${what} before the queued bulk messages`, () =>
       Effect.gen(function*() {
-        const m = yield* alone({ maxQueueBytes: 20_000_000, idleTimeout: 60_000 })
+        const m = yield* startNodeM({ maxQueueBytes: 20_000_000, idleTimeout: 60_000 })
         const a = yield* reader(m.port)
         a.socket.pause()
         const size = 4_000_000
         const message = chunk("m", size)
-        yield* eventually("the operating system has had enough", () => {
+        yield* eventually("the socket buffer is full", () => {
           let chunks = 0
           while (m.send("a", message)) chunks++
           return chunks === 0
@@ -155,21 +155,21 @@ describe("a peer that does not read", () => {
         assert.isTrue(m.send("a", envelope))
         a.socket.resume()
 
-        // Nearly all bulk comes later: 20 MB, except for what the socket had and one message that did not fit.
-        yield* eventually("bulk comes behind it", () => {
-          const place = a.frames.findIndex(({ kind }) => kind === awaited)
-          const later = place < 0 ? [] : a.frames.slice(place)
+        // Almost all 20 MB of bulk arrives later, except for what the socket held and one message that did not fit.
+        yield* eventually("the bulk arrives after it", () => {
+          const index = a.frames.findIndex(({ kind }) => kind === awaited)
+          const later = index < 0 ? [] : a.frames.slice(index)
           return later.reduce((sum, { payload }) => sum + payload.length, 0) > 20_000_000 - size - 2 * partBytes
         })
       }).pipe(quiet))
   }
 
-  it.live("gets a heartbeat that tests its log after the entries that it refers to", () =>
+  it.live("receives a heartbeat with a consistency check after the entries that it refers to", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ idleTimeout: 60_000 })
+      const m = yield* startNodeM({ idleTimeout: 60_000 })
       const a = yield* reader(m.port)
 
-      assert.isTrue(m.send("a", heavy("m", 1_000_000)))
+      assert.isTrue(m.send("a", largeAppend("m", 1_000_000)))
       assert.isTrue(m.send("a", heartbeat("m", { term: 1, index: 1 })))
 
       yield* eventually("both arrive", () => a.count(Kind.message + 4) === 2)
@@ -177,9 +177,9 @@ describe("a peer that does not read", () => {
       assert.isAbove(sizes[0] ?? 0, 1_000_000)
     }).pipe(quiet))
 
-  it.live("gets a bounded number of messages, and all that were accepted", () =>
+  it.live("is sent a bounded number of messages, and receives all that were accepted", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ maxQueueMessages: 10, idleTimeout: 60_000 })
+      const m = yield* startNodeM({ maxQueueMessages: 10, idleTimeout: 60_000 })
       const a = yield* reader(m.port)
       a.socket.pause()
       let sent = 0
@@ -191,163 +191,171 @@ describe("a peer that does not read", () => {
       yield* eventually("all arrive", () => a.count(Kind.message + 3) === sent)
     }).pipe(quiet))
 
-  for (const [what, message] of [["entries", heavy("m", partBytes - 1)], ["chunks", chunk("m", partBytes)]] as const) {
-    it.live(`gets a bounded number of ${what}, so that others still fit`, () =>
+  for (
+    const [what, message] of [["entries", largeAppend("m", partBytes - 1)], ["chunks", chunk("m", partBytes)]] as const
+  ) {
+    it.live(`is sent a bounded number of ${what}, so that other messages still fit`, () =>
       Effect.gen(function*() {
-        const m = yield* alone({ maxQueueMessages: 8 })
+        const m = yield* startNodeM({ maxQueueMessages: 8 })
         yield* reader(m.port)
 
         const sent = Array.from({ length: 9 }, () => m.send("a", message))
 
-        // The first is under way. The others wait until it has arrived.
+        // The first is in flight. The others are queued until it has arrived.
         assert.deepStrictEqual(sent, [...Array.from({ length: 7 }, () => true), false, false])
         assert.isTrue(m.send("a", vote("m")))
       }).pipe(quiet))
   }
 
-  it.live("never gets a message that it would have to refuse", () =>
+  it.live("is never sent a message that it would have to reject", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ maxFrameBytes: 4096 })
+      const m = yield* startNodeM({ maxFrameBytes: 4096 })
       const a = yield* reader(m.port)
 
-      assert.isFalse(m.send("a", heavy("m", 5000)))
+      assert.isFalse(m.send("a", largeAppend("m", 5000)))
       assert.isFalse(m.send("a", chunk("m", 5000)))
-      assert.isTrue(m.send("a", heavy("m", 3000)))
+      assert.isTrue(m.send("a", largeAppend("m", 3000)))
 
       yield* eventually("the small one arrives", () => a.frames.some(({ payload }) => payload.length > 3000))
       assert.isFalse(a.isClosed)
     }).pipe(quiet))
 })
 
-describe("of two connections of one pair", () => {
-  it.live("the later one stays if the same node dialled both", () =>
+describe("of two connections between the same nodes", () => {
+  it.live("the newer is kept if the same node dialled both", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
-      const first = yield* acquainted(m.port)
-      const second = yield* acquainted(m.port)
+      const m = yield* startNodeM()
+      const first = yield* connectedPeer(m.port)
+      const second = yield* connectedPeer(m.port)
 
-      yield* eventually("the first is ended", () => first.isClosed)
+      yield* eventually("the first is closed", () => first.isClosed)
       m.send("a", vote("m"))
       yield* eventually("the second is used", () => second.count(Kind.message + 3) === 1)
     }).pipe(quiet))
 
-  it.live("the one that the lower name dialled stays, unless the other node was restarted", () =>
+  it.live("the one dialled by the lower ID is kept, unless the other node has restarted", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
+      const m = yield* startNodeM()
       const { address, peers } = yield* listen
       yield* m.setMembers([{ id: "z", address }])
       yield* eventually("m dials", () => peers[0]?.wasGreeted === true)
-      peers[0]?.greet({ node: "z" })
+      peers[0]?.sendHello({ node: "z" })
       yield* eventually("m can send", () => m.send("z", vote("m")))
 
       const same = yield* connect(m.port)
-      same.greet({ node: "z" })
-      yield* eventually("the other way round is turned away", () => same.isClosed)
-      assert.strictEqual(same.refusal, "Duplicate")
+      same.sendHello({ node: "z" })
+      yield* eventually("the reverse connection is rejected", () => same.isClosed)
+      assert.strictEqual(same.rejection, "Duplicate")
       assert.isFalse(peers[0]?.isClosed)
 
-      yield* acquainted(m.port, { node: "z", session: 2 })
-      yield* eventually("the connection to z's former life is ended", () => peers[0]?.isClosed === true)
+      yield* connectedPeer(m.port, { node: "z", session: 2 })
+      yield* eventually("the connection to z's previous process is closed", () => peers[0]?.isClosed === true)
       assert.isTrue(m.send("z", vote("m")))
     }).pipe(quiet))
 
-  it.live("the one that is closed still delivers its messages, in both directions", () =>
+  it.live("the one being closed still delivers its messages in both directions", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
-      const first = yield* acquainted(m.port)
+      const m = yield* startNodeM()
+      const first = yield* connectedPeer(m.port)
       const sent = Array.from({ length: 100 }, () => m.send("a", vote("m")))
-      first.say(...encode(vote("a")))
+      first.send(...encode(vote("a")))
 
-      yield* acquainted(m.port)
+      yield* connectedPeer(m.port)
 
-      yield* eventually("all has arrived", () => first.isClosed && first.count(Kind.message + 3) === sent.length)
-      yield* eventually("m has heard", () => m.heard.length === 1)
+      yield* eventually(
+        "all messages have arrived",
+        () => first.isClosed && first.count(Kind.message + 3) === sent.length
+      )
+      yield* eventually("m has received the messages", () => m.received.length === 1)
     }).pipe(quiet))
 })
 
-describe("a node that throws when it receives something", () => {
-  it.live("loses that connection alone", () =>
+describe("a node whose receive callback throws", () => {
+  it.live("loses only that connection", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ idleTimeout: 60_000 })
+      const m = yield* startNodeM({ idleTimeout: 60_000 })
       m.notes?.listen(() => {
-        throw new Error("this note makes no sense")
+        throw new Error("invalid side-channel message")
       })
       const protocols = { oldest: 3, newest: 4 }
-      const [a, b] = [yield* acquainted(m.port, { protocols }), yield* acquainted(m.port, { node: "b", protocols })]
+      const [a, b] = [
+        yield* connectedPeer(m.port, { protocols }),
+        yield* connectedPeer(m.port, { node: "b", protocols })
+      ]
 
-      a.say(...empty(Kind.note))
+      a.send(...empty(Kind.note))
 
-      yield* eventually("a is hung up on", () => a.isClosed)
-      b.say(...encode(vote("b")))
-      yield* eventually("b is heard", () => m.heard.length === 1)
+      yield* eventually("a is disconnected", () => a.isClosed)
+      b.send(...encode(vote("b")))
+      yield* eventually("b's message is received", () => m.received.length === 1)
     }).pipe(quiet))
 })
 
-describe("the disk of a peer", () => {
-  it.live("is the one that it had when it sent the message, however late the message arrives", () =>
+describe("a peer's disk ID", () => {
+  it.live("is the one it had when it sent the message, however late the message arrives", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
-      const first = yield* acquainted(m.port, { incarnation: 7 })
-      first.say(...encode(vote("a")))
+      const m = yield* startNodeM()
+      const first = yield* connectedPeer(m.port, { incarnation: 7 })
+      first.send(...encode(vote("a")))
 
-      const second = yield* acquainted(m.port, { incarnation: Number.MAX_SAFE_INTEGER, session: 2 })
-      second.say(...encode(vote("a")))
+      const second = yield* connectedPeer(m.port, { incarnation: Number.MAX_SAFE_INTEGER, session: 2 })
+      second.send(...encode(vote("a")))
 
-      yield* eventually("both are heard", () => m.heard.length === 2)
+      yield* eventually("both messages are received", () => m.received.length === 2)
       assert.sameMembers(m.incarnations, [7, Number.MAX_SAFE_INTEGER])
     }).pipe(quiet))
 })
 
-describe("the list of members", () => {
-  it.live("keeps the connection of a member that stays, and drops the address of one that moves", () =>
+describe("the member list", () => {
+  it.live("keeps the connection of an unchanged member, and drops the old address of one that moves", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
+      const m = yield* startNodeM()
       const [old, other, later] = [yield* listen, yield* listen, yield* listen]
       yield* m.setMembers([{ id: "y", address: old.address }, { id: "z", address: other.address }])
       for (const [id, { peers }] of [["y", old], ["z", other]] as const) {
         yield* eventually("m dials", () => peers[0]?.wasGreeted === true)
-        peers[0]?.greet({ node: id })
+        peers[0]?.sendHello({ node: id })
         yield* eventually("m can send", () => m.send(id, vote("m")))
       }
 
       yield* m.setMembers([{ id: "y", address: later.address }, { id: "z", address: other.address }])
 
-      yield* eventually("y is dialled anew", () => later.peers[0]?.wasGreeted === true)
-      yield* eventually("the old address is left", () => old.peers[0]?.isClosed === true)
+      yield* eventually("y is redialled", () => later.peers[0]?.wasGreeted === true)
+      yield* eventually("the connection to the old address is closed", () => old.peers[0]?.isClosed === true)
       assert.isTrue(m.send("z", vote("m")))
       assert.strictEqual(other.peers.length, 1)
     }).pipe(quiet))
 
-  it.live("can have a member again that was not in it for a while", () =>
+  it.live("can add a member again after removing it", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
+      const m = yield* startNodeM()
       const { address, peers } = yield* listen
       yield* m.setMembers([{ id: "z", address }])
       yield* eventually("m dials z", () => peers[0]?.wasGreeted === true)
       yield* m.setMembers([])
-      yield* eventually("m leaves z", () => peers[0]?.isClosed === true)
+      yield* eventually("m disconnects from z", () => peers[0]?.isClosed === true)
 
       yield* m.setMembers([{ id: "z", address }])
 
       yield* eventually("m dials z again", () => peers[1]?.wasGreeted === true)
     }).pipe(quiet))
 
-  it.live("can have other addresses for a member that does not answer, which are tried in turn", () =>
+  it.live("can have alternative addresses for an unresponsive member, which are tried in rotation", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
+      const m = yield* startNodeM()
       const { address, peers } = yield* listen
 
       yield* m.setMembers([{ id: "z", address: "127.0.0.1:1" }], [{ id: "z", address }, { id: "y", address }])
 
       yield* eventually("m dials z", () => peers[0]?.wasGreeted === true)
-      peers[0]?.greet({ node: "z" })
+      peers[0]?.sendHello({ node: "z" })
       yield* eventually("m can send", () => m.send("z", vote("m")))
       assert.strictEqual(peers.length, 1)
     }).pipe(quiet))
 
-  it.live("can have an invalid address: that member is never reached, and the others are", () =>
+  it.live("can have an invalid address without affecting the other members", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
+      const m = yield* startNodeM()
       const { address, peers } = yield* listen
 
       yield* m.setMembers([{ id: "y", address: "nowhere" }, { id: "z", address }])
@@ -361,16 +369,16 @@ describe("joining", () => {
   for (const address of ["nonsense", "localhost", "127.0.0.1:65536", "203.0.113.1:7000"]) {
     it.live(`fails with AddressInvalid on ${address}`, () =>
       Effect.gen(function*() {
-        const error = yield* Effect.orDie(Effect.flip(alone({ listen: address })))
+        const error = yield* Effect.orDie(Effect.flip(startNodeM({ listen: address })))
 
         assert.strictEqual(error._tag === "TransportError" && error.reason._tag, "AddressInvalid")
       }).pipe(quiet))
   }
 
-  it.live("under a name that is too long to be sent is a defect", () =>
+  it.live("with an ID that is too long to encode is a defect", () =>
     Effect.gen(function*() {
       for (const self of [{ node: "" }, { cluster: "x".repeat(256) }, { attributes: { a: "x".repeat(4096) } }]) {
-        const exit = yield* Effect.exit(alone({}, self))
+        const exit = yield* Effect.exit(startNodeM({}, self))
         assert.isTrue(Exit.hasDies(exit))
       }
     }).pipe(quiet))
@@ -378,39 +386,39 @@ describe("joining", () => {
   it.live("ends with its scope: all connections close, and the port is free", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
-      const m = yield* Scope.provide(alone({ handshakeTimeout: 60_000 }), scope)
+      const m = yield* Scope.provide(startNodeM({ handshakeTimeout: 60_000 }), scope)
       const { address, peers } = yield* listen
       yield* m.setMembers([{ id: "z", address }])
       yield* eventually("m dials", () => peers[0]?.wasGreeted === true)
-      const [a, stranger] = [yield* acquainted(m.port), yield* connect(m.port)]
+      const [a, unknownPeer] = [yield* connectedPeer(m.port), yield* connect(m.port)]
 
       yield* Scope.close(scope, Exit.void)
 
-      const sides = [a, stranger, ...peers]
-      yield* eventually("all are hung up on", () => sides.every(({ isClosed }) => isClosed))
-      yield* alone({ listen: `127.0.0.1:${m.port}` })
+      const sides = [a, unknownPeer, ...peers]
+      yield* eventually("all peers are disconnected", () => sides.every(({ isClosed }) => isClosed))
+      yield* startNodeM({ listen: `127.0.0.1:${m.port}` })
     }).pipe(quiet))
 })
 
 describe("the log", () => {
-  it.live("has one line for a problem, however often it occurs", () =>
+  it.live("has one line per problem, however often it occurs", () =>
     Effect.gen(function*() {
       const lines: Array<unknown> = []
       const logger = Logger.make<unknown, void>(({ message }) => void lines.push(...[message].flat()))
       yield* Effect.gen(function*() {
-        const m = yield* alone()
+        const m = yield* startNodeM()
         yield* m.setMembers([{ id: "z", address: "127.0.0.1:1" }, { id: "m", address: `127.0.0.1:${m.port}` }])
         for (const cluster of ["x", "y", "x"]) {
-          const stranger = yield* connect(m.port)
-          stranger.greet({ cluster })
-          yield* eventually("the stranger is hung up on", () => stranger.isClosed)
+          const unknownPeer = yield* connect(m.port)
+          unknownPeer.sendHello({ cluster })
+          yield* eventually("the peer is disconnected", () => unknownPeer.isClosed)
         }
         for (let count = 0; count < 3; count++) {
-          const stranger = yield* connect(m.port)
-          stranger.say("GET / HTTP/1.1\r\n\r\n")
-          yield* eventually("the stranger is hung up on", () => stranger.isClosed)
+          const unknownPeer = yield* connect(m.port)
+          unknownPeer.send("GET / HTTP/1.1\r\n\r\n")
+          yield* eventually("the peer is disconnected", () => unknownPeer.isClosed)
         }
-        yield* eventually("all is told", () => lines.length >= 3)
+        yield* eventually("all problems are logged", () => lines.length >= 3)
       }).pipe(Effect.provide(Logger.layer([logger])))
 
       assert.deepStrictEqual([...lines].sort(), ["malformed frame", "not connected", "refused"])

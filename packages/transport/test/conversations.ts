@@ -23,9 +23,9 @@ const context: NodeContext = {
   dismiss: () => {}
 }
 
-/** A conversation of the node `m` with a peer that has said hello, on a socket that leads nowhere. */
-export const conversationWith = (node: string): Conversation => {
-  const conversation = new Conversation(context, new Socket(), undefined)
-  conversation.peer = { ...someHello, node }
-  return conversation
+/** A connection of node `m` to a peer that has sent its hello, on an unconnected socket. */
+export const connectionTo = (node: string): Conversation => {
+  const connection = new Conversation(context, new Socket(), undefined)
+  connection.peer = { ...someHello, node }
+  return connection
 }

@@ -1,4 +1,4 @@
-/** Certificates and keys in the forms in which tools and people save them, and what is said of others. */
+/** The accepted formats of certificates and keys, and the error messages for other input. */
 import { assert, describe, it } from "@effect/vitest"
 import { Redacted, Result } from "effect"
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from "node:crypto"
@@ -21,16 +21,16 @@ const subjectsIn = (bytes: Buffer) => certificatesIn(bytes).map(({ subject }) =>
 
 const rewritten = (change: (text: string) => string) => (pem: Buffer) => Buffer.from(change(pem.toString()))
 
-describe("certificates and a key are read", () => {
+describe("certificates and a key are parsed", () => {
   const forms: ReadonlyArray<readonly [string, (pem: Buffer) => Buffer]> = [
-    ["with a byte-order mark", rewritten((text) => `\ufeff${text}`)],
+    ["with a byte order mark", rewritten((text) => `\ufeff${text}`)],
     ["in UTF-16", (pem) => Buffer.from(`\ufeff${pem}`, "utf16le")],
-    ["in UTF-16 of the other order", (pem) => Buffer.from(`\ufeff${pem}`, "utf16le").swap16()],
-    ["with the line ends of Windows", rewritten((text) => text.replaceAll("\n", "\r\n"))],
-    ["with the line ends of an old Mac", rewritten((text) => text.replaceAll("\n", "\r"))],
-    ["on one line, as some variables have them", rewritten((text) => text.replaceAll("\n", "\\n"))],
-    ["on one line with blanks", rewritten((text) => text.replaceAll("\n", " "))],
-    ["indented, with other text around", rewritten((text) => `tls: |\n${text.replaceAll(/^/gm, "  ")}\nmore: text`)]
+    ["in UTF-16 with the other byte order", (pem) => Buffer.from(`\ufeff${pem}`, "utf16le").swap16()],
+    ["with Windows line endings", rewritten((text) => text.replaceAll("\n", "\r\n"))],
+    ["with classic Mac line endings", rewritten((text) => text.replaceAll("\n", "\r"))],
+    ["on one line, as in some environment variables", rewritten((text) => text.replaceAll("\n", "\\n"))],
+    ["on one line with spaces", rewritten((text) => text.replaceAll("\n", " "))],
+    ["indented, with surrounding text", rewritten((text) => `tls: |\n${text.replaceAll(/^/gm, "  ")}\nmore: text`)]
   ]
   it.each(forms)("%s", (_, form) => {
     const { material } = loaded({
@@ -41,7 +41,7 @@ describe("certificates and a key are read", () => {
     assert.deepStrictEqual([subjectsIn(material.cert), subjectsIn(material.ca)], [["CN=m"], ["CN=test"]])
   })
 
-  it("as DER, whatever the key begins with", () => {
+  it("as DER, whatever the key's encoding", () => {
     const derOf = (pem: Buffer) => new X509Certificate(pem).raw
     const key = createPrivateKey(files.key)
     for (const type of ["pkcs8", "sec1"] as const) {
@@ -56,7 +56,7 @@ describe("certificates and a key are read", () => {
     assert.isTrue(keyIn(privateKey.export({ type: "pkcs1", format: "der" })).equals(privateKey))
   })
 
-  it("given in the place of their paths, and no key is printed", () => {
+  it("when passed instead of their paths, without printing the key", () => {
     for (const encoding of ["utf8", "base64"] as const) {
       const [certificate, key, ca] = [files.certificate, files.key, files.authority].map((pem) =>
         pem.toString(encoding)
@@ -68,7 +68,7 @@ describe("certificates and a key are read", () => {
     }
   })
 
-  it("in any order, and only authorities are believed", () => {
+  it("in any order, and only CA certificates are trusted", () => {
     const below = new Authority("below", authority)
     const { certificate, key } = below.issue({ name: "m" })
     const { material } = loaded({
@@ -81,7 +81,7 @@ describe("certificates and a key are read", () => {
   })
 })
 
-it("the certificate that expires first is named, wherever it stands in the file", () => {
+it("the certificate that expires first is reported, regardless of its position in the file", () => {
   const [first, later] = ["20300101000000Z", "20400101000000Z"].map((until) =>
     authority.issue({ name: until, until }).certificate
   )
@@ -92,7 +92,7 @@ it("the certificate that expires first is named, wherever it stands in the file"
   }
 })
 
-it("what one of the files contains now counts, and nothing is made anew while all are the same", () => {
+it("a change to any file is picked up, and nothing is rebuilt while all are unchanged", () => {
   const before = loaded({})
   const now = (given: Partial<typeof files>) => Result.getOrThrow(load(given, before))
   assert.strictEqual(now({}), before)
@@ -106,23 +106,23 @@ it("what one of the files contains now counts, and nothing is made anew while al
   )
 })
 
-it("a certificate that is refused now is used once it is valid, without another change", () => {
+it("a rejected certificate is used once it becomes valid, without another change", () => {
   const options = { ...files, key: Redacted.make(files.key) }
   const credentials = new Credentials.Credentials(options, loaded({ certificate: own.certificate }))
   const first = credentials.current
   const later = authority.issue({ name: "m" })
   Object.assign(options, { certificate: later.certificate, key: Redacted.make(later.key) })
-  const faults: Array<string> = []
-  credentials.onFault = (detail) => faults.push(detail)
+  const errors: Array<string> = []
+  credentials.onFault = (detail) => errors.push(detail)
   let isEarly = true
-  credentials.judge = (found) => isEarly && found !== first ? "it begins tomorrow" : undefined
+  credentials.judge = (found) => isEarly && found !== first ? "it is not valid until tomorrow" : undefined
   for (let count = 0; count < 2; count++) assert.strictEqual(credentials.current, first)
   isEarly = false
   assert.notStrictEqual(credentials.current, first)
-  assert.deepStrictEqual(faults, ["it begins tomorrow"])
+  assert.deepStrictEqual(errors, ["it is not valid until tomorrow"])
 })
 
-describe("it is said what is wrong with", () => {
+describe("the error message identifies", () => {
   const locked = { cipher: "aes-256-cbc", passphrase: "secret", format: "pem" } as const
   const key = createPrivateKey(files.key)
   const der = key.export({ type: "pkcs8", format: "der" })
@@ -130,32 +130,32 @@ describe("it is said what is wrong with", () => {
     ["an empty file", { certificate: Buffer.alloc(0) }, "certificate: it is empty"],
     ["an empty key", { key: Buffer.alloc(0) }, "key: it is empty"],
     [
-      "a file that was cut off",
+      "a truncated file",
       { authority: Buffer.concat([Buffer.from("a\r\nb\rc\n"), files.authority.subarray(0, 200)]) },
-      "authority: the CERTIFICATE that begins in line 4 has no end: the file was cut off or damaged there"
+      "authority: the CERTIFICATE that starts on line 4 has no END line: the file is truncated or corrupt"
     ],
     [
-      "a certificate that lost its end before the next one",
+      "an unterminated certificate followed by another",
       { authority: Buffer.concat([files.authority.subarray(0, 200), files.authority]) },
-      "authority: the CERTIFICATE that begins in line 1 has no end: the file was cut off or damaged there"
+      "authority: the CERTIFICATE that starts on line 1 has no END line: the file is truncated or corrupt"
     ],
     [
-      "a key in the place of a certificate",
+      "a key instead of a certificate",
       { certificate: own.key },
       "certificate: it has a PRIVATE KEY and no certificate"
     ],
-    ["a certificate in the place of a key", { key: own.certificate }, "key: it has a CERTIFICATE and no private key"],
+    ["a certificate instead of a key", { key: own.certificate }, "key: it has a CERTIFICATE and no private key"],
     [
       "a container",
       { certificate: der },
-      "certificate: it is no certificate: a .p12, .pfx or .p7b file has to be converted to PEM with openssl"
+      "certificate: it is not a certificate: convert a .p12, .pfx or .p7b file to PEM with openssl"
     ],
-    ["a binary file", { key: der.subarray(0, 50) }, "key: it is no private key that can be used without a passphrase"],
+    ["a binary file", { key: der.subarray(0, 50) }, "key: it is not an unencrypted private key"],
     ...(["pkcs8", "sec1"] as const).map((type) =>
       [
         `an encrypted key (${type})`,
         { key: Buffer.from(key.export({ type, ...locked })) },
-        "key: it is encrypted with a passphrase: save it without one, with openssl pkey"
+        "key: it is encrypted with a passphrase: remove the passphrase with openssl pkey"
       ] as const
     )
   ]
@@ -163,7 +163,7 @@ describe("it is said what is wrong with", () => {
     assert.deepStrictEqual(load(given), Result.fail(expected))
   })
 
-  it("a path that is empty", () => {
+  it("an empty path", () => {
     const found = Credentials.load({ ...files, certificate: "", key: Redacted.make(files.key) })
     assert.deepStrictEqual(found, Result.fail("certificate: the path is empty"))
   })

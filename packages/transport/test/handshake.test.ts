@@ -18,7 +18,7 @@ const hello: Handshake.Hello = {
 
 const past = { origin: Number.MAX_SAFE_INTEGER, founders: 4_294_967_295 }
 
-const payloadOf = (said: Handshake.Hello): Buffer => Handshake.encodeHello(said).subarray(headerBytes)
+const payloadOf = (fields: Handshake.Hello): Buffer => Handshake.encodeHello(fields).subarray(headerBytes)
 
 const detailOf = (payload: Buffer): string | undefined => {
   const decoded = Handshake.decodeHello(payload)
@@ -26,47 +26,50 @@ const detailOf = (payload: Buffer): string | undefined => {
 }
 
 describe("a hello", () => {
-  it("is decoded to the same hello", () => {
-    for (const said of [hello, { ...hello, past }, { ...hello, past, isClient: true }]) {
-      assert.deepStrictEqual(Handshake.decodeHello(payloadOf(said)), Result.succeed(said))
+  it("round-trips", () => {
+    for (const fields of [hello, { ...hello, past }, { ...hello, past, isClient: true }]) {
+      assert.deepStrictEqual(Handshake.decodeHello(payloadOf(fields)), Result.succeed(fields))
     }
   })
 
-  it("begins with the magic number, or is refused", () => {
+  it("is rejected unless it starts with the magic number", () => {
     const payload = payloadOf(hello)
     payload[0] = 0
 
-    assert.strictEqual(detailOf(payload), "this is no hello")
+    assert.strictEqual(detailOf(payload), "the frame is not a hello")
   })
 
-  it("names the node and its cluster", () => {
+  it("must contain the node ID and cluster name", () => {
     for (const nameless of [{ node: "" }, { cluster: "" }]) {
-      assert.strictEqual(detailOf(payloadOf({ ...hello, ...nameless })), "a hello without a name")
+      assert.strictEqual(detailOf(payloadOf({ ...hello, ...nameless })), "the hello has an empty name")
     }
   })
 
-  it("has attributes of 4 KiB at most, with their lengths", () => {
+  it("has at most 4 KiB of attributes, including their lengths", () => {
     const withAttribute = (size: number) => ({ ...hello, attributes: { a: "x".repeat(size) } })
 
     assert.isUndefined(Handshake.fault(withAttribute(4091)))
     assert.isUndefined(detailOf(payloadOf(withAttribute(4091))))
-    assert.strictEqual(Handshake.fault(withAttribute(4092)), "attributes of 4097 bytes, and at most 4096 are told")
-    assert.strictEqual(detailOf(payloadOf(withAttribute(4092))), "attributes of 4097 bytes")
+    assert.strictEqual(Handshake.fault(withAttribute(4092)), "the attributes have 4097 bytes; the limit is 4096")
+    assert.strictEqual(detailOf(payloadOf(withAttribute(4092))), "the attributes are too large: 4097 bytes")
   })
 
-  it("names a valid range of protocols", () => {
-    assert.strictEqual(detailOf(payloadOf({ ...hello, protocols: { oldest: 3, newest: 2 } })), "protocols from 3 to 2")
+  it("must contain a valid protocol range", () => {
+    assert.strictEqual(
+      detailOf(payloadOf({ ...hello, protocols: { oldest: 3, newest: 2 } })),
+      "invalid protocol range 3 to 2"
+    )
   })
 
-  it("comes from a node that has a name, a cluster and an incarnation", () => {
-    const faultOf = (self: Partial<Handshake.Hello>) => Handshake.fault({ ...hello, ...self })
+  it("requires a valid node ID, cluster name and disk ID", () => {
+    const errorOf = (self: Partial<Handshake.Hello>) => Handshake.fault({ ...hello, ...self })
 
-    assert.isUndefined(faultOf({ node: "x".repeat(255), incarnation: 0 }))
-    assert.strictEqual(faultOf({ node: "" }), "the name of a node has 1 to 255 bytes, not 0")
-    assert.strictEqual(faultOf({ cluster: "ü".repeat(128) }), "the name of a cluster has 1 to 255 bytes, not 256")
-    assert.strictEqual(faultOf({ node: "n\ud800" }), "the name of a node is not Unicode")
+    assert.isUndefined(errorOf({ node: "x".repeat(255), incarnation: 0 }))
+    assert.strictEqual(errorOf({ node: "" }), "the name of a node must have 1 to 255 bytes, not 0")
+    assert.strictEqual(errorOf({ cluster: "ü".repeat(128) }), "the name of a cluster must have 1 to 255 bytes, not 256")
+    assert.strictEqual(errorOf({ node: "n\ud800" }), "the name of a node is not valid Unicode")
     for (const incarnation of [-1, 1.5, Number.NaN]) {
-      assert.strictEqual(faultOf({ incarnation }), `an incarnation is a whole number, not ${incarnation}`)
+      assert.strictEqual(errorOf({ incarnation }), `an incarnation must be a non-negative integer, not ${incarnation}`)
     }
   })
 
@@ -81,27 +84,27 @@ describe("a hello", () => {
     ["accepted", {}, "a"],
     ["accepted", {}, Handshake.anyNode]
   ]
-  for (const [expected, said, dialled] of judged) {
-    it(`is judged by the node b: ${expected}, for ${JSON.stringify({ dialled, ...said })}`, () => {
-      const refusal = Handshake.judge({ ...hello, node: "b" }, dialled, { ...hello, ...said })
-      assert.strictEqual(refusal === undefined ? "accepted" : `${refusal.code}: ${refusal.detail}`, expected)
+  for (const [expected, fields, dialled] of judged) {
+    it(`is checked by node b: ${expected}, for ${JSON.stringify({ dialled, ...fields })}`, () => {
+      const rejection = Handshake.judge({ ...hello, node: "b" }, dialled, { ...hello, ...fields })
+      assert.strictEqual(rejection === undefined ? "accepted" : `${rejection.code}: ${rejection.detail}`, expected)
     })
   }
 
-  it("is refused if only one of two nodes has a secret, unless the other one does without", () => {
+  it("is rejected if only one node has a secret, unless that secret is optional", () => {
     const detailOf = (ofB: Partial<Handshake.Hello>, ofA: Partial<Handshake.Hello>) =>
       Handshake.judge({ ...hello, node: "b", ...ofB }, undefined, { ...hello, ...ofA })?.detail
     const none = { hasSecret: false, canProve: false }
 
-    assert.strictEqual(detailOf(none, {}), "a asks for a secret, and b has none")
-    assert.strictEqual(detailOf({}, none), "b asks for a secret, and a has none")
+    assert.strictEqual(detailOf(none, {}), "a requires a secret, and b has none")
+    assert.strictEqual(detailOf({}, none), "b requires a secret, and a has none")
     for (const [ofB, ofA] of [[none, none], [none, { hasSecret: false }], [{ hasSecret: false }, none], [{}, {}]]) {
       assert.isUndefined(detailOf(ofB ?? {}, ofA ?? {}))
     }
   })
 })
 
-describe("a message that any two versions must be able to read", () => {
+describe("a frame that all versions must be able to decode", () => {
   it("is a hello with exactly these bytes", () => {
     const digits = `72616674 0003 0004 04 74657374 01 61 01 62 001fffffffffffff 0000000000000002
       07070707070707070707070707070707 01 0002 0004 68747470 0008 687474703a2f2f61 0000 0002 c3bc 01`
@@ -112,43 +115,43 @@ describe("a message that any two versions must be able to read", () => {
     assert.strictEqual(whole, `${digits}${added}`.replaceAll(/\s/g, ""))
   })
 
-  it("may end earlier, as it did before a secret could be optional", () => {
-    const [asking, open] = [true, false].map((hasSecret) => payloadOf({ ...hello, hasSecret }).subarray(0, -1))
+  it("may be shorter, as it was before secrets could be optional", () => {
+    const [requiring, open] = [true, false].map((hasSecret) => payloadOf({ ...hello, hasSecret }).subarray(0, -1))
 
-    assert.deepStrictEqual(asking && Handshake.decodeHello(asking), Result.succeed(hello))
+    assert.deepStrictEqual(requiring && Handshake.decodeHello(requiring), Result.succeed(hello))
     const without = { ...hello, hasSecret: false, canProve: false }
     assert.deepStrictEqual(open && Handshake.decodeHello(open), Result.succeed(without))
   })
 
-  it("may have further fields from a later version, which are ignored", () => {
+  it("may have extra fields from a newer version, which are ignored", () => {
     const later = Buffer.from("what comes later")
-    const [refusal = Buffer.alloc(0)] = Handshake.encodeRefusal(Handshake.refuse("Name", "who are you?"))
+    const [rejection = Buffer.alloc(0)] = Handshake.encodeRefusal(Handshake.refuse("Name", "who are you?"))
 
-    const said = Handshake.decodeHello(Buffer.concat([payloadOf({ ...hello, past }), later]))
-    const refused = Handshake.decodeRefusal(Buffer.concat([refusal.subarray(headerBytes), later]))
+    const fields = Handshake.decodeHello(Buffer.concat([payloadOf({ ...hello, past }), later]))
+    const rejected = Handshake.decodeRefusal(Buffer.concat([rejection.subarray(headerBytes), later]))
 
-    assert.deepStrictEqual(said, Result.succeed({ ...hello, past }))
-    assert.deepStrictEqual(refused, Result.succeed(Handshake.refuse("Name", "who are you?")))
+    assert.deepStrictEqual(fields, Result.succeed({ ...hello, past }))
+    assert.deepStrictEqual(rejected, Result.succeed(Handshake.refuse("Name", "who are you?")))
   })
 
-  it("is a refusal with a code of a later version", () => {
+  it("is a rejection with a code from a newer version", () => {
     const payload = Buffer.from("ff 0003 6e6577".replaceAll(" ", ""), "hex")
 
     assert.deepStrictEqual(Handshake.decodeRefusal(payload), Result.succeed(Handshake.refuse("Other", "new")))
   })
 })
 
-describe("a refusal", () => {
-  it("is decoded to the same refusal, with every code", () => {
+describe("a rejection", () => {
+  it("round-trips with every code", () => {
     for (const code of Handshake.refusalCodes) {
-      const refusal = Handshake.refuse(code, "weil nicht")
-      const payload = Buffer.concat(Handshake.encodeRefusal(refusal)).subarray(headerBytes)
+      const rejection = Handshake.refuse(code, "weil nicht")
+      const payload = Buffer.concat(Handshake.encodeRefusal(rejection)).subarray(headerBytes)
 
-      assert.deepStrictEqual(Handshake.decodeRefusal(payload), Result.succeed(refusal))
+      assert.deepStrictEqual(Handshake.decodeRefusal(payload), Result.succeed(rejection))
     }
   })
 
-  it("is cut between two characters if its sentence is too long", () => {
+  it("is truncated at a character boundary if its message is too long", () => {
     const payload = Buffer.concat(Handshake.encodeRefusal(Handshake.refuse("Origin", "ü".repeat(5000))))
 
     const decoded = Handshake.decodeRefusal(payload.subarray(headerBytes))
@@ -156,18 +159,18 @@ describe("a refusal", () => {
     assert.deepStrictEqual(decoded, Result.succeed(Handshake.refuse("Origin", "ü".repeat(1024))))
   })
 
-  it("names the protocols of both sides when they have none in common", () => {
+  it("lists both sides' protocols if they have none in common", () => {
     const own = { ...hello, node: "b", protocols: { oldest: 5, newest: 5 } }
 
-    const refusal = Handshake.judge(own, undefined, hello)
+    const rejection = Handshake.judge(own, undefined, hello)
 
-    assert.strictEqual(refusal?.code, "Protocol")
-    assert.strictEqual(refusal?.detail, "b speaks protocol 5, a speaks protocols 3 to 4")
+    assert.strictEqual(rejection?.code, "Protocol")
+    assert.strictEqual(rejection?.detail, "b supports protocol 5, a supports protocols 3 to 4")
   })
 })
 
 describe("two nodes", () => {
-  it("speak the latest protocol that both know", () => {
+  it("use the newest protocol that both support", () => {
     const between = (oldest: number, newest: number) => ({ oldest, newest })
 
     assert.strictEqual(Handshake.newestCommon(between(2, 3), between(2, 2)), 2)

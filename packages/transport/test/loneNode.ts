@@ -1,4 +1,4 @@
-/** Starts one node of a cluster. The test plays the other members. */
+/** Starts one node of a cluster. The test simulates the other members. */
 import { eventually } from "@effect-raft/testing/Stage"
 import type { Hello } from "@effect-raft/transport/Handshake"
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
@@ -9,14 +9,14 @@ import type { Envelope, Self } from "effect-raft/Transport"
 import { freePort } from "./freePort.ts"
 import { connect } from "./RawPeer.ts"
 
-/** Most tests do not look at the log. */
+/** Silences the log, which most tests do not inspect. */
 export const quiet = Effect.provideService(References.MinimumLogLevel, "None")
 
-/** Starts the node `m`. Peers dial it by its port. */
-export const alone = Effect.fnUntraced(
+/** Starts node `m`. Peers dial it on its port. */
+export const startNodeM = Effect.fnUntraced(
   function*(options: Partial<TcpTransport.Options> = {}, self: Partial<Self> = {}) {
     const port = yield* freePort
-    const heard: Array<Envelope> = []
+    const received: Array<Envelope> = []
     const incarnations: Array<number> = []
     const transport = yield* TcpTransport.make({
       listen: `127.0.0.1:${port}`,
@@ -25,14 +25,14 @@ export const alone = Effect.fnUntraced(
       ...options
     })
     const receive = (envelope: Envelope, incarnation: number) => {
-      heard.push(envelope)
+      received.push(envelope)
       incarnations.push(incarnation)
     }
     const connection = yield* transport.join(
       { cluster: "test", node: "m", incarnation: 1, attributes: {}, ...self },
       receive
     )
-    return { ...connection, heard, incarnations, port }
+    return { ...connection, received, incarnations, port }
   }
 )
 
@@ -44,11 +44,11 @@ export const vote = (from: string): Envelope => ({
 
 /** An `AppendEntries` without entries. */
 export const heartbeat = (from: string, previous: LogPosition.LogPosition): Envelope => {
-  const place = { previous, last: previous.index, runs: [], memberships: [] }
-  return { message: { _tag: "AppendEntries", from, term: 1, commit: 0, sequence: 0, ...place }, entries: undefined }
+  const position = { previous, last: previous.index, runs: [], memberships: [] }
+  return { message: { _tag: "AppendEntries", from, term: 1, commit: 0, sequence: 0, ...position }, entries: undefined }
 }
 
-/** Fills the queue for `a`, which must answer no ping. */
+/** Fills the queue for `a`, which must not respond to pings. */
 export const fillQueue = (m: { readonly send: (to: string, envelope: Envelope) => boolean }) =>
   eventually("the queue is full", () => {
     let sent = 0
@@ -57,10 +57,10 @@ export const fillQueue = (m: { readonly send: (to: string, envelope: Envelope) =
   })
 
 /** An `AppendEntries` with one entry of `size` bytes. */
-export const heavy = (from: string, size: number): Envelope => {
+export const largeAppend = (from: string, size: number): Envelope => {
   const entries = Entries.commands(1, 1, [new Uint8Array(size)])
-  const place = { previous: { term: 0, index: 0 }, last: 1, runs: entries.runs, memberships: [] }
-  return { message: { _tag: "AppendEntries", from, term: 1, commit: 0, sequence: 0, ...place }, entries }
+  const position = { previous: { term: 0, index: 0 }, last: 1, runs: entries.runs, memberships: [] }
+  return { message: { _tag: "AppendEntries", from, term: 1, commit: 0, sequence: 0, ...position }, entries }
 }
 
 /** An `InstallSnapshot` with a chunk of `size` bytes. */
@@ -70,10 +70,10 @@ export const chunk = (from: string, length: number): Envelope => {
   return { message, entries: undefined, chunk: new Uint8Array(length) }
 }
 
-/** A peer that has finished the handshake with `m`. */
-export const acquainted = Effect.fnUntraced(function*(port: number, hello: Partial<Hello> = {}) {
+/** A peer that has completed the handshake with `m`. */
+export const connectedPeer = Effect.fnUntraced(function*(port: number, hello: Partial<Hello> = {}) {
   const peer = yield* connect(port)
-  peer.greet(hello)
-  yield* eventually("m says hello", () => peer.wasGreeted)
+  peer.sendHello(hello)
+  yield* eventually("m sends its hello", () => peer.wasGreeted)
   return peer
 })

@@ -19,7 +19,7 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
 
 const network = MemoryNetwork.layer()
 
-/** A node with a cluster of its own, which has committed a command. */
+/** A single-node cluster that has committed a command. */
 const nodeOf = (id: string) =>
   Layer.effectDiscard(Effect.flatMap(Counter, (counter) => counter.Add({ amount: 1 }))).pipe(
     Layer.provide(Counter.layer({ id, cluster: id, bootstrap: { members: [{ id, address: id }] } })),
@@ -28,8 +28,8 @@ const nodeOf = (id: string) =>
     Layer.provide(network)
   )
 
-describe("the route for metrics", () => {
-  it.live("answers with all metrics of the program, and with no histogram whose name lacks a unit", () =>
+describe("MetricsRoute", () => {
+  it.live("serves all metrics of the process, and no histogram whose name lacks a unit", () =>
     Effect.gen(function*() {
       yield* Metric.update(Metric.counter("app_orders_total"), 3)
       const server = createServer()
@@ -49,7 +49,7 @@ describe("the route for metrics", () => {
       const histograms = [...text.matchAll(/^# TYPE (\S+) histogram$/gm)].map(([, name]) => name)
       assert.deepStrictEqual(histograms.sort(), ["effect_raft_commit_seconds", "effect_raft_write_seconds"])
       for (const name of ["effect_raft_commit_sum", "effect_raft_write_count"]) {
-        // The series of both nodes are one group, as the format demands.
+        // The series of both nodes form one group, as the format requires.
         const group = new RegExp(
           `^# HELP ${name} .* Use \\w+_seconds\\n${name}\\{.*"n1"\\} .*\\n${name}\\{.*"n2"\\} `,
           "m"

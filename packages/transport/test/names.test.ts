@@ -1,4 +1,4 @@
-/** Names of hosts that the DNS does not know, or not yet. */
+/** Host names that do not resolve, or not yet. */
 import { endingOf } from "@effect-raft/transport/Conversation"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Logger, References } from "effect"
@@ -6,13 +6,13 @@ import { TestClock } from "effect/testing"
 import dns from "node:dns"
 import { isIP } from "node:net"
 import { setTimeout } from "node:timers/promises"
-import { beginsWithTls } from "../src/internal/connections/closeReason.ts"
+import { startsWithTls } from "../src/internal/connections/closeReason.ts"
 import { freePort } from "./freePort.ts"
-import { alone } from "./loneNode.ts"
+import { startNodeM } from "./loneNode.ts"
 
 const known = "known.example"
 
-/** Looks up names for this test alone, and asks no server. `names` are known, and lead to this machine. */
+/** Mocks DNS for this test, without querying a server. `names` resolve to this machine. */
 const dnsWith = (names: ReadonlySet<string>) =>
   Effect.acquireRelease(
     Effect.sync(() => {
@@ -35,85 +35,85 @@ const dnsWith = (names: ReadonlySet<string>) =>
     (lookup) => Effect.sync(() => void Object.assign(dns, { lookup }))
   )
 
-/** Lets the system answer, and then time pass. */
-const pass = Effect.andThen(Effect.promise(() => setTimeout(2)), TestClock.adjust(250))
+/** Lets pending I/O complete, then advances the test clock. */
+const advance = Effect.andThen(Effect.promise(() => setTimeout(2)), TestClock.adjust(250))
 
-/** Starts to join under a name, and notes what is logged. */
+/** Starts joining with a host name as the listen address, and captures the log. */
 const join = Effect.fnUntraced(function*(listen: string) {
   const lines: Array<string> = []
   const logger = Logger.make<unknown, void>(({ fiber, message }) => {
     lines.push(`${message}: ${fiber.getRef(References.CurrentLogAnnotations)["detail"]}`)
   })
-  const joining = yield* Effect.forkChild(Effect.exit(Effect.provide(alone({ listen }), Logger.layer([logger]))))
+  const joining = yield* Effect.forkChild(Effect.exit(Effect.provide(startNodeM({ listen }), Logger.layer([logger]))))
   return { joining, lines }
 })
 
-describe("a node whose own name the DNS does not know", () => {
-  it.effect("tries again until it does, and says once what it waits for", () =>
+describe("a node whose own host name does not resolve", () => {
+  it.effect("retries until it resolves, and logs the reason once", () =>
     Effect.gen(function*() {
       const names = new Set<string>()
       yield* dnsWith(names)
       const { joining, lines } = yield* join(`${known}:${yield* freePort}`)
-      while (lines.length === 0) yield* pass
-      for (let turn = 0; turn < 5; turn++) yield* pass
+      while (lines.length === 0) yield* advance
+      for (let attempt = 0; attempt < 5; attempt++) yield* advance
       assert.isUndefined(joining.pollUnsafe())
 
       names.add(known)
-      while (joining.pollUnsafe() === undefined) yield* pass
+      while (joining.pollUnsafe() === undefined) yield* advance
 
       assert.isTrue(Exit.isSuccess(yield* Fiber.join(joining)))
       const waits = lines.filter((line) => line.startsWith("cannot listen"))
       assert.deepStrictEqual(waits, ["cannot listen yet, trying again: getaddrinfo ENOTFOUND known.example"])
     }))
 
-  it.effect("gives up after a minute, and says why", () =>
+  it.effect("fails after a minute, with the reason", () =>
     Effect.gen(function*() {
       yield* dnsWith(new Set())
       const { joining } = yield* join(`${known}:1`)
-      while (joining.pollUnsafe() === undefined) yield* pass
+      while (joining.pollUnsafe() === undefined) yield* advance
 
       const exit = yield* Fiber.join(joining)
       assert.include(`${exit}`, "cannot listen on known.example:1: getaddrinfo ENOTFOUND known.example")
     }))
 })
 
-describe("a node that listens to its own machine alone", () => {
+describe("a node that listens only on loopback", () => {
   const warningsOf = (lines: ReadonlyArray<string>) => lines.filter((line) => /^(only|no auth)/.test(line))
 
-  it.effect("says so if its name leads there, and not that everyone can reach it", () =>
+  it.effect("warns if its host name resolves to loopback, and does not warn that it is exposed", () =>
     Effect.gen(function*() {
       yield* dnsWith(new Set([known]))
       const port = yield* freePort
       const { joining, lines } = yield* join(`${known}:${port}`)
-      while (joining.pollUnsafe() === undefined) yield* pass
+      while (joining.pollUnsafe() === undefined) yield* advance
 
       assert.lengthOf(warningsOf(lines), 1)
-      assert.include(lines[0], `only this machine can reach the node: ${known}:${port} leads to 127.0.0.1 here`)
+      assert.include(lines[0], `only this machine can reach the node: ${known}:${port} resolves to 127.0.0.1 here`)
       assert.include(lines[0], `set listen to 0.0.0.0:${port}`)
     }))
 
-  it.effect("says so once if the others are to find it elsewhere", () =>
+  it.effect("warns once if its member address is not local", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
       const logger = Logger.make<unknown, void>(({ message }) => void lines.push(`${message}`))
       yield* Effect.gen(function*() {
-        const { port, setMembers } = yield* alone()
+        const { port, setMembers } = yield* startNodeM()
         yield* setMembers([{ id: "m", address: `127.0.0.1:${port}` }])
-        yield* pass
+        yield* advance
         assert.lengthOf(lines, 0)
         for (const address of ["m.example:7101", "192.0.2.1:7101"]) yield* setMembers([{ id: "m", address }])
-        while (lines.length === 0) yield* pass
+        while (lines.length === 0) yield* advance
       }).pipe(Effect.provide(Logger.layer([logger])))
 
       assert.lengthOf(lines, 1)
-      assert.include(lines[0], "it listens on 127.0.0.1, and others look for it at m.example:7101")
+      assert.include(lines[0], "it listens on 127.0.0.1, but its member address is m.example:7101")
     }))
 })
 
-describe("a connection that failed", () => {
+describe("a failed connection", () => {
   const failed = (code: string, message: string) => endingOf({ code, message })
 
-  it("is lost if the network or the DNS ended it, and refused if a certificate did", () => {
+  it("is lost after a network or DNS error, and rejected after a certificate error", () => {
     for (const code of ["ENOTFOUND", "EAI_AGAIN", "ECONNREFUSED", "ECONNRESET", "ERR_STREAM_PREMATURE_CLOSE"]) {
       assert.strictEqual(failed(code, code)._tag, "Lost", code)
     }
@@ -122,21 +122,21 @@ describe("a connection that failed", () => {
     }
   })
 
-  it("to a host with several addresses says what was wrong with each", () => {
+  it("to a host with several addresses reports the error for each", () => {
     const errors = [new Error("connect ECONNREFUSED ::1:1"), new Error("connect ECONNREFUSED 127.0.0.1:1")]
     const { detail } = endingOf(Object.assign(new AggregateError(errors), { code: "ECONNREFUSED" }))
 
     assert.strictEqual(detail, "connect ECONNREFUSED ::1:1; connect ECONNREFUSED 127.0.0.1:1")
   })
 
-  it("is lost for whatever reason there is if the system names none", () => {
+  it("is lost with a fallback reason if the error has no message", () => {
     const late = Object.assign(new AggregateError([]), { code: "ETIMEDOUT" })
     const cases = [[new Error(""), "no reason was given"], [late, "ETIMEDOUT"], [new Error("gone"), "gone"]] as const
     for (const [error, detail] of cases) assert.deepInclude(endingOf(error), { _tag: "Lost", detail })
   })
 
-  it("with a peer that begins with TLS is told from a damaged frame", () => {
-    const begins = [[0x16, 3, 1], [0x16], [0x16, 0, 0], [0, 3, 1]].map((bytes) => beginsWithTls(Buffer.from(bytes)))
-    assert.deepStrictEqual(begins, [true, true, false, false])
+  it("with a peer that starts with TLS is distinguished from a corrupt frame", () => {
+    const detected = [[0x16, 3, 1], [0x16], [0x16, 0, 0], [0, 3, 1]].map((bytes) => startsWithTls(Buffer.from(bytes)))
+    assert.deepStrictEqual(detected, [true, true, false, false])
   })
 })

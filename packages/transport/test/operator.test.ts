@@ -1,4 +1,4 @@
-/** Operators over TCP: nodes that are steered from outside, and why some cannot be asked. */
+/** Operators over TCP: managing nodes remotely, and the errors for unreachable nodes. */
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Redacted } from "effect"
@@ -9,7 +9,7 @@ import * as StateMachine from "effect-raft/StateMachine"
 import { createServer } from "node:net"
 import { Authority } from "./Certificates.ts"
 import { freePort } from "./freePort.ts"
-import { alone, quiet } from "./loneNode.ts"
+import { quiet, startNodeM } from "./loneNode.ts"
 
 type Options = Partial<TcpTransport.Options>
 
@@ -20,7 +20,7 @@ const machine = StateMachine.make({
   restore: () => {}
 })
 
-/** Starts a cluster of one node at an address. */
+/** Starts a single-node cluster at an address. */
 const startAt = (address: string, options: Options, { id = "n1", ...raft }: Partial<Raft.Options> = {}) =>
   Layer.build(Layer.fresh(
     Raft.layer({ id, bootstrap: { members: [{ id, address }] }, ...raft }).pipe(
@@ -32,7 +32,7 @@ const startAt = (address: string, options: Options, { id = "n1", ...raft }: Part
     )
   ))
 
-/** Starts a cluster of one node, and returns the node's address. */
+/** Starts a single-node cluster, and returns the node's address. */
 const startNode = Effect.fnUntraced(function*(options: Options, raft?: Partial<Raft.Options>) {
   const address = `127.0.0.1:${yield* freePort}`
   yield* startAt(address, options, raft)
@@ -45,8 +45,8 @@ const operatorAt = (address: string, options: Options = {}, cluster?: string) =>
     Effect.map((operator) => operator.node(address))
   )
 
-/** Why a node cannot be asked. */
-const obstacle = Effect.fnUntraced(function*(address: string, options: Options = {}, cluster?: string) {
+/** Returns why a node is unreachable. */
+const unreachableReason = Effect.fnUntraced(function*(address: string, options: Options = {}, cluster?: string) {
   const node = yield* operatorAt(address, options, cluster)
   const { detail, reason } = yield* Effect.flip(node.status)
   return `${reason}: ${detail.replace(/operator-\w+/g, "operator").replace(address, "address")}`
@@ -65,8 +65,8 @@ describe("an operator finds a node by its address", () => {
   const secrets = { secret: secretOf("nodes"), clientSecret: secretOf("clients") }
   const cases: ReadonlyArray<readonly [string, Options, Options]> = [
     ["without secrets", {}, {}],
-    ["with the secret of clients", secrets, { clientSecret: secretOf("clients") }],
-    ["with the secret of nodes", secrets, { clientSecret: secretOf("nodes") }],
+    ["with the client secret", secrets, { clientSecret: secretOf("clients") }],
+    ["with the node secret", secrets, { clientSecret: secretOf("nodes") }],
     ["with a certificate", tlsOf("n1"), tlsOf("laptop")]
   ]
   for (const [name, ofNode, ofOperator] of cases) {
@@ -79,8 +79,8 @@ describe("an operator finds a node by its address", () => {
   }
 })
 
-describe("an operator that stays", () => {
-  it.live("finds whichever node is at the address now", () =>
+describe("a long-lived operator", () => {
+  it.live("finds whichever node is currently at the address", () =>
     Effect.gen(function*() {
       const address = `127.0.0.1:${yield* freePort}`
       const node = yield* operatorAt(address)
@@ -92,64 +92,67 @@ describe("an operator that stays", () => {
     }).pipe(quiet))
 })
 
-describe("a node that forbids changes over the network", () => {
-  it.live("answers questions, changes nothing, and keeps its state to itself", () =>
+describe("a node that forbids remote changes", () => {
+  it.live("serves queries, but rejects changes and state exports", () =>
     Effect.gen(function*() {
       const address = yield* startNode({}, { allowsRemoteChanges: false })
       const node = yield* operatorAt(address)
       const { last } = yield* node.status
-      const refused: ReadonlyArray<Effect.Effect<unknown, { readonly _tag: string; readonly reason?: string }>> = [
+      const rejected: ReadonlyArray<Effect.Effect<unknown, { readonly _tag: string; readonly reason?: string }>> = [
         node.snapshot,
         node.transfer("n1"),
         node.readSnapshot,
         node.changeMembership({ _tag: "AddLearner", member: { id: "n2", address: "127.0.0.1:1" } })
       ]
-      for (const change of refused) {
+      for (const change of rejected) {
         assert.deepInclude(yield* Effect.flip(change), { _tag: "Unreachable", reason: "Forbidden" })
       }
       assert.deepInclude(yield* node.status, { last, snapshot: 0 })
     }).pipe(quiet))
 })
 
-describe("an operator is told why it cannot ask a node", () => {
-  it.live("nothing listens there", () =>
+describe("an operator receives the reason why a node is unreachable", () => {
+  it.live("nothing listens at the address", () =>
     Effect.gen(function*() {
       const address = `127.0.0.1:${yield* freePort}`
-      assert.strictEqual(yield* obstacle(address), "Absent: connect ECONNREFUSED address")
+      assert.strictEqual(yield* unreachableReason(address), "Absent: connect ECONNREFUSED address")
     }).pipe(quiet))
 
   it.live("the secret is wrong, or missing on one side", () =>
     Effect.gen(function*() {
       const address = yield* startNode({ secret: secretOf("nodes") })
       assert.strictEqual(
-        yield* obstacle(address, { clientSecret: secretOf("others") }),
+        yield* unreachableReason(address, { clientSecret: secretOf("others") }),
         "Secret: operator does not know the secret"
       )
-      assert.strictEqual(yield* obstacle(address), "Secret: n1 asks for a secret, and operator has none")
+      assert.strictEqual(yield* unreachableReason(address), "Secret: n1 requires a secret, and operator has none")
       const open = yield* startNode({})
       assert.strictEqual(
-        yield* obstacle(open, { clientSecret: secretOf("nodes") }),
-        "Secret: operator asks for a secret, and n1 has none"
+        yield* unreachableReason(open, { clientSecret: secretOf("nodes") }),
+        "Secret: operator requires a secret, and n1 has none"
       )
     }).pipe(quiet))
 
   it.live("only the node uses TLS", () =>
     Effect.gen(function*() {
       const address = yield* startNode(tlsOf("n1"))
-      assert.match(yield* obstacle(address), /^Certificate: .* set tls on both$/)
+      assert.match(yield* unreachableReason(address), /^Certificate: .* set tls on both$/)
     }).pipe(quiet))
 
   it.live("its own certificate has expired", () =>
     Effect.gen(function*() {
       const address = yield* startNode(tlsOf("n1"))
-      const found = yield* obstacle(address, tlsOf("laptop", "20200101000000Z"))
-      assert.match(found, /^Certificate: .*the certificate of CN=laptop has expired on 2020-01-01/)
+      const found = yield* unreachableReason(address, tlsOf("laptop", "20200101000000Z"))
+      assert.match(found, /^Certificate: .*the certificate of CN=laptop expired on 2020-01-01/)
     }).pipe(quiet))
 
   it.live("the node belongs to another cluster", () =>
     Effect.gen(function*() {
       const address = yield* startNode({})
-      assert.strictEqual(yield* obstacle(address, {}, "sales"), "Cluster: operator is in cluster sales, n1 in raft")
+      assert.strictEqual(
+        yield* unreachableReason(address, {}, "sales"),
+        "Cluster: operator is in cluster sales, n1 in raft"
+      )
     }).pipe(quiet))
 
   it.live("another node has the address", () =>
@@ -162,18 +165,18 @@ describe("an operator is told why it cannot ask a node", () => {
       assert.strictEqual((yield* Effect.flip(operator.node("n3").status)).reason, "Unlisted")
     }).pipe(quiet))
 
-  it.live("the node does not know operators", () =>
+  it.live("the node does not support operators", () =>
     Effect.gen(function*() {
-      const { port } = yield* alone({}, { cluster: "raft" })
-      assert.match(yield* obstacle(`127.0.0.1:${port}`), /^Silent: it is connected and does not answer/)
-      const old = yield* alone({ maxProtocol: 3 }, { cluster: "raft" })
+      const { port } = yield* startNodeM({}, { cluster: "raft" })
+      assert.match(yield* unreachableReason(`127.0.0.1:${port}`), /^Silent: it is connected but does not respond/)
+      const old = yield* startNodeM({ maxProtocol: 3 }, { cluster: "raft" })
       assert.match(
-        yield* obstacle(`127.0.0.1:${old.port}`),
-        /^Version: m speaks protocol 3, operator speaks protocol 4/
+        yield* unreachableReason(`127.0.0.1:${old.port}`),
+        /^Version: m supports protocol 3, operator supports protocol 4/
       )
     }).pipe(quiet))
 
-  it.live("the address is that of another program", () =>
+  it.live("another application listens at the address", () =>
     Effect.gen(function*() {
       const port = yield* freePort
       const server = createServer((socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"))
@@ -181,6 +184,6 @@ describe("an operator is told why it cannot ask a node", () => {
         Effect.callback<void>((resume) => void server.listen(port, "127.0.0.1", () => resume(Effect.void))),
         () => Effect.sync(() => void server.close())
       )
-      assert.match(yield* obstacle(`127.0.0.1:${port}`), /^Refused: no node answers at address: /)
+      assert.match(yield* unreachableReason(`127.0.0.1:${port}`), /^Refused: the service at address is not a node: /)
     }).pipe(quiet))
 })

@@ -1,4 +1,4 @@
-/** The options of a transport: as arguments, and from the program's configuration. */
+/** Transport options, passed as arguments or read from the application's configuration. */
 import * as TcpOptions from "@effect-raft/transport/TcpOptions"
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import { assert, describe, it } from "@effect/vitest"
@@ -9,9 +9,9 @@ const secret = Redacted.make("known to all the nodes")
 
 describe("an option", () => {
   const cases: ReadonlyArray<readonly [Partial<TcpOptions.TcpOptions>, string]> = [
-    [{ maxFrameBytes: 0 }, "maxFrameBytes is 0, but must be a whole number from 1 to 1073741824"],
-    [{ maxClients: 65_536 }, "maxClients is 65536, but must be a whole number from 0 to 65535"],
-    [{ idleTimeout: 1.5 }, "idleTimeout is 1.5, but must be a whole number from 1 to 86400000"],
+    [{ maxFrameBytes: 0 }, "maxFrameBytes is 0, but must be an integer from 1 to 1073741824"],
+    [{ maxClients: 65_536 }, "maxClients is 65536, but must be an integer from 0 to 65535"],
+    [{ idleTimeout: 1.5 }, "idleTimeout is 1.5, but must be an integer from 1 to 86400000"],
     [{ backoffMin: 10, backoffMax: 5 }, "backoffMax is 5, but must be at least backoffMin (10)"],
     [{ secret: Redacted.make("short") }, "secret is 5 bytes long, but must be 16 or more"],
     [{ secret, otherSecret: Redacted.make("s") }, "otherSecret is 1 bytes long, but must be 16 or more"],
@@ -20,7 +20,7 @@ describe("an option", () => {
     [{ isSecretOptional: true }, "isSecretOptional is true, but must be given with a secret"]
   ]
   it.effect.each(cases)(
-    "is refused by name if it is invalid: %o",
+    "is rejected by name if it is invalid: %o",
     ([given, expected]) =>
       Effect.map(
         Effect.flip(TcpTransport.make({ listen: "", ...given })),
@@ -28,7 +28,7 @@ describe("an option", () => {
       )
   )
 
-  it.effect("may have the least and the greatest value", () =>
+  it.effect("accepts its minimum and maximum values", () =>
     Effect.gen(function*() {
       const extremes = { maxClients: 0, maxConnections: 65_535, backoffMin: 7, backoffMax: 7 }
       const options = { ...extremes, secret: Redacted.make("ü".repeat(8)), isSecretOptional: true }
@@ -89,7 +89,7 @@ describe("the environment", () => {
       assert.deepStrictEqual(found, expected)
     }))
 
-  it.effect("leaves the defaults where it says nothing", () =>
+  it.effect("leaves unset options at their defaults", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* withEnvironment({})(EnvConfig.options), {
         ...TcpOptions.defaults,
@@ -102,7 +102,7 @@ describe("the environment", () => {
   const invalid: ReadonlyArray<Record<string, string>> = [
     { secret: "short" },
     { isSecretOptional: "true" },
-    // Someone who names one of the three files wants TLS, so the node does not start without it.
+    // Setting one of the three files implies TLS, so the node does not start without it.
     { tls_certificate: "n1.pem" },
     { listen: "7101" },
     { idleTimeout: "0" },
@@ -117,9 +117,9 @@ describe("the environment", () => {
       assert.isTrue(Exit.isFailure(exit))
     }))
 
-  it.effect("refuses each setting by its whole name if it is empty or too little", () =>
+  it.effect("rejects an empty or too small setting by its full name", () =>
     Effect.gen(function*() {
-      const refusalIn = (layer: typeof TcpTransport.layerConfig, provider: ConfigProvider.ConfigProvider) =>
+      const errorIn = (layer: typeof TcpTransport.layerConfig, provider: ConfigProvider.ConfigProvider) =>
         Layer.build(layer).pipe(
           Effect.provideService(ConfigProvider.ConfigProvider, provider),
           Effect.scoped,
@@ -131,25 +131,25 @@ describe("the environment", () => {
       for (const option of [...others, ...files, ...TcpOptions.limits]) {
         const name = `RAFT_TCP_${option}`
         for (const value of ["", "  ", `""`, "''", `" "`]) {
-          // Files of settings keep what is empty.
+          // A .env file preserves empty values.
           const file = ConfigProvider.fromDotEnvContents(`${name}=${value}`, { preserveEmptyStrings: true })
           for (const provider of [ConfigProvider.fromEnvRecord({ [name]: value }), file]) {
             for (const layer of [TcpTransport.layerConfig, TcpTransport.layerClientConfig]) {
-              assert.include(yield* refusalIn(layer, provider), `${name} is empty`, JSON.stringify(value))
+              assert.include(yield* errorIn(layer, provider), `${name} is empty`, JSON.stringify(value))
             }
           }
         }
-        const little = ConfigProvider.fromEnvRecord(
+        const tooSmall = ConfigProvider.fromEnvRecord(
           files.includes(option) ? { RAFT_TCP_tls_certificate: "nowhere.pem" } : { [name]: "-1" }
         )
-        const refusal = files.includes(option) ? /^RAFT_TCP_tls_certificate is invalid: ENOENT/ : `${name} is `
+        const error = files.includes(option) ? /^RAFT_TCP_tls_certificate is invalid: ENOENT/ : `${name} is `
         for (const layer of [TcpTransport.layerConfig, TcpTransport.layerClientConfig]) {
-          assert.match(yield* refusalIn(layer, little), new RegExp(refusal))
+          assert.match(yield* errorIn(layer, tooSmall), new RegExp(error))
         }
       }
     }))
 
-  it.effect("may have a blank or a quote around a secret, which counts and is told", () =>
+  it.effect("keeps whitespace or quotes around a secret, and logs a warning", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
       const logger = Logger.make<unknown, void>(({ message }) => void lines.push(`${message}`))
@@ -164,8 +164,8 @@ describe("the environment", () => {
       assert.lengthOf(lines, 0)
       const { otherSecret } = yield* read(secrets)
       assert.strictEqual(otherSecret && Redacted.value(otherSecret), secrets.otherSecret)
-      const told = (name: string) =>
-        `RAFT_TCP_${name} begins or ends with a blank or a quote, which counts as a part of the secret`
-      assert.deepStrictEqual(lines, Object.keys(secrets).map(told))
+      const warningFor = (name: string) =>
+        `RAFT_TCP_${name} starts or ends with whitespace or a quote, which is treated as part of the secret`
+      assert.deepStrictEqual(lines, Object.keys(secrets).map(warningFor))
     }))
 })

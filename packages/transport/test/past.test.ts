@@ -1,6 +1,4 @@
-/**
- * Tests protocol 4: nodes tell what they know of their cluster, and exchange notes, also with older and newer versions.
- */
+/** Tests protocol 4: cluster ID (`past`) updates and side-channel messages, including with older and newer versions. */
 import { eventually } from "@effect-raft/testing/Stage"
 import { headerBytes, Kind, seal } from "@effect-raft/transport/Frame"
 import * as Handshake from "@effect-raft/transport/Handshake"
@@ -8,7 +6,7 @@ import { encode } from "@effect-raft/transport/MessageCodec"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Result } from "effect"
 import type { Past, Peer } from "effect-raft/Transport"
-import { acquainted, alone, fillQueue, quiet, vote } from "./loneNode.ts"
+import { connectedPeer, fillQueue, quiet, startNodeM, vote } from "./loneNode.ts"
 import { connect, listen } from "./RawPeer.ts"
 
 const older = { protocols: { oldest: 3, newest: 3 } }
@@ -20,31 +18,31 @@ const pastOf = (origin: number): Past => ({ origin, founders: 0 })
 const noteFrame = (...bytes: ReadonlyArray<number>) =>
   seal(Kind.note, Buffer.alloc(headerBytes), Uint8Array.from(bytes))
 
-describe("a node of protocol 4", () => {
-  it.live("talks to one that pretends to be newer, and refuses one that no longer speaks protocol 4", () =>
+describe("a node on protocol 4", () => {
+  it.live("connects to a newer peer, and rejects one that no longer supports protocol 4", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
-      const a = yield* acquainted(m.port, newer)
-      a.say(...encode(vote("a")), ...noteFrame(1))
-      yield* eventually("a is heard", () => m.heard.length === 1)
+      const m = yield* startNodeM()
+      const a = yield* connectedPeer(m.port, newer)
+      a.send(...encode(vote("a")), ...noteFrame(1))
+      yield* eventually("a's message is received", () => m.received.length === 1)
 
       const b = yield* connect(m.port)
-      b.greet({ node: "b", protocols: { oldest: 5, newest: 99 } })
+      b.sendHello({ node: "b", protocols: { oldest: 5, newest: 99 } })
 
-      yield* eventually("b is refused", () => b.isClosed)
-      assert.strictEqual(b.refusal, "Protocol")
+      yield* eventually("b is rejected", () => b.isClosed)
+      assert.strictEqual(b.rejection, "Protocol")
     }).pipe(quiet))
 
-  it.live("tells its peers in a frame of its own when its past changes, and receives theirs", () =>
+  it.live("sends cluster ID changes to its peers in a separate frame, and receives theirs", () =>
     Effect.gen(function*() {
       let origin = 1
-      const judged: Array<Peer["past"]> = []
+      const checked: Array<Peer["past"]> = []
       const judge = ({ past }: Peer): string | undefined => {
-        judged.push(past)
+        checked.push(past)
         return past?.origin === 7 ? "7 is another cluster" : undefined
       }
-      const m = yield* alone({}, { past: () => pastOf(origin), judge })
-      const a = yield* acquainted(m.port, { ...same, past: pastOf(1) })
+      const m = yield* startNodeM({}, { past: () => pastOf(origin), judge })
+      const a = yield* connectedPeer(m.port, { ...same, past: pastOf(1) })
       const hello = a.frames[0] && Handshake.decodeHello(a.frames[0].payload)
       assert.deepStrictEqual(hello && Result.isSuccess(hello) && hello.success.past, pastOf(1))
 
@@ -52,19 +50,19 @@ describe("a node of protocol 4", () => {
       m.introduce?.()
       m.send("a", vote("m"))
 
-      yield* eventually("m tells it", () => a.count(Kind.introduce) === 1 && a.count(Kind.message + 3) === 1)
+      yield* eventually("m sends the update", () => a.count(Kind.introduce) === 1 && a.count(Kind.message + 3) === 1)
       assert.deepStrictEqual(a.frames.slice(-2).map(({ kind }) => kind), [Kind.introduce, Kind.message + 3])
-      assert.deepStrictEqual(judged, [pastOf(1), pastOf(1)])
-      a.say(...Handshake.encodePast(pastOf(5)), ...encode(vote("a")))
-      yield* eventually("m hears it", () => m.heard.length === 1)
+      assert.deepStrictEqual(checked, [pastOf(1), pastOf(1)])
+      a.send(...Handshake.encodePast(pastOf(5)), ...encode(vote("a")))
+      yield* eventually("m receives the update", () => m.received.length === 1)
       assert.deepStrictEqual((yield* m.peers).map(({ past }) => past), [pastOf(5)])
 
-      a.say(...Handshake.encodePast(pastOf(7)), ...encode(vote("a")))
-      yield* eventually("a is refused", () => a.isClosed)
-      assert.deepStrictEqual([a.refusal, m.heard.length], ["Origin", 1])
+      a.send(...Handshake.encodePast(pastOf(7)), ...encode(vote("a")))
+      yield* eventually("a is rejected", () => a.isClosed)
+      assert.deepStrictEqual([a.rejection, m.received.length], ["Origin", 1])
     }).pipe(quiet))
 
-  it.live("judges its peers again when its own past changes, and knows whom it has dialled", () =>
+  it.live("revalidates its peers when its cluster ID changes, and tracks which ones it dialled", () =>
     Effect.gen(function*() {
       let origin = 1
       const dialled: Array<boolean> = []
@@ -72,80 +70,80 @@ describe("a node of protocol 4", () => {
         dialled.push(isDialled)
         return past?.origin === origin ? undefined : "another cluster"
       }
-      const m = yield* alone({}, { past: () => pastOf(origin), judge })
-      const a = yield* acquainted(m.port, { ...same, past: pastOf(1) })
+      const m = yield* startNodeM({}, { past: () => pastOf(origin), judge })
+      const a = yield* connectedPeer(m.port, { ...same, past: pastOf(1) })
       const { address, peers } = yield* listen
       yield* m.setMembers([{ id: "z", address }])
       yield* eventually("m dials", () => peers[0]?.wasGreeted === true)
-      peers[0]?.greet({ node: "z", ...same, past: pastOf(5) })
-      yield* eventually("z is refused", () => peers[0]?.isClosed === true)
+      peers[0]?.sendHello({ node: "z", ...same, past: pastOf(5) })
+      yield* eventually("z is rejected", () => peers[0]?.isClosed === true)
       assert.deepStrictEqual(dialled, [false, true])
 
       origin = 5
       m.introduce?.()
 
-      yield* eventually("a is refused", () => a.isClosed)
-      assert.strictEqual(a.refusal, "Origin")
+      yield* eventually("a is rejected", () => a.isClosed)
+      assert.strictEqual(a.rejection, "Origin")
     }).pipe(quiet))
 
-  it.live("connects anew to a peer of protocol 3 when its own past has changed", () =>
+  it.live("reconnects to a protocol 3 peer when its cluster ID changes", () =>
     Effect.gen(function*() {
-      // Otherwise m would dial again because the peer is silent.
-      const m = yield* alone({ idleTimeout: 60_000 }, { past: () => pastOf(1) })
+      // Otherwise m would redial because of the idle timeout.
+      const m = yield* startNodeM({ idleTimeout: 60_000 }, { past: () => pastOf(1) })
       const { address, peers } = yield* listen
       yield* m.setMembers([{ id: "z", address }])
       yield* eventually("m dials", () => peers[0]?.wasGreeted === true)
-      peers[0]?.greet({ node: "z", ...older })
+      peers[0]?.sendHello({ node: "z", ...older })
       yield* eventually("m can send", () => m.send("z", vote("m")))
 
       m.introduce?.()
 
       yield* eventually(
-        "m hangs up, and dials again",
+        "m closes the connection and redials",
         () => peers[0]?.isClosed === true && peers[1]?.wasGreeted === true
       )
       assert.strictEqual(peers[0]?.count(Kind.introduce), 0)
       assert.deepStrictEqual(yield* m.peers, [{ id: "z", incarnation: 1, attributes: {} }])
     }).pipe(quiet))
 
-  it.live("tells a peer what has changed while the two introduced themselves", () =>
+  it.live("sends a peer a cluster ID change that happened during the handshake", () =>
     Effect.gen(function*() {
       let origin = 0
-      const m = yield* alone({ idleTimeout: 60_000 }, { past: () => pastOf(origin) })
+      const m = yield* startNodeM({ idleTimeout: 60_000 }, { past: () => pastOf(origin) })
       const { address, peers } = yield* listen
       yield* m.setMembers([{ id: "z", address }])
       yield* eventually("m dials", () => peers[0]?.wasGreeted === true)
 
       origin = 5
       m.introduce?.()
-      peers[0]?.greet({ node: "z", ...same })
+      peers[0]?.sendHello({ node: "z", ...same })
 
-      yield* eventually("m tells it", () => peers[0]?.count(Kind.introduce) === 1)
-      const told = peers[0]?.frames.at(-1)
-      assert.deepStrictEqual(told && Handshake.decodePast(told.payload), Result.succeed(pastOf(5)))
+      yield* eventually("m sends the update", () => peers[0]?.count(Kind.introduce) === 1)
+      const sent = peers[0]?.frames.at(-1)
+      assert.deepStrictEqual(sent && Handshake.decodePast(sent.payload), Result.succeed(pastOf(5)))
     }).pipe(quiet))
 
-  it.live("exchanges no notes with a peer of protocol 3", () =>
+  it.live("exchanges no side-channel messages with a protocol 3 peer", () =>
     Effect.gen(function*() {
-      const m = yield* alone()
-      const heard: Array<ReadonlyArray<number>> = []
-      m.notes?.listen((note) => heard.push([...note]))
-      const [a, b] = [yield* acquainted(m.port, older), yield* acquainted(m.port, { ...same, node: "b" })]
+      const m = yield* startNodeM()
+      const received: Array<ReadonlyArray<number>> = []
+      m.notes?.listen((note) => received.push([...note]))
+      const [a, b] = [yield* connectedPeer(m.port, older), yield* connectedPeer(m.port, { ...same, node: "b" })]
 
       assert.deepStrictEqual(["a", "b"].map((to) => m.notes?.send(to, Uint8Array.of(1))), [false, true])
       assert.deepStrictEqual(["a", "b", "elsewhere"].map((node) => m.notes?.isReadBy?.(node)), [false, true, true])
-      b.say(...noteFrame(1, 2))
-      a.say(...noteFrame(3))
+      b.send(...noteFrame(1, 2))
+      a.send(...noteFrame(3))
 
-      yield* eventually("a is hung up on", () => a.isClosed)
-      yield* eventually("b is heard", () => heard.length === 1)
-      assert.deepStrictEqual(heard, [[1, 2]])
+      yield* eventually("a is disconnected", () => a.isClosed)
+      yield* eventually("b's message is received", () => received.length === 1)
+      assert.deepStrictEqual(received, [[1, 2]])
     }).pipe(quiet))
 
-  it.live("never sends a note that the peer would have to refuse", () =>
+  it.live("never sends a side-channel message that the peer would have to reject", () =>
     Effect.gen(function*() {
-      const m = yield* alone({ maxFrameBytes: 4096 })
-      yield* acquainted(m.port, same)
+      const m = yield* startNodeM({ maxFrameBytes: 4096 })
+      yield* connectedPeer(m.port, same)
 
       const send = (size: number) => m.notes?.send("a", new Uint8Array(size))
 
@@ -153,34 +151,34 @@ describe("a node of protocol 4", () => {
     }).pipe(quiet))
 })
 
-it.live("tells a peer why it refuses it, although the queue of that peer is full", () =>
+it.live("sends the rejection reason even if the peer's queue is full", () =>
   Effect.gen(function*() {
     const judge = ({ past }: Peer) => past?.origin === 7 ? "another cluster" : undefined
-    const m = yield* alone({ maxQueueMessages: 10, idleTimeout: 60_000 }, { judge })
-    const a = yield* acquainted(m.port, same)
+    const m = yield* startNodeM({ maxQueueMessages: 10, idleTimeout: 60_000 }, { judge })
+    const a = yield* connectedPeer(m.port, same)
     yield* fillQueue(m)
 
-    a.say(...Handshake.encodePast(pastOf(7)))
+    a.send(...Handshake.encodePast(pastOf(7)))
 
-    yield* eventually("a is hung up on", () => a.isClosed)
-    assert.strictEqual(a.refusal, "Origin")
+    yield* eventually("a is disconnected", () => a.isClosed)
+    assert.strictEqual(a.rejection, "Origin")
   }).pipe(quiet))
 
-it.live("closes the connection after a refusal, even if the peer does not", () =>
+it.live("closes the connection after a rejection, even if the peer does not", () =>
   Effect.gen(function*() {
-    const m = yield* alone(
+    const m = yield* startNodeM(
       { idleTimeout: 40 },
       { judge: ({ past }) => past?.origin === 7 ? "another cluster" : undefined }
     )
-    const a = yield* acquainted(m.port, same)
+    const a = yield* connectedPeer(m.port, same)
     a.socket.pause()
 
-    a.say(...Handshake.encodePast(pastOf(7)))
+    a.send(...Handshake.encodePast(pastOf(7)))
     yield* eventually("m sends nothing", () => !m.send("a", vote("m")))
-    const chatter = setInterval(() => a.say(...encode(vote("a"))), 5)
+    const chatter = setInterval(() => a.send(...encode(vote("a"))), 5)
     yield* eventually("the connection is closed", () => !a.socket.writable || a.isClosed).pipe(
       Effect.ensuring(Effect.sync(() => clearInterval(chatter)))
     )
 
-    assert.deepStrictEqual(m.heard, [])
+    assert.deepStrictEqual(m.received, [])
   }).pipe(quiet))

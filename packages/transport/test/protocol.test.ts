@@ -1,4 +1,4 @@
-/** Tests the exact bytes of each kind of message. Other bytes need another protocol. */
+/** Tests the exact bytes of each message type. Changing them requires a new protocol version. */
 import { headerBytes } from "@effect-raft/transport/Frame"
 import { protocols } from "@effect-raft/transport/Handshake"
 import { decode, encode } from "@effect-raft/transport/MessageCodec"
@@ -8,7 +8,7 @@ import { Membership, type Message } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import type { Envelope } from "effect-raft/Transport"
 
-/** A message, the number of its kind, and the bytes after the sender's name and term. */
+/** A message, its frame kind, and the bytes after the sender's ID and term. */
 type Sample = readonly [envelope: Envelope, kind: number, body: string]
 
 const header = { from: "n1", term: 9 }
@@ -24,17 +24,21 @@ const membershipDigits = Buffer
   .from(`{"members":[],"voters":[],"outgoing":[],"departing":[],"promoting":[]}`)
   .toString("hex")
 
-const alone = (message: Message.Message): Envelope => ({ message, entries: undefined })
+const withoutEntries = (message: Message.Message): Envelope => ({ message, entries: undefined })
 
 const samples: { readonly [Tag in Message.Message["_tag"]]: Sample } = {
   RequestPreVote: [
-    alone({ _tag: "RequestPreVote", ...header, last, round: 1 }),
+    withoutEntries({ _tag: "RequestPreVote", ...header, last, round: 1 }),
     16,
     `${lastDigits} 0000000000000001`
   ],
-  PreVoteReply: [alone({ _tag: "PreVoteReply", ...header, round: 1, granted: true }), 17, "0000000000000001 01"],
-  RequestVote: [alone({ _tag: "RequestVote", ...header, last, isTransfer: true }), 18, `${lastDigits} 01`],
-  VoteReply: [alone({ _tag: "VoteReply", ...header, granted: false }), 19, "00"],
+  PreVoteReply: [
+    withoutEntries({ _tag: "PreVoteReply", ...header, round: 1, granted: true }),
+    17,
+    "0000000000000001 01"
+  ],
+  RequestVote: [withoutEntries({ _tag: "RequestVote", ...header, last, isTransfer: true }), 18, `${lastDigits} 01`],
+  VoteReply: [withoutEntries({ _tag: "VoteReply", ...header, granted: false }), 19, "00"],
   AppendEntries: [
     {
       message: {
@@ -53,11 +57,11 @@ const samples: { readonly [Tag in Message.Message["_tag"]]: Sample } = {
     `0000000000000002 0000000000000004 0000000000000005 0000000000000001 0000000000000002 ${runsDigits} 00000003 01aabb`
   ],
   AppendReply: [
-    alone({ _tag: "AppendReply", ...header, sequence: 1, accepted: false, match: 2, last: 6, runs }),
+    withoutEntries({ _tag: "AppendReply", ...header, sequence: 1, accepted: false, match: 2, last: 6, runs }),
     21,
     `0000000000000001 00 0000000000000002 0000000000000006 ${runsDigits}`
   ],
-  TimeoutNow: [alone({ _tag: "TimeoutNow", ...header, last }), 22, lastDigits],
+  TimeoutNow: [withoutEntries({ _tag: "TimeoutNow", ...header, last }), 22, lastDigits],
   InstallSnapshot: [
     {
       message: {
@@ -76,29 +80,29 @@ const samples: { readonly [Tag in Message.Message["_tag"]]: Sample } = {
      0000000000000003 00000046 ${membershipDigits} aabb`
   ],
   SnapshotReply: [
-    alone({ _tag: "SnapshotReply", ...header, sequence: 1, offset: 2, index: 3, received: 5, stored: 4 }),
+    withoutEntries({ _tag: "SnapshotReply", ...header, sequence: 1, offset: 2, index: 3, received: 5, stored: 4 }),
     24,
     "0000000000000001 0000000000000002 0000000000000003 0000000000000005 0000000000000004"
   ],
   RequestRead: [
-    alone({ _tag: "RequestRead", ...header, read: 1, round: 2, isLease: true }),
+    withoutEntries({ _tag: "RequestRead", ...header, read: 1, round: 2, isLease: true }),
     25,
     "0000000000000001 0000000000000002 01"
   ],
   ReadReply: [
-    alone({ _tag: "ReadReply", ...header, read: 1, round: 2, index: 3 }),
+    withoutEntries({ _tag: "ReadReply", ...header, read: 1, round: 2, index: 3 }),
     26,
     "0000000000000001 0000000000000002 0000000000000003"
   ],
   Disowned: [
-    alone({ _tag: "Disowned", ...header, reason: "Epoch", incarnation: 1 }),
+    withoutEntries({ _tag: "Disowned", ...header, reason: "Epoch", incarnation: 1 }),
     27,
     "01 01 0000000000000001"
   ]
 }
 
 describe("protocols 3 and 4", () => {
-  it("are those that this version speaks", () => {
+  it("are those that this version supports", () => {
     assert.deepStrictEqual(protocols, { oldest: 3, newest: 4 })
   })
 
@@ -114,13 +118,13 @@ describe("protocols 3 and 4", () => {
     })
   }
 
-  it("allow a membership in a PreVoteReply, and refuse an invalid one", () => {
+  it("allow a membership in a PreVoteReply, and reject an invalid one", () => {
     const [, kind, body] = samples.PreVoteReply
     const membership = { members: [], voters: [], outgoing: [], departing: [], promoting: [] }
     const payload = (digits: string) => Buffer.from(`${headerDigits}${body}${digits}`.replaceAll(/\s/g, ""), "hex")
-    const told = decode(kind, payload(membershipDigits))
+    const withMembership = decode(kind, payload(membershipDigits))
 
-    assert.deepStrictEqual(Result.isSuccess(told) && told.success.message, {
+    assert.deepStrictEqual(Result.isSuccess(withMembership) && withMembership.success.message, {
       _tag: "PreVoteReply",
       ...header,
       round: 1,

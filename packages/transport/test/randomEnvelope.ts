@@ -1,4 +1,4 @@
-/** Makes random valid messages of every kind. */
+/** Generates random valid messages of every type. */
 import type { Log, Membership, Message } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import type { Envelope } from "effect-raft/Transport"
@@ -21,20 +21,20 @@ const tags = [
 
 const largest = Number.MAX_SAFE_INTEGER
 
-/** The optional attributes of a member. Each is there at random. */
-const randomTraits = (chance: Chance): Partial<Membership.Member> => ({
-  ...(chance.happens() && { metadata: { zone: chance.pick(["", "ü"]) } }),
-  ...(chance.happens() && { priority: chance.between(0, 3) }),
-  ...(chance.happens() && { isWitness: chance.happens() }),
-  ...(chance.happens() && { incarnation: chance.number() })
+/** The optional attributes of a member, each present at random. */
+const randomTraits = (random: Chance): Partial<Membership.Member> => ({
+  ...(random.happens() && { metadata: { zone: random.pick(["", "ü"]) } }),
+  ...(random.happens() && { priority: random.between(0, 3) }),
+  ...(random.happens() && { isWitness: random.happens() }),
+  ...(random.happens() && { incarnation: random.number() })
 })
 
-const randomMembership = (chance: Chance): Membership.Membership => {
-  const some = <A>(items: ReadonlyArray<A>): ReadonlyArray<A> => items.filter(() => chance.between(0, 1) === 1)
+const randomMembership = (random: Chance): Membership.Membership => {
+  const some = <A>(items: ReadonlyArray<A>): ReadonlyArray<A> => items.filter(() => random.between(0, 1) === 1)
   const all = ["n1", "a", "🦀"].map((id) => ({
-    ...randomTraits(chance),
+    ...randomTraits(random),
     id,
-    address: chance.pick(["", "host:1", "ü"])
+    address: random.pick(["", "host:1", "ü"])
   }))
   const members = some(all)
   const departing = some(all.filter((each) => !members.includes(each)))
@@ -44,137 +44,152 @@ const randomMembership = (chance: Chance): Membership.Membership => {
 }
 
 /**
- * Up to four runs of entries with rising terms. A run is a membership, or 1 to 20 commands with or without payloads.
+ * Up to four runs of entries with increasing terms. A run is a membership, or 1 to 20 commands with or without
+ * payloads.
  */
-const randomEntries = (chance: Chance, first: number, term: number): Entries.Entries => {
-  const piece = (from: number, at: number) => {
-    if (chance.between(0, 4) === 0) return Entries.membership(from, at, randomMembership(chance))
-    const payloads = Array.from({ length: chance.between(1, 20) }, () => chance.bytes(chance.between(0, 30)))
+const randomEntries = (random: Chance, first: number, term: number): Entries.Entries => {
+  const batch = (from: number, at: number) => {
+    if (random.between(0, 4) === 0) return Entries.membership(from, at, randomMembership(random))
+    const payloads = Array.from({ length: random.between(1, 20) }, () => random.bytes(random.between(0, 30)))
     const commands = Entries.commands(from, at, payloads)
-    return chance.between(0, 4) === 0 ? Entries.withhold(commands) : commands
+    return random.between(0, 4) === 0 ? Entries.withhold(commands) : commands
   }
-  let entries = piece(first, term)
-  for (let count = chance.between(0, 4); count > 0; count--) {
-    term += chance.between(1, 4)
-    entries = Entries.concat([entries, piece(Entries.last(entries) + 1, term)])
+  let entries = batch(first, term)
+  for (let count = random.between(0, 4); count > 0; count--) {
+    term += random.between(1, 4)
+    entries = Entries.concat([entries, batch(Entries.last(entries) + 1, term)])
   }
   return entries
 }
 
-const randomRuns = (chance: Chance): ReadonlyArray<Log.Run> => {
+const randomRuns = (random: Chance): ReadonlyArray<Log.Run> => {
   const runs: Array<Log.Run> = []
-  let run = { start: chance.between(1, 9), term: chance.between(1, 9) }
-  for (let count = chance.between(0, 17); count > 0; count--) {
+  let run = { start: random.between(1, 9), term: random.between(1, 9) }
+  for (let count = random.between(0, 17); count > 0; count--) {
     runs.push(run)
-    run = { start: run.start + chance.between(1, 9), term: run.term + chance.between(1, 9) }
+    run = { start: run.start + random.between(1, 9), term: run.term + random.between(1, 9) }
   }
   return runs
 }
 
-const appendEntries = (chance: Chance, from: string): Envelope => {
-  const previous = { term: chance.between(0, 100), index: chance.pick([0, 5, 2 ** 32, largest - 200]) }
-  const entries = chance.happens()
+const appendEntries = (random: Chance, from: string): Envelope => {
+  const previous = { term: random.between(0, 100), index: random.pick([0, 5, 2 ** 32, largest - 200]) }
+  const entries = random.happens()
     ? undefined
-    : randomEntries(chance, previous.index + 1, previous.term + chance.between(0, 2))
+    : randomEntries(random, previous.index + 1, previous.term + random.between(0, 2))
   const message: Message.AppendEntries = {
     _tag: "AppendEntries",
     from,
-    term: (entries?.runs.at(-1)?.term ?? previous.term) + chance.between(0, 3),
+    term: (entries?.runs.at(-1)?.term ?? previous.term) + random.between(0, 3),
     previous,
     last: entries === undefined ? previous.index : Entries.last(entries),
     runs: entries?.runs ?? [],
     memberships: entries === undefined ? [] : Entries.memberships(entries) ?? [],
-    commit: chance.number(),
-    sequence: chance.number()
+    commit: random.number(),
+    sequence: random.number()
   }
   return { message, entries }
 }
 
-const appendReply = (chance: Chance, from: string): Message.AppendReply => {
-  const runs = randomRuns(chance)
+const appendReply = (random: Chance, from: string): Message.AppendReply => {
+  const runs = randomRuns(random)
   return {
     _tag: "AppendReply",
     from,
-    term: (runs.at(-1)?.term ?? 0) + chance.number() % 2 ** 40,
-    sequence: chance.number(),
-    accepted: chance.happens(),
-    match: chance.number(),
-    last: (runs.at(-1)?.start ?? 0) + chance.between(0, 9),
+    term: (runs.at(-1)?.term ?? 0) + random.number() % 2 ** 40,
+    sequence: random.number(),
+    accepted: random.happens(),
+    match: random.number(),
+    last: (runs.at(-1)?.start ?? 0) + random.between(0, 9),
     runs
   }
 }
 
-/** Half of them have no bytes. */
-const installSnapshot = (chance: Chance, from: string): Envelope => {
-  const bytes = chance.happens() ? undefined : chance.bytes(chance.between(1, 200))
-  const [offset, length] = [chance.pick([0, 5, 2 ** 32, largest - 400]), bytes?.length ?? 0]
+/** Half of the generated messages have no chunk. */
+const installSnapshot = (random: Chance, from: string): Envelope => {
+  const bytes = random.happens() ? undefined : random.bytes(random.between(1, 200))
+  const [offset, length] = [random.pick([0, 5, 2 ** 32, largest - 400]), bytes?.length ?? 0]
   const snapshot = {
-    term: chance.between(1, 100),
-    index: Math.max(1, chance.number()),
-    membership: randomMembership(chance),
-    size: offset + length + chance.between(0, 100),
-    checksum: chance.between(0, 2 ** 32)
+    term: random.between(1, 100),
+    index: Math.max(1, random.number()),
+    membership: randomMembership(random),
+    size: offset + length + random.between(0, 100),
+    checksum: random.between(0, 2 ** 32)
   }
-  const term = snapshot.term + chance.between(0, 3)
-  const sequence = chance.number()
+  const term = snapshot.term + random.between(0, 3)
+  const sequence = random.number()
   const message = { _tag: "InstallSnapshot", from, term, snapshot, offset, length, sequence } as const
   return { message, entries: undefined, ...(bytes && { chunk: bytes }) }
 }
 
-const snapshotReply = (chance: Chance, from: string): Message.SnapshotReply => {
-  const received = chance.number()
-  const progress = { offset: chance.number(), received, stored: Math.min(received, chance.number()) }
+const snapshotReply = (random: Chance, from: string): Message.SnapshotReply => {
+  const received = random.number()
+  const progress = { offset: random.number(), received, stored: Math.min(received, random.number()) }
   return {
     _tag: "SnapshotReply",
     from,
-    term: chance.number(),
-    sequence: chance.number(),
-    index: chance.number(),
+    term: random.number(),
+    sequence: random.number(),
+    index: random.number(),
     ...progress
   }
 }
 
 export const randomEnvelope = (
-  chance: Chance,
-  from = chance.pick(["n1", "a", "ein-längerer-Name", "🦀"])
+  random: Chance,
+  from = random.pick(["n1", "a", "ein-längerer-Name", "🦀"])
 ): Envelope => {
-  const tag = chance.pick(tags)
-  const term = chance.number()
-  const last = { term: Math.min(term, chance.number()), index: chance.number() }
-  const alone = (message: Message.Message): Envelope => ({ message, entries: undefined })
+  const tag = random.pick(tags)
+  const term = random.number()
+  const last = { term: Math.min(term, random.number()), index: random.number() }
+  const withoutEntries = (message: Message.Message): Envelope => ({ message, entries: undefined })
   switch (tag) {
     case "RequestPreVote":
-      return alone({ _tag: tag, from, term, last, round: chance.between(0, 2 ** 32) })
+      return withoutEntries({ _tag: tag, from, term, last, round: random.between(0, 2 ** 32) })
     case "PreVoteReply":
-      return alone({
+      return withoutEntries({
         _tag: tag,
         from,
         term,
-        round: chance.between(0, 2 ** 32),
-        granted: chance.happens(),
-        ...(chance.happens() && { membership: randomMembership(chance) })
+        round: random.between(0, 2 ** 32),
+        granted: random.happens(),
+        ...(random.happens() && { membership: randomMembership(random) })
       })
     case "RequestVote":
-      return alone({ _tag: tag, from, term, last, isTransfer: chance.happens() })
+      return withoutEntries({ _tag: tag, from, term, last, isTransfer: random.happens() })
     case "VoteReply":
-      return alone({ _tag: tag, from, term, granted: chance.happens() })
+      return withoutEntries({ _tag: tag, from, term, granted: random.happens() })
     case "AppendEntries":
-      return appendEntries(chance, from)
+      return appendEntries(random, from)
     case "AppendReply":
-      return alone(appendReply(chance, from))
+      return withoutEntries(appendReply(random, from))
     case "TimeoutNow":
-      return alone({ _tag: tag, from, term, last })
+      return withoutEntries({ _tag: tag, from, term, last })
     case "InstallSnapshot":
-      return installSnapshot(chance, from)
+      return installSnapshot(random, from)
     case "SnapshotReply":
-      return alone(snapshotReply(chance, from))
+      return withoutEntries(snapshotReply(random, from))
     case "RequestRead":
-      return alone({ _tag: tag, from, term, read: chance.number(), round: chance.number(), isLease: chance.happens() })
+      return withoutEntries({
+        _tag: tag,
+        from,
+        term,
+        read: random.number(),
+        round: random.number(),
+        isLease: random.happens()
+      })
     case "ReadReply":
-      return alone({ _tag: tag, from, term, read: chance.number(), round: chance.number(), index: chance.number() })
+      return withoutEntries({
+        _tag: tag,
+        from,
+        term,
+        read: random.number(),
+        round: random.number(),
+        index: random.number()
+      })
     case "Disowned": {
-      const incarnation = chance.happens() ? undefined : chance.number()
-      return alone({ _tag: tag, from, term, reason: chance.pick(["Incarnation", "Epoch"]), incarnation })
+      const incarnation = random.happens() ? undefined : random.number()
+      return withoutEntries({ _tag: tag, from, term, reason: random.pick(["Incarnation", "Epoch"]), incarnation })
     }
   }
 }

@@ -1,4 +1,4 @@
-/** Tests how nodes prove to each other that they know the secret. */
+/** Tests mutual authentication with a shared secret. */
 import { eventually } from "@effect-raft/testing/Stage"
 import { headerBytes, Kind, seal } from "@effect-raft/transport/Frame"
 import type { Hello } from "@effect-raft/transport/Handshake"
@@ -6,7 +6,7 @@ import { encode } from "@effect-raft/transport/MessageCodec"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
 import { createHmac } from "node:crypto"
-import { alone, quiet, vote } from "./loneNode.ts"
+import { quiet, startNodeM, vote } from "./loneNode.ts"
 import { connect, listen, type RawPeer } from "./RawPeer.ts"
 
 const secret = "what all of them know"
@@ -14,7 +14,7 @@ const options = { secret: Redacted.make(secret) }
 
 const proofFrame = (proof: Uint8Array) => seal(Kind.proof, Buffer.concat([Buffer.alloc(headerBytes), proof]))
 
-/** The proof for a connection, as `Introduction` describes it. */
+/** Computes the proof for a connection, as documented in `handshakeExchange.ts`. */
 const prove = (known: string, role: string, hellos: ReadonlyArray<Uint8Array>) => {
   const hmac = createHmac("sha256", known).update(`effect-raft ${role}\n`)
   for (const hello of hellos) hmac.update(`${hello.length}\n`).update(hello)
@@ -23,54 +23,54 @@ const prove = (known: string, role: string, hellos: ReadonlyArray<Uint8Array>) =
 
 const payloadOf = (peer: RawPeer, kind: number) => peer.frames.find((frame) => frame.kind === kind)?.payload ?? ""
 
-/** Sends a hello to `m` and returns the answer. */
-const greeted = Effect.fnUntraced(function*(port: number, hello: Partial<Hello> = {}) {
+/** Connects a peer to `m` and exchanges hellos. */
+const exchangeHellos = Effect.fnUntraced(function*(port: number, hello: Partial<Hello> = {}) {
   const peer = yield* connect(port)
-  const own = peer.greet({ hasSecret: true, ...hello })
-  yield* eventually("m says hello", () => peer.wasGreeted)
+  const own = peer.sendHello({ hasSecret: true, ...hello })
+  yield* eventually("m sends its hello", () => peer.wasGreeted)
   return { peer, hellos: [own, Buffer.from(payloadOf(peer, Kind.hello))] as const }
 })
 
 describe("a peer that knows the secret", () => {
-  it.live("proves it, gets a proof, and can send messages", () =>
+  it.live("sends its proof, receives one, and can send messages", () =>
     Effect.gen(function*() {
-      const m = yield* alone(options)
-      const { hellos, peer } = yield* greeted(m.port)
+      const m = yield* startNodeM(options)
+      const { hellos, peer } = yield* exchangeHellos(m.port)
       assert.deepStrictEqual([yield* m.peers, peer.count(Kind.proof), m.send("a", vote("m"))], [[], 0, false])
 
-      peer.say(...proofFrame(prove(secret, "dialler", hellos)), ...encode(vote("a")))
+      peer.send(...proofFrame(prove(secret, "dialler", hellos)), ...encode(vote("a")))
 
-      yield* eventually("a is heard", () => m.heard.length === 1)
-      yield* eventually("m proves it too", () => peer.count(Kind.proof) === 1)
+      yield* eventually("a's message is received", () => m.received.length === 1)
+      yield* eventually("m sends its proof", () => peer.count(Kind.proof) === 1)
       assert.isTrue(prove(secret, "answerer", hellos).equals(Buffer.from(payloadOf(peer, Kind.proof))))
     }).pipe(quiet))
 
-  it.live("hears after the proof what has changed since the hello", () =>
+  it.live("receives, after the proof, a cluster ID change since the hello", () =>
     Effect.gen(function*() {
       let origin = 0
-      const m = yield* alone(options, { past: () => ({ origin, founders: 0 }) })
-      const { hellos, peer } = yield* greeted(m.port, { protocols: { oldest: 3, newest: 4 } })
+      const m = yield* startNodeM(options, { past: () => ({ origin, founders: 0 }) })
+      const { hellos, peer } = yield* exchangeHellos(m.port, { protocols: { oldest: 3, newest: 4 } })
       origin = 5
 
-      peer.say(...proofFrame(prove(secret, "dialler", hellos)))
+      peer.send(...proofFrame(prove(secret, "dialler", hellos)))
 
-      yield* eventually("m tells it", () => peer.count(Kind.introduce) === 1)
+      yield* eventually("m sends the update", () => peer.count(Kind.introduce) === 1)
       assert.strictEqual(peer.frames.at(-2)?.kind, Kind.proof)
     }).pipe(quiet))
 
-  it.live("may use an earlier secret for a while", () =>
+  it.live("may use the previous secret during rotation", () =>
     Effect.gen(function*() {
       const other = Redacted.make("what they will know soon")
       const [n, m] = [
-        yield* alone({ secret: other, otherSecret: options.secret }, { node: "n" }),
-        yield* alone(options)
+        yield* startNodeM({ secret: other, otherSecret: options.secret }, { node: "n" }),
+        yield* startNodeM(options)
       ]
-      const l = yield* alone({ secret: options.secret, otherSecret: other }, { node: "l" })
+      const l = yield* startNodeM({ secret: options.secret, otherSecret: other }, { node: "l" })
       yield* l.setMembers([{ id: "n", address: `127.0.0.1:${n.port}` }, { id: "m", address: `127.0.0.1:${m.port}` }])
 
-      yield* eventually("both hear", () => {
+      yield* eventually("both receive a message", () => {
         for (const id of ["m", "n"]) l.send(id, vote("l"))
-        return m.heard.length > 0 && n.heard.length > 0
+        return m.received.length > 0 && n.received.length > 0
       })
     }).pipe(quiet))
 })
@@ -79,45 +79,45 @@ describe("while a secret is optional", () => {
   const strict = { secret: options.secret }
   const lenient = { secret: options.secret, isSecretOptional: true }
   const pairs = [
-    ["who has none dials", {}, lenient],
-    ["who has none is dialled", lenient, {}],
-    ["who insists on it dials", strict, lenient],
-    ["who insists on it is dialled", lenient, strict],
-    ["both do without", lenient, lenient]
+    ["the node without a secret dials", {}, lenient],
+    ["the node without a secret is dialled", lenient, {}],
+    ["the node that requires it dials", strict, lenient],
+    ["the node that requires it is dialled", lenient, strict],
+    ["it is optional on both", lenient, lenient]
   ] as const
-  for (const [what, dialling, answering] of pairs) {
-    it.live(`nodes accept each other where ${what}`, () =>
+  for (const [what, dialling, accepting] of pairs) {
+    it.live(`nodes accept each other if ${what}`, () =>
       Effect.gen(function*() {
-        const [l, m] = [yield* alone(dialling, { node: "l" }), yield* alone(answering)]
+        const [l, m] = [yield* startNodeM(dialling, { node: "l" }), yield* startNodeM(accepting)]
 
         yield* l.setMembers([{ id: "m", address: `127.0.0.1:${m.port}` }])
 
-        yield* eventually("both hear", () => {
+        yield* eventually("both receive a message", () => {
           l.send("m", vote("l"))
           m.send("l", vote("m"))
-          return l.heard.length > 0 && m.heard.length > 0
+          return l.received.length > 0 && m.received.length > 0
         })
       }).pipe(quiet))
   }
 
-  it.live("a peer that has one still has to prove it", () =>
+  it.live("a peer that has a secret must still prove it", () =>
     Effect.gen(function*() {
-      const m = yield* alone(lenient)
-      const { hellos, peer } = yield* greeted(m.port)
+      const m = yield* startNodeM(lenient)
+      const { hellos, peer } = yield* exchangeHellos(m.port)
 
-      peer.say(...proofFrame(prove("what nobody knows", "dialler", hellos)), ...encode(vote("a")))
+      peer.send(...proofFrame(prove("what nobody knows", "dialler", hellos)), ...encode(vote("a")))
 
-      yield* eventually("the stranger is hung up on", () => peer.isClosed)
-      assert.deepStrictEqual([peer.refusal, m.heard], ["Secret", []])
+      yield* eventually("the peer is disconnected", () => peer.isClosed)
+      assert.deepStrictEqual([peer.rejection, m.received], ["Secret", []])
     }).pipe(quiet))
 })
 
-describe("a node refuses, without useful details,", () => {
+describe("a node rejects, without leaking details,", () => {
   const attempts: ReadonlyArray<readonly [what: string, proof: (hellos: readonly [Buffer, Buffer]) => Uint8Array]> = [
-    ["another secret", (hellos) => prove("what nobody knows", "dialler", hellos)],
-    ["the proof of the other side", (hellos) => prove(secret, "answerer", hellos)],
-    ["a proof of another connection", ([own, theirs]) => {
-      const earlier = Buffer.from(theirs)
+    ["a different secret", (hellos) => prove("what nobody knows", "dialler", hellos)],
+    ["a proof for the opposite role", (hellos) => prove(secret, "answerer", hellos)],
+    ["a proof from another connection", ([own, peerHello]) => {
+      const earlier = Buffer.from(peerHello)
       earlier.writeUInt8(earlier.readUInt8(earlier.length - 4) ^ 1, earlier.length - 4)
       return prove(secret, "dialler", [own, earlier])
     }],
@@ -127,63 +127,63 @@ describe("a node refuses, without useful details,", () => {
   for (const [what, proof] of attempts) {
     it.live(what, () =>
       Effect.gen(function*() {
-        const m = yield* alone(options)
-        const { hellos, peer } = yield* greeted(m.port)
+        const m = yield* startNodeM(options)
+        const { hellos, peer } = yield* exchangeHellos(m.port)
 
-        peer.say(...proofFrame(proof(hellos)), ...encode(vote("a")))
+        peer.send(...proofFrame(proof(hellos)), ...encode(vote("a")))
 
-        yield* eventually("the stranger is hung up on", () => peer.isClosed)
-        assert.deepStrictEqual([peer.refusal, peer.count(Kind.proof), m.heard], ["Secret", 0, []])
+        yield* eventually("the peer is disconnected", () => peer.isClosed)
+        assert.deepStrictEqual([peer.rejection, peer.count(Kind.proof), m.received], ["Secret", 0, []])
       }).pipe(quiet))
   }
 
   it.live("a peer that sends messages before its proof", () =>
     Effect.gen(function*() {
-      const m = yield* alone(options)
-      const { peer } = yield* greeted(m.port)
+      const m = yield* startNodeM(options)
+      const { peer } = yield* exchangeHellos(m.port)
 
-      peer.say(...encode(vote("a")))
+      peer.send(...encode(vote("a")))
 
-      yield* eventually("the stranger is hung up on", () => peer.isClosed)
-      assert.deepStrictEqual(m.heard, [])
+      yield* eventually("the peer is disconnected", () => peer.isClosed)
+      assert.deepStrictEqual(m.received, [])
     }).pipe(quiet))
 
   it.live("a peer that claims to have no secret", () =>
     Effect.gen(function*() {
-      const m = yield* alone(options)
+      const m = yield* startNodeM(options)
       const peer = yield* connect(m.port)
 
-      peer.greet()
+      peer.sendHello()
 
-      yield* eventually("the stranger is hung up on", () => peer.isClosed)
-      assert.deepStrictEqual([peer.refusal, peer.wasGreeted], ["Secret", false])
+      yield* eventually("the peer is disconnected", () => peer.isClosed)
+      assert.deepStrictEqual([peer.rejection, peer.wasGreeted], ["Secret", false])
     }).pipe(quiet))
 
-  it.live("a peer that sends back what it received", () =>
+  it.live("a peer that reflects the proof that it received", () =>
     Effect.gen(function*() {
-      const m = yield* alone(options)
+      const m = yield* startNodeM(options)
       const { address, peers } = yield* listen
       yield* m.setMembers([{ id: "z", address }])
       yield* eventually("m dials", () => peers[0]?.wasGreeted === true)
-      peers[0]?.greet({ node: "z", hasSecret: true })
-      yield* eventually("m proves it", () => peers[0]?.count(Kind.proof) === 1)
+      peers[0]?.sendHello({ node: "z", hasSecret: true })
+      yield* eventually("m sends its proof", () => peers[0]?.count(Kind.proof) === 1)
 
-      if (peers[0] !== undefined) peers[0].say(...proofFrame(Buffer.from(payloadOf(peers[0], Kind.proof))))
+      if (peers[0] !== undefined) peers[0].send(...proofFrame(Buffer.from(payloadOf(peers[0], Kind.proof))))
 
-      yield* eventually("m hangs up", () => peers[0]?.isClosed === true)
-      assert.deepStrictEqual([peers[0]?.refusal, m.send("z", vote("m"))], ["Secret", false])
+      yield* eventually("m closes the connection", () => peers[0]?.isClosed === true)
+      assert.deepStrictEqual([peers[0]?.rejection, m.send("z", vote("m"))], ["Secret", false])
     }).pipe(quiet))
 })
 
-it.live("a node never sends the secret, or a value that depends on it alone", () =>
+it.live("a node never sends the secret, or a value derived from the secret alone", () =>
   Effect.gen(function*() {
-    const m = yield* alone(options)
-    const first = yield* greeted(m.port)
-    const second = yield* greeted(m.port)
+    const m = yield* startNodeM(options)
+    const first = yield* exchangeHellos(m.port)
+    const second = yield* exchangeHellos(m.port)
 
     for (const { hellos, peer } of [first, second]) {
-      peer.say(...proofFrame(prove(secret, "dialler", hellos)))
-      yield* eventually("m proves it too", () => peer.count(Kind.proof) === 1)
+      peer.send(...proofFrame(prove(secret, "dialler", hellos)))
+      yield* eventually("m sends its proof", () => peer.count(Kind.proof) === 1)
     }
 
     const [one, other] = [first, second].map(({ peer }) => Buffer.concat(peer.frames.map(({ payload }) => payload)))

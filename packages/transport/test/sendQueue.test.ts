@@ -1,11 +1,11 @@
-/** Tests the bounds of the queue for one peer, with a socket that accepts data and finishes it later. */
+/** Tests the limits of a peer's send queue, using a socket whose writes complete later. */
 import { empty, FrameDecoder, headerBytes, Kind, seal } from "@effect-raft/transport/Frame"
 import { partBytes, reserveBytes, SendQueue } from "@effect-raft/transport/SendQueue"
 import { SendWindow } from "@effect-raft/transport/SendWindow"
 import { assert, describe, it } from "@effect/vitest"
 import * as Net from "node:net"
 
-/** A socket that finishes a batch only when the test tells it to. */
+/** A socket that completes a write only when the test triggers it. */
 class SlowSocket extends Net.Socket {
   readonly batches: Array<ReadonlyArray<Uint8Array>> = []
   #done = () => {}
@@ -23,20 +23,20 @@ class SlowSocket extends Net.Socket {
     this.#done()
   }
 
-  /** Finishes all batches. */
+  /** Completes all writes. */
   async finishAll(): Promise<void> {
     for (let seen = 0; seen < this.batches.length;) {
       seen = this.batches.length
       this.finish()
-      await turn()
+      await nextTick()
     }
   }
 }
 
 const limits = { maxQueueBytes: 10_000, maxQueueMessages: 1000 }
 
-/** A link that is always fast enough. */
-const quick = {
+/** A send window that never limits. */
+const unlimitedWindow = {
   isFull: false,
   isQuestionDue: false,
   carries: () => true,
@@ -45,7 +45,10 @@ const quick = {
   answered: () => {}
 }
 
-const make = (other: Partial<typeof limits> = {}, window: ConstructorParameters<typeof SendQueue>[2] = quick) => {
+const make = (
+  other: Partial<typeof limits> = {},
+  window: ConstructorParameters<typeof SendQueue>[2] = unlimitedWindow
+) => {
   const socket = new SlowSocket()
   const queue = new SendQueue(socket, { ...limits, ...other }, window)
   const bulk = (size: number) => queue.offer([new Uint8Array(size)], "bulk")
@@ -54,23 +57,23 @@ const make = (other: Partial<typeof limits> = {}, window: ConstructorParameters<
   return { socket, queue, bulk, light, ahead }
 }
 
-/** Returns how often the queue accepts the message. A bound must end this. */
+/** Offers a message until the queue rejects it, and returns how many were accepted. */
 const countTaken = (offer: () => boolean): number => {
   let taken = 0
   while (taken < 10_000 && offer()) taken++
   return taken
 }
 
-/** Waits until the socket has all accepted messages. */
-const turn = () => new Promise<void>((resolve) => process.nextTick(resolve))
+/** Waits until all accepted messages have been passed to the socket. */
+const nextTick = () => new Promise<void>((resolve) => process.nextTick(resolve))
 
 describe("bulk", () => {
-  it("fills the queue up to its limit of bytes, including those that the socket has", async () => {
+  it("fills the queue up to the byte limit, including bytes in flight", async () => {
     const { bulk, socket } = make()
 
     const taken = countTaken(() => bulk(1000))
 
-    await turn()
+    await nextTick()
     assert.deepStrictEqual([taken, socket.batches.length, bulk(1)], [10, 1, false])
   })
 
@@ -80,13 +83,13 @@ describe("bulk", () => {
     assert.deepStrictEqual([bulk(20_000), bulk(1)], [true, false])
   })
 
-  it("leaves a quarter of the messages to those without payloads", () => {
+  it("leaves a quarter of the message limit to messages without payloads", () => {
     const { bulk, light } = make({ maxQueueMessages: 8 })
 
     assert.deepStrictEqual([countTaken(() => bulk(1)), countTaken(() => light(1))], [6, 2])
   })
 
-  it("is accepted again once the socket has finished", async () => {
+  it("is accepted again once the write completes", async () => {
     const { bulk, queue, socket } = make()
     countTaken(() => bulk(1000))
 
@@ -117,11 +120,11 @@ describe("a message without payloads", () => {
     assert.strictEqual(countTaken(() => light(1024)), 10 * reserveBytes / 1024)
   })
 
-  it("has its reserve again once the socket has finished", async () => {
+  it("regains its reserve once the write completes", async () => {
     const { bulk, light, socket } = make()
     bulk(20_000)
     countTaken(() => light(1024))
-    await turn()
+    await nextTick()
     await socket.finishAll()
     bulk(20_000)
 
@@ -130,7 +133,7 @@ describe("a message without payloads", () => {
     assert.strictEqual(taken, reserveBytes / 1024)
   })
 
-  it("overtakes nothing if it refers to earlier messages", async () => {
+  it("does not overtake if it depends on earlier messages", async () => {
     const { bulk, light, socket } = make()
     for (const size of [1, 3, 5]) {
       bulk(size)
@@ -143,8 +146,8 @@ describe("a message without payloads", () => {
   })
 })
 
-describe("notes", () => {
-  it("have limits of their own, and room again once the socket has finished", async () => {
+describe("side-channel messages", () => {
+  it("have separate limits, and regain capacity once the write completes", async () => {
     const { bulk, queue, socket } = make()
     const note = () => queue.offerNote([new Uint8Array(1000)])
 
@@ -155,12 +158,12 @@ describe("notes", () => {
   })
 })
 
-describe("a message that refers to no earlier one", () => {
-  it("waits for what the socket has, and for no other bulk", async () => {
+describe("a message that depends on no earlier message", () => {
+  it("waits for the write in flight, but not for queued bulk", async () => {
     const { ahead, bulk, socket } = make({ maxQueueBytes: 100 * partBytes })
     countTaken(() => bulk(partBytes / 2))
-    socket.finish() // The first message is sent alone, and then as much as may be sent at a time.
-    await turn()
+    socket.finish() // The first message is written alone, followed by the largest write allowed.
+    await nextTick()
     ahead(3)
 
     await socket.finishAll()
@@ -170,13 +173,13 @@ describe("a message that refers to no earlier one", () => {
     assert.strictEqual(sizes.length, 201)
   })
 
-  it("is sent between the parts of a large message, which arrives complete", async () => {
+  it("is sent between the fragments of a large message, which arrives intact", async () => {
     const { ahead, queue, socket } = make()
     queue.takesParts = true
-    const pieces = seal(Kind.message, Buffer.alloc(100, 1), Buffer.alloc(5 * partBytes + 1, 2))
-    const message = Buffer.concat(pieces)
-    queue.offer(pieces, "bulk")
-    await turn()
+    const buffers = seal(Kind.message, Buffer.alloc(100, 1), Buffer.alloc(5 * partBytes + 1, 2))
+    const message = Buffer.concat(buffers)
+    queue.offer(buffers, "bulk")
+    await nextTick()
     ahead(3)
 
     await socket.finishAll()
@@ -188,27 +191,27 @@ describe("a message that refers to no earlier one", () => {
     const decoder = new FrameDecoder(message.length)
     decoder.expectParts()
     const sent = Buffer.concat(socket.batches.flat().filter(({ length }) => length !== 3))
-    const fault = decoder.push(sent, (_, payload) => void whole.push(payload))
-    assert.deepStrictEqual([fault, whole.length], [undefined, 1])
+    const error = decoder.push(sent, (_, payload) => void whole.push(payload))
+    assert.deepStrictEqual([error, whole.length], [undefined, 1])
     assert.isTrue(whole[0]?.equals(message.subarray(headerBytes)))
   })
 
-  it("counts as one message, however many parts it has", async () => {
+  it("counts as one message, however many fragments it has", async () => {
     const { light, queue, socket } = make({ maxQueueMessages: 3 })
     queue.takesParts = true
     queue.offer([Buffer.alloc(5 * partBytes)], "bulk")
 
     assert.strictEqual(countTaken(() => light(1)), 2)
 
-    await turn()
+    await nextTick()
     await socket.finishAll()
     assert.strictEqual(countTaken(() => light(1)), 3)
   })
 })
 
-describe("a socket that accepts data at once", () => {
-  /** Accepts `size` bytes at once, and the rest when the test tells it to. */
-  class QuickSocket extends SlowSocket {
+describe("a socket that completes writes synchronously", () => {
+  /** Accepts `size` bytes synchronously, and the rest when the test triggers it. */
+  class SyncSocket extends SlowSocket {
     room = 0
 
     override _writev(chunks: ReadonlyArray<{ readonly chunk: Uint8Array }>, done: () => void): void {
@@ -218,18 +221,18 @@ describe("a socket that accepts data at once", () => {
     }
   }
 
-  const makeQuick = async () => {
-    const socket = new QuickSocket()
-    const queue = new SendQueue(socket, { ...limits, maxQueueMessages: 4 }, quick)
+  const makeSync = async () => {
+    const socket = new SyncSocket()
+    const queue = new SendQueue(socket, { ...limits, maxQueueMessages: 4 }, unlimitedWindow)
     socket.room = 1_000_000
     queue.offer([new Uint8Array(1)], "bulk")
-    await turn()
+    await nextTick()
     queue.takesParts = true
     return { socket, light: (size: number) => queue.offer([new Uint8Array(size)], "inOrder") }
   }
 
-  it("gets each message at once, and none waits", async () => {
-    const { light, socket } = await makeQuick()
+  it("receives each message immediately, with none queued", async () => {
+    const { light, socket } = await makeSync()
 
     const taken = [2, 3, 4, 5, 6, 7].map(light)
 
@@ -237,16 +240,16 @@ describe("a socket that accepts data at once", () => {
     assert.deepStrictEqual(socket.batches.flat().map(({ length }) => length), [1, 2, 3, 4, 5, 6, 7])
   })
 
-  it("gets a large message whole, because nothing could go between its parts", async () => {
-    const { light, socket } = await makeQuick()
+  it("receives a large message unfragmented, because nothing could be interleaved", async () => {
+    const { light, socket } = await makeSync()
 
     light(10 * partBytes)
 
     assert.deepStrictEqual(socket.batches.flat().map(({ length }) => length), [1, 10 * partBytes])
   })
 
-  it("gets no more when it is full, and more once it has finished", async () => {
-    const { light, socket } = await makeQuick()
+  it("receives nothing while it is full, and more once it has drained", async () => {
+    const { light, socket } = await makeSync()
     socket.room = 1
 
     assert.strictEqual(countTaken(() => light(2)), 4)
@@ -260,12 +263,12 @@ describe("a socket that accepts data at once", () => {
 
 describe("a full queue", () => {
   const sentBy = async (socket: SlowSocket) => {
-    await turn()
+    await nextTick()
     await socket.finishAll()
     return Buffer.concat(socket.batches.flat())
   }
 
-  it("sends its ping, without which its window would stay full", async () => {
+  it("still sends its ping, without which its window would stay full", async () => {
     const { light, queue, socket } = make({ maxQueueMessages: 1 }, new SendWindow(() => 0))
     assert.strictEqual(countTaken(() => light(1)), 1)
 
@@ -275,7 +278,7 @@ describe("a full queue", () => {
     assert.isTrue(sent.includes(Buffer.concat(empty(Kind.ping))))
   })
 
-  it("sends one answer to many pings, and another one to a later ping", async () => {
+  it("sends one pong for many pings, and another for a later ping", async () => {
     const { light, queue, socket } = make({ maxQueueMessages: 1 })
     const pong = empty(Kind.pong)
     const size = Buffer.concat(pong).length
@@ -290,21 +293,21 @@ describe("a full queue", () => {
 })
 
 describe("over a slow link", () => {
-  it("bulk waits until the peer has the earlier data, and urgent messages do not wait", async () => {
+  it("bulk waits until earlier data is acknowledged, and urgent messages do not wait", async () => {
     const { ahead, queue, socket } = make({ maxQueueBytes: 100 * partBytes }, new SendWindow(() => 0))
     const sent = () => Buffer.concat(socket.batches.flat()).length
     queue.takesParts = true
     queue.offer([Buffer.alloc(10 * partBytes)], "bulk")
-    await turn()
+    await nextTick()
     await socket.finishAll()
     const first = sent()
 
     ahead(3)
-    await turn()
+    await nextTick()
     await socket.finishAll()
     const second = sent()
     queue.answered()
-    await turn()
+    await nextTick()
     await socket.finishAll()
 
     assert.isBelow(first, 2 * partBytes)
@@ -312,15 +315,15 @@ describe("over a slow link", () => {
     assert.isAtLeast(sent(), second + partBytes)
   })
 
-  it("a node that leaves sends its whole queue", async () => {
+  it("a closing connection flushes its whole queue", async () => {
     const { queue, socket } = make({ maxQueueBytes: 100 * partBytes }, new SendWindow(() => 0))
     queue.takesParts = true
     queue.offer([Buffer.alloc(10 * partBytes)], "bulk")
-    await turn()
+    await nextTick()
     await socket.finishAll()
 
     queue.end()
-    await turn()
+    await nextTick()
     await socket.finishAll()
 
     assert.isAtLeast(Buffer.concat(socket.batches.flat()).length, 10 * partBytes)
@@ -328,33 +331,33 @@ describe("over a slow link", () => {
   })
 })
 
-it("messages of any size arrive whole, whatever overtakes them", async () => {
-  const slow = { ...quick, carries: () => false }
+it("messages of any size arrive intact, whatever overtakes them", async () => {
+  const slow = { ...unlimitedWindow, carries: () => false }
   const kinds = ["bulk", "ahead", "inOrder", "note"] as const
   const sizes = [10, partBytes, 5 * partBytes]
   const offered = kinds.flatMap((kind) => sizes.map((size) => ({ kind, size })))
-  // Each of these is sent while parts of the one before wait.
+  // Each of these is sent while fragments of the previous one are queued.
   for (const first of offered) {
     for (const second of offered) {
       const { queue, socket } = make({ maxQueueBytes: 1e6 }, slow)
       queue.takesParts = true
       const messages = [first, second, first]
-      for (const [place, { kind, size }] of messages.entries()) {
-        const frame = seal(Kind.message, Buffer.alloc(headerBytes, 0), Buffer.alloc(size, place + 1))
+      for (const [index, { kind, size }] of messages.entries()) {
+        const frame = seal(Kind.message, Buffer.alloc(headerBytes, 0), Buffer.alloc(size, index + 1))
         assert.isTrue(kind === "note" ? queue.offerNote(frame) : queue.offer(frame, kind))
-        await turn()
+        await nextTick()
       }
       await socket.finishAll()
       const decoder = new FrameDecoder(1e6)
       decoder.expectParts()
       const arrived: Array<string> = []
-      const fault = decoder.push(Buffer.concat(socket.batches.flat()), (_, payload) => {
+      const error = decoder.push(Buffer.concat(socket.batches.flat()), (_, payload) => {
         arrived.push(`${payload.length} of ${payload[0]} to ${payload.at(-1)}`)
         return undefined
       })
       const what = JSON.stringify(messages)
-      assert.isUndefined(fault, what)
-      assert.sameMembers(arrived, messages.map(({ size }, place) => `${size} of ${place + 1} to ${place + 1}`), what)
+      assert.isUndefined(error, what)
+      assert.sameMembers(arrived, messages.map(({ size }, index) => `${size} of ${index + 1} to ${index + 1}`), what)
     }
   }
 })

@@ -1,4 +1,4 @@
-/** Tests the send window on simulated links of many kinds, in virtual time. */
+/** Tests the send window on a range of simulated links, in virtual time. */
 import { SendWindow } from "@effect-raft/transport/SendWindow"
 import { assert, describe, it } from "@effect/vitest"
 
@@ -6,27 +6,27 @@ const partBytes = 16 * 1024
 
 interface Link {
   readonly bytesPerSecond: number
-  /** The time there and back without other data, in milliseconds. */
+  /** The idle round-trip time, in milliseconds. */
   readonly roundTrip: number
   /** How long the peer may be busy, in milliseconds. */
-  readonly distraction: number
+  readonly peerDelay: number
 }
 
 /**
- * Sends as much as the window allows for some seconds. Returns how busy the link was, and the longest time that a part
- * waited, at first and later.
+ * Sends as much as the window allows for some seconds. Returns the link utilization and the maximum queueing delay of a
+ * fragment, both initially and later.
  */
-const drive = ({ bytesPerSecond, distraction, roundTrip }: Link, seconds: number) => {
-  let [now, chance, awake] = [0, 1, 0]
+const drive = ({ bytesPerSecond, peerDelay, roundTrip }: Link, seconds: number) => {
+  let [now, random, awake] = [0, 1, 0]
   const window = new SendWindow(() => now)
-  const answers: Array<number> = []
+  const pongs: Array<number> = []
   let [free, carried, first, later] = [0, 0, 0, 0]
   for (; now < 1000 * seconds; now += 0.25) {
     if (now >= awake) {
-      chance = chance * 48_271 % 2_147_483_647
-      awake = now + distraction * chance / 2_147_483_647
-      if ((answers[0] ?? Number.POSITIVE_INFINITY) <= now) {
-        answers.shift()
+      random = random * 48_271 % 2_147_483_647
+      awake = now + peerDelay * random / 2_147_483_647
+      if ((pongs[0] ?? Number.POSITIVE_INFINITY) <= now) {
+        pongs.shift()
         window.answered()
       }
     }
@@ -36,23 +36,23 @@ const drive = ({ bytesPerSecond, distraction, roundTrip }: Link, seconds: number
       carried += partBytes
       if (now < 5000) first = Math.max(first, free - now)
       else later = Math.max(later, free - now)
-      if (window.isQuestionDue) answers.push(free + roundTrip)
+      if (window.isQuestionDue) pongs.push(free + roundTrip)
     }
-    if (window.isQuestionDue) answers.push(Math.max(free, now) + roundTrip)
+    if (window.isQuestionDue) pongs.push(Math.max(free, now) + roundTrip)
   }
   return { busy: carried / (bytesPerSecond * seconds), first, later }
 }
 
-describe("the window of a link", () => {
+describe("the send window", () => {
   const links: ReadonlyArray<readonly [string, Omit<Link, "distraction">]> = [
-    ["slow and near", { bytesPerSecond: 250_000, roundTrip: 1 }],
-    ["slow and far", { bytesPerSecond: 250_000, roundTrip: 100 }],
+    ["low bandwidth, low latency", { bytesPerSecond: 250_000, roundTrip: 1 }],
+    ["low bandwidth, high latency", { bytesPerSecond: 250_000, roundTrip: 100 }],
     ["usual", { bytesPerSecond: 12_500_000, roundTrip: 20 }],
-    ["quick and near", { bytesPerSecond: 125_000_000, roundTrip: 0.5 }],
-    ["quick and far", { bytesPerSecond: 125_000_000, roundTrip: 100 }]
+    ["high bandwidth, low latency", { bytesPerSecond: 125_000_000, roundTrip: 0.5 }],
+    ["high bandwidth, high latency", { bytesPerSecond: 125_000_000, roundTrip: 100 }]
   ]
-  it.each(links)("keeps the link busy, with short waits: %s", (_, link) => {
-    const { busy, first, later } = drive({ ...link, distraction: 0 }, 20)
+  it.each(links)("keeps the link busy with short delays: %s", (_, link) => {
+    const { busy, first, later } = drive({ ...link, peerDelay: 0 }, 20)
 
     assert.isAbove(busy, 0.7)
     assert.isBelow(first, 500)
@@ -60,15 +60,15 @@ describe("the window of a link", () => {
   })
 
   it("does not shrink because the peer is busy", () => {
-    const { busy } = drive({ bytesPerSecond: 125_000_000, roundTrip: 0.5, distraction: 200 }, 20)
+    const { busy } = drive({ bytesPerSecond: 125_000_000, roundTrip: 0.5, peerDelay: 200 }, 20)
 
     assert.isAbove(busy, 0.5)
   })
 
-  it("shrinks when the link has become slower, so that urgent messages wait less", () => {
+  it("shrinks when the link slows down, so that urgent messages wait less", () => {
     let now = 0
     const window = new SendWindow(() => now)
-    /** Fills the window, and gets the pong after so many milliseconds. Returns how much was on its way. */
+    /** Fills the window and delivers the pong after `milliseconds`. Returns the bytes that were in flight. */
     const fill = (milliseconds: number): number => {
       let given = 0
       for (; !window.isFull; given += partBytes) window.give(partBytes)
@@ -86,22 +86,22 @@ describe("the window of a link", () => {
   })
 
   it("is measured once on a fast link, and not after each message", () => {
-    let [now, questions] = [0, 0]
+    let [now, pings] = [0, 0]
     const window = new SendWindow(() => now)
 
     for (let message = 0; message < 300; message++) {
       window.give(partBytes / 2)
-      const isAsked = window.isQuestionDue
+      const isPingDue = window.isQuestionDue
       now += 3
-      if (!isAsked) continue
+      if (!isPingDue) continue
       window.answered()
-      questions++
+      pings++
     }
 
-    assert.isBelow(questions, 100)
+    assert.isBelow(pings, 100)
   })
 
-  it("has one ping under way at a time, and ignores a pong without a ping", () => {
+  it("has one ping in flight at a time, and ignores an unsolicited pong", () => {
     const window = new SendWindow(() => 0)
 
     window.answered()

@@ -1,4 +1,4 @@
-/** Tests clients outside of the cluster on lines that are slow, or that are lost without a word. */
+/** Tests remote clients on links that are slow or fail silently. */
 import { TcpTransport } from "@effect-raft/transport"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schedule, Schema, Stream } from "effect"
@@ -19,11 +19,11 @@ class Page extends Replicated.Service<Page>()("app/Page", {
   })
 }
 
-/** A line to `port` that carries so many bytes in a millisecond. Once `cut` is called, nothing passes any more. */
-const layLine = Effect.fnUntraced(function*(port: number, up: number, down: number) {
+/** A proxy to `port`, limited to `up` and `down` bytes per millisecond. After `cut` it drops all traffic. */
+const startProxy = Effect.fnUntraced(function*(port: number, up: number, down: number) {
   const lost = new Set<Socket>()
   const all = new Set<Socket>()
-  const pass = (from: Socket, to: Socket, speed: number) =>
+  const forward = (from: Socket, to: Socket, speed: number) =>
     from.on("data", (chunk: Buffer) => {
       if (lost.has(from)) return
       if (speed === Number.POSITIVE_INFINITY) return void to.write(chunk)
@@ -37,8 +37,8 @@ const layLine = Effect.fnUntraced(function*(port: number, up: number, down: numb
     Effect.callback<Server>((resume) => {
       const server = createServer((client) => {
         const node = connect(port, "127.0.0.1")
-        pass(client, node, up)
-        pass(node, client, down)
+        forward(client, node, up)
+        forward(node, client, down)
         for (const socket of [client, node]) all.add(socket)
       })
       server.listen(0, "127.0.0.1", () => resume(Effect.succeed(server)))
@@ -56,7 +56,7 @@ const layLine = Effect.fnUntraced(function*(port: number, up: number, down: numb
   }
 })
 
-/** A node, and a client at the other end of such a line. */
+/** A node, and a client connected through such a proxy. */
 const start = Effect.fnUntraced(function*(up: number, down: number) {
   const port = yield* freePort
   const address = `127.0.0.1:${port}`
@@ -65,11 +65,11 @@ const start = Effect.fnUntraced(function*(up: number, down: number) {
     Layer.provide(TcpTransport.layer({ listen: address }))
   )
   const onNode = Context.get(yield* Layer.build(node), Page)
-  const line = yield* layLine(port, up, down)
-  const client = Replicated.client([Page], { members: [{ id: "n1", address: line.address }] }).pipe(
+  const link = yield* startProxy(port, up, down)
+  const client = Replicated.client([Page], { members: [{ id: "n1", address: link.address }] }).pipe(
     Layer.provide(TcpTransport.layerClient())
   )
-  return { onNode, line, page: Context.get(yield* Layer.build(client), Page) }
+  return { onNode, link, page: Context.get(yield* Layer.build(client), Page) }
 })
 
 const quiet = Effect.provide(Logger.layer([]))
@@ -77,28 +77,28 @@ const fast = Number.POSITIVE_INFINITY
 const text = "x".repeat(600_000)
 
 describe("a client", () => {
-  it.live("sends a command that takes two seconds on the line", () =>
+  it.live("sends a command that takes two seconds to transmit", () =>
     Effect.gen(function*() {
       const { page } = yield* start(300, fast)
       assert.strictEqual(yield* page.Put({ text }), text.length)
     }).pipe(quiet))
 
-  it.live("gets an answer that takes two seconds on the line", () =>
+  it.live("receives a response that takes two seconds to transmit", () =>
     Effect.gen(function*() {
       const { onNode, page } = yield* start(fast, 300)
       yield* onNode.Put({ text })
       assert.strictEqual(yield* page.Get(), text)
     }).pipe(quiet))
 
-  it.live("goes on when its connection is lost without a word", () =>
+  it.live("recovers when its connection fails silently", () =>
     Effect.gen(function*() {
-      const { line, onNode, page } = yield* start(fast, fast)
+      const { link, onNode, page } = yield* start(fast, fast)
       assert.strictEqual(yield* page.Size(), 0)
       const seen: Array<number> = []
       const watch = Stream.runForEach(Replicated.watch(Page, "Size"), (size) => Effect.sync(() => seen.push(size)))
       yield* Effect.forkScoped(Effect.provideService(watch, Page, page))
       while (seen.length === 0) yield* Effect.sleep(10)
-      line.cut()
+      link.cut()
       yield* onNode.Put({ text: "new" })
       assert.strictEqual(yield* page.Size(), 3)
       yield* Effect.suspend(() => seen.includes(3) ? Effect.void : Effect.fail("not yet")).pipe(

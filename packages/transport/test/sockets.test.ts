@@ -1,4 +1,4 @@
-/** Addresses on this machine: the files of Unix sockets, and what is left of them. */
+/** Local addresses: Unix socket files, including stale ones. */
 import { eventually } from "@effect-raft/testing/Stage"
 import * as Address from "@effect-raft/transport/Address"
 import * as Listening from "@effect-raft/transport/Listening"
@@ -12,15 +12,15 @@ import { createServer, type Socket } from "node:net"
 import { join } from "node:path"
 import { collectGarbage } from "../../raft/test/collectGarbage.ts"
 import { freePort } from "./freePort.ts"
-import { alone, quiet, vote } from "./loneNode.ts"
+import { quiet, startNodeM, vote } from "./loneNode.ts"
 import { connect } from "./RawPeer.ts"
 import { temporaryDirectory } from "./temporary.ts"
 
-/** Listens in a process that is killed: what it listened on stays. */
-const abandon = (path: string) =>
+/** Listens in a child process and kills it, which leaves a stale socket file. */
+const leaveStaleSocket = (path: string) =>
   Effect.promise(async () => {
-    const program = `require("net").createServer().listen(${JSON.stringify(path)}, () => console.log("here"))`
-    const child = spawn(process.execPath, ["-e", program], { stdio: ["ignore", "pipe", "inherit"] })
+    const script = `require("net").createServer().listen(${JSON.stringify(path)}, () => console.log("here"))`
+    const child = spawn(process.execPath, ["-e", script], { stdio: ["ignore", "pipe", "inherit"] })
     await once(child.stdout, "data")
     child.kill("SIGKILL")
     await once(child, "exit")
@@ -28,28 +28,29 @@ const abandon = (path: string) =>
 
 const reasonOf = (listen: string) =>
   Effect.map(
-    Effect.orDie(Effect.flip(alone({ listen }))),
+    Effect.orDie(Effect.flip(startNodeM({ listen }))),
     (error) => error._tag === "TransportError" ? error.reason._tag : undefined
   )
 
-const refusalOf = (listen: string) => Effect.map(Effect.orDie(Effect.flip(alone({ listen }))), (error) => error.message)
+const messageOf = (listen: string) =>
+  Effect.map(Effect.orDie(Effect.flip(startNodeM({ listen }))), (error) => error.message)
 
 describe("an address that is in use", () => {
   const own = "this process already has it open, for another node"
 
-  it.live("is said to be this process's own if another of its nodes listens there", () =>
+  it.live("is reported as used by this process if another of its nodes listens there", () =>
     Effect.gen(function*() {
       const port = yield* freePort
       const socket = `unix:${join(yield* temporaryDirectory, "m")}`
-      yield* alone({ listen: `0.0.0.0:${port}` })
-      yield* alone({ listen: socket })
+      yield* startNodeM({ listen: `0.0.0.0:${port}` })
+      yield* startNodeM({ listen: socket })
 
       for (const listen of [`0.0.0.0:${port}`, `127.0.0.1:${port}`, socket]) {
-        assert.strictEqual(yield* refusalOf(listen), `${listen} is in use: ${own}`)
+        assert.strictEqual(yield* messageOf(listen), `${listen} is in use: ${own}`)
       }
     }).pipe(quiet))
 
-  it.live("is said to be in use and no more if another program listens there", () =>
+  it.live("is reported only as in use if another application listens there", () =>
     Effect.gen(function*() {
       const server = yield* Effect.acquireRelease(
         Effect.promise(async () => {
@@ -62,47 +63,47 @@ describe("an address that is in use", () => {
       const address = server.address()
       const listen = `127.0.0.1:${typeof address === "object" ? address?.port : 0}`
 
-      assert.strictEqual(yield* refusalOf(listen), `${listen} is in use`)
+      assert.strictEqual(yield* messageOf(listen), `${listen} is in use`)
     }).pipe(quiet))
 })
 
-describe("the file of a socket", () => {
-  it.live("that a dead process has left is taken over", () =>
+describe("a socket file", () => {
+  it.live("left by a dead process is taken over", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const listen = `unix:${join(directory, "m")}`
-      yield* abandon(join(directory, "m"))
+      yield* leaveStaleSocket(join(directory, "m"))
       assert.deepStrictEqual(readdirSync(directory), ["m"])
 
-      const m = yield* alone({ listen })
-      const a = yield* alone({}, { node: "a" })
+      const m = yield* startNodeM({ listen })
+      const a = yield* startNodeM({}, { node: "a" })
       yield* a.setMembers([{ id: "m", address: listen }])
 
-      yield* eventually("m hears", () => a.send("m", vote("a")) && m.heard.length > 0)
+      yield* eventually("m receives a message", () => a.send("m", vote("a")) && m.received.length > 0)
       assert.deepStrictEqual(readdirSync(directory), ["m"])
     }).pipe(quiet))
 
-  it.live("is in use while somebody listens, and is gone when nobody does", () =>
+  it.live("is in use while a process listens, and is removed afterwards", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const listen = `unix:${join(directory, "m")}`
       const scope = yield* Scope.make()
-      yield* Scope.provide(alone({ listen }), scope)
+      yield* Scope.provide(startNodeM({ listen }), scope)
 
       assert.strictEqual(yield* reasonOf(listen), "AddressInUse")
 
       yield* Scope.close(scope, Exit.void)
       assert.isFalse(existsSync(join(directory, "m")))
-      yield* alone({ listen })
+      yield* startNodeM({ listen })
     }).pipe(quiet))
 
-  it.live("of a dead process is had by one of those who want it at once", () =>
+  it.live("left by a dead process goes to exactly one of several concurrent listeners", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       const path = join(directory, "m")
-      yield* abandon(path)
+      yield* leaveStaleSocket(path)
 
-      const exits = yield* Effect.forEach([1, 2, 3, 4], () => Effect.exit(alone({ listen: `unix:${path}` })), {
+      const exits = yield* Effect.forEach([1, 2, 3, 4], () => Effect.exit(startNodeM({ listen: `unix:${path}` })), {
         concurrency: "unbounded"
       })
 
@@ -110,7 +111,7 @@ describe("the file of a socket", () => {
       assert.deepStrictEqual(readdirSync(directory), ["m"])
     }).pipe(quiet))
 
-  it.live("is not taken for one if it is anything else", () =>
+  it.live("is not confused with another kind of file", () =>
     Effect.gen(function*() {
       const path = join(yield* temporaryDirectory, "notes")
       writeFileSync(path, "dear diary")
@@ -119,7 +120,7 @@ describe("the file of a socket", () => {
       assert.strictEqual(readFileSync(path, "utf8"), "dear diary")
     }).pipe(quiet))
 
-  it.live("has to be where files can be", () =>
+  it.live("must be at a path where a file can be created", () =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
       for (const path of [join(directory, "nowhere", "m"), join(directory, "x".repeat(200)), ""]) {
@@ -128,14 +129,14 @@ describe("the file of a socket", () => {
     }).pipe(quiet))
 })
 
-it.live("a socket has a path that is not too long, in bytes", () =>
+it.live("a socket path has a length limit in bytes", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const pathOf = (size: number) => join(directory, "ö".repeat(20)).padEnd(size - 20, "x")
-    yield* alone({ listen: `unix:${pathOf(103)}` })
+    yield* startNodeM({ listen: `unix:${pathOf(103)}` })
     assert.isTrue(existsSync(pathOf(103)))
-    const expected = /the path is too long: it has 108 bytes, and that of a socket has \d+ at most$/
-    assert.match(yield* refusalOf(`unix:${pathOf(108)}`), expected)
+    const expected = /the path is too long: it has 108 bytes, and the limit for a socket is \d+$/
+    assert.match(yield* messageOf(`unix:${pathOf(108)}`), expected)
     assert.match(Address.faultOfMember(`unix:${pathOf(108)}`) ?? "", expected)
     assert.isUndefined(Address.faultOfMember(`unix:${pathOf(103)}`))
   }).pipe(quiet))
@@ -150,8 +151,8 @@ describe("an address", () => {
 
   it("is local if only this machine can reach it", () => {
     const isLocal = (text: string) => {
-      const place = Address.locate(text)
-      return place !== undefined && Address.isLocal(place)
+      const location = Address.locate(text)
+      return location !== undefined && Address.isLocal(location)
     }
 
     for (const text of ["127.0.0.1:1", "127.1.2.3:1", "[::1]:1", "localhost:1", "unix:/run/n1"]) {
@@ -163,7 +164,7 @@ describe("an address", () => {
   })
 })
 
-it.live("a connection that is closed takes no memory", () =>
+it.live("a closed connection retains no memory", () =>
   Effect.gen(function*() {
     const port = yield* freePort
     const server = yield* Listening.makeServer(defaults, undefined)
@@ -175,7 +176,7 @@ it.live("a connection that is closed takes no memory", () =>
 
     peer.socket.destroy()
 
-    yield* eventually("its memory is free", () => {
+    yield* eventually("its memory is freed", () => {
       collectGarbage()
       return accepted[0]?.deref() === undefined
     })

@@ -77,7 +77,7 @@ const open = Effect.fnUntraced(function*(url: string, headers: Record<string, st
 })
 
 describe("a watched query as server-sent events", () => {
-  it.live("tells the answer, and each later one, whatever text is in it", () =>
+  it.live("sends the result and each update, whatever characters they contain", () =>
     Effect.gen(function*() {
       const { flags, url } = yield* serve
       const { event, response } = yield* open(`${url}/flags/a%20b`)
@@ -90,7 +90,7 @@ describe("a watched query as server-sent events", () => {
       }
     }).pipe(quiet))
 
-  it.live("tells a browser that comes back only what is new", () =>
+  it.live("sends a reconnecting browser only changed results", () =>
     Effect.gen(function*() {
       const { flags, url } = yield* serve
       yield* flags.Set({ name: "a", text: "1" })
@@ -102,7 +102,7 @@ describe("a watched query as server-sent events", () => {
       assert.deepStrictEqual((yield* second.event).data, { _tag: "Some", value: "2" })
     }).pipe(quiet))
 
-  it.live("takes numbers from the URL, and the user from elsewhere", () =>
+  it.live("takes numbers from the URL, and the user from the fields option", () =>
     Effect.gen(function*() {
       const { url } = yield* serve
       const some = yield* open(`${url}/some?count=3&user=bob`, { "x-user": "ann" })
@@ -114,7 +114,7 @@ describe("a watched query as server-sent events", () => {
       assert.strictEqual((yield* open(`${url}/named/a`)).response.status, 403)
     }).pipe(quiet))
 
-  it.live("sends a page away that is one too many, and lets it come back", () =>
+  it.live("turns away a client beyond maxStreams, and lets it reconnect later", () =>
     Effect.gen(function*() {
       const { url } = yield* serve
       const first = yield* open(`${url}/few/a`)
@@ -123,15 +123,15 @@ describe("a watched query as server-sent events", () => {
       assert.strictEqual(response.status, 200)
       const { data, id } = yield* event
       assert.strictEqual(id, "the end")
-      assert.match(data, /^: 1 pages watch here, and no more may\nretry: \d{5}\n\n$/)
+      assert.match(data, /^: the limit of 1 streams is reached\nretry: \d{5}\n\n$/)
       yield* first.close
-      // The server hears a little later that the first page has gone.
+      // The server detects the first client's disconnect after a short delay.
       const next = Effect.flatMap(Effect.delay(open(`${url}/few/a`), 20), (page) => page.event)
-      const letIn = yield* Effect.repeat(next, { while: (each) => each.id === "the end", times: 200 })
-      assert.deepStrictEqual(letIn.data, { _tag: "None" })
+      const admitted = yield* Effect.repeat(next, { while: (each) => each.id === "the end", times: 200 })
+      assert.deepStrictEqual(admitted.data, { _tag: "None" })
     }).pipe(quiet))
 
-  it.live("does not keep a server that closes", () =>
+  it.live("does not block a closing server", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
       const { url } = yield* Scope.provide(serve, scope)

@@ -15,8 +15,7 @@ const seed = Seeds.first
 const limit = 1 << 20
 
 /**
- * Feeds the chunks to a decoder, and overwrites those that it no longer needs. Returns the messages, and the first
- * error.
+ * Feeds the chunks to a decoder, overwriting those that it no longer needs. Returns the messages and the first error.
  */
 const read = (chunks: ReadonlyArray<Buffer>, maxBytes = limit) => {
   const decoder = new FrameDecoder(maxBytes)
@@ -37,15 +36,15 @@ const read = (chunks: ReadonlyArray<Buffer>, maxBytes = limit) => {
 
 const frame = (envelope: Envelope): Buffer => Buffer.concat(encode(envelope))
 
-/** Cuts `bytes` into pieces of at most `longest`. */
-const split = (chance: Chance, bytes: Buffer, longest: number): ReadonlyArray<Buffer> => {
-  const pieces: Array<Buffer> = []
+/** Splits `bytes` into chunks of at most `maxLength` bytes. */
+const split = (random: Chance, bytes: Buffer, maxLength: number): ReadonlyArray<Buffer> => {
+  const buffers: Array<Buffer> = []
   for (let at = 0; at < bytes.length;) {
-    const end = at + chance.between(1, longest + 1)
-    pieces.push(Buffer.from(bytes.subarray(at, end)))
+    const end = at + random.between(1, maxLength + 1)
+    buffers.push(Buffer.from(bytes.subarray(at, end)))
     at = end
   }
-  return pieces
+  return buffers
 }
 
 const plain = ({ chunk, entries, message }: Envelope) => ({
@@ -87,14 +86,14 @@ const reply: Message.AppendReply = {
 const small = (): Buffer => frame({ message: vote, entries: undefined })
 
 describe("an encoded message", () => {
-  it("is decoded to the same message, wherever the stream is cut", () => {
-    const chance = new Chance(seed + 1)
+  it("round-trips, wherever the stream is split", () => {
+    const random = new Chance(seed + 1)
     for (let round = 0; round < 300; round++) {
-      const envelopes = Array.from({ length: chance.between(1, 8) }, () => randomEnvelope(chance))
+      const envelopes = Array.from({ length: random.between(1, 8) }, () => randomEnvelope(random))
       const bytes = Buffer.concat(envelopes.map(frame))
-      const longest = chance.pick([1, 3, 13, 100, bytes.length])
+      const maxLength = random.pick([1, 3, 13, 100, bytes.length])
 
-      const found = read(split(chance, bytes, longest))
+      const found = read(split(random, bytes, maxLength))
 
       assert.isUndefined(found.error)
       assert.deepStrictEqual(found.envelopes.map(plain), envelopes.map(plain))
@@ -104,14 +103,14 @@ describe("an encoded message", () => {
   it("contains the bytes of its entries, which are decoded as a view", () => {
     const entries = Entries.commands(5, 2, [new Uint8Array(1000)])
 
-    const pieces = encode({ message: append, entries })
-    const [arrived] = read([Buffer.concat(pieces)]).envelopes
+    const buffers = encode({ message: append, entries })
+    const [arrived] = read([Buffer.concat(buffers)]).envelopes
 
-    assert.strictEqual(pieces[1], entries.bytes)
+    assert.strictEqual(buffers[1], entries.bytes)
     assert.isAbove(arrived?.entries?.bytes.byteOffset ?? 0, 0)
   })
 
-  it("is encoded once for all peers that get the same entries", () => {
+  it("is encoded once for all peers that receive the same entries", () => {
     const encoder = new Encoder()
     const entries = Entries.commands(5, 2, [new Uint8Array(3)])
     const envelope: Envelope = { message: append, entries }
@@ -134,9 +133,15 @@ describe("an encoded message", () => {
     }
   })
 
-  it("never has the entries of another message", () => {
-    assert.throws(() => encode({ message: append, entries: undefined }), "0 entries with a message of 1")
-    assert.throws(() => encode({ message: vote, entries: Entries.noop(1, 1) }), "1 entries with a message of 0")
+  it("never carries entries that do not match it", () => {
+    assert.throws(
+      () => encode({ message: append, entries: undefined }),
+      "the envelope has 0 entries, but its message declares 1"
+    )
+    assert.throws(
+      () => encode({ message: vote, entries: Entries.noop(1, 1) }),
+      "the envelope has 1 entries, but its message declares 0"
+    )
   })
 })
 
@@ -148,7 +153,7 @@ describe("memberships", () => {
     Entries.membership(7, 2, Membership.none)
   ])
 
-  it("are not sent twice: they are read from the entries", () => {
+  it("are not sent twice, but decoded from the entries", () => {
     const without = { ...append, last: 7, memberships: [] }
     const memberships = [{ index: 6, membership: one }, { index: 7, membership: Membership.none }]
 
@@ -160,24 +165,24 @@ describe("memberships", () => {
   })
 })
 
-describe("a frame is refused", () => {
-  it("if any of its bytes is damaged, in whatever way", () => {
+describe("a frame is rejected", () => {
+  it("if any of its bytes is corrupted in any way", () => {
     const good = small()
     assert.isUndefined(read([good]).error)
-    for (let place = 0; place < good.length; place++) {
+    for (let offset = 0; offset < good.length; offset++) {
       for (let flip = 1; flip < 256; flip++) {
         const bad = Buffer.from(good)
-        bad[place] = (bad[place] ?? 0) ^ flip
+        bad[offset] = (bad[offset] ?? 0) ^ flip
 
         const { envelopes, error } = read([bad])
 
-        assert.isDefined(error, `byte ${place} flipped by ${flip}`)
+        assert.isDefined(error, `byte ${offset} flipped by ${flip}`)
         assert.deepStrictEqual(envelopes, [])
       }
     }
   })
 
-  it("if it has another layout", () => {
+  it("if it has a different layout", () => {
     const bytes = small()
     bytes[4] = 2
 
@@ -193,7 +198,7 @@ describe("a frame is refused", () => {
     assert.strictEqual(reasonOf(bytes.subarray(0, headerBytes), size - 1), "Length")
   })
 
-  it("if its kind does not exist", () => {
+  it("if its kind is unknown", () => {
     assert.strictEqual(reasonOf(Buffer.concat(empty(200))), "Kind")
     assert.strictEqual(reasonOf(Buffer.concat(empty(Kind.ping))), "Kind")
   })
@@ -211,7 +216,7 @@ describe("a frame is refused", () => {
   })
 })
 
-describe("a message is refused", () => {
+describe("a message is rejected", () => {
   const entries = Entries.commands(5, 2, [Uint8Array.of(1)])
 
   const detailOf = (message: Message.Message, carried?: Entries.Entries) =>
@@ -227,55 +232,58 @@ describe("a message is refused", () => {
     assert.strictEqual(detailOf({ ...request, _tag: "TimeoutNow", last: { term: 3, index: 1 } }), expected)
   })
 
-  it("if an entry is marked as a membership and is none", () => {
+  it("if an entry marked as a membership is not one", () => {
     const bytes = Uint8Array.of(Entries.Kind.membership, 1)
 
-    assert.strictEqual(detailOf(append, { ...entries, bytes }), "an entry says that it is a membership, and is none")
+    assert.strictEqual(detailOf(append, { ...entries, bytes }), "a membership entry is invalid")
   })
 
-  it("if terms fall along the log", () => {
+  it("if terms decrease along the log", () => {
     const runs = [{ start: 5, term: 1 }]
     const previous = { term: 2, index: 4 }
 
-    assert.strictEqual(detailOf({ ...append, previous, runs }, entries), "terms fall along the log")
+    assert.strictEqual(detailOf({ ...append, previous, runs }, entries), "terms decrease along the log")
   })
 
-  it("if its runs do not rise, begin elsewhere, or are missing", () => {
-    const falling = [{ start: 5, term: 2 }, { start: 5, term: 2 }]
+  it("if its runs do not increase, start at the wrong index, or are missing", () => {
+    const decreasing = [{ start: 5, term: 2 }, { start: 5, term: 2 }]
 
-    assert.strictEqual(detailOf({ ...append, runs: falling }, entries), "runs do not rise")
+    assert.strictEqual(detailOf({ ...append, runs: decreasing }, entries), "the runs are not in increasing order")
     for (const runs of [[], [{ start: 6, term: 2 }], [{ start: 4, term: 2 }]]) {
-      assert.strictEqual(detailOf({ ...append, runs }, entries), "the entries do not fit their message")
+      assert.strictEqual(detailOf({ ...append, runs }, entries), "the entries do not match their message")
     }
   })
 
-  it("if the runs of a hint do not rise, or begin after the end of the log", () => {
+  it("if the runs of a hint do not increase, or start after the end of the log", () => {
     const hint = (...runs: ReadonlyArray<readonly [start: number, term: number]>) =>
       detailOf({ ...reply, last: 9, runs: runs.map(([start, term]) => ({ start, term })) })
 
     assert.isUndefined(hint([1, 1], [9, 2]))
-    assert.strictEqual(hint([1, 1], [2, 1]), "runs do not rise")
-    assert.strictEqual(hint([2, 1], [2, 2]), "runs do not rise")
+    assert.strictEqual(hint([1, 1], [2, 1]), "the runs are not in increasing order")
+    assert.strictEqual(hint([2, 1], [2, 2]), "the runs are not in increasing order")
     assert.strictEqual(hint([1, 1], [10, 2]), "a run starts past the end of the log")
   })
 
   it("if an entry is empty, or ends beyond the bytes", () => {
     for (const ends of [[0], [1], [3]]) {
-      assert.strictEqual(detailOf(append, { ...entries, ends }), "the entries do not fit their message")
+      assert.strictEqual(detailOf(append, { ...entries, ends }), "the entries do not match their message")
     }
   })
 
-  it("if it ends before it begins", () => {
+  it("if its last index is before its previous index", () => {
     const bytes = frame({ message: { ...append, last: 4, runs: [] }, entries: undefined })
     const payload = bytes.subarray(headerBytes)
     payload.writeUInt32BE(3, 3 + 8 + 16 + 4)
 
     const decoded = decode(Kind.message + 4, payload)
 
-    assert.strictEqual(Result.isFailure(decoded) && decoded.failure.detail, "entries up to 3 after 4")
+    assert.strictEqual(
+      Result.isFailure(decoded) && decoded.failure.detail,
+      "the last index 3 is before the previous index 4"
+    )
   })
 
-  it("if it claims more runs or entries than its bytes can hold", () => {
+  it("if it declares more runs or entries than its bytes can hold", () => {
     const hint = frame({ message: reply, entries: undefined }).subarray(headerBytes)
     hint.writeUInt32BE(maxRuns + 1, hint.length - 4)
     const heartbeat = frame({ message: { ...append, last: 4, runs: [] }, entries: undefined })
@@ -289,9 +297,9 @@ describe("a message is refused", () => {
   })
 
   it("if a number is above 2⁵³, a name is not UTF-8, or a boolean is neither 0 nor 1", () => {
-    for (const [place, value] of [[4, 0x20], [1, 0xff], [11, 2]] as const) {
+    for (const [offset, value] of [[4, 0x20], [1, 0xff], [11, 2]] as const) {
       const payload = Buffer.from(small().subarray(headerBytes))
-      payload[place] = value
+      payload[offset] = value
 
       const decoded = decode(Kind.message + 3, payload)
 

@@ -58,7 +58,7 @@ const member = Effect.gen(function*() {
 /** Answers at once, as if a member had done everything. */
 const endpoints: Endpoints = {
   members: () => ["n1"],
-  ask: (_, text) =>
+  request: (_, text) =>
     Effect.map(Effect.yieldNow, () => {
       const request = readRequest(text)
       if (request === undefined) return ""

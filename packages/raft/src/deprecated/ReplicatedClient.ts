@@ -1,2 +1,2 @@
-/** @deprecated Use `Replicated`, which exports all of it. */
+/** @deprecated Use `Replicated`, which has the same exports. */
 export * from "../internal/hosting/clientLayers.ts"

@@ -1,13 +1,15 @@
 /**
- * A fast path for the steps that a healthy cluster takes all the time.
+ * A fast path for the steady-state steps of a healthy cluster.
  *
- * To understand the protocol, read the rules instead: the fast path does the same with fewer copies of the state, and
- * decides nothing by itself. It handles three cases: a leader gets commands, a follower gets entries that continue its
- * log, and a leader hears that a follower has written them. For anything else it returns `undefined`, and `Step` runs
- * the rules. A test compares both ways at more than 200,000 steps.
+ * To understand the protocol, read the rules instead: the fast path computes the same result with fewer state copies.
+ * It handles three cases: a leader receives commands, a follower receives entries that extend its log, and a leader
+ * receives a follower's acknowledgement. Otherwise it returns `undefined` and `Step` runs the rules. A test compares
+ * both paths on more than 200,000 steps.
  *
- * It is here for speed. In ten paired turns, a build without it did 7 to 9 % fewer writes per second with 16 clients,
- * and 1 % fewer with one client.
+ * In ten paired benchmark runs, removing it reduced write throughput by 7 to 9 % with 16 clients and by 1 % with one
+ * client.
+ *
+ * @stability experimental
  */
 import * as Durability from "./data/Durability.ts"
 import type { Input, Propose, Receive } from "./data/Input.ts"
@@ -30,11 +32,11 @@ import * as Proposing from "./rules/replication/Proposing.ts"
 import * as Replication from "./rules/replication/Replication.ts"
 import * as Compaction from "./rules/snapshots/Compaction.ts"
 
-/** A copy of the state that this file changes in place. Nobody else sees it before it is the next state. */
+/** A private copy of the state, mutated in place until it is returned as the next state. */
 type Mutable<A> = { -readonly [Key in keyof A]: A[Key] }
 type Leading = Mutable<State<Mutable<Leader>>>
 
-/** The result of the inputs; `undefined` if the rules must handle them. */
+/** Processes the inputs, or returns `undefined` if they need the full rules. */
 export const step = (state: State, inputs: ReadonlyArray<Input>): Next | undefined => {
   const { forwarded, lacks, lost, role, snapshotting, transfer } = state
   const isBusy = transfer !== undefined || snapshotting !== undefined || lost !== undefined || lacks !== undefined
@@ -44,8 +46,8 @@ export const step = (state: State, inputs: ReadonlyArray<Input>): Next | undefin
   return role._tag === "Follower" ? follow(state, inputs) : undefined
 }
 
-/** Records that writes are durable or entries applied. `false`: the rules must handle the input. */
-const noteCompletion = (draft: Mutable<State>, input: Input): boolean => {
+/** Records a `Persisted` or `Applied` input. Returns `false` to fall back to the rules. */
+const recordCompletion = (draft: Mutable<State>, input: Input): boolean => {
   if (input.now > draft.now) draft.now = input.now
   if (input._tag === "Persisted") {
     const { issued, persisted } = draft.durability
@@ -59,7 +61,7 @@ const noteCompletion = (draft: Mutable<State>, input: Input): boolean => {
   return true
 }
 
-// ---- a follower ----
+// ---- follower ----
 
 const follow = (state: State, inputs: ReadonlyArray<Input>): Next | undefined => {
   const draft: Mutable<State> = { ...state }
@@ -67,7 +69,7 @@ const follow = (state: State, inputs: ReadonlyArray<Input>): Next | undefined =>
   for (const input of inputs) {
     const isDone = input._tag === "Receive"
       ? input.message._tag === "AppendEntries" && continueLog(draft, input, input.message, outputs)
-      : noteCompletion(draft, input)
+      : recordCompletion(draft, input)
     if (!isDone) return undefined
   }
   draft.waiters = Outcome.resolveCommitted(draft, outputs)
@@ -75,9 +77,7 @@ const follow = (state: State, inputs: ReadonlyArray<Input>): Next | undefined =>
   return conclude(draft, outputs)
 }
 
-/**
- * Appends entries that continue the follower's log, or takes a heartbeat. `false`: the rules must handle the message.
- */
+/** Handles a heartbeat or entries that extend the follower's log. Returns `false` to fall back to the rules. */
 const continueLog = (
   draft: Mutable<State>,
   receive: Receive,
@@ -88,13 +88,13 @@ const continueLog = (
   const isNext = previous.index === draft.log.last && previous.term === Log.lastTerm(draft.log)
   if (!isNext || term !== draft.term || from !== draft.leader) return false
   if (memberships.length > 0) return false
-  if (!isConsistent(message) || MessageFilter.isStranger(draft, receive) || ClusterId.isNews(draft, receive)) {
+  if (!isConsistent(message) || MessageFilter.hasDiskMismatch(draft, receive) || ClusterId.isNews(draft, receive)) {
     return false
   }
   if (receive.now > draft.now) draft.now = receive.now
   draft.tidings = StaleReads.leaderCommitOf(draft, message)
   draft.heardLeaderAt = draft.now
-  const [electionDeadline, seed] = Roles.drawElectionDeadline(draft)
+  const [electionDeadline, seed] = Roles.randomElectionDeadline(draft)
   draft.electionDeadline = electionDeadline
   draft.seed = seed
   if (last > previous.index) {
@@ -107,7 +107,7 @@ const continueLog = (
   return true
 }
 
-/** Issues the write of new entries. */
+/** Issues the write for new entries. */
 const write = (draft: Mutable<State>, append: Append, outputs: Array<Output>): void => {
   draft.durability = Durability.issue(draft.durability, {
     last: append.to,
@@ -117,7 +117,7 @@ const write = (draft: Mutable<State>, append: Append, outputs: Array<Output>): v
   outputs.push(written(draft.durability.issued, { append }))
 }
 
-// ---- a leader ----
+// ---- leader ----
 
 const lead = (state: State<Leader>, inputs: ReadonlyArray<Input>): Next | undefined => {
   const { role } = state
@@ -128,10 +128,10 @@ const lead = (state: State<Leader>, inputs: ReadonlyArray<Input>): Next | undefi
   const outputs: Array<Output> = []
   for (const input of inputs) {
     const isDone = input._tag === "Receive"
-      ? input.message._tag === "AppendReply" && noteAcceptance(draft, input, input.message)
+      ? input.message._tag === "AppendReply" && recordAcceptance(draft, input, input.message)
       : input._tag === "Propose"
       ? appendCommands(draft, input, outputs)
-      : noteCompletion(draft, input)
+      : recordCompletion(draft, input)
     if (!isDone) return undefined
   }
   draft.commit = Commit.committedByMajority(draft)
@@ -139,28 +139,31 @@ const lead = (state: State<Leader>, inputs: ReadonlyArray<Input>): Next | undefi
   draft.waiters = Outcome.resolveCommitted(draft, outputs)
   draft.freshAt = StaleReads.freshUntil(draft)
   draft.tidings = StaleReads.ownCommit(draft)
-  if (Successor.heirOf(draft) !== undefined) return undefined
+  if (Successor.automaticTransferTarget(draft) !== undefined) return undefined
   draft.role = Replication.sendUpdates(draft, outputs)
   return conclude(draft, outputs)
 }
 
-/** Records that a member has written entries. `false`: the rules must handle the reply. */
-const noteAcceptance = (draft: Leading, receive: Receive, reply: AppendReply): boolean => {
+/** Records a member's acknowledgement. Returns `false` to fall back to the rules. */
+const recordAcceptance = (draft: Leading, receive: Receive, reply: AppendReply): boolean => {
   const { log, role, term } = draft
-  const isTrue = reply.accepted && reply.term === term && reply.sequence <= role.sequence && reply.match <= log.last
+  const isValid = reply.accepted && reply.term === term && reply.sequence <= role.sequence && reply.match <= log.last
   const member = Progress.find(role.progress, reply.from)
-  if (!isTrue || member === undefined || MessageFilter.isStranger(draft, receive) || ClusterId.isNews(draft, receive)) {
+  if (
+    !isValid || member === undefined || MessageFilter.hasDiskMismatch(draft, receive) ||
+    ClusterId.isNews(draft, receive)
+  ) {
     return false
   }
-  // The rules write down a disk that the leader has not seen before.
+  // The rules record a disk ID that the leader has not seen before.
   if (receive.incarnation !== undefined && receive.incarnation !== member.incarnation) return false
   if (receive.now > draft.now) draft.now = receive.now
-  const heard = Replication.afterAcceptance(draft, member, reply)
-  role.progress = role.progress.map((each) => each === member ? heard : each)
+  const updated = Replication.afterAcceptance(draft, member, reply)
+  role.progress = role.progress.map((each) => each === member ? updated : each)
   return true
 }
 
-/** Appends commands to the leader's log. `false`: the limits are reached, and the rules refuse the commands. */
+/** Appends commands to the leader's log. Returns `false` at capacity, so that the rules reject them. */
 const appendCommands = (draft: Leading, propose: Propose, outputs: Array<Output>): boolean => {
   const { batch, bytes = 0, count, isAwaited, now } = propose
   const { log, term, waiters } = draft
@@ -177,9 +180,9 @@ const appendCommands = (draft: Leading, propose: Propose, outputs: Array<Output>
   return true
 }
 
-// ---- both ----
+// ---- both roles ----
 
-/** Dispatches committed entries. Returns `undefined` if a snapshot is due, because the rules begin it. */
+/** Dispatches committed entries. Returns `undefined` if a snapshot is due, because only the rules start one. */
 const conclude = (draft: Mutable<State>, outputs: Array<Output>): Next | undefined => {
   const to = Commit.dispatchableUpTo(draft)
   if (to > draft.handed) outputs.push({ _tag: "Apply", from: draft.handed + 1, to })

@@ -1,9 +1,9 @@
 /**
- * A journal of everything that a node's engine was told, as text. Whoever has it can replay the node, step by step.
+ * Records the engine's inputs as JSON lines, and replays them step by step.
  *
- * Each line is the JSON of one step: its number, its inputs and, if it is not the state after the step before, the
- * state in which the node was. Every thousandth line has the state in any case, so the end of a journal is a journal as
- * well. The engine knows no payloads, so a journal has none.
+ * Each line is one step: its number, its inputs, and the prior state if that differs from the previous step's result.
+ * Every thousandth line always includes the state, so the tail of a journal is also a valid journal. Journals contain
+ * no payloads, because the engine never sees them.
  */
 import type { Input } from "./data/Input.ts"
 import type { Next } from "./data/Next.ts"
@@ -11,7 +11,7 @@ import type { Output } from "./data/Output.ts"
 import type { State } from "./data/State.ts"
 import * as Engine from "./Engine.ts"
 
-/** One step of a node. */
+/** One replayed step. */
 export interface Turn {
   readonly before: State
   readonly inputs: ReadonlyArray<Input>
@@ -22,12 +22,12 @@ export interface Turn {
 /** The result of a replay. */
 export interface Replay {
   readonly turns: ReadonlyArray<Turn>
-  /** Why the replay ends before the journal, in a sentence; undefined if it does not. */
+  /** Why the replay stopped early, or `undefined` if it reached the end of the journal. */
   readonly fault: string | undefined
 }
 
 interface Line {
-  /** Grows by one with each line, and begins with 1 when the node starts. Earlier versions did not write it. */
+  /** The line number, starting at 1 when the node starts. Absent in journals from older versions. */
   readonly line?: number
   readonly before?: State
   readonly inputs: ReadonlyArray<Input>
@@ -35,17 +35,20 @@ interface Line {
 
 const largest = Number.MAX_VALUE
 
-/** JSON has no infinity, and nothing else is as large as the largest number. */
+/** JSON has no infinity, so it is encoded as `Number.MAX_VALUE`, which no other value reaches. */
 const finite = (_: string, value: unknown): unknown =>
   value === Number.POSITIVE_INFINITY ? largest : value === Number.NEGATIVE_INFINITY ? -largest : value
 
 const infinite = (_: string, value: unknown): unknown =>
   value === largest ? Number.POSITIVE_INFINITY : value === -largest ? Number.NEGATIVE_INFINITY : value
 
-/** Takes a line, without its end. Returns whether the line is kept: after a lost one the next has the state again. */
+/**
+ * Writes one line, given without a newline. Returns `false` if the line was dropped; the next line then includes the
+ * state.
+ */
 export type Write = (line: string) => boolean
 
-/** Writes a line, and returns whether it is kept. The node goes on without a journal that throws. */
+/** Writes a line and returns whether it was stored. An exception from the journal does not stop the node. */
 const isWritten = (write: Write, line: string): boolean => {
   try {
     return write(line)
@@ -54,12 +57,10 @@ const isWritten = (write: Write, line: string): boolean => {
   }
 }
 
-/** A state is written again after so many lines. */
+/** The number of lines between full states. */
 const linesPerState = 1000
 
-/**
- * `Engine.stepAll`, which also writes each step into a journal: first the line, so that it is there if the step fails.
- */
+/** Wraps `Engine.stepAll` to journal each step. The line is written first, so a failing step is recorded too. */
 export const recording = (write: Write): typeof Engine.stepAll => {
   let known: State | undefined
   let lines = 0
@@ -98,35 +99,37 @@ const parse = (text: string): Line | undefined => {
   }
 }
 
-const sentenceOf = (cause: unknown): string => cause instanceof Error ? cause.message : String(cause)
+const messageOf = (cause: unknown): string => cause instanceof Error ? cause.message : String(cause)
 
-/** Whether no line is missing between two. After a restart of the node, the lines begin anew. */
+/** Whether two lines are consecutive. Numbering restarts when the node restarts. */
 const follows = ({ before, line }: Line, last: Line | undefined): boolean =>
   line === undefined || last?.line === undefined || line === last.line + 1 || (line === 1 && before !== undefined)
 
-/** Runs the node again, for at most `maxTurns` steps. The journal of another version may go another way, or fail. */
+/** Replays at most `maxTurns` steps of a journal. A journal from a different version may diverge or fail. */
 export const replay = (journal: string, maxTurns: number): Replay => {
   const turns: Array<Turn> = []
   let last: Line | undefined
-  let damage: string | undefined
+  let parseError: string | undefined
   const end = (fault?: string): Replay => ({ turns, fault })
-  for (const [place, text] of journal.split("\n").entries()) {
+  for (const [i, text] of journal.split("\n").entries()) {
     if (text === "") continue
-    if (turns.length === maxTurns) return end(`the journal goes on after step ${maxTurns}, where the replay ends`)
+    if (turns.length === maxTurns) {
+      return end(`the replay stopped at its limit, step ${maxTurns}, before the end of the journal`)
+    }
     const line = parse(text)
     const before = line?.before ?? turns.at(-1)?.after
-    if (line === undefined) damage ??= `line ${place + 1} is not from a journal, or is incomplete`
-    // The beginning was cut off, perhaps within a line. The next whole state is a new beginning.
+    if (line === undefined) parseError ??= `line ${i + 1} is incomplete or not a journal line`
+    // The head was truncated, possibly mid-line. Start at the next line that has a full state.
     if (before === undefined) continue
-    if (line === undefined) return end(damage)
-    if (!follows(line, last)) return end(`lines are missing before line ${place + 1}`)
+    if (line === undefined) return end(parseError)
+    if (!follows(line, last)) return end(`lines are missing before line ${i + 1}`)
     last = line
     try {
       const [after, outputs] = Engine.stepAll(before, line.inputs)
       turns.push({ before, inputs: line.inputs, outputs, after })
     } catch (cause) {
-      return end(`the step of line ${place + 1} fails: ${sentenceOf(cause)}`)
+      return end(`the step on line ${i + 1} failed: ${messageOf(cause)}`)
     }
   }
-  return end(turns.length === 0 ? damage ?? "no line has a state to begin with" : undefined)
+  return end(turns.length === 0 ? parseError ?? "no line contains a state to start from" : undefined)
 }

@@ -1,16 +1,18 @@
 /**
- * The engine by itself: Raft as a pure function, without Effect's runtime. Use it in a browser, in a model checker or
- * with your own driver.
+ * The standalone engine: Raft as a pure function, without the Effect runtime. Use it in a browser, in a model checker
+ * or with a custom driver.
  *
- * `Engine` is the entry point. Most programs need only `Input`, `Output`, `Message`, `State`, `Log`, `Membership` and
- * `Settings` besides, and `Describe`, `Explain`, `LastResort` and `Invariants` to look at a node. The other modules are
- * parts of the rules, for tests of the engine.
+ * `Engine` is the entry point. Most applications also need only `Input`, `Output`, `Message`, `State`, `Log`,
+ * `Membership` and `Settings`, plus `Describe`, `Explain`, `LastResort` and `Invariants` to inspect a node. The modules
+ * tagged as experimental are internals, exported for engine tests.
  *
  * @since 0.1.0
  */
+export * as Commit from "../deprecated/engine/Commit.ts"
 export * as Next from "../deprecated/engine/Next.ts"
 export * as Progress from "../deprecated/engine/Progress.ts"
 export * as State from "../deprecated/engine/State.ts"
+export * as Step from "../deprecated/engine/Step.ts"
 export * as Chance from "./data/Chance.ts"
 export * as Durability from "./data/Durability.ts"
 export * as Input from "./data/Input.ts"
@@ -27,8 +29,8 @@ export * as Engine from "./Engine.ts"
 export * as Explain from "./Explain.ts"
 export * as Invariants from "./invariants/Invariants.ts"
 export * as Journal from "./Journal.ts"
-/** @deprecated `Engine.step` takes the fast path by itself. */
-export * as Commit from "../deprecated/engine/Commit.ts"
-export * as Step from "../deprecated/engine/Step.ts"
-export * as Steady from "./FastPath.ts"
 export * as LastResort from "./rules/membership/LastResort.ts"
+
+// A separate group, so that sorting the exports cannot move the tag to another module.
+/** @deprecated `Engine.step` takes the fast path automatically. */
+export * as Steady from "./FastPath.ts"

@@ -1,5 +1,5 @@
 /**
- * CRC-32 with the polynomial of zlib. It detects damage, not manipulation.
+ * CRC-32 with the zlib polynomial. It detects corruption, not tampering.
  *
  * @since 0.1.0
  */
@@ -11,15 +11,16 @@ const table = Uint32Array.from({ length: 256 }, (_, byte) => {
 })
 
 /**
- * Returns the checksum of `bytes` from `start` to `end`. `before` is the checksum of the bytes that come before them.
+ * Computes the CRC-32 of `bytes` from `start` to `end`. To checksum incrementally, pass the previous result as
+ * `before`.
  *
  * @category conversions
  * @since 0.1.0
  */
 export const crc32 = (bytes: Uint8Array, before = 0, start = 0, end: number = bytes.length): number => {
   let value = ~before
-  for (let place = start; place < end; place++) {
-    value = (value >>> 8) ^ (table[(value ^ (bytes[place] ?? 0)) & 0xff] ?? 0)
+  for (let index = start; index < end; index++) {
+    value = (value >>> 8) ^ (table[(value ^ (bytes[index] ?? 0)) & 0xff] ?? 0)
   }
   return ~value >>> 0
 }

@@ -1,32 +1,34 @@
 /**
- * What became of an HTTP request that failed: why, and whether the server may have acted on it.
+ * Classifies a failed HTTP request: the reason, and whether the server may have processed it.
  *
  * @since 0.1.0
  */
 import type { Unreachable } from "../RaftError.ts"
 
 /**
+ * The classification of a failed HTTP request.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface HttpFailure {
   readonly reason: Unreachable["reason"]
   readonly detail: string
-  /** The server has certainly not acted on the request. */
+  /** Whether the server definitely did not process the request. */
   readonly isCertain: boolean
 }
 
 /**
- * The server has refused the request for what it is, and has let no member see it. After other statuses, such as 408,
- * 425 and 429, that is not certain.
+ * Statuses which mean that the request was rejected before it reached a member. Other statuses, such as 408, 425 and
+ * 429, do not guarantee that.
  */
-const refusals = [400, 401, 403, 404, 405, 411, 413, 414, 415, 421, 431]
+const rejections = [400, 401, 403, 404, 405, 411, 413, 414, 415, 421, 431]
 
-/** The server wants to know who asks, or does not let this user ask. */
+/** The statuses for authentication and authorization failures. */
 const denials: Readonly<Record<number, Unreachable["reason"]>> = { 401: "Secret", 403: "Forbidden" }
 
 /**
- * Whether a status says that the server wants to know who asks, or does not let this user ask.
+ * Checks whether a status is an authentication or authorization failure (401 or 403).
  *
  * @category guards
  * @since 0.1.0
@@ -34,26 +36,24 @@ const denials: Readonly<Record<number, Unreachable["reason"]>> = { 401: "Secret"
 export const isDenial = (status: number): boolean => status in denials
 
 /**
- * The server has answered with a status that is no success. After a redirect the client cannot tell which server has
- * refused.
+ * Classifies a response with a non-success status. After a redirect the outcome is uncertain, because the client cannot
+ * determine which server rejected the request.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const ofStatus = (status: number, isRedirected: boolean): HttpFailure => ({
   reason: denials[status] ?? "Refused",
-  detail: `it answers with HTTP status ${status}`,
-  isCertain: !isRedirected && refusals.includes(status)
+  detail: `it responded with HTTP status ${status}`,
+  isCertain: !isRedirected && rejections.includes(status)
 })
 
-/**
- * Errors of Node that come before it has sent anything. Browsers do not tell, so there the request may have arrived.
- */
+/** Node errors that occur before anything is sent. Browsers hide the cause, so there the request may have arrived. */
 const unsent = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|CONNECT_TIMEOUT|INVALID_URL|bad port/
-/** Errors of the TLS handshake, which comes before the request as well. Only some of OpenSSL's names say "CERT". */
+/** TLS handshake errors, which also precede the request. Not all of OpenSSL's error names contain "CERT". */
 const untrusted = /CERT|CRL_|ERR_(?:SSL|TLS)|UNABLE_TO_|INVALID_(?:CA|PURPOSE)|PATH_LENGTH_EXCEEDED|HOSTNAME_MISMATCH/
 
-/** The codes and messages of an error and of its causes. */
+/** Returns the codes and messages of an error and its causes. */
 const linesOf = (error: unknown): ReadonlyArray<string> => {
   if (!(error instanceof Error)) return [String(error)]
   const code: unknown = Reflect.get(error, "code")
@@ -65,7 +65,7 @@ const linesOf = (error: unknown): ReadonlyArray<string> => {
 }
 
 /**
- * `fetch` has failed with this error.
+ * Classifies an error thrown by `fetch`.
  *
  * @category constructors
  * @since 0.1.0

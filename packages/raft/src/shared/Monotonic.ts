@@ -1,8 +1,8 @@
 /**
- * The clock for durations: milliseconds that only ever grow.
+ * A monotonic clock in milliseconds, for measuring durations.
  *
- * An operator may set the wall clock of a machine while a request or a lease is under way. So compare times of this
- * clock to tell how long something takes. They say nothing about the time of day.
+ * The wall clock can be adjusted during a request or a lease, so use this clock for elapsed time. Its values are
+ * unrelated to the time of day.
  *
  * @since 0.1.0
  */
@@ -10,7 +10,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 
 /**
- * Reads the clock where no effect can run.
+ * Reads the monotonic time synchronously, in milliseconds, for code that cannot run an effect.
  *
  * @category getters
  * @since 0.1.0
@@ -18,6 +18,8 @@ import * as Effect from "effect/Effect"
 export const nowOf = (clock: Clock.Clock): number => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000
 
 /**
+ * The current monotonic time, in milliseconds.
+ *
  * @category getters
  * @since 0.1.0
  */

@@ -1,10 +1,10 @@
 /**
- * Converts between text and UTF-8, by the encoder and decoder that every platform has.
+ * UTF-8 encoding and decoding, using the platform's `TextEncoder` and `TextDecoder`.
  *
  * @since 0.1.0
  */
 
-// Every platform has these two, but TypeScript's library for the language alone does not declare them.
+// Every platform has these classes, but TypeScript's ECMAScript-only library does not declare them.
 declare const TextEncoder: new () => {
   readonly encode: (text: string) => Uint8Array
   readonly encodeInto: (text: string, bytes: Uint8Array) => { readonly written: number }
@@ -18,8 +18,8 @@ const encoder = new TextEncoder()
 const decoder = new TextDecoder("utf-8", { fatal: true })
 
 /**
- * Whether the value is bytes. Test environments such as jsdom have a `Uint8Array` of their own, and the bytes of the
- * platform are no instances of it. So ask this, and not `instanceof`.
+ * Checks whether a value is a byte array. Use it instead of `instanceof`: test environments such as jsdom have their
+ * own `Uint8Array`, and the platform's byte arrays are not instances of it.
  *
  * @category guards
  * @since 0.1.0
@@ -27,68 +27,68 @@ const decoder = new TextDecoder("utf-8", { fatal: true })
 export const isBytes = (value: unknown): value is Uint8Array => ArrayBuffer.isView(value)
 
 /**
- * Returns the same memory as an instance of the `Uint8Array` that programs see here. Schemas accept no other bytes.
+ * Returns a view of the same memory as an instance of the global `Uint8Array`, the only byte type that schemas accept.
  *
  * @category conversions
  * @since 0.1.0
  */
 export const toInstance = (bytes: Uint8Array): Uint8Array => {
-  // The compiler knows one `Uint8Array` only.
+  // The annotation prevents narrowing, because the compiler assumes that there is only one `Uint8Array`.
   const isInstance: boolean = bytes instanceof Uint8Array
   return isInstance ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
 /**
- * Encodes a text as UTF-8.
+ * Encodes a string as UTF-8.
  *
  * @category conversions
  * @since 0.1.0
  */
 export const encode = (text: string): Uint8Array => encoder.encode(text)
 
-/** Up to this length a loop is faster than a call of the platform's encoder. */
-const short = 32
+/** Up to this length, a loop is faster than the platform's encoder. */
+const maxShortLength = 32
 
 /**
- * Writes the text into `memory` at `start`, and returns the number of bytes. Returns undefined, and writes nothing, if
- * the text might not fit.
+ * Encodes a string into `memory` at `start`, and returns the number of bytes written. Returns undefined, without
+ * writing, if the string might not fit.
  *
  * @category conversions
  * @since 0.1.0
  */
 export const write = (text: string, memory: Uint8Array, start: number): number | undefined => {
-  // No character takes more than three bytes.
+  // A UTF-16 code unit takes at most three bytes.
   if (start + text.length * 3 > memory.length) return undefined
-  if (text.length <= short && writeAscii(text, memory, start)) return text.length
+  if (text.length <= maxShortLength && writeAscii(text, memory, start)) return text.length
   return encoder.encodeInto(text, memory.subarray(start)).written
 }
 
-/** Writes a text of ASCII characters; returns false at the first other character. */
+/** Writes an ASCII string. Returns false at the first non-ASCII character. */
 const writeAscii = (text: string, memory: Uint8Array, start: number): boolean => {
-  for (let place = 0; place < text.length; place++) {
-    const character = text.charCodeAt(place)
+  for (let index = 0; index < text.length; index++) {
+    const character = text.charCodeAt(index)
     if (character > 127) return false
-    memory[start + place] = character
+    memory[start + index] = character
   }
   return true
 }
 
 /**
- * Encodes many texts. If they are ASCII, one call of the encoder serves them all, which is much faster.
+ * Encodes several strings as UTF-8. If all are ASCII, it needs only one encoder call, which is much faster.
  *
  * @category conversions
  * @since 0.1.0
  */
-export const encodeAll = (texts: ReadonlyArray<string>): ReadonlyArray<Uint8Array> => {
-  const all = texts.join("")
-  const row = encode(all)
-  if (row.length !== all.length) return texts.map(encode)
+export const encodeAll = (strings: ReadonlyArray<string>): ReadonlyArray<Uint8Array> => {
+  const all = strings.join("")
+  const span = encode(all)
+  if (span.length !== all.length) return strings.map(encode)
   let end = 0
-  return texts.map(({ length }) => row.subarray(end, end += length))
+  return strings.map(({ length }) => span.subarray(end, end += length))
 }
 
 /**
- * Decodes UTF-8, and throws if the bytes are something else.
+ * Decodes UTF-8. Throws if the bytes are invalid.
  *
  * @category conversions
  * @since 0.1.0
@@ -96,38 +96,38 @@ export const encodeAll = (texts: ReadonlyArray<string>): ReadonlyArray<Uint8Arra
 export const decode = (bytes: Uint8Array): string => decoder.decode(bytes)
 
 /**
- * Decodes many texts. If they are ASCII and lie side by side in memory, as commands in the log do, one call of the
- * decoder serves them all, which is much faster.
+ * Decodes several UTF-8 strings. If all are ASCII and adjacent in memory, as commands in the log are, it needs only one
+ * decoder call, which is much faster.
  *
  * @category conversions
  * @since 0.1.0
  */
-export const decodeAll = (pieces: ReadonlyArray<Uint8Array>): ReadonlyArray<string> => {
-  const row = rowOf(pieces)
-  const text = row === undefined ? undefined : decodeAscii(row)
-  if (row === undefined || text === undefined) return pieces.map(decode)
-  return pieces.map(({ byteOffset, length }) => {
-    const start = byteOffset - row.byteOffset
+export const decodeAll = (chunks: ReadonlyArray<Uint8Array>): ReadonlyArray<string> => {
+  const span = spanOf(chunks)
+  const text = span === undefined ? undefined : decodeAscii(span)
+  if (span === undefined || text === undefined) return chunks.map(decode)
+  return chunks.map(({ byteOffset, length }) => {
+    const start = byteOffset - span.byteOffset
     return text.slice(start, start + length)
   })
 }
 
-/** Returns the memory from the first piece to the last, if each lies right behind the one before. */
-const rowOf = (pieces: ReadonlyArray<Uint8Array>): Uint8Array | undefined => {
-  const [first] = pieces
+/** Returns a view that spans all chunks, if they are adjacent in one buffer. */
+const spanOf = (chunks: ReadonlyArray<Uint8Array>): Uint8Array | undefined => {
+  const [first] = chunks
   if (first === undefined) return undefined
   let end = first.byteOffset
-  for (const { buffer, byteOffset, length } of pieces) {
-    if (buffer !== first.buffer || byteOffset < end || byteOffset > end + gap) return undefined
+  for (const { buffer, byteOffset, length } of chunks) {
+    if (buffer !== first.buffer || byteOffset < end || byteOffset > end + maxGap) return undefined
     end = byteOffset + length
   }
   return new Uint8Array(first.buffer, first.byteOffset, end - first.byteOffset)
 }
 
-/** The largest distance between two neighbouring pieces, in bytes. */
-const gap = 8
+/** The maximum gap between adjacent chunks, in bytes. */
+const maxGap = 8
 
-/** Decodes the bytes if all of them are ASCII: each byte is then one character. */
+/** Decodes the bytes only if they are all ASCII, so that byte offsets equal string offsets. */
 const decodeAscii = (bytes: Uint8Array): string | undefined => {
   try {
     const text = decoder.decode(bytes)

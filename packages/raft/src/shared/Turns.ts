@@ -1,14 +1,14 @@
 /**
- * Lines of callers who wait in the state of a service, and whose turn it is.
+ * FIFO wait queues stored in the replicated state of a service.
  *
- * Callers who want the same thing, for instance a lock, stand in one line, each with a ticket. When there is something
- * for them, the service calls as many as there are things. A caller that is called asks again with its ticket, and is
- * served. So a release wakes one caller. The log has an entry for each one that joins, and one for each that is served.
+ * Callers that wait for the same resource, such as a lock, join one queue, each with a unique ticket. When resources
+ * become free, the service wakes (`call`) one waiter per resource, which avoids a thundering herd. A woken waiter
+ * retries with its ticket and is served. Each waiter costs one log entry to join and one to be served.
  *
- * A caller that is called and does not ask has died or given up. It loses its place, and twice as many are called as
- * before, so that a line of dead callers is soon over.
+ * A woken waiter that does not retry in time has crashed or given up. It is removed, and the number of waiters woken
+ * doubles, so that a queue of dead waiters drains quickly.
  *
- * All functions are pure, and `now` is the time that the functions of a service get.
+ * The queue operations are pure, and `now` is the cluster time that a service's handlers receive.
  *
  * @since 0.1.0
  */
@@ -23,37 +23,41 @@ const { Boolean: Flag, Finite, Int, Null, String: Text, Struct, Tuple } = Schema
 
 const Waiter = Struct({
   ticket: Text,
-  /** When the caller loses its place if it has not asked again. */
+  /** The time at which the waiter expires unless it retries. */
   until: Finite,
   isCalled: Flag
 })
 type Waiter = typeof Waiter.Type
 
 /**
- * All lines of a service, for its state.
+ * The schema of all wait queues of a service, to embed in its state.
  *
  * @category schemas
  * @since 0.1.0
  */
 export const Turns = Struct({
-  /** By the name of the line and the place in it. */
+  /** The waiters, keyed by queue name and position. */
   waiters: SortedMap.schema(Tuple([Text, Int]), Waiter),
-  /** The place of each ticket in its line. */
+  /** The position of each waiter, keyed by queue name and ticket. */
   places: SortedMap.schema(Tuple([Text, Text]), Int),
-  /** When each caller loses its place. */
+  /** The waiters, ordered by expiry time. */
   ends: SortedMap.schema(Tuple([Finite, Text, Int]), Null),
-  /** How often in a row nobody has answered a call, for each line where that has happened. */
+  /** The number of consecutive missed wake-ups for each queue that has any. */
   missed: Schema.HashMap(Text, Int),
-  /** The place for the next one who joins a line. */
+  /** The position to assign to the next waiter. */
   nextPlace: Int
 })
 /**
+ * All wait queues of a service.
+ *
  * @category models
  * @since 0.1.0
  */
 export type Turns = typeof Turns.Type
 
 /**
+ * The initial value, with no waiters.
+ *
  * @category constructors
  * @since 0.1.0
  */
@@ -66,57 +70,57 @@ export const empty: Turns = {
 }
 
 /**
- * Times in milliseconds.
+ * Timeouts in milliseconds.
  *
- * - `answer`: how long a caller that is called has to ask. It may have to find another member first.
- * - `stay`: how long a caller that is not called keeps its place. It must ask again before.
+ * - `woken`: how long a woken waiter has to retry. It may need to fail over to another member first.
+ * - `idle`: how long any other waiter keeps its position without retrying.
  */
-const times = { answer: 3000, stay: 86_400_000 }
+const timeouts = { woken: 3000, idle: 86_400_000 }
 
 /**
- * After so many milliseconds a caller asks again, though it was not called. It keeps its place by that.
+ * The interval in milliseconds at which a waiter should retry even if it was not woken, to keep its position.
  *
  * @category constants
  * @since 0.1.0
  */
-export const patience: number = times.stay / 3
+export const patience: number = timeouts.idle / 3
 
-/** So many callers of one line are called at a time. */
-const maxCalled = 64
+/** The maximum number of waiters woken at a time in one queue. */
+const maxWoken = 64
 
-/** So many callers lose their places in one go. */
-const bite = 1000
+/** The maximum number of waiters that one call of `expire` removes. */
+const maxExpired = 1000
 
 /**
- * Draws a ticket that no other caller has, also if programs use the same random numbers.
+ * Generates a unique ticket, even if several processes use the same random seed.
  *
  * @category constructors
  * @since 0.1.0
  */
-export const drawTicket: Effect.Effect<string> = SessionKey.drawName
+export const drawTicket: Effect.Effect<string> = SessionKey.generateClientId
 
-const lineOf = (name: string): SortedMap.Range => ({ from: [name], to: [`${name}\u0000`] })
+const queueRange = (name: string): SortedMap.Range => ({ from: [name], to: [`${name}\u0000`] })
 
 const find = ({ places, waiters }: Turns, name: string, ticket: string): readonly [number, Waiter] | undefined => {
-  const place = Option.getOrUndefined(SortedMap.get(places, [name, ticket]))
-  if (place === undefined) return undefined
-  const waiter = Option.getOrUndefined(SortedMap.get(waiters, [name, place]))
-  return waiter && [place, waiter]
+  const position = Option.getOrUndefined(SortedMap.get(places, [name, ticket]))
+  if (position === undefined) return undefined
+  const waiter = Option.getOrUndefined(SortedMap.get(waiters, [name, position]))
+  return waiter && [position, waiter]
 }
 
-const put = (turns: Turns, name: string, place: number, waiter: Waiter): Turns => {
-  const before = Option.getOrUndefined(SortedMap.get(turns.waiters, [name, place]))
-  const ends = before === undefined ? turns.ends : SortedMap.remove(turns.ends, [before.until, name, place])
+const put = (turns: Turns, name: string, position: number, waiter: Waiter): Turns => {
+  const before = Option.getOrUndefined(SortedMap.get(turns.waiters, [name, position]))
+  const ends = before === undefined ? turns.ends : SortedMap.remove(turns.ends, [before.until, name, position])
   return {
     ...turns,
-    waiters: SortedMap.set(turns.waiters, [name, place], waiter),
-    places: SortedMap.set(turns.places, [name, waiter.ticket], place),
-    ends: SortedMap.set(ends, [waiter.until, name, place], null)
+    waiters: SortedMap.set(turns.waiters, [name, position], waiter),
+    places: SortedMap.set(turns.places, [name, waiter.ticket], position),
+    ends: SortedMap.set(ends, [waiter.until, name, position], null)
   }
 }
 
 /**
- * Returns how many callers stand in a line.
+ * Returns the number of waiters in a queue.
  *
  * @category getters
  * @since 0.1.0
@@ -125,54 +129,54 @@ export const length = ({ waiters }: Turns, name: string): number =>
   SortedMap.countBefore(waiters, [`${name}\u0000`]) - SortedMap.countBefore(waiters, [name])
 
 /**
- * Adds a caller to the end of a line. One that stands in it keeps its place, and is no longer called.
+ * Appends a waiter to a queue. An existing waiter keeps its position, and is no longer marked as woken.
  *
  * @category transforming
  * @since 0.1.0
  */
 export const join = (turns: Turns, name: string, ticket: string, now: number): Turns => {
-  const waiter = { ticket, until: now + times.stay, isCalled: false }
-  const [place] = find(turns, name, ticket) ?? []
-  return place === undefined
+  const waiter = { ticket, until: now + timeouts.idle, isCalled: false }
+  const [position] = find(turns, name, ticket) ?? []
+  return position === undefined
     ? { ...put(turns, name, turns.nextPlace, waiter), nextPlace: turns.nextPlace + 1 }
-    : put(turns, name, place, waiter)
+    : put(turns, name, position, waiter)
 }
 
 /**
- * Removes a caller from a line, if it stands there.
+ * Removes a waiter from a queue, if present.
  *
  * @category transforming
  * @since 0.1.0
  */
 export const leave = (turns: Turns, name: string, ticket: string): Turns => {
-  const [place, waiter] = find(turns, name, ticket) ?? []
-  if (place === undefined || waiter === undefined) return turns
-  const left = {
+  const [position, waiter] = find(turns, name, ticket) ?? []
+  if (position === undefined || waiter === undefined) return turns
+  const remaining = {
     ...turns,
-    waiters: SortedMap.remove(turns.waiters, [name, place]),
+    waiters: SortedMap.remove(turns.waiters, [name, position]),
     places: SortedMap.remove(turns.places, [name, ticket]),
-    ends: SortedMap.remove(turns.ends, [waiter.until, name, place])
+    ends: SortedMap.remove(turns.ends, [waiter.until, name, position])
   }
-  return length(left, name) > 0 ? left : { ...left, missed: HashMap.remove(left.missed, name) }
+  return length(remaining, name) > 0 ? remaining : { ...remaining, missed: HashMap.remove(remaining.missed, name) }
 }
 
 /**
- * Removes a caller from a line, because it gets what it has waited for.
+ * Removes a waiter from a queue because it has acquired the resource.
  *
  * @category transforming
  * @since 0.1.0
  */
 export const serve = (turns: Turns, name: string, ticket: string): Turns => {
-  const [first] = SortedMap.range(turns.waiters, lineOf(name))
-  const left = leave(turns, name, ticket)
-  // Those who stand before it were called as well, and have not asked yet. They may be dead.
+  const [first] = SortedMap.range(turns.waiters, queueRange(name))
+  const next = leave(turns, name, ticket)
+  // Any waiters ahead of this one were also woken and have not retried. They may be dead, so keep the miss count.
   const isFirst = first?.[1].ticket === ticket
-  return isFirst && HashMap.has(left.missed, name) ? { ...left, missed: HashMap.remove(left.missed, name) } : left
+  return isFirst && HashMap.has(next.missed, name) ? { ...next, missed: HashMap.remove(next.missed, name) } : next
 }
 
 /**
- * Whether a caller that asks is served, if there are `free` things. One that does not stand in the line is served if
- * there are enough for all who do.
+ * Checks whether a caller may be served when `free` resources are available. A waiter must have been woken. A caller
+ * that is not in the queue is served only if there are more resources than waiters.
  *
  * @category getters
  * @since 0.1.0
@@ -183,7 +187,7 @@ export const isTurn = (turns: Turns, name: string, ticket: string, free: number)
 }
 
 /**
- * Whether a caller that waits must ask again: it is called, or it has lost its place.
+ * Checks whether a waiter must retry, because it was woken or is no longer in the queue.
  *
  * @category getters
  * @since 0.1.0
@@ -192,8 +196,8 @@ export const mustAsk = (turns: Turns, name: string, ticket: string): boolean =>
   find(turns, name, ticket)?.[1].isCalled ?? true
 
 /**
- * Calls the first callers of a line, if there are `free` things for them. A service does this whenever something has
- * become free, and whenever a caller has left the line.
+ * Wakes the first waiters of a queue when `free` resources are available. Call it whenever a resource becomes free or a
+ * waiter leaves the queue.
  *
  * @category transforming
  * @since 0.1.0
@@ -201,17 +205,17 @@ export const mustAsk = (turns: Turns, name: string, ticket: string): boolean =>
 export const call = (turns: Turns, name: string, free: number, now: number): Turns => {
   if (free <= 0) return turns
   const missed = Option.getOrElse(HashMap.get(turns.missed, name), () => 0)
-  let left = Math.min(maxCalled, free * 2 ** missed)
+  let remaining = Math.min(maxWoken, free * 2 ** missed)
   let next = turns
-  for (const [[, place], waiter] of SortedMap.range(turns.waiters, lineOf(name))) {
-    if (!waiter.isCalled) next = put(next, name, place, { ...waiter, isCalled: true, until: now + times.answer })
-    if (--left === 0) break
+  for (const [[, position], waiter] of SortedMap.range(turns.waiters, queueRange(name))) {
+    if (!waiter.isCalled) next = put(next, name, position, { ...waiter, isCalled: true, until: now + timeouts.woken })
+    if (--remaining === 0) break
   }
   return next
 }
 
 /**
- * When the next caller loses its place, for `due`.
+ * Returns the time at which the next waiter expires, for a service's `due`.
  *
  * @category getters
  * @since 0.1.0
@@ -220,26 +224,26 @@ export const due = ({ ends }: Turns): number =>
   Option.match(SortedMap.first(ends), { onNone: () => Number.POSITIVE_INFINITY, onSome: ([[until]]) => until })
 
 /**
- * Removes the callers that have not asked in time, for `onDue`. Returns the names of their lines, too: call the next
- * ones there.
+ * Removes expired waiters, for a service's `onDue`. Also returns the names of the affected queues, whose next waiters
+ * should be woken with `call`.
  *
  * @category transforming
  * @since 0.1.0
  */
 export const expire = (turns: Turns, now: number): readonly [turns: Turns, names: ReadonlySet<string>] => {
   const names = new Set<string>()
-  const silent = new Set<string>()
+  const unresponsive = new Set<string>()
   let next = turns
-  let left = bite
-  for (const [[, name, place]] of SortedMap.range(turns.ends, { to: [now + 1] })) {
-    const waiter = Option.getOrUndefined(SortedMap.get(turns.waiters, [name, place]))
+  let remaining = maxExpired
+  for (const [[, name, position]] of SortedMap.range(turns.ends, { to: [now + 1] })) {
+    const waiter = Option.getOrUndefined(SortedMap.get(turns.waiters, [name, position]))
     if (waiter === undefined) continue
-    if (waiter.isCalled) silent.add(name)
+    if (waiter.isCalled) unresponsive.add(name)
     names.add(name)
     next = leave(next, name, waiter.ticket)
-    if (--left === 0) break
+    if (--remaining === 0) break
   }
-  for (const name of silent) {
+  for (const name of unresponsive) {
     if (length(next, name) === 0) continue
     const missed = Option.getOrElse(HashMap.get(next.missed, name), () => 0)
     next = { ...next, missed: HashMap.set(next.missed, name, missed + 1) }

@@ -1,8 +1,8 @@
 /**
- * Engines with one mistake each. Other implementations have shipped such mistakes, or they are easily made.
+ * Engines with one injected bug each. Each bug has shipped in another implementation or is easy to make.
  *
- * Each engine is the real one with a change before or after its steps. The model checker must find the mistake in the
- * configuration that is named with it.
+ * Each wraps the real engine and alters its inputs or results. The model checker must find the bug in the given
+ * configuration.
  */
 import type { Reduce } from "@effect-raft/testing/EngineCluster"
 import type { Configuration } from "@effect-raft/testing/ModelCheck"
@@ -12,18 +12,18 @@ import { Engine, type Input, Log, Membership, type Message, Next, type Output, Q
 type Inputs = ReadonlyArray<Input.Input>
 
 export interface Broken {
-  readonly mistake: string
+  readonly bug: string
   readonly reduce: Reduce
-  /** The configuration in which the checker must find it. */
+  /** The configuration in which the checker must find the bug. */
   readonly where: Configuration
-  /** What the checker reports. */
-  readonly sentence: RegExp
+  /** The expected violation. */
+  readonly violation: RegExp
 }
 
 type Tagged<U extends { readonly _tag: string }, T extends U["_tag"]> = Extract<U, { readonly _tag: T }>
 
-/** The first message of this kind among the inputs. */
-export const heard = <T extends Message.Message["_tag"]>(
+/** The first message with this tag among the inputs. */
+export const findMessage = <T extends Message.Message["_tag"]>(
   inputs: Inputs,
   tag: T
 ): Tagged<Message.Message, T> | undefined => {
@@ -31,34 +31,34 @@ export const heard = <T extends Message.Message["_tag"]>(
   return inputs.flatMap((input) => input._tag === "Receive" && isOne(input.message) ? [input.message] : [])[0]
 }
 
-/** The inputs with changed messages. */
+/** Maps the messages among the inputs. */
 export const rewritten = (inputs: Inputs, change: (message: Message.Message) => Message.Message): Inputs =>
   inputs.map((input) => input._tag === "Receive" ? { ...input, message: change(input.message) } : input)
 
-/** An engine with changed outputs. */
-const asking = (change: (output: Output.Output, state: State.State) => Output.Output): Reduce => (state, inputs) => {
+/** An engine with mapped outputs. */
+const mappingOutputs = (change: (output: Output.Output, state: State.State) => Output.Output): Reduce => (state, inputs) => {
   const [after, outputs] = Engine.stepAll(state, inputs)
   return [after, outputs.map((output) => change(output, after))]
 }
 
 const votesTwice: Reduce = (state, inputs) => {
-  const request = heard(inputs, "RequestVote")
+  const request = findMessage(inputs, "RequestVote")
   const forgets = request?.term === state.term && state.role._tag === "Follower"
   return Engine.stepAll(forgets ? { ...state, votedFor: undefined, leader: undefined } : state, inputs)
 }
 
-/** Writes the vote without the name of the candidate. */
-const forgetsVotes = asking((output) =>
+/** Persists the term without the vote. */
+const forgetsVotes = mappingOutputs((output) =>
   output._tag === "Write" && output.hardState?.votedFor !== undefined && output.append === undefined
     ? { ...output, hardState: { ...output.hardState, votedFor: undefined } }
     : output
 )
 
-const answersBeforeTheDisk = asking((output) =>
+const respondsBeforeDurable = mappingOutputs((output) =>
   output._tag === "Send" && output.message._tag === "AppendReply" ? { ...output, after: 0 } : output
 )
 
-const votesBeforeTheDisk = asking((output) =>
+const votesBeforeTheDisk = mappingOutputs((output) =>
   output._tag === "Send" && output.message._tag === "VoteReply" ? { ...output, after: 0 } : output
 )
 
@@ -85,7 +85,7 @@ const countsOldVotes: Reduce = (state, inputs) =>
     )
   )
 
-/** A leader that computes the commit index by another rule. */
+/** A leader with a different commit rule. */
 export const committing = (rule: (state: State.State<State.Leader>) => number): Reduce => (state, inputs) => {
   const next = Engine.stepAll(state, inputs)
   const [after, outputs] = next
@@ -105,25 +105,25 @@ const countsWhatIsNotDurable = committing((state) => {
   return held >= state.role.since ? held : 0
 })
 
-/** A follower that accepts the leader's commit index, even beyond the entries on which they agree. */
+/** A follower that adopts the leader's commit index beyond the last matching entry. */
 const commitsBeyondAgreement: Reduce = (state, inputs) => {
   const [after, outputs] = Engine.stepAll(state, inputs)
-  const message = heard(inputs, "AppendEntries")
+  const message = findMessage(inputs, "AppendEntries")
   if (message === undefined || State.isLeader(after) || message.term !== after.term) return [after, outputs]
   const commit = Math.max(after.commit, Math.min(message.commit, after.log.last))
   return commit === after.commit ? [after, outputs] : [{ ...after, commit }, outputs]
 }
 
-const answersForItsWholeLog = asking((output, { durability: { durable } }) =>
+const acknowledgesWholeLog = mappingOutputs((output, { durability: { durable } }) =>
   output._tag === "Send" && output.message._tag === "AppendReply" && output.message.accepted
     ? { ...output, message: { ...output.message, match: Math.max(output.message.match, durable) } }
     : output
 )
 
-/** A late message removes the entries that a longer, later one has brought. */
+/** A delayed message truncates entries that a later, longer message appended. */
 const truncatesWhatIsLonger: Reduce = (state, inputs) => {
   const [after, outputs] = Engine.stepAll(state, inputs)
-  const message = heard(inputs, "AppendEntries")
+  const message = findMessage(inputs, "AppendEntries")
   const takes = message !== undefined && message.term === after.term && message.last > message.previous.index
     && Log.holds(after.log, message.previous) && message.last < after.log.last
   if (!takes) return [after, outputs]
@@ -132,8 +132,8 @@ const truncatesWhatIsLonger: Reduce = (state, inputs) => {
   return [written, [...outputs, write]]
 }
 
-/** Answers clients before the engine has decided. */
-const answering =
+/** Serves reads before the engine has confirmed them. */
+const servingReads =
   (
     isAnswered: (state: State.State<State.Leader>, read: Input.Read) => boolean
   ): Reduce =>
@@ -154,12 +154,12 @@ const answering =
     return [after, [...outputs, ...answers]]
   }
 
-const readsWithoutAsking = answering(() => true)
+const readsWithoutQuorum = servingReads(() => true)
 
-const leasesForEver = answering((_, { isLease }) => isLease)
+const leasesForEver = servingReads((_, { isLease }) => isLease)
 
-/** The lease begins with the answer, and not with the question. */
-const leasesFromTheAnswer = answering((state, { isLease, now }) => {
+/** The lease starts at the response instead of the request. */
+const leasesFromResponse = servingReads((state, { isLease, now }) => {
   const heardAt = Quorum.reachedByOthers(state, now, (progress) => progress?.heardAt ?? Number.NEGATIVE_INFINITY)
   return isLease && state.commit >= state.role.since && state.transfer === undefined
     && now < heardAt + state.settings.electionTimeout * 0.9
@@ -174,15 +174,15 @@ const leasesDuringTransfers: Reduce = (state, inputs) => {
   return [{ ...after, transfer }, outputs]
 }
 
-/** The new membership is in force alone at once, without a joint one. */
+/** Switches membership directly, without a joint configuration. */
 const changesInOneStep: Reduce = (state, inputs) => {
   const [after, outputs] = Engine.stepAll(state, inputs)
-  const begun = outputs.flatMap((output) => output._tag === "Write" ? output.append?.memberships ?? [] : [])
+  const started = outputs.flatMap((output) => output._tag === "Write" ? output.append?.memberships ?? [] : [])
     .find(({ membership }) => Membership.isJoint(membership))
-  if (begun === undefined || !State.isLeader(after)) return [after, outputs]
-  const alone = { index: begun.index, membership: Membership.leave(begun.membership) }
+  if (started === undefined || !State.isLeader(after)) return [after, outputs]
+  const alone = { index: started.index, membership: Membership.leave(started.membership) }
   const without = (entries: ReadonlyArray<Log.MembershipEntry>) =>
-    entries.map((entry) => entry === begun ? alone : entry)
+    entries.map((entry) => entry === started ? alone : entry)
   const changed = outputs.map((output): Output.Output => {
     if (output._tag === "Write" && output.append !== undefined) {
       return { ...output, append: { ...output.append, memberships: without(output.append.memberships) } }
@@ -194,10 +194,10 @@ const changesInOneStep: Reduce = (state, inputs) => {
   return [{ ...after, log: { ...after.log, memberships: without(after.log.memberships) } }, changed]
 }
 
-/** A snapshot replaces a log that holds more committed entries. */
+/** Installs a snapshot over a log with more committed entries. */
 const installsOldSnapshots: Reduce = (state, inputs) => {
   const [after, outputs] = Engine.stepAll(state, inputs)
-  const message = heard(inputs, "InstallSnapshot")
+  const message = findMessage(inputs, "InstallSnapshot")
   const isWhole = message !== undefined && message.offset + message.length === message.snapshot.size
   if (!isWhole || message.snapshot.index > state.commit || message.term !== after.term) return [after, outputs]
   const { snapshot } = message
@@ -209,9 +209,9 @@ const installsOldSnapshots: Reduce = (state, inputs) => {
   return [written, [...outputs, write]]
 }
 
-const restoresBeforeTheDisk = asking((output) => output._tag === "RestoreSnapshot" ? { ...output, after: 0 } : output)
+const restoresBeforeTheDisk = mappingOutputs((output) => output._tag === "RestoreSnapshot" ? { ...output, after: 0 } : output)
 
-const storesBeforeTheDisk = asking((output, { durability: { hardStateWrite, persisted } }) =>
+const storesBeforeTheDisk = mappingOutputs((output, { durability: { hardStateWrite, persisted } }) =>
   output._tag === "Send" && output.message._tag === "SnapshotReply"
     ? {
       ...output,
@@ -228,18 +228,18 @@ const appliesWhatIsNotCommitted: Reduce = (state, inputs) => {
   return [{ ...after, handed: to }, [...outputs, { _tag: "Apply", from: after.handed + 1, to }]]
 }
 
-/** Another entry is at the index of a proposal, and its caller is told that it succeeded. */
-const resolvesByIndexAlone = asking((output) => output._tag === "Superseded" ? { ...output, _tag: "Resolved" } : output)
+/** Reports a proposal as committed although a different entry is at its index. */
+const resolvesByIndexAlone = mappingOutputs((output) => output._tag === "Superseded" ? { ...output, _tag: "Resolved" } : output)
 
-/** A node that has voted waits for its candidate without end. */
-const waitsForItsFavourite: Reduce = (state, inputs) =>
+/** A node that has voted waits for its candidate forever. */
+const waitsForCandidateForever: Reduce = (state, inputs) =>
   Engine.stepAll(
     state,
     inputs.filter(({ _tag }) => _tag !== "Timer" || state.role._tag === "Leader" || state.votedFor === undefined)
   )
 
-/** A leader that is refused does not look for the entry on which the logs agree. */
-const ignoresRefusals: Reduce = (state, inputs) =>
+/** A leader that does not probe for the matching entry after a rejection. */
+const ignoresRejections: Reduce = (state, inputs) =>
   Engine.stepAll(
     state,
     inputs.filter((input) =>
@@ -249,133 +249,133 @@ const ignoresRefusals: Reduce = (state, inputs) =>
   )
 
 export const engines: ReadonlyArray<Broken> = [
-  { mistake: "votes twice in a term", reduce: votesTwice, where: Configurations.election, sentence: /vote|one leader/ },
-  { mistake: "forgets its vote", reduce: forgetsVotes, where: Configurations.electionWithCrashes, sentence: /vote/ },
+  { bug: "votes twice in a term", reduce: votesTwice, where: Configurations.election, violation: /vote|one leader/ },
+  { bug: "does not persist its vote", reduce: forgetsVotes, where: Configurations.electionWithCrashes, violation: /vote/ },
   {
-    mistake: "votes before its disk has",
+    bug: "grants a vote before it is durable",
     reduce: votesBeforeTheDisk,
     where: Configurations.electionOnSlowDisks,
-    sentence: /vote|undo/
+    violation: /vote|undo/
   },
   {
-    mistake: "counts votes of older terms",
+    bug: "counts votes from older terms",
     reduce: countsOldVotes,
     where: Configurations.candidates,
-    sentence: /one leader|share a position/
+    violation: /one leader|share a position/
   },
   {
-    mistake: "lets the longer log win",
+    bug: "compares logs by length only",
     reduce: longerLogWins,
     where: Configurations.longerLogs,
-    sentence: /committed/
+    violation: /committed/
   },
   {
-    mistake: "acknowledges before its disk has it",
-    reduce: answersBeforeTheDisk,
+    bug: "acknowledges entries before they are durable",
+    reduce: respondsBeforeDurable,
     where: Configurations.pair,
-    sentence: /acknowledged/
+    violation: /acknowledged/
   },
-  { mistake: "commits what it alone has", reduce: commitsAlone, where: Configurations.pair, sentence: /majority/ },
+  { bug: "commits entries without a quorum", reduce: commitsAlone, where: Configurations.pair, violation: /majority/ },
   {
-    mistake: "commits entries of older terms by counting",
+    bug: "commits entries from older terms by counting replicas",
     reduce: commitsOlderTerms,
     where: Configurations.olderTerms,
-    sentence: /committed/
+    violation: /committed/
   },
   {
-    mistake: "counts what is not on its own disk",
+    bug: "counts its own non-durable entries",
     reduce: countsWhatIsNotDurable,
     where: Configurations.durability,
-    sentence: /majority/
+    violation: /majority/
   },
   {
-    mistake: "commits beyond where the logs agree",
+    bug: "commits beyond the last matching entry",
     reduce: commitsBeyondAgreement,
     where: Configurations.divergence,
-    sentence: /commit/
+    violation: /commit/
   },
   {
-    mistake: "acknowledges all of its log",
-    reduce: answersForItsWholeLog,
+    bug: "acknowledges its whole log",
+    reduce: acknowledgesWholeLog,
     where: Configurations.divergence,
-    sentence: /what the leader has/
+    violation: /what the leader has/
   },
   {
-    mistake: "truncates what an overtaken message does not have",
+    bug: "truncates entries on a reordered message",
     reduce: truncatesWhatIsLonger,
     where: Configurations.replicationInDisorder,
-    sentence: /committed|majority/
+    violation: /committed|majority/
   },
   {
-    mistake: "reads without asking anyone",
-    reduce: readsWithoutAsking,
+    bug: "serves reads without confirming leadership",
+    reduce: readsWithoutQuorum,
     where: Configurations.reads,
-    sentence: /a read sees/
+    violation: /a read sees/
   },
   {
-    mistake: "has a lease that never ends",
+    bug: "has a lease that never expires",
     reduce: leasesForEver,
     where: Configurations.leases,
-    sentence: /a read sees/
+    violation: /a read sees/
   },
   {
-    mistake: "has a lease from the answer on",
-    reduce: leasesFromTheAnswer,
+    bug: "starts its lease at the response",
+    reduce: leasesFromResponse,
     where: Configurations.leases,
-    sentence: /a read sees/
+    violation: /a read sees/
   },
   {
-    mistake: "keeps its lease while it hands over",
+    bug: "keeps its lease during a leadership transfer",
     reduce: leasesDuringTransfers,
     where: Configurations.leasesInTransfers,
-    sentence: /a read sees/
+    violation: /a read sees/
   },
   {
-    mistake: "changes the voters in one step",
+    bug: "changes the voters in one step",
     reduce: changesInOneStep,
     where: Configurations.replacement,
-    sentence: /have a node in common/
+    violation: /have a node in common/
   },
   {
-    mistake: "installs a snapshot below what is committed",
+    bug: "installs a snapshot below the commit index",
     reduce: installsOldSnapshots,
     where: Configurations.snapshotsInDisorder,
-    sentence: /set back|committed/
+    violation: /set back|committed/
   },
   {
-    mistake: "restores a snapshot before its disk has it",
+    bug: "restores a snapshot before it is durable",
     reduce: restoresBeforeTheDisk,
     where: Configurations.snapshotsOnSlowDisks,
-    sentence: /restore/
+    violation: /restore/
   },
   {
-    mistake: "says that a snapshot is stored before it is",
+    bug: "reports a snapshot chunk as stored before it is durable",
     reduce: storesBeforeTheDisk,
     where: Configurations.snapshotsOnSlowDisks,
-    sentence: /stored/
+    violation: /stored/
   },
   {
-    mistake: "applies what is not committed",
+    bug: "applies uncommitted entries",
     reduce: appliesWhatIsNotCommitted,
     where: Configurations.pair,
-    sentence: /(apply|hold) what is committed/
+    violation: /(apply|hold) what is committed/
   },
   {
-    mistake: "answers a proposal for another's entry",
+    bug: "resolves a proposal by index only",
     reduce: resolvesByIndexAlone,
     where: Configurations.replication,
-    sentence: /resolved is committed/
+    violation: /resolved is committed/
   },
   {
-    mistake: "waits for whom it voted for",
-    reduce: waitsForItsFavourite,
+    bug: "waits forever for the candidate it voted for",
+    reduce: waitsForCandidateForever,
     where: Configurations.election,
-    sentence: /after all has healed/
+    violation: /after all has healed/
   },
   {
-    mistake: "never looks where the logs part",
-    reduce: ignoresRefusals,
+    bug: "never probes after a rejection",
+    reduce: ignoresRejections,
     where: Configurations.olderTerms,
-    sentence: /after all has healed/
+    violation: /after all has healed/
   }
 ]

@@ -1,12 +1,10 @@
-/**
- * Further engines with one mistake each, about special members and about disks that lose data.
- */
+/** More engines with one injected bug each, involving witnesses, priorities and disk data loss. */
 import type { Reduce } from "@effect-raft/testing/EngineCluster"
 import * as Configurations from "@effect-raft/testing/ModelConfigurations"
 import { Engine, Log, LogPosition, Membership, State } from "effect-raft/engine"
-import { type Broken, committing, heard, matchOf, rewritten } from "./BrokenEngines.ts"
+import { type Broken, committing, findMessage, matchOf, rewritten } from "./BrokenEngines.ts"
 
-/** Treats the log of some candidates as if it held everything. `isFavoured` chooses them. */
+/** Treats the candidates selected by `isFavoured` as fully up to date. */
 const favouring =
   (isFavoured: (state: State.State, candidate: LogPosition.NodeId) => boolean): Reduce => (state, inputs) =>
     Engine.stepAll(
@@ -19,14 +17,14 @@ const favouring =
       })
     )
 
-/** A witness has no contents, so it ignores logs. */
+/** A witness that skips the log comparison. */
 const witnessVotesForAnyone = favouring(({ id, log }) => Membership.isWitness(Log.membership(log), id))
 
 const priorityWins = favouring(({ id, log }, candidate) =>
   Membership.rank(Log.membership(log), candidate) < Membership.rank(Log.membership(log), id)
 )
 
-/** Takes two votes of three for a majority everywhere. */
+/** Treats two replicas as a quorum in any cluster size. */
 const takesTwoForAMajority = committing((state) => {
   const held = state.role.progress.map(matchOf)
   const second = Math.min(state.durability.durable, Math.max(0, ...held))
@@ -38,14 +36,14 @@ const forgetsDamage: Reduce = (state, inputs) => Engine.stepAll({ ...state, lost
 const forgetsWhatItLacks: Reduce = (state, inputs) => Engine.stepAll({ ...state, lacks: undefined }, inputs)
 
 /** A leader that ignores that a member has lost acknowledged entries. */
-const believesItsRecords: Reduce = (state, inputs) => {
-  const refusal = heard(inputs, "AppendReply")
-  const progress = State.isLeader(state) ? state.role.progress.find(({ id }) => id === refusal?.from) : undefined
-  const isRefused = refusal?.accepted === false && refusal.term === state.term
-  return Engine.stepAll(state, isRefused && refusal.match <= matchOf(progress) ? [] : inputs)
+const ignoresLostEntries: Reduce = (state, inputs) => {
+  const rejection = findMessage(inputs, "AppendReply")
+  const progress = State.isLeader(state) ? state.role.progress.find(({ id }) => id === rejection?.from) : undefined
+  const isRejected = rejection?.accepted === false && rejection.term === state.term
+  return Engine.stepAll(state, isRejected && rejection.match <= matchOf(progress) ? [] : inputs)
 }
 
-const hearsEveryDisk: Reduce = (state, inputs) =>
+const acceptsEveryDisk: Reduce = (state, inputs) =>
   Engine.stepAll(
     state,
     inputs.map((input) => {
@@ -55,7 +53,7 @@ const hearsEveryDisk: Reduce = (state, inputs) =>
     })
   )
 
-/** Takes every member for one that can read the newest format. */
+/** Assumes that every member supports the latest log format. */
 const readsEverything: Reduce = (state, inputs) => {
   const readers = state.identity?.readers.map((reader) => ({ ...reader, format: 1 })) ?? []
   return Engine.stepAll(readers.length === 3 ? Engine.learnFormats(state, readers) : state, inputs)
@@ -63,51 +61,51 @@ const readsEverything: Reduce = (state, inputs) => {
 
 export const engines: ReadonlyArray<Broken> = [
   {
-    mistake: "writes an origin that some member cannot read",
+    bug: "writes a cluster ID that a member cannot read",
     reduce: readsEverything,
     where: Configurations.upgrade,
-    sentence: /can read what it stores/
+    violation: /can read what it stores/
   },
   {
-    mistake: "votes for anyone when it is a witness",
+    bug: "grants any vote as a witness",
     reduce: witnessVotesForAnyone,
     where: Configurations.witness,
-    sentence: /committed/
+    violation: /committed/
   },
   {
-    mistake: "lets the higher priority win, whatever its log",
+    bug: "elects the higher priority regardless of its log",
     reduce: priorityWins,
     where: Configurations.priorities,
-    sentence: /committed/
+    violation: /committed/
   },
   {
-    mistake: "takes two for a majority of five",
+    bug: "treats two of five as a quorum",
     reduce: takesTwoForAMajority,
     where: Configurations.fiveNodes,
-    sentence: /majority/
+    violation: /majority/
   },
   {
-    mistake: "takes a damaged log for one that ends there",
+    bug: "treats a corrupted log as complete",
     reduce: forgetsDamage,
     where: Configurations.damagedDisk,
-    sentence: /committed/
+    violation: /committed/
   },
   {
-    mistake: "votes without regard to what it knows to be committed",
+    bug: "ignores a known missing committed entry when voting",
     reduce: forgetsWhatItLacks,
     where: Configurations.tornDisk,
-    sentence: /committed/
+    violation: /committed/
   },
   {
-    mistake: "never asks for what was acknowledged once",
-    reduce: believesItsRecords,
+    bug: "never resends acknowledged entries",
+    reduce: ignoresLostEntries,
     where: Configurations.tornDisk,
-    sentence: /after all has healed/
+    violation: /after all has healed/
   },
   {
-    mistake: "hears a node whose disk is another",
-    reduce: hearsEveryDisk,
+    bug: "accepts a node with a different disk ID",
+    reduce: acceptsEveryDisk,
     where: Configurations.lostDisk,
-    sentence: /committed/
+    violation: /committed/
   }
 ]

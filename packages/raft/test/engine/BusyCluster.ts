@@ -1,21 +1,20 @@
 /**
- * A cluster under load, with few faults. Random walks have many faults and commit little.
+ * A simulated cluster under load with few faults. Complements random walks, which have many faults and commit little.
  *
- * As in the driver, a node handles everything that has arrived in one step, reports of its disk and its state machine
- * first.
+ * As in the driver, a node handles all pending inputs in one step, with disk and state machine completions first.
  */
 import { Engine, type Input, Membership, type Message, type Output, Settings, type State } from "effect-raft/engine"
 import { Chance } from "../Chance.ts"
 
-/** Is called before every step of a node. */
+/** Called before every step of a node. */
 export type Observe = (before: State.State, inputs: ReadonlyArray<Input.Input>) => void
 
 interface Node {
   state: State.State
   messages: Array<Message.Message>
-  /** The messages that wait for writes which are not done. */
+  /** Messages waiting for pending writes. */
   held: ReadonlyArray<Output.Send>
-  /** The newest write that was requested, and the last applied entry. */
+  /** The latest issued write and the last applied entry. */
   written: number
   applied: number
   taken: number | undefined
@@ -31,20 +30,19 @@ interface Cluster {
 }
 
 /**
- * Some runs have small limits, so that windows fill up and snapshots become due. Others have limits that are never
- * reached.
+ * Some runs use small limits, so that windows fill up and snapshots fall due. Others use limits that are never reached.
  */
-const settingsOf = (chance: Chance): Settings.Settings => ({
+const settingsOf = (random: Chance): Settings.Settings => ({
   ...Settings.defaults,
-  commitDelay: chance.between(0, 10),
-  ...(chance.happens() && {
-    maxEntriesPerMessage: chance.between(2, 9),
-    maxEntriesInFlight: chance.between(4, 30),
-    maxEntriesOutstanding: chance.between(10, 40),
-    maxEntriesApplying: chance.between(3, 20)
+  commitDelay: random.between(0, 10),
+  ...(random.happens() && {
+    maxEntriesPerMessage: random.between(2, 9),
+    maxEntriesInFlight: random.between(4, 30),
+    maxEntriesOutstanding: random.between(10, 40),
+    maxEntriesApplying: random.between(3, 20)
   }),
-  ...(chance.happens() && { maxBytesInFlight: chance.between(20, 200), maxBytesOutstanding: chance.between(50, 500) }),
-  ...(chance.happens() && { snapshotEntries: chance.between(10, 100), entriesKept: chance.between(0, 20) })
+  ...(random.happens() && { maxBytesInFlight: random.between(20, 200), maxBytesOutstanding: random.between(50, 500) }),
+  ...(random.happens() && { snapshotEntries: random.between(10, 100), entriesKept: random.between(0, 20) })
 })
 
 const perform = (cluster: Cluster, node: Node, output: Output.Output): void => {
@@ -64,30 +62,30 @@ const received = ({ areDisksNamed, now }: Cluster, message: Message.Message): In
   return { _tag: "Receive", now, message, batch: count > 0 ? -1 : undefined, bytes: 10 * count, ...disk }
 }
 
-/** A random part of what has arrived: a disk can be slow, and messages can be late. */
+/** A random subset of the pending inputs, to simulate slow disks and delayed messages. */
 const gather = (cluster: Cluster, node: Node): ReadonlyArray<Input.Input> => {
-  const { chance, now } = cluster
+  const { chance: random, now } = cluster
   const { applied, durability, handed, role } = node.state
   const inputs: Array<Input.Input> = []
-  if (node.written > durability.persisted && chance.between(0, 4) > 0) {
-    inputs.push({ _tag: "Persisted", now, write: chance.between(durability.persisted + 1, node.written + 1) })
+  if (node.written > durability.persisted && random.between(0, 4) > 0) {
+    inputs.push({ _tag: "Persisted", now, write: random.between(durability.persisted + 1, node.written + 1) })
   }
-  if (handed > applied && node.applied > applied && chance.between(0, 4) > 0) {
-    inputs.push({ _tag: "Applied", now, index: chance.between(applied + 1, Math.min(node.applied, handed) + 1) })
+  if (handed > applied && node.applied > applied && random.between(0, 4) > 0) {
+    inputs.push({ _tag: "Applied", now, index: random.between(applied + 1, Math.min(node.applied, handed) + 1) })
   }
   if (node.taken !== undefined) inputs.push({ _tag: "SnapshotTaken", now, index: node.taken, size: 1, checksum: 0 })
   node.taken = undefined
-  const messages = node.messages.splice(0, chance.between(1, 6))
+  const messages = node.messages.splice(0, random.between(1, 6))
   inputs.push(...messages.map((message) => received(cluster, message)))
-  if (role._tag === "Leader" && chance.happens()) {
-    const count = chance.between(1, 6)
-    inputs.push({ _tag: "Propose", now, batch: ++cluster.handles, count, bytes: chance.between(0, 3) * 10 * count })
+  if (role._tag === "Leader" && random.happens()) {
+    const count = random.between(1, 6)
+    inputs.push({ _tag: "Propose", now, batch: ++cluster.handles, count, bytes: random.between(0, 3) * 10 * count })
   }
   if (now >= Engine.deadline(node.state)) inputs.push({ _tag: "Timer", now })
   return inputs
 }
 
-const turn = (cluster: Cluster, node: Node): void => {
+const stepNode = (cluster: Cluster, node: Node): void => {
   const inputs = gather(cluster, node)
   cluster.observe(node.state, inputs)
   const [after, outputs] = Engine.stepAll(node.state, inputs)
@@ -99,27 +97,27 @@ const turn = (cluster: Cluster, node: Node): void => {
   for (const { message, to } of free) cluster.nodes.get(to)?.messages.push(message)
 }
 
-/** Runs a cluster for this many steps. Returns the number of committed entries. */
+/** Runs a cluster for the given number of steps and returns the number of committed entries. */
 export const run = (seed: number, steps: number, observe: Observe): number => {
-  const chance = new Chance(seed)
-  const settings = settingsOf(chance)
-  const areDisksNamed = chance.happens()
-  const ids = Array.from({ length: chance.between(1, 6) }, (_, place) => `n${place + 1}`)
-  const priorities = chance.between(0, 4) === 0
+  const random = new Chance(seed)
+  const settings = settingsOf(random)
+  const areDisksNamed = random.happens()
+  const ids = Array.from({ length: random.between(1, 6) }, (_, i) => `n${i + 1}`)
+  const priorities = random.between(0, 4) === 0
   const bootstrap = Membership.make(
-    ids.map((id) => ({ id, address: id, ...(priorities && { priority: chance.between(1, 3) }) }))
+    ids.map((id) => ({ id, address: id, ...(priorities && { priority: random.between(1, 3) }) }))
   )
-  const started = ids.map((id, place): readonly [string, Node, ReadonlyArray<Output.Output>] => {
-    const disk = areDisksNamed ? { incarnation: place + 1 } : {}
-    const [state, outputs] = Engine.start({ id, settings, seed: seed + place, now: 0, bootstrap, ...disk })
+  const started = ids.map((id, i): readonly [string, Node, ReadonlyArray<Output.Output>] => {
+    const disk = areDisksNamed ? { incarnation: i + 1 } : {}
+    const [state, outputs] = Engine.start({ id, settings, seed: seed + i, now: 0, bootstrap, ...disk })
     return [id, { state, messages: [], held: [], written: 0, applied: 0, taken: undefined }, outputs]
   })
   const nodes = new Map(started.map(([id, node]) => [id, node]))
-  const cluster: Cluster = { chance, nodes, observe, areDisksNamed, now: 0, handles: 0 }
+  const cluster: Cluster = { chance: random, nodes, observe, areDisksNamed, now: 0, handles: 0 }
   for (const [, node, outputs] of started) for (const output of outputs) perform(cluster, node, output)
   for (let step = 0; step < steps; step++) {
-    cluster.now += chance.between(0, 5)
-    turn(cluster, chance.pick(started)[1])
+    cluster.now += random.between(0, 5)
+    stepNode(cluster, random.pick(started)[1])
   }
   return Math.max(...started.map(([, { state }]) => state.commit))
 }

@@ -1,4 +1,4 @@
-/** Collects the steps of nodes on random walks, with dead members, slow disks and snapshots. */
+/** Collects engine steps from random walks with dead members, slow disks and snapshots. */
 import type * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import * as Walk from "@effect-raft/testing/Walk"
 import { Engine, type Invariants } from "effect-raft/engine"
@@ -7,7 +7,7 @@ export const walked = (walks: number): ReadonlyArray<Invariants.Step> => {
   const steps: Array<Invariants.Step> = []
   const observe = (event: EngineCluster.Event): void => {
     if (event._tag !== "Moved" || !event.node.isUp) return
-    // An event may contain several steps. This is the first of them.
+    // An event may contain several steps. Use the first.
     const { before, inputs } = event
     const [after, outputs] = Engine.stepAll(before, inputs)
     steps.push({ before, inputs, after, outputs })

@@ -13,12 +13,12 @@ const numbers = (seed: number, count: number): ReadonlyArray<number> => {
 }
 
 describe("chance", () => {
-  it("gives the same numbers for the same seed, and others for the next seed", () => {
+  it("generates the same numbers for the same seed and different ones for the next seed", () => {
     assert.deepStrictEqual(numbers(1, 50), numbers(1, 50))
     assert.notDeepEqual(numbers(1, 50), numbers(2, 50))
   })
 
-  it("stays within its bounds and covers them evenly", () => {
+  it("stays within its bounds and is uniformly distributed", () => {
     const counts = new Map<number, number>()
     for (const value of numbers(3, 10_000)) counts.set(value, (counts.get(value) ?? 0) + 1)
 

@@ -4,7 +4,7 @@ import { append, chunk, described, got, log, membership, node } from "../Nodes.t
 
 const snapshot: Log.Snapshot = { index: 5, term: 2, membership: membership(["n1", "n2"]), size: 10, checksum: 7 }
 
-/** What is printed for each message, after its name. */
+/** Each message with its expected line. */
 const lines: ReadonlyArray<readonly [Message.Message, string]> = [
   [{ _tag: "RequestPreVote", from: "n2", term: 1, last: { index: 5, term: 1 }, round: 7 }, "RequestPreVote last=5@1"],
   [{ _tag: "PreVoteReply", from: "n2", term: 1, round: 7, granted: true }, "PreVoteReply granted"],
@@ -54,8 +54,8 @@ const nothing = {
   snapshot: undefined
 } as const
 
-/** What is printed for each output. */
-const wishes: ReadonlyArray<readonly [Output.Output, string]> = [
+/** Each output with its expected line. */
+const outputLines: ReadonlyArray<readonly [Output.Output, string]> = [
   [{ ...nothing, chunk: { snapshot, offset: 4, length: 3, batch: 1 } }, "write 3: chunk=4-6"],
   [
     { ...nothing, snapshot, boundary: { index: 4, term: 2, membership: snapshot.membership } },
@@ -87,15 +87,15 @@ const wishes: ReadonlyArray<readonly [Output.Output, string]> = [
   [{ _tag: "SnapshotDone", request: 8, index: 4 }, "snapshot #8 is done at 4"],
   [{ _tag: "ChangeDone", request: 8, index: 4 }, "change #8 is done with entry 4"],
   [
-    { _tag: "ChangeRefused", request: 8, reason: "Invalid", detail: "nobody would vote" },
-    "change #8 refused: Invalid, nobody would vote"
+    { _tag: "ChangeRefused", request: 8, reason: "Invalid", detail: "there would be no voters" },
+    "change #8 refused: Invalid, there would be no voters"
   ],
   [{ _tag: "ChangeUnknown", request: 8 }, "change #8 may happen or not"],
   [{ _tag: "TransferDone", request: 8, leader: "n2" }, "transfer #8 done: n2 leads"],
   [{ _tag: "TransferFailed", request: 8, reason: "Aborted" }, "transfer #8 failed: Aborted"]
 ]
 
-describe("the notation", () => {
+describe("the trace format", () => {
   it("omits the usual values", () => {
     const state = node({ terms: [1, 1], term: 2 })
     const busy = { ...state, commit: 2, leader: "n2", durability: { ...state.durability, durable: 1 } }
@@ -132,10 +132,10 @@ describe("the notation", () => {
   })
 
   it("prints every kind of output", () => {
-    assert.deepStrictEqual(wishes.map(([output]) => Describe.output(output)), wishes.map(([, line]) => line))
+    assert.deepStrictEqual(outputLines.map(([output]) => Describe.output(output)), outputLines.map(([, line]) => line))
   })
 
-  it("prints a snapshot, the beginning of the log, and how much was received", () => {
+  it("prints the snapshot, the first index and the transfer progress", () => {
     const compacted = node({ terms: [1, 1, 1, 1], boundary: 2, snapshot: 3, size: 10 })
     const receiving = { ...compacted, receiving: { snapshot, received: 4, writes: [] } }
 
@@ -149,7 +149,7 @@ describe("the notation", () => {
     assert.strictEqual(Describe.members({ ...mixed, voters: ["n1", "n2"] }), "n1,n2* learners=n3*")
   })
 
-  it("names every input", () => {
+  it("prints every kind of input", () => {
     const inputs: ReadonlyArray<Input.Input> = [
       { _tag: "Timer", now: 0 },
       { _tag: "Propose", now: 0, batch: 7, count: 2 },

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Chance, Durability } from "effect-raft/engine"
 
-/** One write as it reaches the disk. Contents are unique numbers, so equal numbers mean equal contents. */
+/** One write to the simulated disk. Entries are unique numbers, so equal numbers mean equal entries. */
 interface Write {
   readonly id: Durability.WriteId
   readonly keeps: number
@@ -25,7 +25,7 @@ const draw = (run: Run, below: number): number => {
   return value
 }
 
-const carryOut = (disk: ReadonlyArray<number>, { adds, keeps }: Write) => [...disk.slice(0, keeps), ...adds]
+const execute = (disk: ReadonlyArray<number>, { adds, keeps }: Write) => [...disk.slice(0, keeps), ...adds]
 
 const agreeing = (left: ReadonlyArray<number>, right: ReadonlyArray<number>): number => {
   let length = 0
@@ -33,7 +33,7 @@ const agreeing = (left: ReadonlyArray<number>, right: ReadonlyArray<number>): nu
   return length
 }
 
-/** Appends entries. Every second time it replaces others, so that the same index is written often. */
+/** Appends entries. Half of the writes also truncate, so that the same index is rewritten often. */
 const write = (run: Run): void => {
   const keeps = draw(run, 2) === 0 ? draw(run, run.accepted.length + 1) : Durability.everything
   const adds = Array.from({ length: draw(run, 4) }, () => ++run.contents)
@@ -44,60 +44,60 @@ const write = (run: Run): void => {
 
 const complete = (run: Run, writes: number, persist: Persist): void => {
   const done = run.queue.slice(0, writes)
-  run.disk = done.reduce(carryOut, run.disk)
+  run.disk = done.reduce(execute, run.disk)
   run.queue = run.queue.slice(writes)
   run.durability = persist(run.durability, done.at(-1)?.id ?? run.durability.persisted)
 }
 
 const crash = (run: Run): void => {
-  run.disk = run.queue.slice(0, draw(run, run.queue.length + 1)).reduce(carryOut, run.disk)
+  run.disk = run.queue.slice(0, draw(run, run.queue.length + 1)).reduce(execute, run.disk)
   run.accepted = run.disk
   run.queue = []
   run.durability = Durability.recovered(run.disk.length)
 }
 
-/** Runs a random schedule of writes, completions and crashes. Returns the first fault, or undefined. */
-const fault = (seed: Chance.Seed, persist: Persist): string | undefined => {
+/** Runs a random schedule of writes, completions and crashes. Returns the first violation, if any. */
+const violation = (seed: Chance.Seed, persist: Persist): string | undefined => {
   const run: Run = { seed, durability: Durability.recovered(0), accepted: [], disk: [], queue: [], contents: 0 }
   for (let happened = 0; happened < 14; happened++) {
     const kind = draw(run, 12)
     if (kind < 7) write(run)
     else if (kind < 11) complete(run, draw(run, run.queue.length + 1), persist)
     else crash(run)
-    if (run.durability.durable > agreeing(run.accepted, run.disk)) return "believes durable what is not"
+    if (run.durability.durable > agreeing(run.accepted, run.disk)) return "reports a non-durable entry as durable"
     const index = draw(run, run.accepted.length + 1)
     const covering = Durability.writeCovering(run.durability, index)
-    const then = run.queue.filter(({ id }) => id <= covering).reduce(carryOut, run.disk)
-    if (agreeing(run.accepted, then) < index) return "waits for a write that does not cover"
+    const then = run.queue.filter(({ id }) => id <= covering).reduce(execute, run.disk)
+    if (agreeing(run.accepted, then) < index) return "waits for a write that does not cover the index"
   }
   complete(run, run.queue.length, persist)
-  return run.durability.durable === run.accepted.length ? undefined : "never believes durable what is"
+  return run.durability.durable === run.accepted.length ? undefined : "never reports a durable entry as durable"
 }
 
-const faults = (schedules: number, persist: Persist): ReadonlyArray<string> =>
-  Array.from({ length: schedules }, (_, seed) => fault(seed * 7919, persist)).filter((each) => each !== undefined)
+const violations = (schedules: number, persist: Persist): ReadonlyArray<string> =>
+  Array.from({ length: schedules }, (_, seed) => violation(seed * 7919, persist)).filter((each) => each !== undefined)
 
-describe("the durable end of the log", () => {
-  it("is never after what the disk holds, and never before it without need, in 100,000 schedules", () => {
-    assert.deepStrictEqual(faults(100_000, Durability.persist), [])
+describe("the durable index", () => {
+  it("never exceeds the disk's contents and never lags needlessly, in 100,000 schedules", () => {
+    assert.deepStrictEqual(violations(100_000, Durability.persist), [])
   })
 
-  it("would be wrong if truncations under way were ignored", () => {
+  it("would be wrong if pending truncations were ignored", () => {
     const naive: Persist = (durability, id) => {
       const last = durability.pending.findLast((each) => each.write <= id)?.last ?? 0
       return { ...Durability.persist(durability, id), durable: Math.max(durability.durable, last) }
     }
 
-    assert.include(faults(1000, naive), "believes durable what is not")
+    assert.include(violations(1000, naive), "reports a non-durable entry as durable")
   })
 
-  it("goes back with a truncation, and returns with the write of the new entries", () => {
+  it("decreases on truncation and recovers when the new entries are written", () => {
     const written = Durability.issue(Durability.recovered(4), { last: 6, keeps: 2, hardState: false })
 
     assert.deepStrictEqual([written.durable, Durability.persist(written, 1).durable], [2, 6])
   })
 
-  it("stays before an entry until the write after the last truncation below it is done", () => {
+  it("stays below an entry until the write after the last truncation below it completes", () => {
     const first = Durability.issue(Durability.recovered(0), { last: 4, keeps: Durability.everything, hardState: false })
     const second = Durability.issue(first, { last: 4, keeps: 2, hardState: false })
     const third = Durability.issue(second, { last: 6, keeps: 2, hardState: false })

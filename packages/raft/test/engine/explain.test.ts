@@ -2,65 +2,65 @@ import { assert, describe, it } from "@effect/vitest"
 import { Explain, Membership } from "effect-raft/engine"
 import { accepted, described, flushed, got, hear, leading, node, step, timer } from "../Nodes.ts"
 
-describe("the explanation why there is no leader", () => {
-  it("names the nodes that refused, that voted, and that have not answered", () => {
-    const [asking] = timer(node({ term: 1 }))
-    const round = asking.role._tag === "PreCandidate" ? asking.role.round : 0
-    const [refused] = hear(asking, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: false })
+describe("the explanation of a missing leader", () => {
+  it("lists the nodes that denied their vote, granted it or did not respond", () => {
+    const [preCandidate] = timer(node({ term: 1 }))
+    const round = preCandidate.role._tag === "PreCandidate" ? preCandidate.role.round : 0
+    const [rejected] = hear(preCandidate, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: false })
 
-    const { reasons } = Explain.explain({ ...refused, now: refused.now + 40 })
+    const { reasons } = Explain.explain({ ...rejected, now: rejected.now + 40 })
 
     assert.deepStrictEqual(reasons, [
-      "n1 asks in a pre-vote whether it could win an election in term 1. It needs a majority of n1,n2,n3",
+      "n1 is in pre-vote in term 1. It needs a quorum of n1,n2,n3",
       "votes so far: n1",
-      "n2 refused 40 ms ago",
-      "n3 has not answered"
+      "n2 denied its vote 40 ms ago",
+      "n3 has not responded"
     ])
   })
 
-  it("says that a node waits to be added, does not vote, or waits for a leader", () => {
-    assert.match(Explain.explain(node({ voters: [] })).reasons[0] ?? "", /waits to be added/)
+  it("reports that a node is waiting to be added, is not a voter or has no known leader", () => {
+    assert.match(Explain.explain(node({ voters: [] })).reasons[0] ?? "", /is waiting to be added/)
     assert.match(Explain.explain(node({ voters: ["n2", "n3"] })).reasons[0] ?? "", /is not a voter/)
-    assert.match(Explain.explain(node()).reasons[0] ?? "", /knows no leader of term 0/)
+    assert.match(Explain.explain(node()).reasons[0] ?? "", /has no known leader in term 0/)
   })
 
-  it("says that a node misses entries which it knows of, and waits for a node that has them", () => {
+  it("reports that a node is missing a committed entry", () => {
     const lacking = { ...node(), lacks: { term: 1, index: 4 } }
     assert.match(
       Explain.explain(lacking).reasons[0] ?? "",
-      /lacks entry 4@1, which is committed. Until it has this entry, it does not stand for election/
+      /is missing committed entry 4@1. Until it has this entry, it does not start elections/
     )
   })
 
-  it("says that the disk does not answer", () => {
+  it("reports a stalled disk", () => {
     const [stalled] = step(node(), { _tag: "DiskStalled", now: 0, isStalled: true })
-    assert.match(Explain.explain(stalled).reasons[0] ?? "", /the disk of n1 does not respond/)
+    assert.match(Explain.explain(stalled).reasons[0] ?? "", /the disk of n1 is not responding/)
   })
 })
 
-describe("the explanation why an entry is not committed", () => {
-  it("names the nodes whose disks do not have it, and what they refused", () => {
+describe("the explanation of an uncommitted entry", () => {
+  it("lists the nodes that lack the entry and what they rejected", () => {
     const leader = leading({ terms: [1, 1], term: 1 })
     const { reasons } = Explain.explain({ ...leader, now: leader.now + 20 })
 
     assert.deepStrictEqual(reasons, [
-      "n1 leads term 2",
-      "entry 3 is not on the disks of a majority of n1,n2,n3",
-      "n2 has not answered since n1 leads",
-      "n3 has not answered since n1 leads"
+      "n1 is the leader of term 2",
+      "entry 3 is not yet durable on a quorum of n1,n2,n3",
+      "n2 has not responded since n1 became leader",
+      "n3 has not responded since n1 became leader"
     ])
   })
 
-  it("says that it is committed, or does not exist", () => {
+  it("reports that the entry is committed or does not exist", () => {
     const [leader] = hear(leading(), accepted("n2", 1, 1, 1))
     assert.include(Explain.explain(leader).reasons, "entry 1 is committed")
     assert.include(Explain.explain(leader, 7).reasons, "there is no entry 7: the log ends at 1")
   })
 
-  it("names a node whose disk has lost acknowledged entries", () => {
+  it("lists a node whose disk has lost acknowledged entries", () => {
     const [acknowledged] = hear(leading({ terms: [1] }), accepted("n2", 2, 2, 1))
-    const [asking] = step(acknowledged, { _tag: "Timer", now: acknowledged.now + 75 })
-    const [leader] = hear(asking, {
+    const [preCandidate] = step(acknowledged, { _tag: "Timer", now: acknowledged.now + 75 })
+    const [leader] = hear(preCandidate, {
       ...accepted("n2", 2, 2, 2),
       accepted: false,
       last: 1,
@@ -69,11 +69,11 @@ describe("the explanation why an entry is not committed", () => {
 
     const { members, reasons } = Explain.explain({ ...leader, now: leader.now + 30 })
 
-    assert.include(reasons.join(), "n2 had acknowledged the entries up to 2. It had lost some of them 30 ms ago")
+    assert.include(reasons.join(), "n2 acknowledged entries up to 2 but was missing some of them 30 ms ago")
     assert.deepInclude(members[0], { id: "n2", match: 0, mode: "probe" })
   })
 
-  it("shows what the leader knows of each member", () => {
+  it("shows the progress of each member", () => {
     const [leader] = hear(leading(), accepted("n2", 1, 1, 1))
     assert.deepStrictEqual(
       Explain.explain(leader).members.map(({ behind, id, isVoter, match }) => ({ behind, id, isVoter, match })),
@@ -81,23 +81,23 @@ describe("the explanation why an entry is not committed", () => {
     )
   })
 
-  it("does not take a member that has not answered yet for one without entries", () => {
+  it("does not report a member that has not responded yet as having no entries", () => {
     const { members, reasons } = Explain.explain(leading({ terms: [1, 1, 1, 1], term: 1 }))
     assert.deepStrictEqual(members.map(({ behind, match }) => [match, behind]), [[0, 1], [0, 1]])
-    assert.include(reasons, "n2 has not answered since n1 leads")
+    assert.include(reasons, "n2 has not responded since n1 became leader")
   })
 
-  it("says that an entry of an earlier term waits for the leader's own entry (§3.6.2)", () => {
+  it("reports that an entry from an earlier term waits for the leader's own entry (§3.6.2)", () => {
     const leader = leading({ terms: [1, 1], term: 1 })
     assert.include(
       Explain.explain(leader, 2).reasons,
-      "entry 2 is of an earlier term, so it is committed together with entry 3"
+      "entry 2 is from an earlier term, so it commits together with entry 3"
     )
   })
 })
 
 describe("advice about a member", () => {
-  const members = ["n1", "n2", "n3"].map((id, place) => ({ id, address: id, incarnation: place + 1 }))
+  const members = ["n1", "n2", "n3"].map((id, i) => ({ id, address: id, incarnation: i + 1 }))
   const among = (ids: ReadonlyArray<string>, disks: Readonly<Record<string, number>> = {}) => {
     const known = members.filter(({ id }) => ids.includes(id))
     const membership = Membership.make(
@@ -115,18 +115,18 @@ describe("advice about a member", () => {
   const advice = (state: ReturnType<typeof among>) => Explain.explain(state).reasons.join("\n")
 
   it("is given while it is a member", () => {
-    assert.include(advice(among(["n1", "n2", "n3"])), "Remove n3, and add the node under another id")
+    assert.include(advice(among(["n1", "n2", "n3"])), "Remove n3 and add the node under a new id")
     assert.include(advice(among(["n1", "n2", "n3"])), "Check the disk of n3")
   })
 
-  it("ends when it is removed, and when the cluster accepts its new disk", () => {
+  it("ends when the member is removed or its new disk is accepted", () => {
     assert.notInclude(advice(among(["n1", "n2"])), "n3")
     assert.notInclude(advice(among(["n1", "n2", "n3"], { n3: 9 })), "Remove n3")
   })
 })
 
-describe("the explanation why a member gets a snapshot", () => {
-  const refused = {
+describe("the explanation of a snapshot transfer", () => {
+  const rejected = {
     _tag: "AppendReply",
     from: "n2",
     term: 2,
@@ -140,46 +140,46 @@ describe("the explanation why a member gets a snapshot", () => {
   const viewOf = (state: Parameters<typeof Explain.explain>[0], id: string) =>
     Explain.explain(state).members.find((each) => each.id === id)
 
-  it("shows how much of it is on the member's disk", () => {
-    const [asked] = hear(leading(compacted), refused)
-    const [sending] = hear(asked, got("n2", 2, 5, 300_000, { stored: 262_144 }))
+  it("shows how many bytes the member has stored", () => {
+    const [probed] = hear(leading(compacted), rejected)
+    const [sending] = hear(probed, got("n2", 2, 5, 300_000, { stored: 262_144 }))
 
     assert.deepStrictEqual(viewOf(sending, "n2")?.snapshot, { stored: 262_144, size: 600_000 })
     assert.strictEqual(viewOf(sending, "n2")?.mode, "snapshot")
     assert.isUndefined(viewOf(sending, "n3")?.snapshot)
   })
 
-  it("shows what the member refused", () => {
-    const [asked] = hear(leading(compacted), refused)
+  it("shows the entry that the member rejected", () => {
+    const [probed] = hear(leading(compacted), rejected)
 
-    assert.deepStrictEqual(viewOf({ ...asked, now: asked.now + 30 }, "n2")?.refused, { index: 5, ago: 30 })
+    assert.deepStrictEqual(viewOf({ ...probed, now: probed.now + 30 }, "n2")?.refused, { index: 5, ago: 30 })
   })
 })
 
-describe("the explanation why a node does not stand for election", () => {
+describe("the explanation of why a node starts no election", () => {
   const three = described({ n1: { priority: 0 }, n2: { isWitness: true }, n3: {} })
 
-  it("names the most important reason", () => {
+  it("lists the most important reason first", () => {
     const reasons = (id: string) => Explain.explain(node({ id, membership: three })).reasons
 
-    assert.match(reasons("n1")[0] ?? "", /n1 has priority 0, so it does not stand/)
-    assert.match(reasons("n2")[0] ?? "", /n2 is a witness, so it does not stand/)
-    assert.match(reasons("n2")[1] ?? "", /n2 waits for a leader for another \d+ ms/)
-    assert.match(reasons("n3")[0] ?? "", /n3 knows no leader/)
+    assert.match(reasons("n1")[0] ?? "", /n1 has priority 0, so it does not start elections/)
+    assert.match(reasons("n2")[0] ?? "", /n2 is a witness, so it does not start elections/)
+    assert.match(reasons("n2")[1] ?? "", /n2's election timeout expires in \d+ ms/)
+    assert.match(reasons("n3")[0] ?? "", /n3 has no known leader/)
   })
 
-  it("says that the node was given up, rather than that it waits to vote", () => {
+  it("reports a forced removal rather than a pending vote", () => {
     const fenced = { ...node({ voters: ["n2", "n3"] }), term: 2 ** 32 }
 
     assert.match(
       Explain.explain(fenced).reasons[0] ?? "",
-      /is no longer a member. Replace it by a node with another id/
+      /is no longer a member. Replace it with a node that has a new id/
     )
   })
 })
 
-describe("a disk that does not answer", () => {
-  it("makes a leader transfer its leadership to the member with the longest log, once", () => {
+describe("a stalled disk", () => {
+  it("makes a leader transfer leadership once, to the member with the longest log", () => {
     const [one] = hear(leading(), accepted("n2", 1, 1, 1))
     const [stalled, outputs] = step(one, { _tag: "DiskStalled", now: one.now, isStalled: true })
 
@@ -188,7 +188,7 @@ describe("a disk that does not answer", () => {
     assert.deepStrictEqual(timer(stalled, stalled.now)[1], [])
   })
 
-  it("keeps a follower from standing for election until it answers", () => {
+  it("prevents a follower from starting an election until it recovers", () => {
     const [stalled] = step(node(), { _tag: "DiskStalled", now: 0, isStalled: true })
     const [waited] = timer(stalled)
     assert.strictEqual(waited.role._tag, "Follower")
@@ -196,7 +196,7 @@ describe("a disk that does not answer", () => {
     assert.strictEqual(timer(better)[0].role._tag, "PreCandidate")
   })
 
-  it("changes nothing for a leader without a possible successor", () => {
+  it("has no effect on a leader without a transfer target", () => {
     const alone = flushed(leading({ voters: ["n1"] }))[0]
     const [stalled] = step(alone, { _tag: "DiskStalled", now: alone.now, isStalled: true })
     assert.strictEqual(stalled.role._tag, "Leader")

@@ -10,7 +10,7 @@ import * as BusyCluster from "./BusyCluster.ts"
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === "object" && value !== null
 
-/** Whether two values are deeply equal and have their properties in the same order. Most of their parts are shared. */
+/** Deep equality that also compares property order. Most parts of the two values are shared references. */
 const isAlike = (left: unknown, right: unknown): boolean => {
   if (Object.is(left, right)) return true
   if (!isObject(left) || !isObject(right) || Array.isArray(left) !== Array.isArray(right)) return false
@@ -20,45 +20,45 @@ const isAlike = (left: unknown, right: unknown): boolean => {
     && keys.every((key, place) => key === others[place] && isAlike(left[key], right[key]))
 }
 
-/** The steps that the fast path is made for. */
+/** The steps that the fast path is designed for. */
 const ordinary: Readonly<Record<string, (state: State.State, input: Input.Input) => boolean>> = {
-  "a leader is given commands": ({ role }, { _tag }) => role._tag === "Leader" && _tag === "Propose",
-  "a follower receives entries that continue its log": ({ log, role }, input) =>
+  "a leader receives commands": ({ role }, { _tag }) => role._tag === "Leader" && _tag === "Propose",
+  "a follower receives entries that extend its log": ({ log, role }, input) =>
     role._tag === "Follower" && input._tag === "Receive" && input.message._tag === "AppendEntries"
     && input.message.previous.index === log.last && input.message.last > log.last,
-  "a follower learns of a higher commit index": ({ commit, log, role }, input) =>
+  "a follower receives a higher commit index": ({ commit, log, role }, input) =>
     role._tag === "Follower" && input._tag === "Receive" && input.message._tag === "AppendEntries"
     && input.message.last === log.last && input.message.commit > commit,
-  "a leader learns that a follower has written entries": ({ role }, input) =>
+  "a leader receives an acknowledgement": ({ role }, input) =>
     role._tag === "Leader" && input._tag === "Receive" && input.message._tag === "AppendReply"
     && input.message.accepted && input.message.match > 0
 }
 
-/** States in which the fast path leaves every step to the rules. */
+/** States in which the fast path always falls back to the rules. */
 const unusual: Readonly<Record<string, (state: State.State) => boolean>> = {
-  "it stands for election": ({ role }) => role._tag === "PreCandidate" || role._tag === "Candidate",
-  "leadership is transferred": ({ transfer }) => transfer !== undefined,
-  "a snapshot is taken": ({ snapshotting }) => snapshotting !== undefined,
+  "an election is in progress": ({ role }) => role._tag === "PreCandidate" || role._tag === "Candidate",
+  "a leadership transfer is in progress": ({ transfer }) => transfer !== undefined,
+  "a snapshot is in progress": ({ snapshotting }) => snapshotting !== undefined,
   "a snapshot was requested": ({ snapshotRequests }) => snapshotRequests.length > 0,
   "an entry is missing": ({ lacks }) => lacks !== undefined,
-  "it has asked the leader for a read index": ({ forwarded }) => forwarded.length > 0,
-  "a read waits for a round of heartbeats": ({ role }) => role._tag === "Leader" && role.reads.length > 0,
-  "two memberships are in force": ({ log, role }) => role._tag === "Leader" && Membership.isJoint(Log.membership(log)),
+  "a read index request is pending": ({ forwarded }) => forwarded.length > 0,
+  "a read waits for a heartbeat round": ({ role }) => role._tag === "Leader" && role.reads.length > 0,
+  "the membership is joint": ({ log, role }) => role._tag === "Leader" && Membership.isJoint(Log.membership(log)),
   "a learner is being promoted": ({ log, role }) => role._tag === "Leader" && Log.membership(log).promoting.length > 0
 }
 
 /** Compares the fast path with the rules at every step. */
 class Comparison {
-  /** How many ordinary steps the fast path took, by name. */
+  /** The number of ordinary steps handled by the fast path, by case. */
   readonly taken = new Map<string, number>()
-  /** How many steps it left to the rules in unusual states, by name. */
+  /** The number of fallbacks in unusual states, by case. */
   readonly left = new Map<string, number>()
   steps = 0
 
   readonly look = (before: State.State, inputs: ReadonlyArray<Input.Input>): void => {
     const short = FastPath.step(before, inputs)
-    for (const [name, isSo] of Object.entries(unusual)) {
-      if (!isSo(before)) continue
+    for (const [name, matches] of Object.entries(unusual)) {
+      if (!matches(before)) continue
       assert.isUndefined(short, name)
       count(this.left, name)
     }
@@ -67,10 +67,10 @@ class Comparison {
     const long = Step.byTheRules(before, inputs)
     if (!isAlike(short, long)) {
       assert.deepStrictEqual(short, long)
-      assert.fail("they are equal, but their properties stand in another order")
+      assert.fail("the results are equal, but their property order differs")
     }
-    for (const [name, isSo] of Object.entries(ordinary)) {
-      if (inputs.some((input) => isSo(before, input))) count(this.taken, name)
+    for (const [name, matches] of Object.entries(ordinary)) {
+      if (inputs.some((input) => matches(before, input))) count(this.taken, name)
     }
   }
 }
@@ -79,13 +79,13 @@ const count = (counts: Map<string, number>, name: string): void => {
   counts.set(name, (counts.get(name) ?? 0) + 1)
 }
 
-/** Checks that each case was met more than `least` times. */
-const assertMet = (counts: ReadonlyMap<string, number>, names: object, least: number): void => {
-  for (const name of Object.keys(names)) assert.isAbove(counts.get(name) ?? 0, least, name)
+/** Asserts that each case occurred more than `min` times. */
+const assertCovered = (counts: ReadonlyMap<string, number>, names: object, min: number): void => {
+  for (const name of Object.keys(names)) assert.isAbove(counts.get(name) ?? 0, min, name)
 }
 
 describe("the fast path", () => {
-  it("does exactly what the rules do while a cluster works", ({ task }) => {
+  it("matches the rules in a healthy cluster", ({ task }) => {
     const comparison = new Comparison()
     let committed = 0
     const clusters = Seeds.amount(25, 150)
@@ -95,10 +95,10 @@ describe("the fast path", () => {
     task.meta.counts = { steps: comparison.steps, committed }
 
     assert.isAbove(comparison.steps, 1300 * clusters)
-    assertMet(comparison.taken, ordinary, 20 * clusters)
+    assertCovered(comparison.taken, ordinary, 20 * clusters)
   })
 
-  it("leaves unusual steps to the rules, and does exactly what they do on random walks", ({ task }) => {
+  it("falls back on unusual steps and matches the rules on random walks", ({ task }) => {
     const comparison = new Comparison()
     const observe = (event: EngineCluster.Event): void => {
       if (event._tag === "Moved") comparison.look(event.before, event.inputs)
@@ -110,21 +110,21 @@ describe("the fast path", () => {
     task.meta.counts = { steps: comparison.steps }
 
     assert.isAbove(comparison.steps, 60 * walks)
-    assertMet(comparison.left, unusual, walks / 3)
+    assertCovered(comparison.left, unusual, walks / 3)
   })
 
-  it("leaves entries to the rules that do not continue the log", () => {
+  it("falls back on entries that do not extend the log", () => {
     const [follower] = hear(node({ terms: [1, 1] }), append("n2", 2, [2, 1], []))
-    const hears = (term: number) =>
+    const inputsFor = (term: number) =>
       FastPath.step(follower, [
         { _tag: "Receive", now: follower.now, message: append("n2", 2, [2, term], [2]), batch: 1 }
       ])
 
-    assert.isDefined(hears(1))
-    assert.isUndefined(hears(2))
+    assert.isDefined(inputsFor(1))
+    assert.isUndefined(inputsFor(2))
   })
 
-  it("leaves every step of a node under repair to the rules", () => {
+  it("falls back on every step of a node under repair", () => {
     const [follower] = hear(node(), append("n2", 1, [0, 0], [1, 1]))
     const written = { _tag: "Persisted", now: follower.now, write: follower.durability.issued } as const
 

@@ -5,11 +5,11 @@ import { append, timer } from "../Nodes.ts"
 import { brokenStates, brokenSteps, candidate, follower, implied, leader, write } from "./BrokenSteps.ts"
 import { walked } from "./WalkedSteps.ts"
 
-const brokenBy = <A>(sentences: Readonly<Record<string, (each: A) => boolean>>, each: A): ReadonlyArray<string> =>
-  Object.entries(sentences).filter(([, holds]) => !holds(each)).map(([sentence]) => sentence)
+const brokenBy = <A>(invariants: Readonly<Record<string, (each: A) => boolean>>, each: A): ReadonlyArray<string> =>
+  Object.entries(invariants).filter(([, holds]) => !holds(each)).map(([name]) => name)
 
-/** Whether the node would stop. */
-const isRefused = ({ after, before, inputs, outputs }: Invariants.Step): boolean => {
+/** Whether the invariant check throws. */
+const isDetected = ({ after, before, inputs, outputs }: Invariants.Step): boolean => {
   try {
     Invariants.check(before, inputs, [after, outputs])
     return false
@@ -18,13 +18,13 @@ const isRefused = ({ after, before, inputs, outputs }: Invariants.Step): boolean
   }
 }
 
-/** The state with one part of it, or of its log, taken from another. */
+/** Variants of `state` with one field, or one log field, taken from `other`. */
 const exchanged = (state: State.State, other: State.State): ReadonlyArray<State.State> => [
   ...Object.entries({ ...other, id: state.id }).map((part) => ({ ...state, ...Object.fromEntries([part]) })),
   ...Object.entries(other.log).map((part) => ({ ...state, log: { ...state.log, ...Object.fromEntries([part]) } }))
 ]
 
-/** All of it is written: no sentence about writes speaks up in the place of another. */
+/** A write of the whole state, so that a persistence invariant does not mask the one under test. */
 const written = ({ durability, log, snapshot, term, votedFor }: State.State): Output.Output =>
   write(durability.issued, {
     hardState: { term, votedFor },
@@ -33,77 +33,77 @@ const written = ({ durability, log, snapshot, term, votedFor }: State.State): Ou
     snapshot
   })
 
-/** What is not so after a step, and goes unnoticed. */
+/** The invariants that a step violates without being detected. */
 const missed = (step: Invariants.Step): ReadonlyArray<string> => {
   const broken = [...brokenBy(Invariants.ofState, step.after), ...brokenBy(Invariants.ofStep, step)]
-  return broken.length === 0 || isRefused(step) ? [] : broken
+  return broken.length === 0 || isDetected(step) ? [] : broken
 }
 
 describe("the invariants", () => {
-  it("hold of a follower, a candidate and a leader", () => {
+  it("hold for a follower, a candidate and a leader", () => {
     for (const state of [follower, candidate, leader]) {
-      for (const [sentence, holds] of Object.entries(Invariants.ofState)) assert.isTrue(holds(state), sentence)
+      for (const [name, holds] of Object.entries(Invariants.ofState)) assert.isTrue(holds(state), name)
     }
   })
 
-  for (const sentence of Object.keys(Invariants.ofState)) {
-    it(`say when it is not so that ${sentence}`, () => {
-      const broken = brokenStates[sentence] ?? []
-      const others = implied[sentence] ?? []
+  for (const name of Object.keys(Invariants.ofState)) {
+    it(`detect a state that violates: ${name}`, () => {
+      const broken = brokenStates[name] ?? []
+      const others = implied[name] ?? []
 
-      assert.isNotEmpty(broken, "every sentence is shown to catch something")
+      assert.isNotEmpty(broken, "every invariant needs a violating example")
       for (const state of broken) {
         const named = brokenBy(Invariants.ofState, state).filter((other) => !others.includes(other))
-        assert.deepStrictEqual(named, [sentence])
-        const sound = [follower, candidate, leader].flatMap((other) => exchanged(state, other))
+        assert.deepStrictEqual(named, [name])
+        const valid = [follower, candidate, leader].flatMap((other) => exchanged(state, other))
           .filter((before) => brokenBy(Invariants.ofState, before).length === 0)
-        assert.isNotEmpty(sound, "one change is enough to break it")
-        for (const before of sound) {
-          assert.isTrue(isRefused({ before, inputs: [], after: state, outputs: [written(state)] }), "it is noticed")
+        assert.isNotEmpty(valid, "a single change is enough to violate it")
+        for (const before of valid) {
+          assert.isTrue(isDetected({ before, inputs: [], after: state, outputs: [written(state)] }), "the violation is detected")
         }
       }
     })
   }
 
-  for (const [sentence, holds] of Object.entries(Invariants.ofStep)) {
-    it(`say of a step when it is not so that ${sentence}`, () => {
-      const broken = brokenSteps[sentence] ?? []
+  for (const [name, holds] of Object.entries(Invariants.ofStep)) {
+    it(`detect a step that violates: ${name}`, () => {
+      const broken = brokenSteps[name] ?? []
 
-      assert.isNotEmpty(broken, "every sentence is shown to catch something")
+      assert.isNotEmpty(broken, "every invariant needs a violating example")
       for (const [before, after, outputs, inputs = []] of broken) {
-        assert.deepStrictEqual(brokenBy(Invariants.ofStep, { before, inputs, after, outputs }), [sentence])
-        assert.isTrue(isRefused({ before, inputs, after, outputs }), "it is noticed")
+        assert.deepStrictEqual(brokenBy(Invariants.ofStep, { before, inputs, after, outputs }), [name])
+        assert.isTrue(isDetected({ before, inputs, after, outputs }), "the violation is detected")
         const nothing = { before, inputs: [], after: before, outputs: [] }
-        assert.isTrue(holds(nothing), "nothing happened, and nothing is wrong")
+        assert.isTrue(holds(nothing), "an empty step violates nothing")
       }
     })
   }
 
-  it("name the sentence that does not hold", () => {
+  it("name the violated invariant in the error", () => {
     const broken = { ...follower, term: 0 }
 
     assert.throws(
       () => Invariants.check(follower, [], [broken, []]),
-      /n1: invariant violated: the log holds no term beyond/
+      /n1: invariant violated: no log entry has a term above/
     )
   })
 
-  it("notice whatever is broken, although a quick check passes most steps", () => {
+  it("detect every violation although the quick check passes most steps", () => {
     const steps = walked(4)
-    const chance = new Chance(1)
-    const unnoticed = steps.flatMap(({ after, before, inputs, outputs }) =>
-      exchanged(after, chance.pick(steps).after).flatMap((wrong) => [
+    const random = new Chance(1)
+    const undetected = steps.flatMap(({ after, before, inputs, outputs }) =>
+      exchanged(after, random.pick(steps).after).flatMap((wrong) => [
         ...missed({ before, inputs, after: wrong, outputs }),
         ...missed({ before: after, inputs: [], after: wrong, outputs: [written(wrong)] })
       ])
     )
 
     assert.isAbove(steps.length, 500)
-    assert.deepStrictEqual(unnoticed, [])
+    assert.deepStrictEqual(undetected, [])
   })
 
-  // What was said earlier in a step stays true when a later input changes the term or the log.
-  it("do not blame a message for what the same step did after it", () => {
+  // A message from earlier in a step stays valid when a later input changes the term or the log.
+  it("do not check a message against later changes in the same step", () => {
     const inputs: ReadonlyArray<Message.Message> = [
       append("n2", 1, [3, 1], [1]),
       { _tag: "RequestPreVote", from: "n3", term: 1, last: { index: 9, term: 1 }, round: 1 },
@@ -116,7 +116,7 @@ describe("the invariants", () => {
     assert.strictEqual(outputs.filter(({ _tag }) => _tag === "Send").length, 3)
   })
 
-  it("hold through an election by timer", () => {
+  it("hold throughout an election started by a timer", () => {
     assert.strictEqual(timer(follower)[0].role._tag, "PreCandidate")
   })
 })

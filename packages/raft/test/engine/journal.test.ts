@@ -4,7 +4,7 @@ import * as BusyCluster from "./BusyCluster.ts"
 
 const noLimit = Number.POSITIVE_INFINITY
 
-/** A value as JSON has it, without fields that are undefined. The order of the fields means nothing. */
+/** Canonical JSON: no undefined fields, and field order is ignored. */
 const plain = (value: unknown): string =>
   JSON.stringify(
     value,
@@ -27,7 +27,7 @@ const into = (lines: Array<string>) => (line: string): boolean => lines.push(lin
 const timer = (now: number): Input.Input => ({ _tag: "Timer", now })
 
 describe("a journal", () => {
-  it.each([1, 2, 5])("replays every node of busy cluster %i: the same states, the same outputs", (seed) => {
+  it.each([1, 2, 5])("replays every node of busy cluster %i with the same states and outputs", (seed) => {
     const lines = new Map<string, Array<string>>()
     const nodes = new Map<
       string,
@@ -54,7 +54,7 @@ describe("a journal", () => {
     }
   })
 
-  it("has a state again when something else than a step has changed it", () => {
+  it("includes the state when it changed outside a step", () => {
     const lines: Array<string> = []
     const step = Journal.recording(into(lines))
     const [first] = Engine.start(alone)
@@ -67,17 +67,17 @@ describe("a journal", () => {
     assert.strictEqual(turns[1]?.before.electionDeadline, Number.POSITIVE_INFINITY)
   })
 
-  it("has a state again after a line that was lost, and every now and then", () => {
+  it("includes the state after a dropped line, and periodically", () => {
     const lines: Array<string> = []
     const step = Journal.recording((line) => lines.push(line) !== 3)
     let [state] = Engine.start(alone)
     for (let now = 1; now <= 1001; now++) state = step(state, [timer(now)])[0]
 
-    const withState = lines.flatMap((line, place) => line.includes(`"before"`) ? [place] : [])
+    const withState = lines.flatMap((line, i) => line.includes(`"before"`) ? [i] : [])
     assert.deepStrictEqual(withState, [0, 3, 1000])
   })
 
-  it("may be cut off at the front, also within a line, but says when lines are missing", () => {
+  it("tolerates a truncated head, even mid-line, but reports missing lines", () => {
     const lines: Array<string> = []
     const step = Journal.recording(into(lines))
     let [state] = Engine.start(alone)
@@ -91,10 +91,10 @@ describe("a journal", () => {
       const { fault, turns } = replay(lines.toSpliced(gap, 1))
       assert.deepStrictEqual([turns.length, fault], [gap, `lines are missing before line ${gap + 1}`])
     }
-    assert.isUndefined(replay([...lines.slice(0, 5), ...lines]).fault, "the node was started again")
+    assert.isUndefined(replay([...lines.slice(0, 5), ...lines]).fault, "the node was restarted")
   })
 
-  it("has the step that failed as its last line", () => {
+  it("ends with the failing step", () => {
     const lines: Array<string> = []
     const step = Journal.recording(into(lines))
     const [state] = Engine.start(alone)
@@ -104,10 +104,10 @@ describe("a journal", () => {
     const { fault, turns } = Journal.replay(lines.join("\n"), noLimit)
 
     assert.deepStrictEqual(turns, [])
-    assert.match(fault ?? "", /^the step of line 1 fails: /)
+    assert.match(fault ?? "", /^the step on line 1 failed: /)
   })
 
-  it("says what is wrong with a text that is no journal, and replays what comes before", () => {
+  it("reports an invalid line and replays the lines before it", () => {
     const lines: Array<string> = []
     const step = Journal.recording(into(lines))
     step(step(Engine.start(alone)[0], [timer(1)])[0], [timer(2)])
@@ -120,14 +120,14 @@ describe("a journal", () => {
     assert.deepStrictEqual(faultOf(`${first}\n${second}\n`), [2, undefined])
     assert.deepStrictEqual(faultOf(`${first}\n${second.slice(0, 9)}`), [
       1,
-      "line 2 is not from a journal, or is incomplete"
+      "line 2 is incomplete or not a journal line"
     ])
-    assert.deepStrictEqual(faultOf(`{"inputs":[7]}`), [0, "line 1 is not from a journal, or is incomplete"])
-    assert.deepStrictEqual(faultOf(second), [0, "no line has a state to begin with"])
+    assert.deepStrictEqual(faultOf(`{"inputs":[7]}`), [0, "line 1 is incomplete or not a journal line"])
+    assert.deepStrictEqual(faultOf(second), [0, "no line contains a state to start from"])
     assert.deepStrictEqual(faultOf(`${second}\n${first}\n${second}`), [2, undefined])
     assert.deepStrictEqual(faultOf(`${first}\n${second}`, 1), [
       1,
-      "the journal goes on after step 1, where the replay ends"
+      "the replay stopped at its limit, step 1, before the end of the journal"
     ])
   })
 })

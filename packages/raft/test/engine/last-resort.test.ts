@@ -59,12 +59,12 @@ const force = (state: State.State, plan: LastResort.Plan) =>
 
 const later = (state: State.State, milliseconds: number): State.State => ({ ...state, now: state.now + milliseconds })
 
-/** The state machine has taken over what the snapshot says. */
+/** The state after the state machine has restored the snapshot. */
 const restored = (state: State.State): State.State =>
   step(state, { _tag: "Applied", now: state.now, index: state.snapshot.index })[0]
 
 describe("an epoch", () => {
-  it("is a range of terms that no election before it reaches", () => {
+  it("is a range of terms that no earlier election can reach", () => {
     assert.deepStrictEqual([0, 1, epoch - 1, epoch, epoch + 1, 2 * epoch].map(LogPosition.epochOf), [0, 0, 0, 1, 1, 2])
     assert.deepStrictEqual([0, 7, epoch - 1, epoch, epoch + 9].map(LogPosition.nextEpoch), [
       epoch,
@@ -75,7 +75,7 @@ describe("an epoch", () => {
     ])
   })
 
-  it("can begin two million times before a term is no longer a safe integer", () => {
+  it("can start two million times before terms exceed the safe integer range", () => {
     const last = LogPosition.nextEpoch((2 ** 21 - 2) * epoch)
 
     assert.isTrue(Number.isSafeInteger(last))
@@ -84,7 +84,7 @@ describe("an epoch", () => {
 })
 
 describe("a plan", () => {
-  it("gives the lead to whoever has most of the log: the last term counts first", () => {
+  it("picks the most up-to-date log as leader, comparing the last term first", () => {
     const longer = summary("n1", { last: { term: 2, index: 40 } })
     const newer = summary("n2", { last: { term: 3, index: 5 } })
 
@@ -93,14 +93,14 @@ describe("a plan", () => {
     assert.strictEqual(planned(summary("n1"), summary("n2", { last: { term: 3, index: 10 } })).leader, "n2")
   })
 
-  it("lets the leader vote alone, and the other survivors learn until they have caught up", () => {
+  it("makes the leader the sole voter and the other survivors learners until they catch up", () => {
     const plan = planned(summary("n1"), summary("n4"))
 
     assert.strictEqual(Describe.members(plan.membership), "n1 learners=n4+")
     assert.deepStrictEqual([plan.survivors, plan.lost], [["n1", "n4"], ["n2", "n3", "n5"]])
   })
 
-  it("does not give a vote to a learner that had none", () => {
+  it("does not promote an existing learner", () => {
     const learning = { ...five, voters: ["n1", "n2", "n3", "n5"] }
     const plan = planned(summary("n1", { membership: learning }), summary("n4", { membership: learning }))
 
@@ -113,7 +113,7 @@ describe("a plan", () => {
     assert.strictEqual(Describe.members(planned(summary("n4", { membership: learning })).membership), "n4")
   })
 
-  it("ends a change that was under way: those on their way out are given up", () => {
+  it("ends a change in progress and removes the departing members", () => {
     const joint = {
       ...membership(["n1", "n4", "n5"]),
       outgoing: ["n1", "n2", "n3"],
@@ -126,12 +126,12 @@ describe("a plan", () => {
     assert.deepStrictEqual([plan.membership.outgoing, plan.membership.departing], [[], []])
   })
 
-  it("begins the epoch after that of every survivor", () => {
+  it("starts an epoch later than that of every survivor", () => {
     assert.strictEqual(planned(summary("n1"), summary("n2")).term, epoch)
     assert.strictEqual(planned(summary("n1"), summary("n2", { term: epoch + 4 })).term, 2 * epoch)
   })
 
-  it("says what is surely committed, and how much after that will be", () => {
+  it("reports the committed index and the number of undecided entries", () => {
     const plan = planned(summary("n1", { commit: 4 }), summary("n2", { commit: 6, last: { term: 2, index: 8 } }))
 
     assert.deepStrictEqual(
@@ -140,13 +140,13 @@ describe("a plan", () => {
     )
   })
 
-  it("counts nothing as kept that the leader does not have", () => {
+  it("does not count entries that the leader lacks as kept", () => {
     const plan = planned(summary("n1", { commit: 12 }), summary("n2", { commit: 12 }))
 
     assert.deepStrictEqual([plan.committed, plan.undecided], [9, 0])
   })
 
-  it("says that something acknowledged may be lost only where a majority is", () => {
+  it("reports possible loss of acknowledged entries only if a quorum is lost", () => {
     const four = membership(["n1", "n2", "n3", "n4"])
     const [half, other] = [summary("n1", { membership: four }), summary("n2", { membership: four })]
 
@@ -155,14 +155,14 @@ describe("a plan", () => {
     assert.isTrue(planned(half).mayLose)
   })
 
-  it("gives the leader a priority with which it stands for election when it is started again", () => {
+  it("gives the leader a priority that lets it start an election after a restart", () => {
     const never = described({ n1: { priority: 0 }, n2: {}, n3: {} })
     const plan = planned(summary("n1", { membership: never }))
 
     assert.isTrue(Membership.mayLead(plan.membership, "n1"))
   })
 
-  it("keeps what was written down of the survivors", () => {
+  it("preserves the survivors' recorded attributes", () => {
     const known = described({ n1: { incarnation: 11, metadata: { zone: "a" } }, n2: { priority: 3 }, n3: {} })
     const { members } = planned(summary("n1", { membership: known })).membership
 
@@ -172,68 +172,68 @@ describe("a plan", () => {
   const joint = { ...membership(["n1", "n2"]), outgoing: ["n3"], departing: [{ id: "n3", address: "n3" }] }
   const witness = described({ n1: { isWitness: true }, n2: {}, n3: {} })
   const newest = { term: 4, index: 1 }
-  const refusals: ReadonlyArray<readonly [string, ReadonlyArray<LastResort.Summary>, string]> = [
-    ["nobody is left", [], "no survivors are named"],
-    ["one is named twice", [summary("n1"), summary("n1")], "a survivor is named twice"],
-    ["one is no member", [summary("n1"), summary("n9")], "n9 is not a member"],
+  const rejections: ReadonlyArray<readonly [string, ReadonlyArray<LastResort.Summary>, string]> = [
+    ["there are no survivors", [], "no survivors were given"],
+    ["a survivor is listed twice", [summary("n1"), summary("n1")], "a survivor is listed twice"],
+    ["a survivor is not a member", [summary("n1"), summary("n9")], "n9 is not a member"],
     [
-      "a majority is left",
+      "a quorum remains",
       [summary("n1"), summary("n2"), summary("n3")],
-      "a majority of the voters is left. It can elect a leader and change the membership"
+      "a quorum of voters remains. It can elect a leader and change the membership"
     ],
     [
-      "the best is on its way out",
+      "the best survivor is being removed",
       [summary("n1", { membership: joint }), summary("n3", { membership: joint, last: newest })],
-      "n3 has most of the log, but is being removed"
+      "n3 has the most up-to-date log but is being removed"
     ],
     [
-      "the best is a witness",
+      "the best survivor is a witness",
       [summary("n1", { membership: witness, last: newest })],
-      "n1 has most of the log, but is a witness and has no commands"
+      "n1 has the most up-to-date log but is a witness and has no commands"
     ]
   ]
-  for (const [when, summaries, why] of refusals) {
-    it(`there is none when ${when}`, () => {
+  for (const [when, summaries, why] of rejections) {
+    it(`is rejected when ${when}`, () => {
       assert.strictEqual(LastResort.plan(summaries), why)
     })
   }
 })
 
-describe("a majority of the voters that cannot elect a leader", () => {
+describe("a quorum that cannot elect a leader", () => {
   const three = membership(["n1", "n2", "n3"])
   const one = (id: string, fields: Partial<LastResort.Summary> = {}) => summary(id, { membership: three, ...fields })
   const end = { term: 3, index: 9 }
   const short = { term: 3, index: 6 }
-  const cannot = "a majority of the voters is left. It can elect a leader and change the membership"
+  const cannot = "a quorum of voters remains. It can elect a leader and change the membership"
 
-  it("goes on from its longest log, which a damaged disk may have", () => {
+  it("recovers from its longest log, even on a corrupted disk", () => {
     const plan = planned(one("n2", { lost: end, last: { term: 3, index: 8 } }), one("n3", { last: short }))
 
     assert.deepStrictEqual([plan.leader, plan.damaged, plan.lost, plan.mayLose], ["n2", ["n2"], ["n1"], true])
     assert.strictEqual(Describe.members(plan.membership), "n2 learners=n3+")
   })
 
-  it("goes on from a sound disk if another log has no more", () => {
+  it("recovers from an intact disk if no other log is longer", () => {
     const plan = planned(one("n1", { lost: end, last: short }), one("n2", { lost: end }), one("n3"))
 
     assert.deepStrictEqual([plan.leader, plan.damaged, plan.lost], ["n3", ["n1", "n2"], []])
-    assert.isFalse(plan.mayLose, "n3 has all that the damaged disks had")
+    assert.isFalse(plan.mayLose, "n3 has every entry that the corrupted disks had")
   })
 
-  it("has a node that lacks a committed entry, which no other has", () => {
+  it("recovers when a node lacks a committed entry that no other node has", () => {
     const lacking = one("n2", { last: short, lacks: { term: 3, index: 7 } })
 
     assert.isTrue(planned(lacking, one("n3", { last: short })).mayLose)
     assert.strictEqual(LastResort.plan([lacking, one("n3")]), cannot)
   })
 
-  it("was given up before, and the nodes that went on are lost now", () => {
+  it("recovers when it was removed by force and the nodes that continued are now lost", () => {
     const plan = planned(one("n2", { term: epoch }), one("n3", { term: epoch }))
 
     assert.deepStrictEqual([plan.lost, plan.mayLose, plan.term], [["n1"], true, 2 * epoch])
   })
 
-  it("has priority 0 where the newest entries are", () => {
+  it("recovers when only a node with priority 0 has the latest entries", () => {
     const membership = described({ n1: {}, n2: {}, n3: { priority: 0 } })
     const [behind, newest] = [summary("n2", { membership, last: short }), summary("n3", { membership })]
 
@@ -242,8 +242,8 @@ describe("a majority of the voters that cannot elect a leader", () => {
   })
 })
 
-describe("what a survivor says", () => {
-  it("is what is on its disk, and no more", () => {
+describe("a survivor's summary", () => {
+  it("includes only durable entries", () => {
     const state = node({ terms: [1, 1, 2], commit: 1 })
     const [written] = hear({ ...state, term: 2 }, append("n2", 2, [3, 2], [2, 2]), 1)
 
@@ -257,7 +257,7 @@ describe("what a survivor says", () => {
     assert.deepStrictEqual(LastResort.summarize(flushed(written)[0]).last, { term: 2, index: 5 })
   })
 
-  it("names what its disk has lost", () => {
+  it("includes the entries that its disk has lost", () => {
     const lost = { index: 4, term: 2 }
     const state = { ...node({ terms: [1, 1] }), lost }
 
@@ -265,7 +265,7 @@ describe("what a survivor says", () => {
     assert.deepStrictEqual(LastResort.summarize({ ...state, lost: undefined, lacks: lost }).lacks, lost)
   })
 
-  it("names the membership of the last entry on its disk", () => {
+  it("includes the membership at its last durable entry", () => {
     const three = membership(["n1", "n2", "n3"])
     const other = { ...three, members: [...three.members, { id: "n4", address: "n4" }] }
     const moving = { ...append("n2", 1, [1, 1], [1]), memberships: [{ index: 2, membership: other }] }
@@ -276,19 +276,19 @@ describe("what a survivor says", () => {
   })
 })
 
-/** Is left of n1, n2, n3 with two entries, of which it knows one to be committed. */
+/** The only survivor of n1, n2, n3, with two entries and commit index 1. */
 const survivor = later(node({ terms: [1, 1], commit: 1 }), 600)
 const plan = planned(LastResort.summarize(survivor))
 const forced = force(survivor, plan)
 const leader = flushed(forced[0])[0]
 
-describe("a membership that is forced", () => {
-  it("is in force at once, with the term and the vote in the same write", () => {
+describe("a forced membership", () => {
+  it("takes effect immediately, in the same write as the term and vote", () => {
     assert.deepStrictEqual(told(forced[1]), [`write 1: term=${epoch} vote=n1 append=3@${epoch} members=3:n1`])
     assert.strictEqual(Describe.state(forced[0]), `n1@${epoch} leader last=3@${epoch} durable=2 commit=1 vote=n1`)
   })
 
-  it("commits what the survivor had, and is done, once it is on the disk", () => {
+  it("commits the survivor's entries and completes once it is durable", () => {
     const [after, outputs] = flushed(forced[0])
 
     assert.strictEqual(after.commit, 3)
@@ -296,16 +296,16 @@ describe("a membership that is forced", () => {
     assert.include(told(outputs), "apply 2-3")
   })
 
-  it("survives a restart as it is", () => {
+  it("survives a restart unchanged", () => {
     const recovered = { hardState: { term: leader.term, votedFor: leader.votedFor }, log: leader.log }
     const [again] = Engine.start({ id: "n1", settings: leader.settings, seed: 2, now: 0, recovered })
 
-    const [standing] = timer(again)
-    assert.strictEqual(flushed(standing)[0].role._tag, "Leader")
-    assert.strictEqual(standing.term, epoch + 1)
+    const [campaigning] = timer(again)
+    assert.strictEqual(flushed(campaigning)[0].role._tag, "Leader")
+    assert.strictEqual(campaigning.term, epoch + 1)
   })
 
-  it("ends the repair of its leader, whose disk has lost the end of the log", () => {
+  it("ends the repair of a leader whose disk lost the end of its log", () => {
     const damaged = { ...survivor, lost: { index: 5, term: 1 }, lacks: { index: 4, term: 1 } }
     const [after, outputs] = flushed(force(damaged, planned(LastResort.summarize(damaged)))[0])
 
@@ -316,7 +316,7 @@ describe("a membership that is forced", () => {
     assert.match(told(outputs).join("\n"), /repaired/)
   })
 
-  it("makes the other survivors learn, and then vote", () => {
+  it("lets the other survivors catch up and then vote", () => {
     const two = later(node({ terms: [1, 1], membership: five }), 600)
     const pair = planned(LastResort.summarize(two), { ...LastResort.summarize(two), id: "n4" })
     const [alone] = flushed(force(two, pair)[0])
@@ -329,29 +329,29 @@ describe("a membership that is forced", () => {
   })
 })
 
-describe("a plan is not carried out", () => {
-  const refusals: ReadonlyArray<readonly [string, State.State, LastResort.Plan, RegExp]> = [
+describe("applying a plan", () => {
+  const rejections: ReadonlyArray<readonly [string, State.State, LastResort.Plan, RegExp]> = [
     [
-      "when the log has grown",
+      "fails when the log has grown",
       { ...survivor, log: Log.append(survivor.log, [{ start: 3, term: 1 }], 3, []) },
       plan,
       /the log has changed since the plan was made/
     ],
-    ["by another node", later(node({ id: "n2", terms: [1, 1] }), 600), plan, /the plan is for another node/],
+    ["fails on a different node", later(node({ id: "n2", terms: [1, 1] }), 600), plan, /the plan is for a different node/],
     [
       "twice",
       leader,
       { ...plan, last: { term: epoch, index: 3 } },
-      /the plan was made before the latest forced membership/
+      /the plan predates the latest forced membership/
     ],
     [
-      "while a leader is heard",
+      "fails while a leader is active",
       hear(survivor, append("n2", 1, [2, 1]))[0],
       plan,
-      /a leader was heard within the last election timeout/
+      /a leader was active within the last election timeout/
     ],
     [
-      "before a leader would have been heard",
+      "fails before a leader has had time to make contact",
       Engine.start({
         id: "n1",
         settings: survivor.settings,
@@ -360,10 +360,10 @@ describe("a plan is not carried out", () => {
         recovered: { hardState: { term: 1, votedFor: undefined }, log: survivor.log }
       })[0],
       plan,
-      /this node leads or has only started/
+      /this node is the leader or has just started/
     ]
   ]
-  for (const [when, state, plan, why] of refusals) {
+  for (const [when, state, plan, why] of rejections) {
     it(`${when}`, () => {
       const [after, outputs] = force(state, plan)
 
@@ -373,26 +373,26 @@ describe("a plan is not carried out", () => {
     })
   }
 
-  // It was made of too few: those who are taken for lost follow this very leader.
-  it("by a leader, which hears a majority or will soon know that it does not", () => {
+  // The plan was missing summaries: the nodes presumed lost follow this leader.
+  it("fails on a leader, which has a quorum or is about to step down", () => {
     const leads = leading({ terms: [1, 1], term: 1 })
     const [after, outputs] = force(leads, planned(LastResort.summarize(leads)))
 
-    assert.match(told(outputs).join("\n"), /refused: Invalid, a leader was heard/)
+    assert.match(told(outputs).join("\n"), /refused: Invalid, a leader was active/)
     assert.strictEqual(after.term, leads.term)
   })
 
-  it("is, once no leader was heard for an election timeout", () => {
-    const heard = hear(survivor, append("n2", 1, [2, 1]))[0]
+  it("succeeds after an election timeout without leader contact", () => {
+    const withLeader = hear(survivor, append("n2", 1, [2, 1]))[0]
     const deposed = timer(leading({ terms: [1], term: 1 }), 2000)[0]
     const remaining = planned(LastResort.summarize(deposed))
 
-    assert.strictEqual(force(later(heard, 500), plan)[0].role._tag, "Leader")
+    assert.strictEqual(force(later(withLeader, 500), plan)[0].role._tag, "Leader")
     assert.strictEqual(force(deposed, remaining)[0].term, epoch)
   })
 })
 
-describe("a node that was given up, and returns", () => {
+describe("a node that returns after a forced removal", () => {
   const vote = (from: string, term: number): Message.RequestVote => ({
     _tag: "RequestVote",
     from,
@@ -410,15 +410,15 @@ describe("a node that was given up, and returns", () => {
   }
   const [fenced] = flushed(hear(returning, epochReply)[0])
 
-  it("is told the term by the leader, whatever it says", () => {
-    const question: Message.RequestPreVote = {
+  it("receives the leader's term in response to any message", () => {
+    const request: Message.RequestPreVote = {
       _tag: "RequestPreVote",
       from: "n2",
       term: 1,
       last: { index: 2, term: 1 },
       round: 1
     }
-    for (const message of [question, vote("n2", 2), append("n2", 1, [2, 1], [1], 3), accepted("n2", 1, 2)]) {
+    for (const message of [request, vote("n2", 2), append("n2", 1, [2, 1], [1], 3), accepted("n2", 1, 2)]) {
       const [after, outputs] = hear(leader, message)
 
       assert.deepStrictEqual(messages(outputs), [epochReply])
@@ -426,7 +426,7 @@ describe("a node that was given up, and returns", () => {
     }
   })
 
-  it("is heard like anyone else when the leader has a place for it", () => {
+  it("is handled normally if it is in the leader's membership", () => {
     const two = later(node({ terms: [1, 1], membership: five }), 600)
     const pair = planned(LastResort.summarize(two), { ...LastResort.summarize(two), id: "n4" })
     const [alone] = flushed(force(two, pair)[0])
@@ -435,14 +435,14 @@ describe("a node that was given up, and returns", () => {
     assert.deepStrictEqual(told(outputs), ["→ n4 VoteReply refused"])
   })
 
-  it("takes part in no election from then on, and votes for nobody", () => {
+  it("then starts no elections and grants no votes", () => {
     const [waited, nothing] = timer(fenced)
     const voter = later(fenced, 5000)
-    const question = { _tag: "RequestPreVote", from: "n3", term: epoch, last: { index: 9, term: 1 }, round: 1 } as const
+    const request = { _tag: "RequestPreVote", from: "n3", term: epoch, last: { index: 9, term: 1 }, round: 1 } as const
 
     assert.deepStrictEqual([fenced.term, waited.role._tag, nothing], [epoch, "Follower", []])
     assert.deepStrictEqual(told(hear(voter, vote("n3", epoch + 1))[1]).at(-1), "→ n3 VoteReply refused (after write 2)")
-    assert.deepStrictEqual(told(hear(voter, question)[1]), ["→ n3 PreVoteReply refused"])
+    assert.deepStrictEqual(told(hear(voter, request)[1]), ["→ n3 PreVoteReply refused"])
     assert.strictEqual(
       hear(voter, { _tag: "TimeoutNow", from: "n3", term: epoch, last: { index: 2, term: 1 } })[0].role
         ._tag,
@@ -450,14 +450,14 @@ describe("a node that was given up, and returns", () => {
     )
   })
 
-  it("takes part in none after a restart either, for the term is on its disk", () => {
+  it("stays fenced after a restart, because the term is persisted", () => {
     const recovered = { hardState: { term: fenced.term, votedFor: undefined }, log: fenced.log }
     const [again] = Engine.start({ id: "n2", settings: fenced.settings, seed: 2, now: 0, recovered })
 
     assert.strictEqual(timer(again)[0].role._tag, "Follower")
   })
 
-  it("can be the survivor of another last resort, when those that went on are lost, too", () => {
+  it("can be the survivor of a second recovery if the nodes that continued are lost too", () => {
     const again = planned(LastResort.summarize(fenced))
 
     assert.isTrue(again.mayLose)
@@ -467,20 +467,20 @@ describe("a node that was given up, and returns", () => {
     )
   })
 
-  it("gives up an election that it had begun", () => {
+  it("abandons an election in progress", () => {
     const candidate = standing(node({ id: "n2", terms: [1, 1] }))
 
     assert.strictEqual(hear(candidate, epochReply)[0].role._tag, "Follower")
     assert.strictEqual(hear(timer(returning)[0], epochReply)[0].role._tag, "Follower")
   })
 
-  it("takes part again once a leader of the epoch has brought its log up to there", () => {
+  it("participates again once a leader has replicated an entry from the new epoch", () => {
     const [caughtUp] = flushed(hear(fenced, append("n1", epoch, [2, 1], [epoch]), 1)[0])
 
     assert.strictEqual(timer(caughtUp)[0].role._tag, "PreCandidate")
   })
 
-  it("takes part again with a snapshot of the epoch in the place of its log", () => {
+  it("participates again after installing a snapshot from the new epoch", () => {
     const snapshot = { index: 5, term: epoch, membership: membership(["n1", "n2", "n3"]), size: 2, checksum: 1 }
     const message = chunk("n1", epoch, snapshot, 0, 2)
     const [installed] = step(fenced, { _tag: "Receive", now: fenced.now, message, batch: 1 })
@@ -488,8 +488,8 @@ describe("a node that was given up, and returns", () => {
     assert.strictEqual(timer(restored(flushed(installed)[0]))[0].role._tag, "PreCandidate")
   })
 
-  it("says why it does not stand", () => {
-    assert.match(Explain.explain(fenced).reasons[0] ?? "", /an operator forced a membership while n2 was away/)
+  it("explains why it starts no election", () => {
+    assert.match(Explain.explain(fenced).reasons[0] ?? "", /an operator forced a membership while n2 was offline/)
   })
 })
 
@@ -515,12 +515,12 @@ describe("a node that joins in a later epoch", () => {
   }
   const [caughtUp] = flushed(hear(installed, joining, 2)[0])
 
-  it("takes a snapshot that is older than the epoch, and the entries after it, and then takes part", () => {
+  it("participates after installing a snapshot from an earlier epoch and the entries after it", () => {
     assert.strictEqual(timer(installed)[0].role._tag, "Follower")
     assert.strictEqual(timer(caughtUp)[0].role._tag, "PreCandidate")
   })
 
-  it("can be voted for by those of its epoch", () => {
+  it("can be elected by the nodes of its epoch", () => {
     const candidate = flushed(standing(caughtUp))[0]
 
     assert.strictEqual(candidate.term, epoch + 1)

@@ -5,41 +5,41 @@ import { accepted, append, flushed, hear, leading, membership, node, step, timer
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 const lease = electionTimeout * 0.9
 
-/** Leads, with the entry that opens its term committed by an answer to its first round. */
+/** A leader whose first entry was committed by a response to its first round. */
 const committed = (): State.State => hear(leading(), accepted("n2", 1, 1, 1))[0]
 
 const readAt = (state: State.State, now: number) => step(state, { _tag: "Read", now, read: 9, isLease: true })
 
-const answers = (state: State.State, now: number): ReadonlyArray<string> =>
+const readResults = (state: State.State, now: number): ReadonlyArray<string> =>
   readAt(state, now)[1].filter((output) => output._tag === "ReadReady").map(Describe.output)
 
 describe("a lease (§6.4.1)", () => {
-  it("answers at once, until an election timeout less the drift after the round was begun", () => {
+  it("serves reads immediately for an election timeout, minus drift, after the round started", () => {
     const leader = committed()
     const end = leader.now + lease
 
-    assert.deepStrictEqual(answers(leader, end - 1), [`read #9 may be answered at 1 until ${end}`])
-    assert.deepStrictEqual(answers(leader, end), [])
+    assert.deepStrictEqual(readResults(leader, end - 1), [`read #9 may be answered at 1 until ${end}`])
+    assert.deepStrictEqual(readResults(leader, end), [])
   })
 
-  it("counts from when a round was begun, however late the answer came", () => {
-    const begun = committed().now
-    const beating = timer(committed(), begun + heartbeatInterval)[0]
-    const late = { ...beating, now: begun + 300 }
+  it("starts with the round, however late the response arrives", () => {
+    const roundStart = committed().now
+    const beating = timer(committed(), roundStart + heartbeatInterval)[0]
+    const late = { ...beating, now: roundStart + 300 }
 
-    const [answered] = hear(late, accepted("n2", 1, 1, 2))
+    const [acknowledged] = hear(late, accepted("n2", 1, 1, 2))
 
-    const end = begun + heartbeatInterval + lease
-    assert.deepStrictEqual(answers(answered, begun + 300), [`read #9 may be answered at 1 until ${end}`])
+    const end = roundStart + heartbeatInterval + lease
+    assert.deepStrictEqual(readResults(acknowledged, roundStart + 300), [`read #9 may be answered at 1 until ${end}`])
   })
 
-  it("answers a read that comes in one step with a change of members", () => {
+  it("serves a read that arrives in the same step as a membership change", () => {
     const [leader] = hear(committed(), accepted("n3", 1, 1, 1))
     const now = leader.now + heartbeatInterval
-    // n3 does not answer the next round.
-    const [heard] = hear(timer(leader, now)[0], accepted("n2", 1, 1, 2))
+    // n3 does not acknowledge the next round.
+    const [responded] = hear(timer(leader, now)[0], accepted("n2", 1, 1, 2))
 
-    const [changed, outputs] = Engine.stepAll(heard, [
+    const [changed, outputs] = Engine.stepAll(responded, [
       { _tag: "Read", now, read: 9, isLease: true },
       {
         _tag: "ChangeMembership",
@@ -55,63 +55,63 @@ describe("a lease (§6.4.1)", () => {
     assert.isTrue(outputs.some(({ _tag }) => _tag === "ReadReady"))
   })
 
-  it("needs a majority: an answer of one of four others is none", () => {
+  it("needs a quorum: one response from four followers is not enough", () => {
     const five = leading({ voters: ["n1", "n2", "n3", "n4", "n5"] })
     const [one] = hear(five, accepted("n2", 1, 1, 1))
-    assert.deepStrictEqual(answers(one, one.now), [])
+    assert.deepStrictEqual(readResults(one, one.now), [])
     const [two] = hear(one, accepted("n3", 1, 1, 1))
-    assert.strictEqual(answers(two, two.now).length, 1)
+    assert.strictEqual(readResults(two, two.now).length, 1)
   })
 
-  it("is none before an entry of the leader's own term is committed", () => {
-    const [heard] = hear(leading({ terms: [1, 1], term: 1 }), accepted("n2", 2, 2, 1))
-    assert.isBelow(heard.commit, 3)
-    assert.deepStrictEqual(answers(heard, heard.now), [])
+  it("is invalid until an entry from the leader's own term is committed", () => {
+    const [responded] = hear(leading({ terms: [1, 1], term: 1 }), accepted("n2", 2, 2, 1))
+    assert.isBelow(responded.commit, 3)
+    assert.deepStrictEqual(readResults(responded, responded.now), [])
   })
 
-  it("is void while leadership is handed over, and after that until a later entry is committed", () => {
+  it("is invalid during a leadership transfer and until a later entry is committed", () => {
     const leader = committed()
-    const wish = {
+    const transferRequest = {
       _tag: "TransferLeadership",
       now: leader.now,
       request: 1,
       to: "n2",
       deadline: leader.now + 100
     } as const
-    const [asking] = step(leader, wish)
-    assert.deepStrictEqual(answers(asking, asking.now), [])
+    const [transferring] = step(leader, transferRequest)
+    assert.deepStrictEqual(readResults(transferring, transferring.now), [])
 
-    const [given] = step(asking, { _tag: "Timer", now: leader.now + 100 })
-    const [heard] = hear(given, accepted("n3", 1, 1, 2))
+    const [given] = step(transferring, { _tag: "Timer", now: leader.now + 100 })
+    const [responded] = hear(given, accepted("n3", 1, 1, 2))
     assert.strictEqual(given.transfer, undefined)
-    assert.deepStrictEqual(answers(heard, heard.now), [])
+    assert.deepStrictEqual(readResults(responded, responded.now), [])
 
-    const [proposed] = step(heard, { _tag: "Propose", now: heard.now, batch: 1, count: 1 })
+    const [proposed] = step(responded, { _tag: "Propose", now: responded.now, batch: 1, count: 1 })
     const [later] = hear(flushed(proposed)[0], accepted("n3", 1, 2, 2))
     assert.strictEqual(later.commit, 2)
-    assert.strictEqual(answers(later, later.now).length, 1)
+    assert.strictEqual(readResults(later, later.now).length, 1)
   })
 
-  it("is void from a change of the membership until those who vote now have answered", () => {
+  it("is invalid after a membership change until the new voters have responded", () => {
     const leader = committed()
     const member = { id: "n4", address: "n4" }
     const add = { _tag: "ChangeMembership", now: leader.now, request: 1, expected: undefined } as const
     const [changed] = step(leader, { ...add, change: { _tag: "AddLearner", member } })
-    assert.deepStrictEqual(answers(changed, changed.now), [])
+    assert.deepStrictEqual(readResults(changed, changed.now), [])
 
-    const [answered] = hear(flushed(changed)[0], accepted("n2", 1, 2, 2))
-    assert.strictEqual(answers(answered, answered.now).length, 1)
+    const [acknowledged] = hear(flushed(changed)[0], accepted("n2", 1, 2, 2))
+    assert.strictEqual(readResults(acknowledged, acknowledged.now).length, 1)
   })
 
-  it("asks the others where it does not hold, and so is no worse than a read without it", () => {
-    const [asking, outputs] = readAt(leading(), leading().now)
+  it("falls back to ReadIndex while invalid", () => {
+    const [transferring, outputs] = readAt(leading(), leading().now)
     assert.include(outputs.map(Describe.output).join("\n"), "→ n2 AppendEntries")
-    assert.strictEqual(asking.role._tag === "Leader" && asking.role.reads.length, 1)
+    assert.strictEqual(transferring.role._tag === "Leader" && transferring.role.reads.length, 1)
   })
 
-  it("is kept by those who learn of a later term from somebody else than the candidate", () => {
+  it("is honored by nodes that receive a later term from a node other than the candidate", () => {
     const [follower] = hear(node({ terms: [1] }), append("n2", 5, [1, 1]))
-    const refusal = { _tag: "PreVoteReply", from: "n2", term: 6, round: 0, granted: false } as const
+    const rejection = { _tag: "PreVoteReply", from: "n2", term: 6, round: 0, granted: false } as const
     const request = {
       _tag: "RequestVote",
       from: "n3",
@@ -119,12 +119,12 @@ describe("a lease (§6.4.1)", () => {
       last: { index: 9, term: 5 },
       isTransfer: false
     } as const
-    const [asked] = hear(hear(follower, refusal)[0], request)
+    const [requested] = hear(hear(follower, rejection)[0], request)
 
-    assert.deepStrictEqual([asked.term, asked.votedFor], [6, undefined])
+    assert.deepStrictEqual([requested.term, requested.votedFor], [6, undefined])
   })
 
-  it("is kept by those who start again: for an election timeout they vote for nobody", () => {
+  it("is honored by restarted nodes, which grant no votes for an election timeout", () => {
     const recovered = { hardState: { term: 1, votedFor: undefined }, log: Log.empty(membership(["n1", "n2", "n3"])) }
     const [again] = Engine.start({ id: "n1", settings: Settings.defaults, seed: 1, now: 1000, recovered })
     const request = {

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, type Message, type Output, type State } from "effect-raft/engine"
 import { accepted, append, described, flushed, hear, leading, node, step, timer } from "../Nodes.ts"
 
-/** Leads n1, n2, n3; all have everything. */
+/** The leader of n1, n2, n3, with all members caught up. */
 const leader = hear(hear(leading(), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
 
 const transfer = (state: State.State, to: string, request = 5, within = 400) =>
@@ -19,25 +19,25 @@ const timeoutNow = (index: number, term: number, from = "n2"): Message.TimeoutNo
   last: { index, term }
 })
 
-it("a leader never hands over by itself to a member that could commit nothing without it", () => {
+it("a leader never transfers automatically to a member that could not commit without it", () => {
   const successor = (priority: number) => {
     const membership = described({ n1: {}, n2: { priority }, n3: { priority: 0 } })
-    const heard = hear(hear(leading({ membership }), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
-    return timer({ ...heard, isStalled: true }, heard.now)[0].transfer?.to
+    const acknowledged = hear(hear(leading({ membership }), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
+    return timer({ ...acknowledged, isStalled: true }, acknowledged.now)[0].transfer?.to
   }
   assert.deepStrictEqual([successor(1), successor(0)], ["n2", undefined])
 })
 
-describe("a transfer of leadership", () => {
-  it("asks a successor that has everything at once, and only once", () => {
-    const [asking, outputs] = transfer(leader, "n3")
-    const [, again] = timer(asking, asking.now + 75)
+describe("a leadership transfer", () => {
+  it("sends TimeoutNow to a caught-up target immediately and only once", () => {
+    const [transferring, outputs] = transfer(leader, "n3")
+    const [, again] = timer(transferring, transferring.now + 75)
 
     assert.deepStrictEqual(told(outputs), ["→ n3 TimeoutNow last=1@1"])
     assert.notInclude(told(again).join("\n"), "TimeoutNow")
   })
 
-  it("waits until the successor has all of the log on its disk", () => {
+  it("waits until the whole log is durable on the target", () => {
     const [longer] = flushed(propose(leader)[0])
     const [waiting, nothing] = transfer(longer, "n3")
     const [, outputs] = hear(waiting, accepted("n3", 1, 2))
@@ -46,13 +46,13 @@ describe("a transfer of leadership", () => {
     assert.include(told(outputs), "→ n3 TimeoutNow last=2@1")
   })
 
-  it("is refused by who does not lead, to who does not vote, and done when it is to itself", () => {
+  it("fails on a non-leader or for a non-voter, and succeeds immediately for the leader itself", () => {
     assert.deepStrictEqual(told(transfer(node(), "n3")[1]), ["transfer #5 failed: NotLeader"])
     assert.deepStrictEqual(told(transfer(leader, "n9")[1]), ["transfer #5 failed: NotVoter"])
     assert.deepStrictEqual(told(transfer(leader, "n1")[1]), ["transfer #5 done: n1 leads"])
   })
 
-  it("replaces an earlier one", () => {
+  it("supersedes an earlier transfer", () => {
     const [longer] = flushed(propose(leader)[0])
     const [first] = transfer(longer, "n3")
     const [after, outputs] = transfer(first, "n2", 6)
@@ -61,18 +61,18 @@ describe("a transfer of leadership", () => {
     assert.strictEqual(after.transfer?.to, "n2")
   })
 
-  it("is not replaced once the successor was asked: only the next leader, or time, shows what came of it", () => {
-    const [asked] = transfer(leader, "n3")
-    const [after, outputs] = transfer(asked, "n2", 6)
+  it("is not superseded after TimeoutNow, because its outcome is still open", () => {
+    const [sent] = transfer(leader, "n3")
+    const [after, outputs] = transfer(sent, "n2", 6)
 
     assert.deepStrictEqual(told(outputs), ["transfer #6 failed: Pending"])
     assert.strictEqual(after.transfer?.to, "n3")
   })
 
-  it("ends when its time is up, and the leader takes commands again", () => {
-    const [asking] = transfer(leader, "n3")
-    const [early, nothing] = timer(asking, asking.now + 399)
-    const [after, outputs] = timer(early, asking.now + 400)
+  it("times out at its deadline, and the leader accepts commands again", () => {
+    const [transferring] = transfer(leader, "n3")
+    const [early, nothing] = timer(transferring, transferring.now + 399)
+    const [after, outputs] = timer(early, transferring.now + 400)
 
     assert.notInclude(told(nothing).join("\n"), "transfer")
     assert.include(told(outputs), "transfer #5 failed: Timeout")
@@ -80,9 +80,9 @@ describe("a transfer of leadership", () => {
     assert.include(told(propose(after)[1]), "accepted #8 as 2@1")
   })
 
-  it("wakes the node when its time is up, whether it leads or not", () => {
-    const [asking] = transfer(leader, "n3", 5, 10)
-    const [deposed] = hear(asking, {
+  it("wakes the node at its deadline in any role", () => {
+    const [transferring] = transfer(leader, "n3", 5, 10)
+    const [deposed] = hear(transferring, {
       _tag: "RequestVote",
       from: "n3",
       term: 2,
@@ -90,22 +90,22 @@ describe("a transfer of leadership", () => {
       isTransfer: true
     })
 
-    assert.strictEqual(Engine.deadline(asking), asking.now + 10)
-    assert.strictEqual(Engine.deadline(deposed), asking.now + 10)
+    assert.strictEqual(Engine.deadline(transferring), transferring.now + 10)
+    assert.strictEqual(Engine.deadline(deposed), transferring.now + 10)
     assert.include(told(timer(deposed)[1]), "transfer #5 failed: Timeout")
   })
 
-  it("is told by the next leader, whoever that is", () => {
-    const [asking] = transfer(leader, "n3")
-    const [, wanted] = hear(asking, append("n3", 2, [1, 1]))
-    const [, other] = hear(asking, append("n2", 2, [1, 1]))
+  it("completes when any new leader makes contact", () => {
+    const [transferring] = transfer(leader, "n3")
+    const [, wanted] = hear(transferring, append("n3", 2, [1, 1]))
+    const [, other] = hear(transferring, append("n2", 2, [1, 1]))
 
     assert.include(told(wanted), "transfer #5 done: n3 leads")
     assert.include(told(other), "transfer #5 done: n2 leads")
   })
 
-  it("is not told by a newer term alone: nobody leads it yet", () => {
-    const [asking] = transfer(leader, "n3")
+  it("does not complete on a newer term without a leader", () => {
+    const [transferring] = transfer(leader, "n3")
     const vote: Message.RequestVote = {
       _tag: "RequestVote",
       from: "n3",
@@ -113,18 +113,18 @@ describe("a transfer of leadership", () => {
       last: { index: 1, term: 1 },
       isTransfer: true
     }
-    const [after, outputs] = hear(asking, vote)
+    const [after, outputs] = hear(transferring, vote)
 
     assert.strictEqual(after.votedFor, "n3")
     assert.notInclude(told(outputs).join("\n"), "transfer #5")
   })
 })
 
-describe("a transfer that the operator gives up", () => {
+describe("an aborted transfer", () => {
   const abort = (state: State.State) => step(state, { _tag: "AbortTransfer", now: state.now })
   const [longer] = flushed(propose(leader)[0])
 
-  it("is over, and the leader takes commands again", () => {
+  it("ends, and the leader accepts commands again", () => {
     const [after, outputs] = abort(transfer(longer, "n3")[0])
 
     assert.deepStrictEqual(told(outputs), ["transfer #5 failed: Aborted"])
@@ -133,7 +133,7 @@ describe("a transfer that the operator gives up", () => {
     assert.notInclude(told(hear(after, accepted("n3", 1, 2))[1]).join("\n"), "TimeoutNow")
   })
 
-  it("is over also when the other was asked: its lease stays void until a later entry is committed", () => {
+  it("ends even after TimeoutNow, but the lease stays invalid until a later entry is committed", () => {
     const [after, outputs] = abort(transfer(leader, "n3")[0])
     const read = (state: State.State) =>
       told(step(state, { _tag: "Read", now: state.now, read: 9, isLease: true })[1]).filter((line) =>
@@ -145,7 +145,7 @@ describe("a transfer that the operator gives up", () => {
     assert.deepStrictEqual([read(after), read(later).length], [[], 1])
   })
 
-  it("is told once, and may happen all the same: the other leads if it was asked", () => {
+  it("is reported once, and the target may still win if TimeoutNow was sent", () => {
     const [after] = abort(transfer(leader, "n3")[0])
     const [deposed, outputs] = hear(after, append("n3", 2, [1, 1]))
 
@@ -154,15 +154,15 @@ describe("a transfer that the operator gives up", () => {
     assert.notInclude(told(outputs).join("\n"), "transfer")
   })
 
-  it("can be one of a node that leads no longer", () => {
-    const [asked] = transfer(leader, "n3")
+  it("also ends on a node that is no longer the leader", () => {
+    const [sent] = transfer(leader, "n3")
     const vote = { _tag: "RequestVote", from: "n3", term: 2, last: { index: 1, term: 1 }, isTransfer: true } as const
-    const [voter] = hear(asked, vote)
+    const [voter] = hear(sent, vote)
 
     assert.deepStrictEqual(told(abort(voter)[1]), ["transfer #5 failed: Aborted"])
   })
 
-  it("is nothing where there is none", () => {
+  it("is a no-op if no transfer is in progress", () => {
     assert.deepStrictEqual(abort(leader), [leader, []])
     assert.deepStrictEqual(abort(node())[1], [])
   })
@@ -175,22 +175,22 @@ describe("commands during a transfer", () => {
   )[0]
   const longer = [1, 2, 3].reduce((state) => flushed(propose(state)[0])[0], narrow)
 
-  it("are taken while the successor is far behind", () => {
+  it("are accepted while the target is far behind", () => {
     const [waiting] = transfer(longer, "n3")
 
     assert.include(told(propose(waiting)[1]), "accepted #8 as 5@1")
   })
 
-  it("are refused once it is nearly there, and once it was asked", () => {
+  it("are rejected once the target is nearly caught up, and after TimeoutNow", () => {
     const [near] = hear(transfer(longer, "n3")[0], accepted("n3", 1, 2))
-    const [asked] = hear(near, accepted("n3", 1, 4))
+    const [sent] = hear(near, accepted("n3", 1, 4))
 
     assert.deepStrictEqual(told(propose(near)[1]), ["refused #8: Busy"])
-    assert.isTrue(asked.transfer?.isAsked)
-    assert.deepStrictEqual(told(propose(asked)[1]), ["refused #8: Busy"])
+    assert.isTrue(sent.transfer?.isAsked)
+    assert.deepStrictEqual(told(propose(sent)[1]), ["refused #8: Busy"])
   })
 
-  it("that change the membership are refused", () => {
+  it("are rejected if they change the membership", () => {
     const [waiting] = transfer(longer, "n3")
     const [, outputs] = step(waiting, {
       _tag: "ChangeMembership",
@@ -200,21 +200,21 @@ describe("commands during a transfer", () => {
       expected: undefined
     })
 
-    assert.deepStrictEqual(told(outputs), ["change #9 refused: Pending, leadership is being handed over"])
+    assert.deepStrictEqual(told(outputs), ["change #9 refused: Pending, a leadership transfer is in progress"])
   })
 })
 
-describe("a node that is asked to stand", () => {
+describe("a node that receives TimeoutNow", () => {
   const following = hear(node({ terms: [1, 1] }), append("n2", 1, [2, 1]))[0]
 
-  it("stands at once, and says that the leader wants it", () => {
+  it("starts an election immediately and marks it as a transfer", () => {
     const [after, outputs] = hear(following, timeoutNow(2, 1))
 
     assert.strictEqual(Describe.state(after), "n1@2 candidate last=2@1 commit=0 vote=n1")
     assert.include(told(outputs), "→ n3 RequestVote last=2@1 transfer (after write 1)")
   })
 
-  it("does nothing when its log is another, or its term", () => {
+  it("ignores it if its log or term differs", () => {
     for (const message of [timeoutNow(1, 1), timeoutNow(3, 1), timeoutNow(0, 0)]) {
       const [after, outputs] = hear(following, message)
 
@@ -222,20 +222,20 @@ describe("a node that is asked to stand", () => {
     }
   })
 
-  it("does nothing when it does not vote", () => {
+  it("ignores it if it is not a voter", () => {
     const learner = node({ id: "n4", terms: [1, 1] })
 
     assert.strictEqual(hear(learner, timeoutNow(2, 1))[0].role._tag, "Follower")
   })
 
-  it("is heard by those who hear the leader", () => {
+  it("gets responses from nodes that have an active leader", () => {
     const vote = { _tag: "RequestVote", from: "n3", term: 2, last: { index: 2, term: 1 } } as const
 
     assert.strictEqual(hear(following, { ...vote, isTransfer: false })[0].votedFor, undefined)
     assert.strictEqual(hear(following, { ...vote, isTransfer: true })[0].votedFor, "n3")
   })
 
-  it("is not voted for when its log is behind, though the leader wants it", () => {
+  it("gets no vote if its log is behind", () => {
     const vote = { _tag: "RequestVote", from: "n3", term: 2, last: { index: 1, term: 1 }, isTransfer: true } as const
 
     assert.strictEqual(hear(following, vote)[0].votedFor, undefined)

@@ -4,38 +4,38 @@ import { membership } from "../Nodes.ts"
 
 const two = membership(["n1", "n2"])
 
-/** Why the member cannot be added; undefined if it can. */
-const faultOf = (member: unknown): string | undefined => {
+/** Why the member cannot be added, or `undefined` if it can. */
+const errorOf = (member: unknown): string | undefined => {
   const change = { _tag: "AddLearner", member: member as Membership.Member } as const
-  const begun = Membership.begin(two, change)
-  return typeof begun === "string" ? begun : undefined
+  const started = Membership.begin(two, change)
+  return typeof started === "string" ? started : undefined
 }
 
-const withId = (id: string) => faultOf({ id, address: "host-3:7000" })
-const at = (address: string) => faultOf({ id: "n3", address })
+const withId = (id: string) => errorOf({ id, address: "host-3:7000" })
+const at = (address: string) => errorOf({ id: "n3", address })
 
-describe("a member that a user names", () => {
-  it("has an id that a message can carry, in bytes", () => {
+describe("member validation", () => {
+  it("limits the ID to the bytes that fit in a message", () => {
     assert.isUndefined(withId("x".repeat(255)))
-    assert.match(withId("x".repeat(256)) ?? "", /takes more than 255 bytes/)
-    assert.match(withId("ü".repeat(128)) ?? "", /takes more than 255 bytes/)
+    assert.match(withId("x".repeat(256)) ?? "", /is longer than 255 bytes/)
+    assert.match(withId("ü".repeat(128)) ?? "", /is longer than 255 bytes/)
     assert.isUndefined(withId("🦀".repeat(63)))
-    assert.match(withId("🦀".repeat(64)) ?? "", /takes more than 255 bytes/)
+    assert.match(withId("🦀".repeat(64)) ?? "", /is longer than 255 bytes/)
   })
 
-  it("has an id that can be read and typed", () => {
-    for (const id of ["n3\n", "n\u00003", "\u001b[2J", "n\ud800"]) assert.match(withId(id) ?? "", /cannot be printed/)
-    for (const id of [" n3", "n3 ", " "]) assert.match(withId(id) ?? "", /begins or ends with a space/)
+  it("rejects an ID with unprintable characters or surrounding whitespace", () => {
+    for (const id of ["n3\n", "n\u00003", "\u001b[2J", "n\ud800"]) assert.match(withId(id) ?? "", /contains unprintable characters/)
+    for (const id of [" n3", "n3 ", " "]) assert.match(withId(id) ?? "", /starts or ends with whitespace/)
     for (const id of ["n3", "node 3", "eu/3", "узел-3"]) assert.isUndefined(withId(id))
   })
 
-  it("has an address that leads others to it", () => {
+  it("rejects an address that other nodes cannot connect to", () => {
     for (
       const host of ["0.0.0.0", "0", "[::]", "[0:0:0:0:0:0:0:0]", "[::ffff:0.0.0.0]", "000.000.000.000", "0x0", "*"]
     ) {
-      assert.match(at(`${host}:7000`) ?? "", /is an address to listen on/, host)
+      assert.match(at(`${host}:7000`) ?? "", /is a wildcard listen address/, host)
     }
-    for (const address of ["host-3:0", "host-3:65536", "[::1]:00"]) assert.match(at(address) ?? "", /a port is/)
+    for (const address of ["host-3:0", "host-3:65536", "[::1]:00"]) assert.match(at(address) ?? "", /has an invalid port/)
     assert.match(at(":7000") ?? "", /has no host/)
     assert.match(at("host-3:7000 ") ?? "", /contains spaces/)
     for (const address of ["host-3:7000", "10.0.0.3:7000", "[::1]:7000", "unix:/run/n3.sock", "n3", ""]) {
@@ -43,7 +43,7 @@ describe("a member that a user names", () => {
     }
   })
 
-  it("shares its address with nobody", () => {
+  it("rejects a duplicate address", () => {
     const three = Membership.make([{ id: "n1", address: "host-1:7000" }, { id: "n2", address: "host-2:7000" }])
     const member = { id: "n3", address: "host-2:7000" }
 
@@ -53,21 +53,21 @@ describe("a member that a user names", () => {
     )
   })
 
-  it("has attributes that can be written down", () => {
+  it("rejects attributes that cannot be stored", () => {
     const member = { id: "n3", address: "host-3:7000" }
 
-    assert.match(faultOf({ ...member, metadata: { zone: 4 } }) ?? "", /an attribute of the wrong type/)
-    assert.match(faultOf({ ...member, metadata: { zone: undefined } }) ?? "", /an attribute of the wrong type/)
-    assert.match(faultOf({ ...member, incarnation: 1.5 }) ?? "", /an attribute of the wrong type/)
-    assert.match(faultOf({ id: 3, address: "host-3:7000" }) ?? "", /an attribute of the wrong type/)
-    assert.match(faultOf({ ...member, metadata: { text: "x".repeat(5000) } }) ?? "", /more than 4096 bytes/)
-    assert.isUndefined(faultOf({ ...member, metadata: { zone: "b" }, priority: 2 }))
+    assert.match(errorOf({ ...member, metadata: { zone: 4 } }) ?? "", /an attribute of the wrong type/)
+    assert.match(errorOf({ ...member, metadata: { zone: undefined } }) ?? "", /an attribute of the wrong type/)
+    assert.match(errorOf({ ...member, incarnation: 1.5 }) ?? "", /an attribute of the wrong type/)
+    assert.match(errorOf({ id: 3, address: "host-3:7000" }) ?? "", /an attribute of the wrong type/)
+    assert.match(errorOf({ ...member, metadata: { text: "x".repeat(5000) } }) ?? "", /is larger than 4096 bytes/)
+    assert.isUndefined(errorOf({ ...member, metadata: { zone: "b" }, priority: 2 }))
   })
 
-  it("is not asked again: what an earlier version has stored stays, and other members can be changed", () => {
+  it("skips members stored by an older version, so that other members can still be changed", () => {
     const stored = Membership.make([{ id: "n1", address: "0.0.0.0:7000" }, { id: " n2", address: "host-2:7000" }])
-    const begun = Membership.begin(stored, { _tag: "AddVoter", member: { id: "n3", address: "host-3:7000" } })
+    const started = Membership.begin(stored, { _tag: "AddVoter", member: { id: "n3", address: "host-3:7000" } })
 
-    assert.notStrictEqual(typeof begun, "string")
+    assert.notStrictEqual(typeof started, "string")
   })
 })

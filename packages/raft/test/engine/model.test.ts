@@ -5,15 +5,15 @@ import { assert, describe, it } from "@effect/vitest"
 import * as BrokenEngines from "./BrokenEngines.ts"
 import * as BrokenMembers from "./BrokenMembers.ts"
 
-/** The maximum number of states for each configuration. `pnpm model` visits as many as you ask for. */
+/** The maximum number of states per configuration. Use `pnpm model` to visit more. */
 const states = 500
 
-/** The maximum number of states within which each broken engine is found out. */
-const enough = 12_000
+/** The maximum number of states within which each injected bug must be found. */
+const maxStatesPerBug = 12_000
 
-describe("the engine as it is", () => {
+describe("the unmodified engine", () => {
   for (const configuration of ModelConfigurations.all) {
-    it(`keeps its promises where ${configuration.about}`, () => {
+    it(`satisfies all invariants where ${configuration.about}`, () => {
       const report = ModelCheck.check(configuration, { states })
 
       assert.isUndefined(report.counterexample?.script)
@@ -24,14 +24,14 @@ describe("the engine as it is", () => {
 })
 
 describe("an engine that", () => {
-  for (const { mistake, reduce, sentence, where } of [...BrokenEngines.engines, ...BrokenMembers.engines]) {
-    it(`${mistake} is found out, and the story can be replayed`, () => {
-      const { counterexample } = ModelCheck.check(where, { states: enough, reduce })
+  for (const { bug: mistake, reduce, violation: sentence, where } of [...BrokenEngines.engines, ...BrokenMembers.engines]) {
+    it(`${bug} is caught with a replayable counterexample`, () => {
+      const { counterexample } = ModelCheck.check(where, { states: maxStatesPerBug, reduce })
       const script = counterexample?.script ?? ""
 
       assert.match(counterexample?.sentence ?? "nothing was found", sentence)
       assert.match(script, /^✗ |^\S+ halts: /m)
-      assert.strictEqual(Script.run(script, reduce), script, "the script is a golden of that engine")
+      assert.strictEqual(Script.run(script, reduce), script, "the script replays exactly on that engine")
     })
   }
 })
@@ -44,7 +44,7 @@ describe("a search", () => {
     allowance: { timeouts: 1 }
   }
 
-  it("ends when there is nothing else, and says so", () => {
+  it("reports when it has exhausted the state space", () => {
     const report = ModelCheck.check(three, { states: 100_000 })
 
     assert.isTrue(report.isExhausted)
@@ -52,28 +52,28 @@ describe("a search", () => {
     assert.isAbove(report.steps, report.states)
   })
 
-  it("ends at its bound", () => {
+  it("stops at its bound", () => {
     const report = ModelCheck.check(three, { states: 50 })
 
     assert.isFalse(report.isExhausted)
     assert.strictEqual(report.states, 50)
   })
 
-  it("does not bring answers that nobody waits for, unless it is to", () => {
+  it("skips responses that no node waits for, unless configured otherwise", () => {
     const usual = ModelCheck.check(three, { states: 100_000 })
-    const patient = ModelCheck.check({ ...three, keepsSpent: true }, { states: 100_000 })
+    const withLateResponses = ModelCheck.check({ ...three, keepsSpent: true }, { states: 100_000 })
 
-    assert.isTrue(patient.isExhausted)
-    assert.isAbove(patient.states, usual.states)
+    assert.isTrue(withLateResponses.isExhausted)
+    assert.isAbove(withLateResponses.states, usual.states)
   })
 
-  it("goes the same way every time", () => {
+  it("is deterministic", () => {
     const search = () => ModelCheck.check(ModelConfigurations.leases, { states: 1000 })
 
     assert.deepStrictEqual(search(), search())
   })
 
-  it("tells of a setup that is broken by itself", () => {
+  it("reports an invalid setup", () => {
     const { counterexample, states } = ModelCheck.check({ ...three, setup: ["node n1", "drop n1→n2"] }, { states: 10 })
 
     assert.match(counterexample?.sentence ?? "", /no message is n1→n2/)

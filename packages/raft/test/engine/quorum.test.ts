@@ -14,7 +14,7 @@ describe("a majority", () => {
     })
   }
 
-  it("has reached the highest value that enough have reached, in whatever order they are listed", () => {
+  it("has reached the highest value shared by a majority, in any order", () => {
     const values: Record<string, number> = { n1: 9, n2: 2, n3: 10, n4: 1, n5: 7 }
     const reached = [nodes, nodes.toReversed(), ["n3", "n5", "n1", "n4", "n2"]].map((voters) =>
       Quorum.reached({ ...Membership.none, voters }, (id) => values[id] ?? 0)
@@ -23,7 +23,7 @@ describe("a majority", () => {
     assert.deepStrictEqual(reached, [7, 7, 7])
   })
 
-  it("is needed in both memberships while two are in force (§4.3)", () => {
+  it("needs a majority of both voter sets in a joint configuration (§4.3)", () => {
     const joint = { ...Membership.none, voters: ["n1", "n2", "n3"], outgoing: ["n3", "n4", "n5"] }
 
     assert.isFalse(Quorum.isMajority(joint, ["n1", "n2", "n3"]))
@@ -31,11 +31,11 @@ describe("a majority", () => {
     assert.isTrue(Quorum.isMajority(joint, ["n1", "n3", "n4"]))
   })
 
-  it("does not count who may not vote", () => {
+  it("does not count non-voters", () => {
     assert.isFalse(Quorum.isMajority(membership(["n1", "n2", "n3"]), ["n1", "n8", "n9"]))
   })
 
-  it("does not exist where nobody votes", () => {
+  it("does not exist without voters", () => {
     assert.isFalse(Quorum.isMajority(membership([]), ["n1"]))
     assert.strictEqual(Quorum.reached(membership([]), () => 5), Number.NEGATIVE_INFINITY)
   })

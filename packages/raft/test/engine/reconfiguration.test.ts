@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, type Input, Log, type Membership, type Output, type State } from "effect-raft/engine"
 import { accepted, append, flushed, hear, leading, membership, node, step, timer } from "../Nodes.ts"
 
-/** Leads n1, n2, n3 with everything committed. */
+/** The leader of n1, n2, n3 with everything committed. */
 const leader = hear(hear(leading(), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
 
 const change = (state: State.State, change: Membership.Change, request = 7, expected?: number) =>
@@ -10,7 +10,7 @@ const change = (state: State.State, change: Membership.Change, request = 7, expe
 
 const later = (state: State.State, milliseconds: number): State.State => ({ ...state, now: state.now + milliseconds })
 
-/** All others have everything on their disks, and so has this node. */
+/** Makes the whole log durable on this node and on the given members. */
 const caughtUp = (state: State.State, ...ids: ReadonlyArray<string>) => {
   const outputs: Array<Output.Output> = []
   let current = state
@@ -30,17 +30,17 @@ const tags = (outputs: ReadonlyArray<Output.Output>) => outputs.map(({ _tag }) =
 const addVoter = (id: string): Membership.Change => ({ _tag: "AddVoter", member: { id, address: id } })
 const remove = (id: string): Membership.Change => ({ _tag: "Remove", id })
 
-describe("a change of membership", () => {
-  it("is in force as soon as it is in the log, with both sets of voters", () => {
+describe("a membership change", () => {
+  it("takes effect as a joint configuration as soon as it is appended", () => {
     const [after, outputs] = change(leader, remove("n3"))
 
     assert.strictEqual(members(after), "n1,n2,n3 & n1,n2")
     assert.include(told(outputs), "write 3: append=2@1 members=2:n1,n2,n3 & n1,n2")
   })
 
-  it("goes on by itself when a majority of both has it, and is done when the new one is committed", () => {
-    const [begun] = change(leader, remove("n3"))
-    const [joint, one] = caughtUp(begun, "n2")
+  it("continues once both majorities have it, and completes when the new configuration commits", () => {
+    const [started] = change(leader, remove("n3"))
+    const [joint, one] = caughtUp(started, "n2")
     const [after, two] = caughtUp(joint, "n2")
 
     assert.strictEqual(members(joint), "n1,n2")
@@ -49,48 +49,48 @@ describe("a change of membership", () => {
     assert.strictEqual(after.commit, 3)
   })
 
-  it("of a learner needs one step only", () => {
-    const [begun] = change(leader, { _tag: "AddLearner", member: { id: "n4", address: "n4" } })
-    const [after, outputs] = caughtUp(begun, "n2")
+  it("takes a single step for a learner", () => {
+    const [started] = change(leader, { _tag: "AddLearner", member: { id: "n4", address: "n4" } })
+    const [after, outputs] = caughtUp(started, "n2")
 
     assert.strictEqual(members(after), "n1,n2,n3 learners=n4")
     assert.include(told(outputs), "change #7 is done with entry 2")
   })
 
-  it("is refused by who does not lead", () => {
+  it("is rejected by a non-leader", () => {
     const [, outputs] = change(node(), remove("n3"))
 
-    assert.deepStrictEqual(told(outputs), ["change #7 refused: NotLeader, this node does not lead"])
+    assert.deepStrictEqual(told(outputs), ["change #7 refused: NotLeader, this node is not the leader"])
   })
 
-  it("that makes no sense is refused, and nothing is written", () => {
+  it("is rejected without a write if it is invalid", () => {
     const [after, outputs] = change(leader, remove("n9"))
 
     assert.deepStrictEqual(told(outputs), ["change #7 refused: Invalid, n9 is not a member"])
     assert.strictEqual(after.log, leader.log)
   })
 
-  it("is refused when the operator saw another membership", () => {
+  it("is rejected if the operator expected a different membership", () => {
     const [stale] = [change(leader, remove("n3"), 7, 1)[1]]
     const [fresh] = change(leader, remove("n3"), 7, 0)
 
-    assert.deepStrictEqual(told(stale), ["change #7 refused: Stale, the membership in force is that of entry 0"])
+    assert.deepStrictEqual(told(stale), ["change #7 refused: Stale, the current membership is from entry 0"])
     assert.strictEqual(members(fresh), "n1,n2,n3 & n1,n2")
   })
 
-  it("ends with this leader: who deposes it is the one to know", () => {
-    const [begun] = change(leader, remove("n3"))
-    const [after, outputs] = hear(begun, append("n2", 2, [1, 1]))
+  it("has an unknown outcome if the leader is deposed", () => {
+    const [started] = change(leader, remove("n3"))
+    const [after, outputs] = hear(started, append("n2", 2, [1, 1]))
 
     assert.include(told(outputs), "change #7 may happen or not")
     assert.strictEqual(after.role._tag, "Follower")
   })
 })
 
-describe("a newcomer that is to vote", () => {
+describe("a new voter", () => {
   const [waiting] = caughtUp(change(leader, addVoter("n4"))[0], "n2", "n3")
 
-  it("has no vote, and whoever asked for it no answer, until it has caught up", () => {
+  it("does not vote, and its change does not complete, until it has caught up", () => {
     assert.strictEqual(members(waiting), "n1,n2,n3 learners=n4+")
     const [after, outputs] = caughtUp(waiting, "n2", "n3")
 
@@ -98,13 +98,13 @@ describe("a newcomer that is to vote", () => {
     assert.notInclude(tags(outputs), "ChangeDone")
   })
 
-  it("is promoted when it has run a round in less than an election timeout", () => {
+  it("is promoted after finishing a catch-up round within an election timeout", () => {
     const [after] = hear(later(waiting, 499), accepted("n4", 1, 2))
 
     assert.strictEqual(members(after), "n1,n2,n3 & n1,n2,n3,n4")
   })
 
-  it("begins another round when one took longer, and it goes to where the log ends by then", () => {
+  it("starts a new round up to the current last index if one took too long", () => {
     const alive = ["n2", "n3"].reduce((state, id) => hear(state, accepted(id, 1, 2))[0], later(waiting, 400))
     const [proposed] = step(alive, { _tag: "Propose", now: alive.now, batch: 8, count: 3 })
     const [late] = hear(later(proposed, 100), accepted("n4", 1, 2))
@@ -114,34 +114,34 @@ describe("a newcomer that is to vote", () => {
     assert.strictEqual(members(caughtUp(inTime, "n2", "n3")[0]), "n1,n2,n3,n4")
   })
 
-  // It has had everything before the others had, and was not heard of since.
-  it("is not promoted when it was not heard for an election timeout, however far it came", () => {
+  // It had the whole log before the others did, and has not responded since.
+  it("is not promoted after an election timeout without a response, even if it caught up", () => {
     const [first] = hear(flushed(change(leader, addVoter("n4"))[0])[0], accepted("n4", 1, 2))
     const alive = ["n2", "n3"].reduce((state, id) => hear(state, accepted(id, 1, 1))[0], later(first, 400))
     const [silent] = hear(later(alive, 200), accepted("n2", 1, 2))
-    const [heard] = hear(silent, accepted("n4", 1, 2))
+    const [acknowledged] = hear(silent, accepted("n4", 1, 2))
 
-    assert.deepStrictEqual([silent, heard].map(members), ["n1,n2,n3 learners=n4+", "n1,n2,n3 & n1,n2,n3,n4"])
+    assert.deepStrictEqual([silent, acknowledged].map(members), ["n1,n2,n3 learners=n4+", "n1,n2,n3 & n1,n2,n3,n4"])
   })
 
-  it("gives way to another change, and whoever asked for it hears that it may happen or not", () => {
+  it("yields to another change, and its own outcome is reported as unknown", () => {
     const [after, outputs] = change(waiting, remove("n3"), 9)
 
     assert.include(told(outputs), "change #7 may happen or not")
     assert.strictEqual(members(after), "n1,n2,n3 & n1,n2 learners=n4+")
   })
 
-  it("counts as heard from when it comes, however long the leader has led", () => {
+  it("counts as contacted when it is added, however old the leader's term is", () => {
     const alive = ["n2", "n3"].reduce((state, id) => hear(state, accepted(id, 1, 1))[0], later(leader, 9000))
     const replaced = membership(["n1", "n4", "n5"])
-    const [begun] = change(alive, { _tag: "Replace", members: replaced.members, voters: replaced.voters })
+    const [started] = change(alive, { _tag: "Replace", members: replaced.members, voters: replaced.voters })
 
-    assert.strictEqual(timer(begun, begun.now + 499)[0].role._tag, "Leader")
-    assert.strictEqual(timer(begun, begun.now + 500)[0].role._tag, "Follower")
+    assert.strictEqual(timer(started, started.now + 499)[0].role._tag, "Leader")
+    assert.strictEqual(timer(started, started.now + 500)[0].role._tag, "Follower")
   })
 
-  // The entry that is committed was counted among the three; the fourth had no say in it.
-  it("may be promoted in the step in which something else is committed", () => {
+  // The entry was committed by a quorum of the three old voters, without the fourth.
+  it("may be promoted in the same step that commits another entry", () => {
     const [proposed] = step(waiting, { _tag: "Propose", now: waiting.now, batch: 8, count: 1 })
     const inputs = [accepted("n2", 1, 3), accepted("n4", 1, 2)].map((message): Input.Input => ({
       _tag: "Receive",
@@ -156,19 +156,19 @@ describe("a newcomer that is to vote", () => {
   })
 })
 
-describe("a leader that is voted out", () => {
-  const [begun] = change(leader, remove("n1"))
-  const [joint] = caughtUp(begun, "n2", "n3")
+describe("a leader that is removed", () => {
+  const [started] = change(leader, remove("n1"))
+  const [joint] = caughtUp(started, "n2", "n3")
   const leaving = flushed(joint)[0]
 
-  it("leads on, and does not count itself", () => {
+  it("keeps leading without counting itself", () => {
     const [after] = hear(leaving, accepted("n2", 1, 3))
 
     assert.strictEqual(members(leaving), "n2,n3")
     assert.deepStrictEqual([after.role._tag, after.commit], ["Leader", 2])
   })
 
-  it("steps down when that is committed, having told the others", () => {
+  it("announces the commit of its removal and steps down", () => {
     const [one] = hear(leaving, accepted("n2", 1, 3))
     const [after, outputs] = hear(one, accepted("n3", 1, 3))
 
@@ -177,9 +177,9 @@ describe("a leader that is voted out", () => {
     assert.include(told(outputs), "→ n2 AppendEntries previous=3@1 commit=3 round=3")
   })
 
-  it("may answer a read with its last step", () => {
-    const [asked] = step(leaving, { _tag: "Read", now: leaving.now, read: 9, isLease: false })
-    const [one] = hear(asked, accepted("n2", 1, 3, 4))
+  it("may serve a read in its last step", () => {
+    const [requested] = step(leaving, { _tag: "Read", now: leaving.now, read: 9, isLease: false })
+    const [one] = hear(requested, accepted("n2", 1, 3, 4))
     const [after, outputs] = hear(one, accepted("n3", 1, 3, 4))
 
     assert.strictEqual(after.role._tag, "Follower")
@@ -187,14 +187,14 @@ describe("a leader that is voted out", () => {
   })
 })
 
-describe("a member that was removed", () => {
+describe("a removed member", () => {
   const [joint] = caughtUp(change(leader, remove("n3"))[0], "n2")
   const [removed] = caughtUp(joint, "n2")
   const sentTo = (outputs: ReadonlyArray<Output.Output>) =>
     outputs.flatMap((each) => each._tag === "Send" ? [each.to] : [])
   const propose = (state: State.State) => step(state, { _tag: "Propose", now: state.now, batch: 8, count: 1 })
 
-  it("is still served for an election timeout after that is committed", () => {
+  it("is replicated to for an election timeout after its removal commits", () => {
     const alive = hear(later(removed, 499), accepted("n2", 1, 3))[0]
     const gone = hear(later(alive, 1), accepted("n2", 1, 3))[0]
 
@@ -202,13 +202,13 @@ describe("a member that was removed", () => {
     assert.deepStrictEqual(sentTo(propose(gone)[1]), ["n2"])
   })
 
-  it("is not let go while the removal may be taken back", () => {
+  it("is replicated to while its removal is uncommitted", () => {
     const alive = hear(later(joint, 600), accepted("n2", 1, 2))[0]
 
     assert.include(sentTo(timer(alive, alive.now)[1]), "n3")
   })
 
-  it("does not count, whatever it says", () => {
+  it("does not count toward a quorum", () => {
     const [proposed] = propose(removed)
     const [after] = hear(flushed(proposed)[0], accepted("n3", 1, 4))
 
@@ -217,7 +217,7 @@ describe("a member that was removed", () => {
   })
 })
 
-describe("whoever leads next", () => {
+describe("the next leader", () => {
   const joint = { ...membership(["n1", "n2"]), outgoing: ["n1", "n2", "n3"], departing: [{ id: "n3", address: "n3" }] }
   const recovered = (): State.State => {
     const { settings } = node()
@@ -231,14 +231,14 @@ describe("whoever leads next", () => {
     })[0]
   }
   const elected = (): State.State => {
-    const [asking] = timer(recovered())
-    if (asking.role._tag !== "PreCandidate") return asking
-    const { round } = asking.role
-    const [standing] = hear(asking, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: true })
-    return hear(flushed(standing)[0], { _tag: "VoteReply", from: "n2", term: 2, granted: true })[0]
+    const [preCandidate] = timer(recovered())
+    if (preCandidate.role._tag !== "PreCandidate") return preCandidate
+    const { round } = preCandidate.role
+    const [candidate] = hear(preCandidate, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: true })
+    return hear(flushed(candidate)[0], { _tag: "VoteReply", from: "n2", term: 2, granted: true })[0]
   }
 
-  it("finds the change in its log, and finishes it once it is committed with an entry of its own term", () => {
+  it("completes a change in its log once it commits with an entry from its own term", () => {
     const leads = elected()
     const [own] = caughtUp(leads, "n2")
     const [after] = caughtUp(own, "n2")
@@ -247,7 +247,7 @@ describe("whoever leads next", () => {
     assert.deepStrictEqual([leads.log.last, own.log.last, after.commit], [3, 4, 4])
   })
 
-  it("serves those who are on their way out", () => {
+  it("replicates to departing members", () => {
     const { role } = elected()
     assert.deepStrictEqual(role._tag === "Leader" ? role.progress.map(({ id }) => id) : [], ["n2", "n3"])
   })

@@ -4,7 +4,7 @@ import * as Arbitrary from "effect/Arbitrary"
 import * as Schema from "effect/Schema"
 import { accepted, flushed, hear, leading, step } from "../Nodes.ts"
 
-/** A log as a list of sizes, one for each entry after `first`, and what is remembered of it. */
+/** A model log with the exact size of each entry after `first`, and its `Sizes` estimate. */
 interface Counted {
   readonly first: number
   readonly last: number
@@ -13,7 +13,7 @@ interface Counted {
 
 const below = (limit: number) => Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: limit - 1 }))
 
-/** What can happen to a log; numbers are taken by what is there. */
+/** An operation on a log. Its numbers are interpreted relative to the current log. */
 const Change = Schema.Union([
   Schema.Struct({ _tag: Schema.Literal("Add"), count: below(50), bytes: below(100_000) }),
   Schema.Struct({ _tag: Schema.Literal("Truncate"), share: below(100) }),
@@ -42,7 +42,7 @@ const fairly = (actual: number, expected: number, what: string) =>
   assert.approximately(actual, expected, 1e-6 * Math.max(1, expected), what)
 
 describe("the sizes of a log", () => {
-  it("are exact at the ends of what was added, and lie evenly in between", () => {
+  it("are exact at batch boundaries and interpolated in between", () => {
     const one = Sizes.add(Sizes.none, 10, 20, 100_000)
     const two = Sizes.add(one, 20, 22, 50_000)
 
@@ -51,27 +51,27 @@ describe("the sizes of a log", () => {
     assert.strictEqual(Sizes.between(two, 12, 15), 30_000)
   })
 
-  it("are nothing where nothing was said", () => {
+  it("are 0 for entries with no reported size", () => {
     assert.strictEqual(Sizes.between(Sizes.none, 0, 100), 0)
     const late = Sizes.add(Sizes.none, 100, 101, 5000)
     assert.deepStrictEqual([Sizes.between(late, 0, 100), Sizes.between(late, 0, 500)], [0, 5000])
   })
 
-  it("are not spread over entries without bytes that came in between", () => {
+  it("are not spread over intervening entries without bytes", () => {
     const sizes = Sizes.add(Sizes.add(Sizes.none, 0, 1, 20_000), 50, 51, 20_000)
 
     assert.deepStrictEqual([Sizes.between(sizes, 1, 50), Sizes.between(sizes, 50, 51)], [0, 20_000])
   })
 
-  it("are remembered in fewer marks where little was added", () => {
-    const many = Array.from({ length: 100 }, (_, place) => place)
+  it("use fewer marks for small batches", () => {
+    const many = Array.from({ length: 100 }, (_, i) => i)
       .reduce<Sizes.Sizes>((sizes, last) => Sizes.add(sizes, last, last + 1, 100), Sizes.none)
 
     assert.strictEqual(Sizes.between(many, 0, 100), 10_000)
     assert.strictEqual(many.length, 2)
   })
 
-  it.prop("never fall, and are never negative", [history], ([changes]) => {
+  it.prop("never decrease and are never negative", [history], ([changes]) => {
     const { first, last, sizes } = after(changes)
     for (let index = Math.max(0, first - 3); index < last + 3; index++) {
       assert.isAtLeast(Sizes.upTo(sizes, index + 1), Sizes.upTo(sizes, index))
@@ -79,22 +79,22 @@ describe("the sizes of a log", () => {
     assert.isAtLeast(Sizes.between(sizes, first, last), 0)
   }, { arbitrary: { runs: 200, seed: 1 } })
 
-  it.prop("are remembered in at most 16 marks, in order", [history], ([changes]) => {
+  it.prop("use at most 16 marks, in order", [history], ([changes]) => {
     const { sizes } = after(changes)
     assert.isAtMost(sizes.length, 16)
-    sizes.slice(1).forEach((mark, place) => {
-      assert.isAbove(mark.index, sizes[place]?.index ?? Number.NaN)
-      assert.isAtLeast(mark.bytes, sizes[place]?.bytes ?? Number.NaN)
+    sizes.slice(1).forEach((mark, i) => {
+      assert.isAbove(mark.index, sizes[i]?.index ?? Number.NaN)
+      assert.isAtLeast(mark.bytes, sizes[i]?.bytes ?? Number.NaN)
     })
   }, { arbitrary: { runs: 200, seed: 2 } })
 
-  it.prop("add up, however many marks were thinned out", [history], ([changes]) => {
+  it.prop("keep the exact total when marks are thinned out", [history], ([changes]) => {
     const added = changes.filter((each) => each._tag === "Add")
     const { last, sizes } = after(added)
     fairly(Sizes.between(sizes, 0, last), added.reduce((sum, { bytes }) => sum + bytes, 0), "all")
   }, { arbitrary: { runs: 200, seed: 3 } })
 
-  it.prop("of what stays are what they were, when the end or the beginning goes", [
+  it.prop("are unchanged for the entries that survive truncation or compaction", [
     history,
     Schema.Struct({ keep: below(100), drop: below(100) })
   ], ([changes, { drop, keep }]) => {
@@ -109,19 +109,19 @@ describe("the sizes of a log", () => {
   }, { arbitrary: { runs: 200, seed: 4 } })
 })
 
-describe("as many entries as fit into a window", () => {
-  it("are all of them where nothing is known of their sizes", () => {
+describe("the entries that fit in a window", () => {
+  it("are all entries if their sizes are unknown", () => {
     assert.strictEqual(Sizes.within(Sizes.none, 5, 900, 1), 900)
   })
 
-  it("are one in any case", () => {
+  it("are always at least one", () => {
     const large = Sizes.add(Sizes.none, 0, 3, 3_000_000)
 
     assert.deepStrictEqual([Sizes.within(large, 0, 3, 10), Sizes.within(large, 0, 3, 2_000_000)], [1, 2])
     assert.strictEqual(Sizes.within(large, 3, 3, 10), 3)
   })
 
-  it.prop("are as many as fit, and no more", [
+  it.prop("are the longest prefix within the limit", [
     history,
     Schema.Struct({ from: below(100), limit: below(100), bytes: below(500_000) })
   ], ([changes, window]) => {
@@ -131,16 +131,16 @@ describe("as many entries as fit into a window", () => {
     const found = Sizes.within(sizes, from, limit, window.bytes)
 
     assert.isTrue(from <= found && found <= limit)
-    assert.isTrue(found <= from + 1 || Sizes.between(sizes, from, found) <= window.bytes, "no more than fit")
-    assert.isTrue(found === limit || Sizes.between(sizes, from, found + 1) > window.bytes, "no fewer than fit")
+    assert.isTrue(found <= from + 1 || Sizes.between(sizes, from, found) <= window.bytes, "the entries fit")
+    assert.isTrue(found === limit || Sizes.between(sizes, from, found + 1) > window.bytes, "one more entry does not fit")
   }, { arbitrary: { runs: 300, seed: 5 } })
 })
 
-describe("what a leader knows", () => {
+describe("a leader's state", () => {
   const settings = { snapshotEntries: 1_000_000_000, snapshotBytes: 1e15 }
   const batch = 500
 
-  /** Adds commands of 100 bytes until the log has so many entries; all are committed and applied. */
+  /** Appends, commits and applies 100-byte commands until the log has the given number of entries. */
   const grow = (leader: State.State, entries: number): State.State => {
     let state = leader
     while (state.log.last < entries) {
@@ -153,7 +153,7 @@ describe("what a leader knows", () => {
     return state
   }
 
-  it("is of the same size, however long its log", () => {
+  it("has the same size for any log length", () => {
     const counts = [1_000, 10_000, 100_000, 1_000_000]
     const states: Array<State.State> = []
     for (const count of counts) {
@@ -163,7 +163,7 @@ describe("what a leader knows", () => {
 
     process.stdout.write(
       `engine state of a leader: ${
-        counts.map((count, place) => `${sizes[place]} bytes with ${count} entries`).join(", ")
+        counts.map((count, i) => `${sizes[i]} bytes with ${count} entries`).join(", ")
       }\n`
     )
     const [million] = states.slice(-1)
@@ -173,7 +173,7 @@ describe("what a leader knows", () => {
       (million?.log.last ?? 0) * 100 - 100
     )
     assert.deepStrictEqual(million && [million.log.runs.length, million.log.memberships.length], [1, 0])
-    // Digits, and as many marks of sizes as there may be.
+    // Allow for longer numbers and the maximum number of size marks.
     for (const size of sizes) assert.isAtMost(size, (sizes[0] ?? 0) + 16 * 40)
     assert.isAtMost(Math.max(...sizes), 8 * 1024)
     assert.strictEqual(Log.lastTerm(states[0]?.log ?? Log.empty()), 1)

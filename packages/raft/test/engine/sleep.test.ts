@@ -11,7 +11,7 @@ const bootstrap = Membership.make(["n1", "n2", "n3"].map((id) => ({ id, address:
 const hear = (state: State.State, now: number, message: Message.Message) =>
   Engine.step(state, { _tag: "Receive", now, message, batch: undefined })
 
-/** A follower that has just heard its leader. */
+/** A follower that has just received a message from its leader. */
 const follower = (): State.State => {
   const [start] = Engine.start({ id: "n1", settings: Settings.defaults, seed: 1, now: 0, bootstrap })
   const nothing = { previous: { term: 0, index: 0 }, last: 0, commit: 0, sequence: 1, runs: [], memberships: [] }
@@ -24,19 +24,19 @@ const wouldVote = (state: State.State, now: number): boolean => {
   return outputs.some((each) => each._tag === "Send" && each.message._tag === "PreVoteReply" && each.message.granted)
 }
 
-describe("a clock that goes ahead for time that may not have passed", () => {
-  it("does not end what a follower has promised to its leader", () => {
+describe("a forward clock jump", () => {
+  it("does not let a follower vote before its election timeout", () => {
     const state = Engine.sleep(follower(), hour)
     assert.isFalse(wouldVote(state, 1000 + hour + electionTimeout - 1))
     assert.isTrue(wouldVote(state, 1000 + hour + electionTimeout))
   })
 
-  it("does not make a follower stand before it has waited", () => {
+  it("does not make a follower start an election early", () => {
     const state = follower()
     assert.strictEqual(Engine.deadline(Engine.sleep(state, hour)), Engine.deadline(state) + hour)
   })
 
-  it("has gone on for a leader, whose lease is over", () => {
+  it("expires a leader's lease", () => {
     const leader = leading()
     assert.strictEqual(Engine.sleep(leader, hour), leader)
   })

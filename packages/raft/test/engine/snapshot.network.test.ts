@@ -11,20 +11,20 @@ interface Flight {
   readonly message: Message.Message
 }
 
-/** A leader that has nothing but a snapshot for n2, which has nothing at all; and what is between them. */
+/** A leader that must send a snapshot to an empty n2, and the network between them. */
 interface World {
   seed: Chance.Seed
   now: number
   leader: State.State
   follower: State.State
-  /** Whether the snapshot counts on the follower's disk. */
+  /** Whether the snapshot is durably installed on the follower. */
   isInstalled: boolean
   flights: Array<Flight>
   held: Array<Flight & { readonly after: number }>
   chunksSent: number
 }
 
-const begin = (seed: Chance.Seed): World => {
+const setUp = (seed: Chance.Seed): World => {
   const leader = leading({ terms: [1, 1, 1, 1], term: 1, boundary: 4, size: chunks * chunkBytes, settings })
   const follower = { ...node({ id: "n2", settings, seed: 5 }), now: leader.now }
   return {
@@ -55,9 +55,9 @@ const send = (world: World, outputs: ReadonlyArray<Output.Output>): void => {
   }
 }
 
-const take = (world: World, who: "leader" | "follower", input: Input.Input): void => {
-  const [after, outputs] = Engine.step(world[who], input)
-  world[who] = after
+const take = (world: World, target: "leader" | "follower", input: Input.Input): void => {
+  const [after, outputs] = Engine.step(world[target], input)
+  world[target] = after
   send(world, outputs)
 }
 
@@ -66,7 +66,7 @@ const deliver = (world: World, { message, to }: Flight): void => {
   take(world, to === "n1" ? "leader" : "follower", { _tag: "Receive", now: world.now, message, batch })
 }
 
-/** The disk gets as far as `write`. */
+/** Completes the follower's writes up to the given one. */
 const persist = (world: World, wanted: number): void => {
   const write = Math.min(wanted, world.follower.durability.issued)
   if (write <= world.follower.durability.persisted) return
@@ -78,7 +78,7 @@ const persist = (world: World, wanted: number): void => {
 
 const flush = (world: World): void => persist(world, world.follower.durability.issued)
 
-/** The leader's disk is quick, and the third node acknowledges whatever it is told, so that the leader leads on. */
+/** Sends a heartbeat. The leader's disk is fast and the third node acknowledges everything, so the leader stays. */
 const beat = (world: World): void => {
   world.now += 75
   take(world, "leader", { _tag: "Timer", now: world.now })
@@ -99,26 +99,26 @@ const beat = (world: World): void => {
   take(world, "leader", { _tag: "Receive", now: world.now, message, batch: undefined })
 }
 
-/** The follower comes back with what its disk kept: what it had received of a snapshot is forgotten. */
+/** Restarts the follower from its disk, discarding any partial snapshot. */
 const restart = (world: World): void => {
   if (world.follower.snapshot.index > 0) return
   world.held = []
   world.follower = { ...node({ id: "n2", settings, seed: 6, term: world.follower.term }), now: world.now }
 }
 
-/** Anything may happen to what is on its way. */
-const misfortune = (world: World): void => {
-  const luck = draw(world, 100)
+/** Injects a random fault into the messages in flight. */
+const injectFault = (world: World): void => {
+  const roll = draw(world, 100)
   // Mostly in order.
-  const place = luck < 45 ? draw(world, Math.max(1, world.flights.length)) : 0
-  const flight = world.flights[place]
-  if (luck < 4) beat(world)
-  else if (luck < 5) restart(world)
-  else if (luck < 25) persist(world, world.follower.durability.persisted + draw(world, 3))
+  const i = roll < 45 ? draw(world, Math.max(1, world.flights.length)) : 0
+  const flight = world.flights[i]
+  if (roll < 4) beat(world)
+  else if (roll < 5) restart(world)
+  else if (roll < 25) persist(world, world.follower.durability.persisted + draw(world, 3))
   else if (flight !== undefined) {
-    const isRepeated = luck < 30
-    if (!isRepeated) world.flights.splice(place, 1)
-    if (luck >= 38) deliver(world, flight)
+    const isRepeated = roll < 30
+    if (!isRepeated) world.flights.splice(i, 1)
+    if (roll >= 38) deliver(world, flight)
   } else beat(world)
 }
 
@@ -126,7 +126,7 @@ const hasArrived = ({ follower, leader }: World): boolean =>
   follower.snapshot.index === leader.snapshot.index && leader.role._tag === "Leader"
   && leader.role.progress.some(({ id, match }) => id === "n2" && match === leader.log.last)
 
-/** Everything arrives in order; a disk that is not slow keeps up. How many heartbeats it takes. */
+/** Delivers everything in order, with a disk that keeps up. Returns the number of heartbeats needed. */
 const heal = (world: World): number => {
   for (let beats = 0; beats < 100; beats++) {
     beat(world)
@@ -140,9 +140,9 @@ const heal = (world: World): number => {
   return Number.POSITIVE_INFINITY
 }
 
-describe("a snapshot on its way", () => {
-  it("is sent once, chunk by chunk, where nothing is lost", () => {
-    const world = begin(1)
+describe("a snapshot transfer", () => {
+  it("sends each chunk once if nothing is lost", () => {
+    const world = setUp(1)
     const beats = heal(world)
 
     assert.isAtMost(beats, 1)
@@ -150,18 +150,18 @@ describe("a snapshot on its way", () => {
     assert.isTrue(world.isInstalled)
   })
 
-  it("arrives through loss, repetition, disorder, a slow disk and restarts, in 300 worlds", () => {
+  it("completes despite loss, duplication, reordering, a slow disk and restarts, in 300 simulations", () => {
     let sent = 0
     let arrivedEarly = 0
     for (let seed = 0; seed < 300; seed++) {
-      const world = begin(seed * 7919)
-      for (let happened = 0; happened < 800 && !hasArrived(world); happened++) misfortune(world)
+      const world = setUp(seed * 7919)
+      for (let happened = 0; happened < 800 && !hasArrived(world); happened++) injectFault(world)
       if (hasArrived(world)) arrivedEarly++
 
-      assert.isAtMost(heal(world), 8, `world ${seed}`)
+      assert.isAtMost(heal(world), 8, `seed ${seed}`)
       sent += world.chunksSent
     }
-    // Some worlds must be so bad that it does not arrive, and some must not.
+    // The faults must block the transfer in some simulations, but not in all.
     assert.isAbove(arrivedEarly, 30)
     assert.isBelow(arrivedEarly, 270)
     assert.isBelow(sent / 300, 6 * chunks)

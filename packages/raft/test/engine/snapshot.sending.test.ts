@@ -4,12 +4,12 @@ import { accepted, described, flushed, got, hear, leading, type Options, step, t
 
 const settings = { snapshotChunkBytes: 2, maxChunksInFlight: 3 }
 
-/** Leads term 2 with entries 5 to 7, and a snapshot of ten bytes that stands for the first five. */
+/** The leader of term 2, with entries 5 to 7 and a ten-byte snapshot of the first five entries. */
 const leads = (options: Options = {}): State.State =>
   leading({ terms: [1, 1, 1, 1, 1, 1], term: 1, boundary: 4, snapshot: 5, size: 10, settings, ...options })
 
-/** The log of `from` ends at `last`: nothing of what it was sent fits. */
-const refused = (from: string, last: number, match = 6): Message.AppendReply => ({
+/** A rejection from a member whose log ends at `last`. */
+const rejection = (from: string, last: number, match = 6): Message.AppendReply => ({
   _tag: "AppendReply",
   from,
   term: 2,
@@ -23,7 +23,7 @@ const refused = (from: string, last: number, match = 6): Message.AppendReply => 
 const has = (received: number, fields: Partial<Message.SnapshotReply> = {}): Message.SnapshotReply =>
   got("n2", 2, 5, received, fields)
 
-/** What goes to n2, without what is alike in all of it. */
+/** The messages to n2, without their common prefix. */
 const sent = (outputs: ReadonlyArray<Output.Output>): ReadonlyArray<string> =>
   told(outputs)
     .filter((line) => line.startsWith("→ n2 "))
@@ -31,62 +31,62 @@ const sent = (outputs: ReadonlyArray<Output.Output>): ReadonlyArray<string> =>
 
 const progressOf = (state: State.State, id = "n2"): Progress.Progress => {
   const progress = state.role._tag === "Leader" ? state.role.progress.find((each) => each.id === id) : undefined
-  if (progress === undefined) throw new Error(`${state.id} knows nothing of ${id}`)
+  if (progress === undefined) throw new Error(`${state.id} has no progress for ${id}`)
   return progress
 }
 
 const heartbeat = (state: State.State) => timer(state, state.now + 75)
 
-const asked = hear(leads(), refused("n2", 2))
-const sending = hear(asked[0], has(0))[0]
+const polled = hear(leads(), rejection("n2", 2))
+const sending = hear(polled[0], has(0))[0]
 
-describe("a member that lacks what the log no longer holds", () => {
-  it("is asked how much of the snapshot it has, before any of it is sent", () => {
-    assert.deepStrictEqual(told(asked[1]), [
+describe("a member that needs compacted entries", () => {
+  it("is polled for its snapshot progress before any chunk is sent", () => {
+    assert.deepStrictEqual(told(polled[1]), [
       "→ n2 InstallSnapshot snapshot=5@1 members=n1,n2,n3 at=0 of 10 round=1"
     ])
-    assert.strictEqual(progressOf(asked[0]).mode, "snapshot")
+    assert.strictEqual(progressOf(polled[0]).mode, "snapshot")
   })
 
-  it("is asked again at the next heartbeat, for the question may be lost", () => {
-    assert.deepStrictEqual(sent(heartbeat(asked[0])[1]), ["at=0 round=2"])
+  it("is polled again at the next heartbeat, in case the message was lost", () => {
+    assert.deepStrictEqual(sent(heartbeat(polled[0])[1]), ["at=0 round=2"])
   })
 
-  it("is sent as many chunks as the window holds once it has said that it has nothing", () => {
-    const [, outputs] = hear(asked[0], has(0))
+  it("is sent a full window of chunks once it reports 0 bytes", () => {
+    const [, outputs] = hear(polled[0], has(0))
 
     assert.deepStrictEqual(sent(outputs), ["bytes=0-1 round=1", "bytes=2-3 round=1", "bytes=4-5 round=1"])
   })
 
-  it("is sent the rest when it has part of it, perhaps from an earlier leader", () => {
-    const [, outputs] = hear(asked[0], has(6))
+  it("is sent only the rest if it has part of the snapshot, possibly from an earlier leader", () => {
+    const [, outputs] = hear(polled[0], has(6))
 
     assert.deepStrictEqual(sent(outputs), ["bytes=6-7 round=1", "bytes=8-9 round=1"])
   })
 
-  it("is sent a last chunk with what remains", () => {
-    const odd = hear(leads({ settings: { ...settings, snapshotChunkBytes: 4 } }), refused("n2", 2))[0]
+  it("is sent a final chunk with the remaining bytes", () => {
+    const odd = hear(leads({ settings: { ...settings, snapshotChunkBytes: 4 } }), rejection("n2", 2))[0]
 
     assert.deepStrictEqual(sent(hear(odd, has(0))[1]), ["bytes=0-3 round=1", "bytes=4-7 round=1", "bytes=8-9 round=1"])
   })
 
-  it("is sent entries when the log still reaches back to where it ends", () => {
-    const [, outputs] = hear(leads(), refused("n2", 4))
+  it("is sent entries instead if the log still has the ones it needs", () => {
+    const [, outputs] = hear(leads(), rejection("n2", 4))
 
     assert.deepStrictEqual(sent(outputs), ["→ n2 AppendEntries previous=4@1 entries=5-6@1 7@2 commit=5 round=1"])
   })
 
-  it("is found by a leader of which the whole log is in its snapshot", () => {
+  it("is detected by a leader whose whole log is compacted", () => {
     const whole = leads({ boundary: 6, snapshot: 6 })
-    const [, outputs] = hear(whole, refused("n2", 5))
+    const [, outputs] = hear(whole, rejection("n2", 5))
 
     assert.include(told(outputs).join("\n"), "→ n2 InstallSnapshot snapshot=6@1")
     assert.include(told(hear(whole, accepted("n2", 2, 6))[1]).join("\n"), "→ n2 AppendEntries previous=6@1 entries=7@2")
   })
 })
 
-describe("the window", () => {
-  it("moves with the member's disk, and not with what has only arrived", () => {
+describe("the chunk window", () => {
+  it("advances with durable bytes, not with received bytes", () => {
     const [arrived, nothing] = hear(sending, has(6, { stored: 0 }))
     const [, outputs] = hear(arrived, has(6, { stored: 4 }))
 
@@ -94,14 +94,14 @@ describe("the window", () => {
     assert.deepStrictEqual(sent(outputs), ["bytes=6-7 round=1", "bytes=8-9 round=1"])
   })
 
-  it("lets nothing be sent twice while answers come in order", () => {
+  it("sends no chunk twice while replies arrive in order", () => {
     const [, first] = hear(sending, has(2))
     const [, second] = hear(hear(sending, has(2))[0], has(4))
 
     assert.deepStrictEqual([sent(first), sent(second)], [["bytes=6-7 round=1"], ["bytes=8-9 round=1"]])
   })
 
-  it("is told of the disk by a late answer, which says no more of what has arrived", () => {
+  it("advances on a delayed reply that reports only more durable bytes", () => {
     const [arrived] = hear(sending, has(6, { stored: 0 }))
     const [, outputs] = hear(arrived, has(2))
 
@@ -109,27 +109,27 @@ describe("the window", () => {
   })
 })
 
-describe("a chunk that was lost", () => {
-  /** The first has arrived, the second has not, and so the third fits nowhere. */
+describe("a lost chunk", () => {
+  /** The first chunk arrived and the second was lost, so the third is out of order. */
   const gap = hear(hear(sending, has(2))[0], has(2, { offset: 4 }))
 
-  it("is sent again, alone, when a later one does not fit", () => {
+  it("is resent alone when a later chunk reveals the gap", () => {
     assert.deepStrictEqual(sent(gap[1]), ["bytes=2-3 round=1"])
   })
 
-  it("is sent again once, however many do not fit", () => {
+  it("is resent once, however many later chunks reveal the gap", () => {
     const [, more] = hear(gap[0], has(2, { offset: 6 }))
 
     assert.deepStrictEqual(sent(more), [])
   })
 
-  it("is followed by as many as the window holds, once it has arrived", () => {
+  it("is followed by a full window once it has arrived", () => {
     const [, outputs] = hear(gap[0], has(4, { offset: 2 }))
 
     assert.deepStrictEqual(sent(outputs), ["bytes=4-5 round=1", "bytes=6-7 round=1", "bytes=8-9 round=1"])
   })
 
-  it("shows in the answer to a later heartbeat, when nothing came after it", () => {
+  it("is detected from the reply to a later heartbeat if no chunk followed it", () => {
     const [beating] = heartbeat(sending)
     const [, outputs] = hear(beating, has(4, { stored: 0, sequence: 2 }))
     const [again] = hear(beating, has(4, { stored: 0, sequence: 2 }))
@@ -139,8 +139,8 @@ describe("a chunk that was lost", () => {
     assert.deepStrictEqual(sent(resent), ["bytes=4-5 round=3"])
   })
 
-  it("does not show in the answer to an earlier one", () => {
-    const [beating] = heartbeat(asked[0])
+  it("is not inferred from the reply to an earlier heartbeat", () => {
+    const [beating] = heartbeat(polled[0])
     const [late] = hear(beating, has(0, { sequence: 2 }))
     const [, outputs] = hear(late, has(0, { sequence: 1 }))
 
@@ -148,16 +148,16 @@ describe("a chunk that was lost", () => {
   })
 })
 
-describe("a member that is started again while it receives", () => {
+describe("a member that restarts during a transfer", () => {
   const half = hear(sending, has(4))[0]
 
-  it("is sent everything again from what it has left", () => {
+  it("is resent everything after the bytes that it still has", () => {
     const [, outputs] = hear(heartbeat(half)[0], has(0, { sequence: 2, offset: 4 }))
 
     assert.deepStrictEqual(sent(outputs), ["bytes=0-1 round=2", "bytes=2-3 round=2", "bytes=4-5 round=2"])
   })
 
-  it("is not taken for one by an answer that is older than what was sent last", () => {
+  it("is not inferred from a reply that predates the last chunk", () => {
     const [after, outputs] = hear(half, has(0, { sequence: 1 }))
 
     assert.deepStrictEqual(sent(outputs), [])
@@ -169,7 +169,7 @@ describe("a chunk that could not be sent", () => {
   const unsent = (state: State.State, offset: number) =>
     step(state, { _tag: "ChunkUnsent", now: state.now, to: "n2", offset })
 
-  it("waits until more has arrived, and nothing before it is sent twice", () => {
+  it("waits for further progress, and no earlier chunk is resent", () => {
     const [held, nothing] = unsent(sending, 2)
     const [, outputs] = hear(held, has(2))
 
@@ -180,14 +180,14 @@ describe("a chunk that could not be sent", () => {
 
   it("is sent after the next heartbeat if nothing arrives", () => {
     const [held] = unsent(sending, 0)
-    const [beating, question] = heartbeat(held)
+    const [beating, poll] = heartbeat(held)
     const [, outputs] = hear(beating, has(0, { sequence: 2 }))
 
-    assert.deepStrictEqual(sent(question), ["at=0 round=2"])
+    assert.deepStrictEqual(sent(poll), ["at=0 round=2"])
     assert.deepStrictEqual(sent(outputs), ["bytes=0-1 round=2", "bytes=2-3 round=2", "bytes=4-5 round=2"])
   })
 
-  it("matters only while a snapshot is on its way, and only if that had got so far", () => {
+  it("is ignored unless a transfer is in progress and has reached that offset", () => {
     const leader = leads()
 
     assert.deepStrictEqual(unsent(leader, 0)[0].role, leader.role)
@@ -197,26 +197,26 @@ describe("a chunk that could not be sent", () => {
   })
 })
 
-describe("while a snapshot is on its way", () => {
-  it("heartbeats go on, and ask how far it is", () => {
+describe("during a snapshot transfer", () => {
+  it("heartbeats continue and poll its progress", () => {
     const [one, first] = heartbeat(hear(sending, has(6, { stored: 0 }))[0])
     const [, second] = heartbeat(one)
 
-    // Whoever is silent behind the chunks is sent one that may overtake them.
+    // A member that is silent behind queued chunks gets a heartbeat that may overtake them.
     const overtaking = "→ n2 AppendEntries previous=0@0 commit=5 round=3"
     assert.deepStrictEqual([sent(first), sent(second)], [["at=6 round=2"], [overtaking, "at=6 round=3"]])
   })
 
-  it("a member whose disk is slow is heard, and confirms that this node leads", () => {
-    const [asking] = step(hear(sending, has(6, { stored: 0 }))[0], { _tag: "Read", now: 1200, read: 9, isLease: false })
-    const [committed] = hear({ ...asking, now: 1300 }, accepted("n3", 2, 7, 1))
+  it("a member with a slow disk still confirms leadership", () => {
+    const [reading] = step(hear(sending, has(6, { stored: 0 }))[0], { _tag: "Read", now: 1200, read: 9, isLease: false })
+    const [committed] = hear({ ...reading, now: 1300 }, accepted("n3", 2, 7, 1))
     const [after, outputs] = hear(committed, has(6, { stored: 0, sequence: 2 }))
 
     assert.strictEqual(progressOf(after).heardAt, 1300)
     assert.include(told(outputs), "read #9 may be answered at 7")
   })
 
-  it("an answer to a heartbeat that says how far its old log agrees does not end it", () => {
+  it("a heartbeat reply about the member's old log does not end the transfer", () => {
     const [after, outputs] = hear(sending, accepted("n2", 2, 2))
 
     assert.deepStrictEqual(sent(outputs), [])
@@ -224,19 +224,19 @@ describe("while a snapshot is on its way", () => {
     assert.deepStrictEqual(sent(hear(after, has(2))[1]), ["bytes=6-7 round=1"])
   })
 
-  it("an old refusal does not end it either, nor entries that were not sent", () => {
-    // As far as its refusal showed, its log could agree up to entry 2.
-    const [asked] = hear(leads(), { ...refused("n2", 3), runs: [{ start: 3, term: 1 }] })
-    const [sending] = hear(asked, has(0))
-    const [refusing] = hear(sending, refused("n2", 1, 2))
+  it("neither a stale rejection nor unsent entries end the transfer", () => {
+    // According to its rejection, the member's log could match up to entry 2.
+    const [polled] = hear(leads(), { ...rejection("n2", 3), runs: [{ start: 3, term: 1 }] })
+    const [sending] = hear(polled, has(0))
+    const [rejecting] = hear(sending, rejection("n2", 1, 2))
     const [unsent] = step(sending, { _tag: "Unsent", now: sending.now, to: "n2", from: 1 })
 
     assert.strictEqual(progressOf(sending).next, 3)
-    assert.deepStrictEqual(progressOf(refusing), progressOf(sending))
+    assert.deepStrictEqual(progressOf(rejecting), progressOf(sending))
     assert.deepStrictEqual(progressOf(unsent), progressOf(sending))
   })
 
-  it("the others are served, and commands are committed", () => {
+  it("replication to other members continues, and commands commit", () => {
     const [follower] = hear(sending, accepted("n3", 2, 7))
     const [proposed, outputs] = step(follower, { _tag: "Propose", now: follower.now, batch: 8, count: 1 })
     const [after] = hear(flushed(proposed)[0], accepted("n3", 2, 8))
@@ -246,7 +246,7 @@ describe("while a snapshot is on its way", () => {
     assert.strictEqual(after.commit, 8)
   })
 
-  it("an answer about another snapshot says only that the member is there", () => {
+  it("a reply about a different snapshot counts only as contact", () => {
     const before = { ...sending, now: sending.now + 100 }
     const [after, outputs] = hear(before, got("n2", 2, 4, 9))
 
@@ -255,14 +255,14 @@ describe("while a snapshot is on its way", () => {
     assert.strictEqual(progressOf(after).heardAt, before.now)
   })
 
-  it("an answer that cannot be true counts for nothing", () => {
+  it("an impossible reply is ignored", () => {
     assert.deepStrictEqual(hear(sending, has(11))[0].role, hear(sending, got("n2", 2, 4, 0))[0].role)
     assert.deepStrictEqual(hear(sending, has(2, { sequence: 9 }))[0].role, sending.role)
     assert.deepStrictEqual(hear(sending, has(2, { stored: 3 }))[0].role, sending.role)
     assert.deepStrictEqual(hear(sending, has(2, { stored: -1 }))[0].role, sending.role)
   })
 
-  it("a newer snapshot is sent from its beginning", () => {
+  it("a newer snapshot is sent from offset 0", () => {
     const [committed] = hear(hear(sending, has(4))[0], accepted("n3", 2, 7))
     const taking = { ...committed, snapshotting: { index: 7, requests: [], write: undefined } }
     const [after, outputs] = step(taking, { _tag: "SnapshotTaken", now: taking.now, index: 7, size: 20, checksum: 1 })
@@ -272,15 +272,15 @@ describe("while a snapshot is on its way", () => {
   })
 })
 
-describe("a snapshot has arrived", () => {
-  it("when the member's log agrees up to there: the entries after it follow", () => {
+describe("a snapshot transfer ends", () => {
+  it("when the member's log matches up to the snapshot, and later entries follow", () => {
     const [after, outputs] = hear(sending, accepted("n2", 2, 5))
 
     assert.deepStrictEqual(sent(outputs), ["→ n2 AppendEntries previous=5@1 entries=6@1 7@2 commit=5 round=1"])
     assert.deepStrictEqual([progressOf(after).mode, progressOf(after).sending], ["replicate", undefined])
   })
 
-  it("or is not needed any more when it agrees up to where the log begins", () => {
+  it("early when the member's log matches up to the leader's boundary", () => {
     assert.deepStrictEqual(sent(hear(sending, accepted("n2", 2, 4))[1]), [
       "→ n2 AppendEntries previous=4@1 entries=5-6@1 7@2 commit=5 round=1"
     ])
@@ -288,9 +288,9 @@ describe("a snapshot has arrived", () => {
 })
 
 describe("a witness", () => {
-  it("is told where the log begins, and sent nothing of the state", () => {
+  it("is sent the log boundary without any state", () => {
     const three = described({ n1: {}, n2: { isWitness: true }, n3: {} })
-    const [after, outputs] = hear(leads({ membership: three }), refused("n2", 2))
+    const [after, outputs] = hear(leads({ membership: three }), rejection("n2", 2))
     const [, more] = hear(after, has(0))
 
     assert.deepStrictEqual(told(outputs), [

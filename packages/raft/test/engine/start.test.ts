@@ -5,14 +5,14 @@ import { flushed, log, membership, node, timer } from "../Nodes.ts"
 const common = { id: "n1", settings: Settings.defaults, seed: 1, now: 1000 }
 
 describe("a node that starts", () => {
-  it("on a new disk with a first membership writes it, and waits for a leader", () => {
+  it("on a new disk writes the initial membership and waits for a leader", () => {
     const [state, outputs] = Engine.start({ ...common, bootstrap: membership(["n1", "n2", "n3"]) })
 
     assert.deepStrictEqual(outputs.map(Describe.output), ["write 1: boundary=0@0 members=n1,n2,n3"])
     assert.isAtLeast(Engine.deadline(state), 1500)
   })
 
-  it("with a log or a membership of its own does not take another", () => {
+  it("with an existing log or membership ignores the initial membership", () => {
     const others = membership(["n7", "n8", "n9"])
     const known = { hardState: { term: 0, votedFor: undefined }, log: log([], ["n1", "n2"]) }
     const [state, outputs] = Engine.start({ ...common, recovered: known, bootstrap: others })
@@ -30,7 +30,7 @@ describe("a node that starts", () => {
     }
   })
 
-  it("alone in its cluster does not wait", () => {
+  it("as the sole voter starts an election immediately", () => {
     const [state] = Engine.start({ ...common, bootstrap: membership(["n1"]) })
     const [candidate] = timer(state, 1000)
 
@@ -38,7 +38,7 @@ describe("a node that starts", () => {
     assert.strictEqual(flushed(candidate)[0].role._tag, "Leader")
   })
 
-  it("trusts a broken queue of writes with nothing more", () => {
+  it("stops on a completion for a write or entry that it never issued", () => {
     const state = node()
 
     assert.throws(() => Engine.step(state, { _tag: "Persisted", now: 0, write: 1 }), /write 1 cannot complete/)

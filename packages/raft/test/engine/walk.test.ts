@@ -3,22 +3,22 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Seeds from "../Seeds.ts"
 
 const walk = (seeds: number, steps: number): ReadonlyArray<Walk.Report> =>
-  Array.from({ length: seeds }, (_, place) => {
-    const seed = Seeds.first + place
+  Array.from({ length: seeds }, (_, i) => {
+    const seed = Seeds.first + i
     return Walk.run({ seed, nodes: 3 + (seed % 3), steps })
   })
 
-/** Clusters of one to five founders, whose operators add and remove two or three more nodes. */
+/** Walks clusters of one to five initial members, with an operator that adds and removes two or three more nodes. */
 const managed = (seeds: number, steps: number): ReadonlyArray<Walk.Report> =>
-  Array.from({ length: seeds }, (_, place) => {
-    const seed = Seeds.first + place
+  Array.from({ length: seeds }, (_, i) => {
+    const seed = Seeds.first + i
     return Walk.run({ seed, nodes: 1 + (seed % 5), joiners: 2 + (seed % 2), steps })
   })
 
 const sum = (reports: ReadonlyArray<Walk.Report>, of: keyof Walk.Report): number =>
   reports.reduce((total, report) => total + report[of], 0)
 
-/** What all walks did together. */
+/** The totals of all walks. */
 const countsOf = (reports: ReadonlyArray<Walk.Report>, steps: number): Record<string, number> => ({
   walks: reports.length,
   steps: reports.length * steps,
@@ -31,17 +31,17 @@ const countsOf = (reports: ReadonlyArray<Walk.Report>, steps: number): Record<st
   "disks lost": sum(reports, "wiped")
 })
 
-/** Checks that the usual seeds meet something often enough to test it. Other seeds may meet it less often. */
-const reaches = (found: number, least: number): void => {
-  if (!Seeds.isGiven) assert.isAbove(found, least)
+/** Asserts that the default seeds hit a case often enough to test it. Other seeds may hit it less often. */
+const reaches = (found: number, min: number): void => {
+  if (!Seeds.isGiven) assert.isAbove(found, min)
 }
 
 describe("a cluster", () => {
-  it("stays safe through losses, repetitions, slow disks and crashes, and recovers: short walks", ({ task }) => {
+  it("stays safe and recovers under message loss, duplication, slow disks and crashes: short walks", ({ task }) => {
     const reports = walk(Seeds.amount(100, 500), 300)
     task.meta.counts = countsOf(reports, 300)
 
-    // A walk that does not meet a case cannot test it.
+    // A walk can only test the cases that it hits.
     reaches(sum(reports, "terms"), 100)
     reaches(sum(reports, "superseded"), 4)
     reaches(sum(reports, "crashes"), 120)
@@ -58,7 +58,7 @@ describe("a cluster", () => {
     reaches(sum(reports, "resolved"), 150)
   })
 
-  it("walks the same way under the same seed", () => {
+  it("is deterministic for a given seed", () => {
     const options = { seed: 42, nodes: 3, joiners: 2, steps: 500 }
 
     assert.deepStrictEqual(Walk.run(options), Walk.run(options))
@@ -66,7 +66,7 @@ describe("a cluster", () => {
 })
 
 describe("a cluster whose members change", () => {
-  it("stays safe, finishes or undoes every change, and recovers: short walks", ({ task }) => {
+  it("stays safe, completes or reverts every change, and recovers: short walks", ({ task }) => {
     const reports = managed(Seeds.amount(120, 600), 300)
     task.meta.counts = countsOf(reports, 300)
 
@@ -76,7 +76,7 @@ describe("a cluster whose members change", () => {
     reaches(sum(reports, "restored"), 36)
   })
 
-  it("stays safe, finishes or undoes every change, and recovers: long walks", ({ task }) => {
+  it("stays safe, completes or reverts every change, and recovers: long walks", ({ task }) => {
     const reports = managed(Seeds.amount(20, 100), 2000)
     task.meta.counts = countsOf(reports, 2000)
 

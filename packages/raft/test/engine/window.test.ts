@@ -13,11 +13,11 @@ const leads = (settings: NonNullable<Parameters<typeof leading>[0]>["settings"])
 const toN2 = (outputs: ReadonlyArray<Output.Output>): ReadonlyArray<string> =>
   told(outputs).filter((line) => line.startsWith("→ n2")).map((line) => line.replace(/ commit.*/, ""))
 
-describe("what is under way to a follower", () => {
+describe("the entries in flight to a follower", () => {
   const megabyte = 1_000_000
   const narrow = leads({ maxBytesInFlight: 3 * megabyte })
 
-  it("is no more bytes than the window holds, and goes on as they arrive", () => {
+  it("are limited by the byte window, which advances with acknowledgements", () => {
     const [sent, outputs] = propose(narrow, 10, 10 * megabyte)
     const [, more] = hear(sent, accepted("n2", 1, 3))
 
@@ -25,13 +25,13 @@ describe("what is under way to a follower", () => {
     assert.deepStrictEqual(toN2(more), ["→ n2 AppendEntries previous=4@1 entries=5-6@1"])
   })
 
-  it("is one entry if that is larger than the window", () => {
+  it("are a single entry if it is larger than the window", () => {
     const [, outputs] = propose(narrow, 2, 20 * megabyte)
 
     assert.deepStrictEqual(toN2(outputs), ["→ n2 AppendEntries previous=1@1 entries=2@1"])
   })
 
-  it("is no more entries than their number allows, however small", () => {
+  it("are limited by count, however small they are", () => {
     const [sent, outputs] = propose(leads({ maxEntriesInFlight: 4, maxEntriesPerMessage: 3 }), 10, 10)
     const [, more] = hear(sent, accepted("n2", 1, 2))
 
@@ -42,15 +42,15 @@ describe("what is under way to a follower", () => {
     assert.deepStrictEqual(toN2(more), ["→ n2 AppendEntries previous=5@1 entries=6@1"])
   })
 
-  it("counts as nothing where nobody said how large it is", () => {
+  it("count as 0 bytes if their size is unknown", () => {
     const [, outputs] = propose(narrow, 10)
 
     assert.deepStrictEqual(toN2(outputs), ["→ n2 AppendEntries previous=1@1 entries=2-11@1"])
   })
 })
 
-describe("a leader that is busy", () => {
-  it("refuses more bytes than may be accepted and not applied, and takes them when they are", () => {
+describe("a leader at capacity", () => {
+  it("rejects commands above the outstanding byte limit, and accepts them after applying", () => {
     const narrow = leads({ maxBytesOutstanding: 1000 })
     const [full, outputs] = propose(step(narrow, { _tag: "Applied", now: narrow.now, index: 1 })[0], 2, 900)
     const [committed] = hear(flushed(full)[0], accepted("n2", 1, 3))
@@ -63,7 +63,7 @@ describe("a leader that is busy", () => {
     assert.include(told(propose(free, 1, 101)[1]), "accepted #8 as 4@1")
   })
 
-  it("takes one batch whatever its size, when nothing else is under way", () => {
+  it("accepts a batch of any size if nothing is outstanding", () => {
     const narrow = leads({ maxBytesOutstanding: 1000 })
     const [full, outputs] = propose(narrow, 1, 1_000_000)
 
@@ -71,27 +71,27 @@ describe("a leader that is busy", () => {
     assert.deepStrictEqual(told(propose(full, 1, 1)[1]), ["refused #8: Busy"])
   })
 
-  it("refuses more entries than may be accepted and not applied", () => {
+  it("rejects commands above the outstanding entry limit", () => {
     const narrow = leads({ maxEntriesOutstanding: 3 })
 
     assert.include(told(propose(narrow, 2)[1]), "accepted #8 as 2-3@1")
     assert.deepStrictEqual(told(propose(narrow, 3)[1]), ["refused #8: Busy"])
 
-    // The sender could not make a batch smaller that the leader never takes.
+    // Otherwise an oversized batch could never be accepted.
     const [idle] = step(narrow, { _tag: "Applied", now: narrow.now, index: 1 })
     assert.include(told(propose(idle, 5)[1]), "accepted #8 as 2-6@1")
   })
 })
 
-describe("the sizes of what a follower receives", () => {
-  it("are known to it: should it lead, its window holds as much", () => {
+describe("the sizes of a follower's received entries", () => {
+  it("are tracked, so that its window is correct if it becomes leader", () => {
     const message = append("n2", 1, [0, 0], [1, 1, 1, 1])
     const [whole] = step(node(), { _tag: "Receive", now: 0, message, batch: 1, bytes: 80_000 })
 
     assert.deepStrictEqual(whole.log.sizes, [{ index: 0, bytes: 0 }, { index: 4, bytes: 80_000 }])
   })
 
-  it("count only what is new in a message", () => {
+  it("include only the new entries of a message", () => {
     const message = append("n2", 1, [0, 0], [1, 1, 1, 1])
     const [part] = step(node({ terms: [1] }), { _tag: "Receive", now: 0, message, batch: 1, bytes: 80_000 })
 

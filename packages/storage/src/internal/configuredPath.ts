@@ -1,9 +1,6 @@
-/** The path of a node's data, as the program's configuration gives it. */
+/** Normalizes a data path that was read from configuration. */
 import * as Environment from "effect-raft/Environment"
 import { existsSync } from "node:fs"
 
-/**
- * Docker leaves the quotes around a value when it reads a file of variables. They are no part of the path, unless data
- * is already there.
- */
+/** Strips the quotes that Docker leaves around values in an env file, unless the quoted path exists. */
 export const configuredPath = (path: string): string => existsSync(path) ? path : Environment.clean(path)

@@ -1,4 +1,4 @@
-/** `Storage` in a directory that one process at a time has locked. */
+/** The implementation of `FileStorage`: a WAL, snapshots and alarms in a locked directory. */
 import type { Identity, Storage } from "effect-raft/Storage"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -12,7 +12,7 @@ import * as Lifecycle from "./lifecycle.ts"
 import { nameOf } from "./snapshots/snapshotNames.ts"
 import * as WriteAheadLog from "./wal/writeAheadLog.ts"
 
-/** What a record holds beside the bytes of its entries is smaller: where each entry ends, their terms, a membership. */
+/** An upper bound on a record's size excluding payloads: entry sizes, terms and a membership. */
 const maxOverheadBytes = 64 * 1024
 
 const ageOfSnapshot = (
@@ -23,10 +23,10 @@ const ageOfSnapshot = (
   return snapshotAge === undefined ? {} : { snapshotAge }
 }
 
-/** Releases that do not know this file pass over it. */
+/** Older versions ignore this file. */
 const alarmFile = "alarms.json"
 
-/** The node goes on without its alarms, so a file that cannot be read is reported as an empty text. */
+/** An unreadable file yields an empty string, because the node can run without its stored alarms. */
 const readAlarms = (directory: string) =>
   Effect.orElseSucceed(
     Effect.map(SmallFile.read(join(directory, alarmFile)), (bytes) => bytes?.toString("utf8")),

@@ -1,15 +1,15 @@
 /**
- * Reads the codes in errors of Node.
+ * Extracts error codes from Node errors.
  *
- * Test environments such as Jest have an `Error` of their own, and Node's errors are no instances of it. So nothing
- * here asks for the class.
+ * Avoids `instanceof Error`: test environments such as Jest define their own `Error`, and Node's errors are not
+ * instances of it.
  */
 
 const fieldOf = (cause: unknown, name: "code" | "errcode"): unknown =>
   typeof cause === "object" && cause !== null ? Reflect.get(cause, name) : undefined
 
-/** The code of the operating system, such as `ENOENT`; undefined if the error has none. */
+/** The operating system error code, such as `ENOENT`. Undefined if the error has none. */
 export const codeOf = (cause: unknown): unknown => fieldOf(cause, "code")
 
-/** The code of SQLite without its details, which are in the higher bytes; 0 if the error has none. */
+/** The primary SQLite result code, without the extended bits. 0 if the error has none. */
 export const sqliteCodeOf = (cause: unknown): number => Number(fieldOf(cause, "errcode") ?? 0) & 0xff

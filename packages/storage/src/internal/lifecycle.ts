@@ -1,6 +1,6 @@
 /**
- * The life cycle that all storages share: `open` works once, all calls fail after a failed write, and closing waits for
- * running calls.
+ * The lifecycle shared by both storage backends: `open` succeeds once, all calls fail after a failed write, and closing
+ * waits for in-flight calls.
  */
 import {
   type Identity,
@@ -24,50 +24,50 @@ type Calls = Storage["Service"]
 /** An open storage. */
 export interface Session extends Omit<Calls, "open" | "watch"> {
   readonly loaded: Loaded
-  /** The file that takes the writes. */
+  /** The file currently being written. */
   readonly file: DiskMonitor.Watched["file"]
   /**
-   * May begin before its effect runs, so the caller must run the effect. `Effect.void` means that the write is
-   * finished.
+   * May start the write eagerly, so the caller must run the returned effect. `Effect.void` means that the write has
+   * completed.
    */
   readonly write: Calls["write"]
   readonly keepAlarms: NonNullable<Calls["keepAlarms"]>
 }
 
-/** Counts running calls. */
-class UnderWay {
+/** Tracks in-flight calls. */
+class InFlightCalls {
   #count = 0
-  #rest: (() => void) | undefined
+  #onIdle: (() => void) | undefined
 
-  /** Counts `call` until it ends. The caller must be uninterruptible. */
-  counting<A, E>(call: Effect.Effect<A, E>): Effect.Effect<A, E> {
+  /** Tracks `call` until it completes. The caller must be uninterruptible. */
+  track<A, E>(call: Effect.Effect<A, E>): Effect.Effect<A, E> {
     this.#count++
     return Effect.onExit(call, () => {
       this.#count--
-      if (this.#count === 0) this.#rest?.()
+      if (this.#count === 0) this.#onIdle?.()
       return Effect.void
     })
   }
 
-  /** Waits until no call is running. No new calls may begin meanwhile. */
-  readonly end: Effect.Effect<void> = Effect.callback((resume) => {
+  /** Waits until no call is in flight. No new calls may start in the meantime. */
+  readonly drain: Effect.Effect<void> = Effect.callback((resume) => {
     if (this.#count === 0) resume(Effect.void)
-    else this.#rest = () => resume(Effect.void)
+    else this.#onIdle = () => resume(Effect.void)
   })
 }
 
-/** The storages that are open in this process, as locks belong to the process. Only error messages depend on it. */
-const openHere = new Set<string>()
+/** The storages open in this process. Global because locks are per process; used only for error messages. */
+const openPaths = new Set<string>()
 
-/** Says of a locked storage that this process has it open, if that is so. */
+/** Sets `isOwn` on a `Locked` error if this process holds the lock. */
 const withHolder = (path: string, error: StorageError): StorageError =>
-  error.reason._tag === "Locked" && openHere.has(realPathOf(path))
+  error.reason._tag === "Locked" && openPaths.has(realPathOf(path))
     ? new StorageError({ reason: new Locked({ path: error.reason.path, isOwn: true }) })
     : error
 
 /**
- * Makes a storage at `path` that `open` opens, for changes with up to `maxEntryBytes` of entries. When the scope
- * closes, it cancels a snapshot that is being taken, finishes all other calls, and closes the storage.
+ * Wraps `open` in a `Storage` for `path` that accepts writes with up to `maxEntryBytes` of entries. When the scope
+ * closes, it cancels any snapshot in progress, waits for all other calls, and closes the storage.
  */
 export const make: (
   path: string,
@@ -76,47 +76,47 @@ export const make: (
   open: (identity: Identity) => Effect.Effect<Session, StorageError, Scope.Scope>
 ) => Effect.Effect<Calls, never, Scope.Scope> = Effect.fnUntraced(function*(path, maxEntryBytes, size, open) {
   const scope = yield* Scope.Scope
-  const calls = new UnderWay()
+  const calls = new InFlightCalls()
   const closing = yield* Deferred.make<never, StorageError>()
   let session: Session | undefined
-  let refusal = failed("use", path, new Error("it is not open"))
+  let unavailable = failed("use", path, new Error("the storage is not open"))
 
-  const leave = (detail: string): void => {
+  const disable = (detail: string): void => {
     session = undefined
-    refusal = failed("use", path, new Error(detail))
+    unavailable = failed("use", path, new Error(detail))
   }
 
-  /** Calls are uninterruptible, so that none of them finds its files closed. */
-  const whole = <A>(call: (session: Session) => Effect.Effect<A, StorageError>): Effect.Effect<A, StorageError> =>
+  /** Runs a call uninterruptibly, so that its files cannot be closed while it is in flight. */
+  const withSession = <A>(call: (session: Session) => Effect.Effect<A, StorageError>): Effect.Effect<A, StorageError> =>
     Effect.uninterruptible(
-      Effect.suspend(() => (session === undefined ? Effect.fail(refusal) : calls.counting(call(session))))
+      Effect.suspend(() => (session === undefined ? Effect.fail(unavailable) : calls.track(call(session))))
     )
 
   const writeNow = (writes: ReadonlyArray<StorageWrite>, options?: WriteOptions): Effect.Effect<void, StorageError> => {
-    if (session === undefined) return Effect.fail(refusal)
+    if (session === undefined) return Effect.fail(unavailable)
     const writing = writes.length === 0 ? Effect.void : session.write(writes, options)
-    // Most writes are finished already.
+    // Most writes complete synchronously.
     if (writing === Effect.void) return writing
-    return calls.counting(Effect.tapError(writing, () => Effect.sync(() => leave("a write has failed"))))
+    return calls.track(Effect.tapError(writing, () => Effect.sync(() => disable("an earlier write failed"))))
   }
   const write: Write = (writes, options) => Effect.uninterruptible(Effect.suspend(() => writeNow(writes, options)))
 
-  const enter = Effect.fnUntraced(function*(identity: Identity) {
-    // If opening fails, everything that was opened is closed at once.
+  const openSession = Effect.fnUntraced(function*(identity: Identity) {
+    // If opening fails, close everything opened so far immediately.
     const inner = yield* Scope.fork(scope)
     const opened = yield* open(identity).pipe(
       Effect.mapError((error) => withHolder(path, error)),
       Scope.provide(inner),
       Effect.onExit((exit) => (exit._tag === "Failure" ? Scope.close(inner, exit) : Effect.void))
     )
-    const place = realPathOf(path)
-    openHere.add(place)
-    yield* Scope.addFinalizer(inner, Effect.sync(() => openHere.delete(place)))
+    const realPath = realPathOf(path)
+    openPaths.add(realPath)
+    yield* Scope.addFinalizer(inner, Effect.sync(() => openPaths.delete(realPath)))
     yield* Scope.addFinalizer(
       inner,
       Effect.suspend(() => {
-        leave("it was closed")
-        return Effect.andThen(Deferred.fail(closing, refusal), calls.end)
+        disable("the storage is closed")
+        return Effect.andThen(Deferred.fail(closing, unavailable), calls.drain)
       })
     )
     session = opened
@@ -125,18 +125,19 @@ export const make: (
 
   return Storage.of({
     maxEntryBytes,
-    open: enter,
+    open: openSession,
     write: Object.assign(write, { now: writeNow }),
-    read: (from, to, maxBytes) => whole((current) => current.read(from, to, maxBytes)),
-    // Only this call can be interrupted, also by closing the storage, because a large state may take long.
+    read: (from, to, maxBytes) => withSession((current) => current.read(from, to, maxBytes)),
+    // The only interruptible call, because a large snapshot can take a long time. Closing the storage interrupts it.
     takeSnapshot: (index, bytes) =>
       Effect.uninterruptibleMask((restore) =>
         session === undefined
-          ? Effect.fail(refusal)
-          : calls.counting(restore(Effect.raceFirst(session.takeSnapshot(index, bytes), Deferred.await(closing))))
+          ? Effect.fail(unavailable)
+          : calls.track(restore(Effect.raceFirst(session.takeSnapshot(index, bytes), Deferred.await(closing))))
       ),
-    readSnapshot: (snapshot, offset, length) => whole((current) => current.readSnapshot(snapshot, offset, length)),
-    keepAlarms: (text) => whole((current) => current.keepAlarms(text)),
+    readSnapshot: (snapshot, offset, length) =>
+      withSession((current) => current.readSnapshot(snapshot, offset, length)),
+    keepAlarms: (text) => withSession((current) => current.keepAlarms(text)),
     size,
     watch: (warn) => DiskMonitor.run({ file: () => session?.file(), size }, warn)
   })

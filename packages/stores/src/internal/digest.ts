@@ -1,9 +1,9 @@
-/** Stands for a text that the cluster no longer keeps, so that it is recognized if it comes again. */
+/** A checksum that identifies a retry of a string that the cluster no longer stores. */
 import { crc32 } from "effect-raft/shared/Checksum"
 import * as Text from "effect-raft/shared/Text"
 
 export const digestOf = (text: string): string => String(crc32(Text.encode(text)))
 
-/** Names a request, a reply or a note. The id alone is not enough, because another one may have it. */
-export const nameOf = ({ id, text }: { readonly id: string; readonly text: string }): string =>
+/** The deduplication ID of a message or reply. It includes the digest because message IDs can collide. */
+export const deduplicationIdOf = ({ id, text }: { readonly id: string; readonly text: string }): string =>
   `${id} ${digestOf(text)}`

@@ -1,4 +1,4 @@
-/** The work of the stores as metrics, on each member of the cluster. */
+/** Exports the stores' work counts as metrics on each cluster member. */
 import { Raft } from "effect-raft/Raft"
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
@@ -11,18 +11,16 @@ const states = ["waiting", "running", "failed", "done"] as const
 const gaugeOf = (attributes: Record<string, string>) =>
   Metric.gauge("effect_raft_work", {
     description:
-      "How many requests, workflows, runs of cron jobs and elements of queues wait, run, have failed or are done",
+      "Number of requests, workflows, cron job runs and queue elements that are waiting, running, failed or done",
     attributes
   })
 
-/**
- * Counts the work again and again, until the scope closes. Programs outside of the cluster leave that to the members.
- */
+/** Updates the gauges periodically until the scope closes. Does nothing on a remote client. */
 export const make = Effect.gen(function*() {
   const raft = Option.getOrUndefined(yield* Effect.serviceOption(Raft))
   if (raft === undefined) return
   const { id: node } = yield* raft.status
-  /** What was counted last. Work that is forgotten becomes 0. */
+  /** The series of the previous update. A series whose work has been deleted is reset to 0. */
   let known = new Map<string, Record<string, string>>()
   const update = Effect.gen(function*() {
     const counted = new Set<string>()

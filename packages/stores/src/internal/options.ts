@@ -1,31 +1,34 @@
+/** The public options of the stores. */
 import type * as Duration from "effect/Duration"
 
 /**
+ * Options for the stores.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Options {
   /**
-   * How long the runner of Effect Cluster keeps its shards when nothing is heard of it. It must be the
-   * `shardLockExpiration` of the runner's `ShardingConfig`. The default is 35 seconds, as there. An election must fit
-   * in, so less than 6 seconds is refused.
+   * How long an unresponsive Effect Cluster runner keeps its shards. Must equal `shardLockExpiration` in the runner's
+   * `ShardingConfig`. It must outlast an election, so less than 6 seconds is rejected. Default: 35 seconds, as in
+   * `ShardingConfig`.
    */
   readonly lockExpiration?: Duration.Input | undefined
   /**
-   * How long an element of a queue waits for a worker of which nothing is heard. The default is 90 seconds. An election
-   * must fit in, or another worker gets the element meanwhile.
+   * How long an unresponsive worker keeps a queue element. It must outlast an election, or the element is redelivered
+   * to another worker. Default: 90 seconds.
    */
   readonly lease?: Duration.Input | undefined
   /**
-   * How long finished workflows and runs of cron jobs are kept. Executed again after that, a workflow runs again. If it
-   * has child workflows, choose more time than it takes. The default is 30 days. With `Duration.infinity`
-   * they are kept for ever.
+   * How long finished workflows and cron job runs are retained. A workflow that is executed again after that runs
+   * again. For a workflow with children, choose more than its total run time. `Duration.infinity` retains them forever.
+   * Default: 30 days.
    */
   readonly workflowRetention?: Duration.Input | undefined
   /**
-   * With so many requests of Effect Cluster in the memory of each member, new ones fail. Workflows and cron jobs that
-   * are under way go on. The default is 200,000, which need about 300 MB. `Infinity` sets no limit. This is not the
-   * `maxRequests` of `RaftConfig`.
+   * The maximum number of Effect Cluster requests in each member's memory. At the limit new requests fail, while
+   * running workflows and cron jobs continue. `Infinity` disables the limit. Unrelated to `maxRequests` in
+   * `RaftConfig`. Default: 200,000, which takes about 300 MB.
    */
   readonly maxRequests?: number | undefined
 }

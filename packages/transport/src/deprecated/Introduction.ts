@@ -1,4 +1,4 @@
-/** @deprecated It is internal to this package. */
+/** @deprecated This module is internal to the package. */
 export * from "../internal/connections/handshakeExchange.ts"
 export type {
   /** @deprecated Use `HandshakeResult`. */

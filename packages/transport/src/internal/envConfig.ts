@@ -1,6 +1,4 @@
-/**
- * Reads the options of `TcpTransport` from the program's configuration, and refuses settings that would have no effect.
- */
+/** Reads the `TcpTransport` options from the application's configuration, and rejects settings that have no effect. */
 import * as Environment from "effect-raft/Environment"
 import * as Config from "effect/Config"
 import * as Effect from "effect/Effect"
@@ -10,7 +8,7 @@ import * as Struct from "effect/Struct"
 import * as Address from "../Address.ts"
 import { defaults, limits, type TcpOptions, TcpOptionsError } from "../TcpOptions.ts"
 
-const given = <A>(name: string, kind: Environment.Kind<A>) =>
+const optionalSetting = <A>(name: string, kind: Environment.Kind<A>) =>
   Config.withDefault(Environment.setting(`RAFT_TCP_${name}`, kind), undefined)
 
 const kindOf = (field: typeof limits[number]): Environment.Kind<number> => {
@@ -20,16 +18,16 @@ const kindOf = (field: typeof limits[number]): Environment.Kind<number> => {
 
 const numbers = Record.map(
   Struct.pick(defaults, limits),
-  (initial, field) => Config.map(given(field, kindOf(field)), (value = initial) => value)
+  (initial, field) => Config.map(optionalSetting(field, kindOf(field)), (value = initial) => value)
 )
 
-/** Without any file there is no TLS. If one of several is missing, reading it fails later. */
+/** TLS is off if no file is set. If only some are set, loading the credentials fails later. */
 const tls = Config.map(
   Config.all({
-    certificate: given("tls_certificate", Environment.text),
-    key: given("tls_key", Environment.text),
-    authority: given("tls_authority", Environment.text),
-    isMutual: given("tls_isMutual", Environment.boolean)
+    certificate: optionalSetting("tls_certificate", Environment.text),
+    key: optionalSetting("tls_key", Environment.text),
+    authority: optionalSetting("tls_authority", Environment.text),
+    isMutual: optionalSetting("tls_isMutual", Environment.boolean)
   }),
   ({ authority = "", certificate = "", isMutual = true, key = "" }) =>
     authority + certificate + key === "" ? undefined : { authority, certificate, isMutual, key }
@@ -41,25 +39,28 @@ const address: Environment.Kind<string> = {
 }
 
 const settings = {
-  listen: Config.map(given("listen", address), (listen = defaults.listen) => listen),
-  secret: given("secret", Environment.secret),
-  otherSecret: given("otherSecret", Environment.secret),
-  clientSecret: given("clientSecret", Environment.secret),
-  isSecretOptional: Config.map(given("isSecretOptional", Environment.boolean), (is = defaults.isSecretOptional) => is),
+  listen: Config.map(optionalSetting("listen", address), (listen = defaults.listen) => listen),
+  secret: optionalSetting("secret", Environment.secret),
+  otherSecret: optionalSetting("otherSecret", Environment.secret),
+  clientSecret: optionalSetting("clientSecret", Environment.secret),
+  isSecretOptional: Config.map(
+    optionalSetting("isSecretOptional", Environment.boolean),
+    (is = defaults.isSecretOptional) => is
+  ),
   ...numbers
 }
 
 const names = [...Object.keys(settings), "tls_certificate", "tls_key", "tls_authority", "tls_isMutual"]
 
-/** A secret is used as it is given. Programs that read files of variables differ in what they remove. */
+/** Secrets are used verbatim, and env file loaders differ in whether they strip quotes and whitespace. */
 const warn = (field: string, secret: Redacted.Redacted<string> | undefined) =>
   secret === undefined || !/^["'\s]|["'\s]$/.test(Redacted.value(secret))
     ? Effect.void
     : Effect.logWarning(
-      `RAFT_TCP_${field} begins or ends with a blank or a quote, which counts as a part of the secret`
+      `RAFT_TCP_${field} starts or ends with whitespace or a quote, which is treated as part of the secret`
     )
 
-/** Returns the options by their names under `RAFT_TCP`. */
+/** The options, read from the settings under `RAFT_TCP`. */
 export const options: Effect.Effect<TcpOptions, Config.ConfigError> = Effect.gen(function*() {
   yield* Environment.check(["RAFT", "TCP"], names)
   const found = yield* Config.all({ ...settings, tls })
@@ -69,9 +70,11 @@ export const options: Effect.Effect<TcpOptions, Config.ConfigError> = Effect.gen
   return found
 })
 
-/** Names the setting of an invalid option, as the user has written it. `secret` is the setting of the own secret. */
+/**
+ * Adds the user-facing setting name to an option error. `secret` names the setting that supplied the `secret` option.
+ */
 export const bySetting = ({ expected, field, value }: TcpOptionsError, secret = "secret"): TcpOptionsError => {
-  const [, file, fault] = field === "tls" ? /^(certificate|key|authority): (.*)$/s.exec(String(value)) ?? [] : []
+  const [, file, problem] = field === "tls" ? /^(certificate|key|authority): (.*)$/s.exec(String(value)) ?? [] : []
   const name = file === undefined ? field === "secret" ? secret : field : `tls_${file}`
-  return new TcpOptionsError({ field, value: fault ?? value, expected, setting: `RAFT_TCP_${name}` })
+  return new TcpOptionsError({ field, value: problem ?? value, expected, setting: `RAFT_TCP_${name}` })
 }

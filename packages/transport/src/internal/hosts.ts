@@ -1,8 +1,8 @@
-/** The names of hosts in URLs and headers. */
+/** Host name matching for URLs and `Host` headers. */
 
-/** Returns the host of a URL, as browsers write it. */
+/** Returns a URL's host name, normalized as browsers do. */
 export const hostOf = (url: string): string | undefined => URL.canParse(url) ? new URL(url).hostname : undefined
 
-/** Whether a request with this `Host` header may ask a route that has these names. Without names it may. */
-export const isNamed = (names: ReadonlyArray<string> | undefined, header: string | undefined): boolean =>
+/** Whether a `Host` header matches one of the allowed names. Always true if `names` is undefined. */
+export const isAllowedHost = (names: ReadonlyArray<string> | undefined, header: string | undefined): boolean =>
   names === undefined || names.some((name) => hostOf(`http://${name}`) === hostOf(`http://${header}`))

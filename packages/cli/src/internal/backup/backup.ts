@@ -57,7 +57,8 @@ export const command = Command.make(
     const kept = Option.getOrUndefined(keep)
     if (Option.isNone(file)) return fromCluster(options, { pattern: directory, keep: kept })
     const network = [from, ...Object.values(connection)].some(Option.isSome)
-    const conflict = `Omit either ${directory} (to back up over the network) or --from, --nodes, --cluster and --settings`
+    const conflict =
+      `Omit either ${directory} (to back up over the network) or --from, --nodes, --cluster and --settings`
     return network ? usageError(conflict) : fromDirectory(directory, ask, { pattern: file.value, keep: kept })
   }
 ).pipe(
@@ -91,23 +92,25 @@ interface NetworkOptions {
 const usageError = (message: string) => new Failure({ code: 2, sentence: message })
 
 /** Backs up a running cluster over the network. */
-const fromCluster = Effect.fnUntraced(function*({ connection, ask, from }: NetworkOptions, target: BackupTarget.Target) {
-  if (Option.isSome(ask)) {
-    return yield* usageError("--ask requires a data directory. A network backup triggers its own snapshot")
-  }
-  if (yield* BackupTarget.isDirectory(target.pattern)) {
-    return yield* usageError(
-      `${target.pattern} is a directory. Add an output file, as in \`effect-raft backup ${target.pattern} monday.backup\``
+const fromCluster = Effect.fnUntraced(
+  function*({ connection, ask, from }: NetworkOptions, target: BackupTarget.Target) {
+    if (Option.isSome(ask)) {
+      return yield* usageError("--ask requires a data directory. A network backup triggers its own snapshot")
+    }
+    if (yield* BackupTarget.isDirectory(target.pattern)) {
+      return yield* usageError(
+        `${target.pattern} is a directory. Add an output file, as in \`effect-raft backup ${target.pattern} monday.backup\``
+      )
+    }
+    const reading = (cluster: Connect.Cluster) => RemoteBackup.read(cluster, Option.getOrUndefined(from))
+    yield* Connect.using(
+      connection,
+      (cluster) =>
+        Effect.flatMap(BackupTarget.write(reading(cluster), target), (saved) => RemoteBackup.record(cluster, saved)),
+      Connect.unlimited
     )
   }
-  const reading = (cluster: Connect.Cluster) => RemoteBackup.read(cluster, Option.getOrUndefined(from))
-  yield* Connect.using(
-    connection,
-    (cluster) =>
-      Effect.flatMap(BackupTarget.write(reading(cluster), target), (saved) => RemoteBackup.record(cluster, saved)),
-    Connect.unlimited
-  )
-})
+)
 
 /** Backs up a local data directory. */
 export const fromDirectory = Effect.fnUntraced(function*(

@@ -26,11 +26,15 @@ const candidates = Effect.fnUntraced(function*(cluster: Cluster) {
   return [...followers, leader].flatMap((status) => status === undefined ? [] : [status.id])
 })
 
-const backupFailed = (code: 1 | 2, reason: string) => new Failure({ code, sentence: `Nothing was backed up: ${reason}` })
+const backupFailed = (code: 1 | 2, reason: string) =>
+  new Failure({ code, sentence: `Nothing was backed up: ${reason}` })
 
 /** Takes a snapshot on the node that includes index `atLeast`, and starts reading it. */
 const readFrom = Effect.fnUntraced(function*(cluster: Cluster, id: string, atLeast: LogPosition.Index) {
-  yield* Snapshot.untilApplied(cluster, id, atLeast, { timeout: catchUpTimeout, orElse: (reason) => backupFailed(1, reason) })
+  yield* Snapshot.untilApplied(cluster, id, atLeast, {
+    timeout: catchUpTimeout,
+    orElse: (reason) => backupFailed(1, reason)
+  })
   const node = cluster.operator.node(id)
   yield* Effect.catchTag(
     node.snapshot,
@@ -53,7 +57,10 @@ export const record = (
   { operator }: Cluster,
   { index, node, size }: Pick<Backup.Description, "index" | "node" | "size">
 ): Effect.Effect<void> =>
-  (operator.node(node).backedUp?.({ index, size }) ?? Effect.void).pipe(Effect.timeoutOption(recordTimeout), Effect.ignore)
+  (operator.node(node).backedUp?.({ index, size }) ?? Effect.void).pipe(
+    Effect.timeoutOption(recordTimeout),
+    Effect.ignore
+  )
 
 /** Reads a backup that includes every command acknowledged so far, from the given node or from any suitable one. */
 export const read = Effect.fnUntraced(function*(cluster: Cluster, nodeId: string | undefined) {

@@ -35,8 +35,7 @@ export const fileNow = Effect.fnUntraced(function*(pattern: string, isSeries: bo
     return yield* new Failure({ code: 2, sentence: message })
   }
   if (isSeries && placeholders === 0) {
-    const message =
-      `--keep deletes only timestamped files. Add ${placeholder} to the file name, as in `
+    const message = `--keep deletes only timestamped files. Add ${placeholder} to the file name, as in `
       + `kv-${placeholder}.backup`
     return yield* new Failure({ code: 2, sentence: message })
   }
@@ -75,10 +74,14 @@ export const prune = Effect.fnUntraced(function*(pattern: string, keep: number, 
   )
   const sameCluster = listed.flatMap(Option.toArray).filter(({ description }) => description.cluster === cluster)
   const old = sameCluster
-    .filter((each) => each.name !== basename(newest) && sameCluster.filter((other) => isNewer(other, each)).length >= keep)
+    .filter((each) =>
+      each.name !== basename(newest) && sameCluster.filter((other) => isNewer(other, each)).length >= keep
+    )
     .map(({ name }) => name)
   // The temporary file of a run in progress has a later timestamp, so it is kept.
-  const temporaries = names.filter((temporary) => isTemporary(temporary) && sameCluster.filter(({ name }) => name > temporary).length >= keep)
+  const temporaries = names.filter((temporary) =>
+    isTemporary(temporary) && sameCluster.filter(({ name }) => name > temporary).length >= keep
+  )
   yield* Effect.forEach([...old, ...temporaries], (name) => files.remove(join(directory, name)), { discard: true })
   return old.length
 })

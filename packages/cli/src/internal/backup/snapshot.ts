@@ -104,5 +104,8 @@ export const command = Command.make(
   Command.withDescription(
     `Takes a snapshot that includes every command acknowledged so far. Backups copy the latest snapshot. ${HelpText.exitCodes}`
   ),
-  Command.withExamples([{ command: "effect-raft snapshot n1", description: "Take a snapshot before backing up n1's data directory" }])
+  Command.withExamples([{
+    command: "effect-raft snapshot n1",
+    description: "Take a snapshot before backing up n1's data directory"
+  }])
 )

@@ -73,7 +73,9 @@ const parseContacts = (text: string): Result.Result<ReadonlyArray<Contact>, stri
     ? MemberList.parse(text)
     : Result.succeed(text.split(",").map((address) => ({ address: address.trim() })))
   return Result.flatMap(contacts, (contacts) => {
-    const problem = contacts.map(({ address }) => Address.faultOfMember(address)).find((problem) => problem !== undefined)
+    const problem = contacts.map(({ address }) => Address.faultOfMember(address)).find((problem) =>
+      problem !== undefined
+    )
     return problem === undefined ? Result.succeed(contacts) : Result.fail(problem)
   })
 }

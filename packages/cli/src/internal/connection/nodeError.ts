@@ -11,7 +11,8 @@ const concurrentChange = "another operator changed the membership concurrently, 
 
 const unknownOutcome = (error: Exclude<Any, Failure>) => {
   const reason = error._tag === "Unknown" ? "" : `, because ${error.message}`
-  const message = `The outcome is unknown: the request may have taken effect, or still may${reason}. Run the command again: `
+  const message =
+    `The outcome is unknown: the request may have taken effect, or still may${reason}. Run the command again: `
     + "it is safe to retry"
   return new Failure({ code: 1, sentence: message })
 }

@@ -56,4 +56,5 @@ export const make = Effect.fnUntraced(function*(cluster: Cluster) {
 })
 
 /** Like `make`, and reports progress while waiting. */
-export const withProgress = (cluster: Cluster) => Progress.during(make(cluster), Effect.succeed("waiting for responses"))
+export const withProgress = (cluster: Cluster) =>
+  Progress.during(make(cluster), Effect.succeed("waiting for responses"))

@@ -30,7 +30,9 @@ const ofUnreachable = (report: StatusReport): string | undefined => {
   if (first === undefined) return undefined
   // The first note contains the member's ID and the reason.
   const [reason = `${first.id} is unreachable`] = first.notes
-  const subject = unreachable.length === 1 ? reason.replace(timeAtEnd, "") : `${list(idsOf(unreachable))} are unreachable`
+  const subject = unreachable.length === 1
+    ? reason.replace(timeAtEnd, "")
+    : `${list(idsOf(unreachable))} are unreachable`
   const quorumWarning = failureTolerance(report) <= 0 ? ". One more voter failure will cause quorum loss" : ""
   return `${subject}${quorumWarning}.`
 }
@@ -48,7 +50,9 @@ const lagThreshold = 10_000
 
 const ofLag = ({ members }: StatusReport): string | undefined => {
   const lagging = members.filter(({ lag }) => lag !== null && lag >= lagThreshold)
-  return lagging.length === 0 ? undefined : `${list(idsOf(lagging))} ${lagging.length === 1 ? "is" : "are"} lagging far behind.`
+  return lagging.length === 0
+    ? undefined
+    : `${list(idsOf(lagging))} ${lagging.length === 1 ? "is" : "are"} lagging far behind.`
 }
 
 export const of = (report: StatusReport): HealthSummary => {

@@ -200,7 +200,9 @@ export const render = (content: Content): string => {
   return html`<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
 <title>${grade === "good" ? "" : "! "}${report.cluster}</title><style>${new Html(css)}</style></head>
-<body class="${grade}"><header><h1>${message}</h1><p>Cluster ${report.cluster}.${position} ${backup(content)}</p></header>
+<body class="${grade}"><header><h1>${message}</h1><p>Cluster ${report.cluster}.${position} ${
+  backup(content)
+}</p></header>
 ${alarms(content)}${members(content)}
 <h2>Last three hours</h2><section>${report.members.map((member) => memberLane(member, history, range))}
 ${markers(content, range)}${rates(content, range)}${axis(range)}${legend}</section>

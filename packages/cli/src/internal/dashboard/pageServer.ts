@@ -96,5 +96,8 @@ export const command = Command.make(
     "Serves a read-only dashboard with the cluster's health, members, alarms and a three-hour timeline. Listens on "
       + "127.0.0.1 only. Exit code 2: invalid usage, or the port is in use."
   ),
-  Command.withExamples([{ command: "effect-raft page --settings kv.env", description: "Serve the dashboard until Ctrl-C" }])
+  Command.withExamples([{
+    command: "effect-raft page --settings kv.env",
+    description: "Serve the dashboard until Ctrl-C"
+  }])
 )

@@ -68,8 +68,11 @@ export const spansOf = (
   })
   // There is no span before a node's first start.
   const isNew = events.find(({ node }) => node === id)?.kind === "started"
-  return [...isNew || (transitions.length === 0 && !isReachable) ? [] : [before], ...states, ...terms].flatMap(clipTo(range))
+  return [...isNew || (transitions.length === 0 && !isReachable) ? [] : [before], ...states, ...terms].flatMap(
+    clipTo(range)
+  )
 }
 
 /** The position of a time on the axis, in percent. */
-export const positionOf = (at: number, { from, to }: Range): number => Math.round((at - from) / (to - from) * 10_000) / 100
+export const positionOf = (at: number, { from, to }: Range): number =>
+  Math.round((at - from) / (to - from) * 10_000) / 100

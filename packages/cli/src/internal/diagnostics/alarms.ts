@@ -84,7 +84,9 @@ const clear = Command.make(
         if (poll.responses.size === 0) return yield* UnreachableHints.ofAll(poll.unreachable.values())
         const targets = yield* targetsOf(poll, Option.getOrUndefined(id))
         const { cleared, failures } = yield* clearOn(cluster, targets, Option.getOrUndefined(kind))
-        const text = cleared.length === 0 ? "No alarms to clear." : ["Cleared:", ...AlarmTable.print(cleared)].join("\n")
+        const text = cleared.length === 0
+          ? "No alarms to clear."
+          : ["Cleared:", ...AlarmTable.print(cleared)].join("\n")
         yield* Output.print(json, text, { cleared })
         const skipped = Option.isSome(id) ? [] : [...poll.unreachable.values()]
         const all = [...failures, ...skipped.map(({ node }) => `${node} is unreachable; its alarms were not cleared`)]
@@ -99,7 +101,10 @@ const clear = Command.make(
   Command.withDescription(`Clears alarms and prints them. A new occurrence raises a new alarm. ${HelpText.exitCodes}`),
   Command.withExamples([
     { command: "effect-raft alarms clear", description: "Clear all alarms on all nodes" },
-    { command: "effect-raft alarms clear n3 --kind disk", description: "Clear n3's disk alarms after checking its disk" }
+    {
+      command: "effect-raft alarms clear n3 --kind disk",
+      description: "Clear n3's disk alarms after checking its disk"
+    }
   ])
 )
 

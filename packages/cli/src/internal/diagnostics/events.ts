@@ -35,5 +35,7 @@ const downKinds = ["stopped", "failed", "lost"]
 /** Why a node is down, if another node recorded it. */
 export const downReason = (node: string, events: ReadonlyArray<HistoryEvent>): string | undefined => {
   const last = events.findLast((event) => event.node === node && event.kind !== "backup" && event.kind !== "changed")
-  return last !== undefined && downKinds.includes(last.kind) ? `${last.message} (${FormatUnits.time(last.at)})` : undefined
+  return last !== undefined && downKinds.includes(last.kind)
+    ? `${last.message} (${FormatUnits.time(last.at)})`
+    : undefined
 }

@@ -36,7 +36,9 @@ const alarmsOf = (poll: PollNodes.PollNodes, mentioned: ReadonlySet<string>): Re
   [...poll.responses.values()].flatMap(({ alarms, damage, id }) => {
     const messages = alarms?.map(({ message }) => message) ?? (damage === undefined ? [] : [damage])
     const unmentioned = messages.filter((message) => !mentioned.has(message))
-    return unmentioned.length === 0 ? [] : [[`${id} reports:`, ...unmentioned.map((message) => `  ${message}`)].join("\n")]
+    return unmentioned.length === 0
+      ? []
+      : [[`${id} reports:`, ...unmentioned.map((message) => `  ${message}`)].join("\n")]
   })
 
 export const command = Command.make(

@@ -24,7 +24,11 @@ const pollInterval = 500
  * Why a member is not ready, or undefined if it is. The target `commit` is fixed, because writes continue during the
  * wait.
  */
-const notReadyReason = (id: string, { responses, members, unreachable }: PollNodes.PollNodes, commit: LogPosition.Index) => {
+const notReadyReason = (
+  id: string,
+  { responses, members, unreachable }: PollNodes.PollNodes,
+  commit: LogPosition.Index
+) => {
   const member = members.find((each) => each.id === id)
   if (member === undefined) return `${id} is not a member`
   const status = responses.get(id)
@@ -76,7 +80,9 @@ export const command = Command.make(
   },
   Effect.fnUntraced(function*({ all, id, timeout, ...connection }) {
     const limit = yield* Timeout.read(timeout)
-    if (all && Option.isSome(id)) return yield* new Failure({ code: 2, sentence: `Specify either ${id.value} or --all, not both` })
+    if (all && Option.isSome(id)) {
+      return yield* new Failure({ code: 2, sentence: `Specify either ${id.value} or --all, not both` })
+    }
     const condition: Condition = Option.match(id, { onNone: () => all ? "all" : "leader", onSome: (id) => ({ id }) })
     yield* Connect.using(
       connection,

@@ -84,7 +84,9 @@ const retryNamed = (name: string, id: string) => ({ failures, retry }: Stores) =
 export const retry = Command.make(
   "retry",
   {
-    name: Argument.String("name").pipe(Argument.withDescription("Name of the failed work, as listed by `effect-raft work`")),
+    name: Argument.String("name").pipe(
+      Argument.withDescription("Name of the failed work, as listed by `effect-raft work`")
+    ),
     id: Argument.String("id").pipe(Argument.withDescription("ID of the failure, as listed by `effect-raft work`")),
     ...Connect.flags
   },
@@ -102,5 +104,8 @@ export const retry = Command.make(
   Command.withDescription(
     `${about} A workflow keeps the results of its successful activities, and resumes within a few seconds. ${HelpText.exitCodes}`
   ),
-  Command.withExamples([{ command: "effect-raft retry Order 4f9c4375fb51", description: "Retry after fixing the cause" }])
+  Command.withExamples([{
+    command: "effect-raft retry Order 4f9c4375fb51",
+    description: "Retry after fixing the cause"
+  }])
 )

@@ -1,10 +1,8 @@
 /** Help text shared by several commands. */
 
-export const exitCodes =
-  "Exit codes: 0 success, 1 failure or unknown outcome, 2 rejected (nothing changed)."
+export const exitCodes = "Exit codes: 0 success, 1 failure or unknown outcome, 2 rejected (nothing changed)."
 
-export const newNodeId =
-  "ID of the new node. An ID is bound to one disk, so a node with a new disk needs a new ID"
+export const newNodeId = "ID of the new node. An ID is bound to one disk, so a node with a new disk needs a new ID"
 
 export const cancelNote = "Ctrl-C and --timeout stop waiting but do not cancel the change."
 

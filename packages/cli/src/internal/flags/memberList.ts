@@ -23,7 +23,9 @@ export interface Member extends MemberList.Named {}
  */
 export const parse = (text: string): Result.Result<ReadonlyArray<Member>, string> =>
   Result.flatMap(MemberList.parse(text), (members) => {
-    const problem = members.map(({ address }) => Address.faultOfMember(address)).find((problem) => problem !== undefined)
+    const problem = members.map(({ address }) => Address.faultOfMember(address)).find((problem) =>
+      problem !== undefined
+    )
     return problem === undefined ? Result.succeed(members) : Result.fail(problem)
   })
 

@@ -54,7 +54,8 @@ export const command = Command.make(
       ...(Option.isSome(metadata) && { metadata: metadata.value })
     }
     const change = { _tag: learner ? "AddLearner" : "AddVoter", member } as const
-    const pendingMessage = `${id} was added and will be promoted once it has caught up. To cancel, run \`effect-raft remove ${id}\`.`
+    const pendingMessage =
+      `${id} was added and will be promoted once it has caught up. To cancel, run \`effect-raft remove ${id}\`.`
     return Connect.using(connection, (cluster) =>
       Effect.andThen(
         IdReuseCheck.check(cluster, id, address),

@@ -34,7 +34,8 @@ export const print = (
 }
 
 /** Whether the member is not responding to the leader. */
-const isUnresponsive = ({ heardAgo, mode }: Explain.MemberView): boolean => mode === "probe" && heardAgo > unresponsiveAfter
+const isUnresponsive = ({ heardAgo, mode }: Explain.MemberView): boolean =>
+  mode === "probe" && heardAgo > unresponsiveAfter
 
 export const progressOf = (cluster: Cluster, id: LogPosition.NodeId): Effect.Effect<string | undefined> =>
   FindLeader.find(cluster).pipe(

@@ -25,7 +25,11 @@ const participationKinds: ReadonlyArray<string> = ["started", "stopped", "failed
 /** Timeout for fetching a member's history, in milliseconds. */
 const historyTimeout = 2000
 
-const hasParticipated = (cluster: Connect.Cluster, id: LogPosition.NodeId, members: ReadonlyArray<LogPosition.NodeId>) =>
+const hasParticipated = (
+  cluster: Connect.Cluster,
+  id: LogPosition.NodeId,
+  members: ReadonlyArray<LogPosition.NodeId>
+) =>
   Effect.forEach(
     members,
     (member) =>
@@ -34,7 +38,11 @@ const hasParticipated = (cluster: Connect.Cluster, id: LogPosition.NodeId, membe
         Effect.orElseSucceed(() => [])
       ),
     { concurrency: "unbounded" }
-  ).pipe(Effect.map((histories) => histories.flat().some(({ kind, node }) => node === id && participationKinds.includes(kind))))
+  ).pipe(
+    Effect.map((histories) =>
+      histories.flat().some(({ kind, node }) => node === id && participationKinds.includes(kind))
+    )
+  )
 
 const explain = (error: Unreachable | TransportError): string =>
   error._tag === "Unreachable" ? UnreachableHints.atAddress(error) : error.message
@@ -49,6 +57,8 @@ export const check = Effect.fnUntraced(function*(cluster: Connect.Cluster, id: L
   if (Result.isSuccess(found) && found.success.last > 0) return
   const reason = Result.isSuccess(found)
     ? `${id} is a former member, and the node at ${address} has a new, empty disk`
-    : `${id} is a former member and can be re-added only while it is running with its original disk. ${explain(found.failure)}`
+    : `${id} is a former member and can be re-added only while it is running with its original disk. ${
+      explain(found.failure)
+    }`
   return yield* nothingChanged(`${reason}. A node with a new disk needs an ID that has never been used`)
 })

@@ -35,6 +35,8 @@ export const command = Command.make(
     )
 ).pipe(
   Command.withShortDescription("Promote a learner to voter"),
-  Command.withDescription(`Promotes a learner to voter once it has caught up. ${HelpText.cancelNote} ${HelpText.exitCodes}`),
+  Command.withDescription(
+    `Promotes a learner to voter once it has caught up. ${HelpText.cancelNote} ${HelpText.exitCodes}`
+  ),
   Command.withExamples([{ command: "effect-raft promote n4", description: "Promote n4" }])
 )

@@ -38,7 +38,8 @@ export const command = Command.make(
             cluster,
             id,
             timeout,
-            pendingMessage: `${old} remains a member until ${id} has caught up. To cancel, run \`effect-raft remove ${id}\`.`
+            pendingMessage:
+              `${old} remains a member until ${id} has caught up. To cancel, run \`effect-raft remove ${id}\`.`
           }),
         Effect.flatMap((index) =>
           Output.print(json, `Member ${old} replaced by ${id}. If ${old} is still running, stop it now.`, { index })

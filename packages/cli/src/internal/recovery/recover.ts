@@ -23,7 +23,9 @@ import * as PrintPlan from "./printPlan.ts"
  */
 export const planOf = Effect.fnUntraced(
   function*(cluster: Pick<Connect.Cluster, "operator">, poll: PollNodes.PollNodes) {
-    if (poll.leader !== undefined) return yield* nothingChanged(`${poll.leader.id} is the leader, so no recovery is needed`)
+    if (poll.leader !== undefined) {
+      return yield* nothingChanged(`${poll.leader.id} is the leader, so no recovery is needed`)
+    }
     const ids = [...poll.responses.keys()].filter((id) => poll.members.some((member) => member.id === id))
     if (ids.length === 0) {
       return yield* nothingChanged(`no node is reachable.\n${UnreachableHints.list(poll.unreachable.values())}`)
@@ -35,7 +37,9 @@ export const planOf = Effect.fnUntraced(
           cluster.operator.node(id).summary,
           (error) =>
             nothingChanged(
-              `${id} is reachable but returned no log summary. Run the command again.\n${UnreachableHints.list([error])}`
+              `${id} is reachable but returned no log summary. Run the command again.\n${
+                UnreachableHints.list([error])
+              }`
             )
         ),
       { concurrency: "unbounded" }

@@ -63,14 +63,20 @@ export const make = Effect.fnUntraced(function*(name: string, directory: string)
     const temporary = join(releases, `.draft-${process.pid}`)
     yield* Effect.ensuring(
       Effect.gen(function*() {
-        yield* GitRepository.extract(commit, temporary, (file) => !isTest(file) && !file.startsWith(`${releasesDirectory}/`))
+        yield* GitRepository.extract(
+          commit,
+          temporary,
+          (file) => !isTest(file) && !file.startsWith(`${releasesDirectory}/`)
+        )
         mkdirSync(temporary, { recursive: true })
         writeFileSync(join(temporary, marker), "incomplete")
         rmSync(folder, { recursive: true, force: true })
         mkdirSync(dirname(folder), { recursive: true })
         renameSync(temporary, folder)
       }),
-      Effect.sync(() => [temporary, `${temporary}.index`].forEach((path) => rmSync(path, { recursive: true, force: true })))
+      Effect.sync(() =>
+        [temporary, `${temporary}.index`].forEach((path) => rmSync(path, { recursive: true, force: true }))
+      )
     )
   }
   const built = InstalledPackages.linkAll(root, folder)

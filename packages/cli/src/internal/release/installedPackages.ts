@@ -16,7 +16,9 @@ const namesIn = (folder: string): ReadonlyArray<string> =>
 /** A package's path within the repository, or undefined for an external package. */
 const workspacePath = (root: string, path: string): string | undefined => {
   const relativePath = relative(root, path)
-  return relativePath.startsWith("..") || isAbsolute(relativePath) || relativePath.split(sep).includes("node_modules") ? undefined : relativePath
+  return relativePath.startsWith("..") || isAbsolute(relativePath) || relativePath.split(sep).includes("node_modules")
+    ? undefined
+    : relativePath
 }
 
 /** The entry point files that a package exports. */

@@ -1,4 +1,8 @@
-/** `Commit` of the engine, with the names that earlier releases gave to its parts. */
+/**
+ * The engine's `Commit` module, plus deprecated aliases from older versions.
+ *
+ * @stability experimental
+ */
 export * from "../../engine/rules/replication/Commit.ts"
 export {
   /** @deprecated Use `advanceCommit`. */

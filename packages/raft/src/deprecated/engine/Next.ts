@@ -1,6 +1,10 @@
-/** `Next` of the engine, with the names that earlier releases gave to its parts. */
+/**
+ * The engine's `Next` module, plus deprecated aliases from older versions.
+ *
+ * @stability experimental
+ */
 export * from "../../engine/data/Next.ts"
 export type {
-  /** @deprecated The name is now `WriteParts`. */
+  /** @deprecated Use `WriteParts`. */
   WriteParts as Change
 } from "../../engine/data/Next.ts"

@@ -1,10 +1,14 @@
-/** `Progress` of the engine, with the names that earlier releases gave to its parts. */
+/**
+ * The engine's `Progress` module, plus deprecated aliases from older versions.
+ *
+ * @stability experimental
+ */
 export * from "../../engine/data/Progress.ts"
 export type {
-  /** @deprecated The name is now `CatchUp`. */
+  /** @deprecated Use `CatchUp`. */
   CatchUp as Round
 } from "../../engine/data/Progress.ts"
 export {
-  /** @deprecated The name is now `advanceCatchUp`. */
+  /** @deprecated Use `advanceCatchUp`. */
   advanceCatchUp as advanceRound
 } from "../../engine/data/Progress.ts"

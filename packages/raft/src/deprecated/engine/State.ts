@@ -1,14 +1,14 @@
-/** `State` of the engine, with the names that earlier releases gave to its parts. */
+/** The engine's `State` module, plus deprecated aliases from older versions. */
 export * from "../../engine/data/State.ts"
 export type {
-  /** @deprecated The name is now `HeartbeatRound`. */
+  /** @deprecated Use `HeartbeatRound`. */
   HeartbeatRound as Round,
-  /** @deprecated The name is now `LeaderCommit`. */
+  /** @deprecated Use `LeaderCommit`. */
   LeaderCommit as Tidings,
-  /** @deprecated The name is now `MemberLoss`. */
+  /** @deprecated Use `MemberLoss`. */
   MemberLoss as Loss,
-  /** @deprecated The name is now `RecoveredWithDamage`. */
+  /** @deprecated Use `RecoveredWithDamage`. */
   RecoveredWithDamage as Found,
-  /** @deprecated The name is now `UnknownDisk`. */
+  /** @deprecated Use `UnknownDisk`. */
   UnknownDisk as Stranger
 } from "../../engine/data/State.ts"

@@ -1,7 +1,11 @@
-/** `Step` of the engine, with the names that earlier releases gave to its parts. */
+/**
+ * The engine's `Step` module, plus deprecated aliases from older versions.
+ *
+ * @stability experimental
+ */
 export {
-  /** @deprecated It belongs to the rules that decide who is heard. */
-  isStranger
+  /** @deprecated This disk ID check is internal to the message filter. */
+  hasDiskMismatch as isStranger
 } from "../../engine/rules/cluster/MessageFilter.ts"
 export * from "../../engine/Step.ts"
 export {

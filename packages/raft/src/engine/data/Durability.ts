@@ -1,41 +1,45 @@
 /**
- * Which part of the log survives a crash.
+ * Tracks which prefix of the log is durable.
  *
- * Writes become durable in the order in which they were issued, so the completion of one stands for all before it. A
- * truncation that is not durable yet needs care: it will remove entries that an earlier write has made durable. So
- * entries after the place that it keeps do not count as durable from the moment it is issued.
+ * Writes become durable in issue order, so completing one completes all earlier ones. A pending truncation will remove
+ * entries that earlier writes made durable, so those entries stop counting as durable as soon as it is issued.
+ *
+ * @stability experimental
  */
 import type { Index } from "./LogPosition.ts"
 
-/** The number of a write. Each write has the next number. */
+/** The sequence number of a write. */
 export type WriteId = number
 
-/** A write that is not known to be durable yet. */
+/** A write that is not yet known to be durable. */
 export interface PendingWrite {
   readonly write: WriteId
-  /** The end of the log after this write. */
+  /** The last log index after this write. */
   readonly last: Index
-  /** The last entry that its truncation keeps; `everything` if it truncates nothing. */
+  /** The last index that survives this write's truncation, or `everything` if it does not truncate. */
   readonly keeps: Index
 }
 
+/** The state of a node's write queue. */
 export interface Durability {
-  /** The newest write. */
+  /** The latest issued write. */
   readonly issued: WriteId
   /**
-   * The newest write with a term or a vote. No message may leave before it is durable, or a crash could undo its term.
+   * The latest write of the term or vote. No message is sent before it is durable, or a crash could undo the message's
+   * term.
    */
   readonly hardStateWrite: WriteId
   /** All writes up to this one are durable. */
   readonly persisted: WriteId
   readonly pending: ReadonlyArray<PendingWrite>
-  /** The last entry of the present log that is durable. */
+  /** The last durable entry of the current log. */
   readonly durable: Index
 }
 
+/** The `keeps` value of a write that truncates nothing. */
 export const everything: Index = Number.MAX_SAFE_INTEGER
 
-/** After a restart, all that was read from the disk is durable. */
+/** The initial value after a restart: everything read from disk is durable. */
 export const recovered = (last: Index): Durability => ({
   issued: 0,
   hardStateWrite: 0,
@@ -55,13 +59,13 @@ export const issue = (
     issued: id,
     hardStateWrite: write.hardState ? id : durability.hardStateWrite,
     persisted: durability.persisted,
-    // Usually nothing else is pending, and spreading an empty list is slower than this test.
+    // Usually nothing else is pending, and this check is faster than spreading an empty array.
     pending: durability.pending.length === 0 ? [pending] : [...durability.pending, pending],
     durable: Math.min(durability.durable, write.keeps)
   }
 }
 
-/** How much of the log is durable once `write` is, with the later writes still pending. */
+/** The durable index once `write` completes while later writes are still pending. */
 const durableAfter = (pending: ReadonlyArray<PendingWrite>, write: WriteId): Index => {
   let last = 0
   let kept = everything
@@ -81,7 +85,7 @@ export const persist = (durability: Durability, write: WriteId): Durability => (
   durable: Math.max(durability.durable, durableAfter(durability.pending, write))
 })
 
-/** The write after which the log is durable up to `index`; 0 if it is durable already. */
+/** The write that makes the log durable up to `index`, or 0 if it already is. */
 export const writeCovering = (durability: Durability, index: Index): WriteId => {
   if (index <= durability.durable) return 0
   for (const each of durability.pending) {

@@ -1,36 +1,36 @@
 /**
- * What a follower tells its leader of itself: how far its state machine is, and what keeps it from leading well.
+ * The status that a follower reports to its leader: its applied index, and any obstacle to becoming leader.
  *
- * It is one number. An acceptance carries it in its field `last`, on top of `match`. Nodes of earlier releases write
- * `match` alone there, and do not read the field, so their number is 0.
+ * The status is packed into one number, which a successful `AppendReply` adds to `match` in its `last` field. Older
+ * versions write only `match` there and ignore the field, so their status is 0.
  */
 import type { Index } from "./LogPosition.ts"
 
 /**
- * Why a node could not answer anybody if it led. `Work`: it restores a snapshot, has much of its log to apply, or its
- * disk does not respond. That may soon be over. `Release`: its state machine waits for another release of the program.
+ * Why a node could not serve requests as leader. `Work`: it is restoring a snapshot, has a large apply backlog, or has
+ * a stalled disk, all of which may clear soon. `Release`: its state machine needs a different application version.
  */
 export type Obstacle = "Work" | "Release"
 
-/** The place of an obstacle is its number. A later version may add one behind them. */
+/** An obstacle is encoded as its index here. Newer versions may only append. */
 const obstacles: ReadonlyArray<Obstacle | undefined> = [undefined, "Work", "Release"]
 
-/** The room for obstacles. It never changes. */
-const room = 8
+/** The number of codes reserved for obstacles. Must never change. */
+const obstacleCodes = 8
 
-/** The number of a member that tells nothing. */
+/** The status of a member that reports none. */
 export const untold = 0
 
-/** The number of a node that has applied the entries up to `applied`. */
+/** Encodes the status of a node that has applied entries up to `applied`. */
 export const make = (applied: Index, obstacle: Obstacle | undefined): number =>
-  1 + room * applied + obstacles.indexOf(obstacle)
+  1 + obstacleCodes * applied + obstacles.indexOf(obstacle)
 
-/** The last entry that the node has applied; undefined if it does not tell. */
+/** Decodes the applied index, or `undefined` if the node does not report it. */
 export const appliedOf = (readiness = untold): Index | undefined =>
-  readiness === untold ? undefined : Math.floor((readiness - 1) / room)
+  readiness === untold ? undefined : Math.floor((readiness - 1) / obstacleCodes)
 
-/** What keeps the node from leading well. One that this version does not know may soon be over. */
+/** Decodes the obstacle. An unknown code is treated as temporary (`Work`). */
 export const obstacleOf = (readiness = untold): Obstacle | undefined => {
-  const place = readiness === untold ? 0 : (readiness - 1) % room
-  return place < obstacles.length ? obstacles[place] : "Work"
+  const code = readiness === untold ? 0 : (readiness - 1) % obstacleCodes
+  return code < obstacles.length ? obstacles[code] : "Work"
 }

@@ -1,32 +1,29 @@
 /**
- * The log without its payloads.
+ * The log's metadata, without payloads.
  *
- * Raft's rules ask two things of an entry: its term, and whether it is a membership. So the log consists of runs, one
- * for the entries of each term, and the memberships: a few numbers for millions of entries. A snapshot covers the
- * entries up to `boundary`. The log no longer holds them, but still knows the term and the membership at the boundary.
+ * Raft only needs each entry's term and whether it is a membership. The log therefore stores one run per term plus the
+ * memberships: a few numbers for millions of entries. Entries up to `boundary` are compacted into a snapshot; only the
+ * term and membership at the boundary remain.
  *
- * `last` includes entries that are still being written. `Durability` knows which ones are durable.
+ * `last` includes entries whose writes are in flight. `Durability` tracks which are durable.
  */
 import type { Index, LogPosition, NodeId, Term } from "./LogPosition.ts"
 import { find, isRecorded, type Membership, none as noMembership } from "./membership/Membership.ts"
 import * as Sizes from "./Sizes.ts"
 
-/** The entries of one term: from `start` up to the next run, or to the end of the log. */
+/** The consecutive entries of one term, from `start` to the next run or the end of the log. */
 export interface Run {
   readonly start: Index
   readonly term: Term
 }
 
-/** A membership and its entry. It is in force as soon as the entry is in the log (§4.1). */
+/** A membership and its log index. It takes effect as soon as it is appended (§4.1). */
 export interface MembershipEntry {
   readonly index: Index
   readonly membership: Membership
 }
 
-/**
- * The entry before the first one that the log holds, and the membership in force there. At the very start, the index is
- * 0.
- */
+/** The last compacted entry and the membership at that entry. Its index is 0 before any compaction. */
 export interface Boundary {
   readonly index: Index
   readonly term: Term
@@ -34,25 +31,27 @@ export interface Boundary {
 }
 
 /**
- * A snapshot covers all entries up to and including `index`. Nodes may encode the same state in different bytes, so
- * size and checksum identify the bytes.
+ * The metadata of a snapshot that covers all entries up to and including `index`. Nodes may encode the same state
+ * differently, so size and checksum identify the exact bytes.
  */
 export interface Snapshot extends Boundary {
   readonly size: number
   readonly checksum: number
 }
 
+/** The terms, memberships and sizes of a node's log entries. */
 export interface Log {
   readonly boundary: Boundary
-  /** In order of start and of term. The first run starts right after the boundary. */
+  /** Ordered by start index and term. The first run starts directly after the boundary. */
   readonly runs: ReadonlyArray<Run>
-  /** The memberships among the entries after the boundary, in order. */
+  /** The membership entries after the boundary, in order. */
   readonly memberships: ReadonlyArray<MembershipEntry>
   readonly last: Index
-  /** The sizes of the entries, as far as the driver has told them. */
+  /** The entry sizes that the driver has reported. */
   readonly sizes: Sizes.Sizes
 }
 
+/** Creates an empty log with an optional initial membership. */
 export const empty = (membership: Membership = noMembership): Log => ({
   boundary: { index: 0, term: 0, membership },
   runs: [],
@@ -61,7 +60,7 @@ export const empty = (membership: Membership = noMembership): Log => ({
   sizes: Sizes.none
 })
 
-/** Stands for the snapshot of a node that has none. */
+/** The placeholder snapshot of a node that has none. */
 export const noSnapshot = (membership: Membership = noMembership): Snapshot => ({
   index: 0,
   term: 0,
@@ -70,48 +69,49 @@ export const noSnapshot = (membership: Membership = noMembership): Snapshot => (
   checksum: 0
 })
 
-/** Whether two snapshots consist of the same bytes, so that a transfer of one can continue with the other. */
+/** Whether two snapshots are byte-identical, so that a transfer of one can resume with the other. */
 export const isSameSnapshot = (left: Snapshot, right: Snapshot): boolean =>
   left.index === right.index && left.term === right.term && left.size === right.size && left.checksum === right.checksum
 
-/** The term of the last entry, or the boundary's when there is none. */
+/** The term of the last entry, or of the boundary if the log has no entries. */
 export const lastTerm = (log: Log): Term => {
   const run = Sizes.newest(log.runs)
   return run === undefined ? log.boundary.term : run.term
 }
 
+/** The position of the last entry, or of the boundary if the log has no entries. */
 export const lastPosition = (log: Log): LogPosition => ({ term: lastTerm(log), index: log.last })
 
-/** The place in the list of the run that holds `index`; -1 if `index` is at or below the boundary. */
+/** The array index of the run that contains `index`, or -1 if `index` is at or below the boundary. */
 const runAt = (runs: ReadonlyArray<Run>, index: Index): number => {
-  let place = runs.length - 1
-  while (place >= 0 && (runs[place]?.start ?? 0) > index) place--
-  return place
+  let i = runs.length - 1
+  while (i >= 0 && (runs[i]?.start ?? 0) > index) i--
+  return i
 }
 
-/** The term of the entry at `index`; `compacted` below the boundary, and `beyond` after the end of the log. */
+/** The term of the entry at `index`. Returns `compacted` below the boundary and `beyond` past the end of the log. */
 export const termAt = (log: Log, index: Index): Term | "compacted" | "beyond" => {
   if (index > log.last) return "beyond"
   if (index < log.boundary.index) return "compacted"
-  const place = runAt(log.runs, index)
-  // Reading index -1 of an array is slow: V8 looks for a property of that name.
-  return place < 0 ? log.boundary.term : log.runs[place]?.term ?? log.boundary.term
+  const i = runAt(log.runs, index)
+  // Reading index -1 of an array is slow: V8 treats it as a property lookup.
+  return i < 0 ? log.boundary.term : log.runs[i]?.term ?? log.boundary.term
 }
 
-/** Whether the log holds an entry at exactly this position (§3.5). */
+/** Whether the log has an entry with this index and term (§3.5). */
 export const holds = (log: Log, position: LogPosition): boolean => termAt(log, position.index) === position.term
 
-/** The last index that carries the same term as `index` does. */
+/** The last index with the same term as `index`. */
 export const runEnd = (log: Log, index: Index): Index => {
   const following = log.runs[runAt(log.runs, index) + 1]
   return following === undefined ? log.last : following.start - 1
 }
 
-/** The runs of the entries from `from` to `to`, both included. The first one starts at `from`. */
+/** The log's runs from `from` to `to` inclusive. The first run starts at `from`. */
 export const runsBetween = (log: Log, from: Index, to: Index): ReadonlyArray<Run> => {
   if (from > to) return []
   const newest = Sizes.newest(log.runs)
-  // Nearly always, new entries are of one term.
+  // Common case: all requested entries are in the latest term.
   if (newest !== undefined && newest.start <= from) return [{ start: from, term: newest.term }]
   const first = runAt(log.runs, from)
   const final = runAt(log.runs, to)
@@ -121,19 +121,19 @@ export const runsBetween = (log: Log, from: Index, to: Index): ReadonlyArray<Run
   return runs
 }
 
-/** The part of `runs` from `from` to `to`, both included. The first run starts at `from`. */
+/** Slices `runs` from `from` to `to` inclusive. The first run starts at `from`. */
 export const sliceRuns = (runs: ReadonlyArray<Run>, from: Index, to: Index): ReadonlyArray<Run> => {
   if (from > to) return []
   const [head] = runs
   const tail = Sizes.newest(runs)
-  // Nearly always, this is all of them.
+  // Common case: the range covers all runs.
   if (head?.start === from && tail !== undefined && tail.start <= to) return runs
   return runs
-    .filter((run, place) => run.start <= to && (runs[place + 1]?.start ?? Number.MAX_SAFE_INTEGER) > from)
+    .filter((run, i) => run.start <= to && (runs[i + 1]?.start ?? Number.MAX_SAFE_INTEGER) > from)
     .map((run) => (run.start < from ? { start: from, term: run.term } : run))
 }
 
-/** The first index after `after` at which the log differs from `runs`; `last` + 1 if it agrees up to `last`. */
+/** The first index after `after` where the log differs from `runs`, or `last` + 1 if they match up to `last`. */
 export const divergence = (log: Log, after: Index, last: Index, runs: ReadonlyArray<Run>): Index => {
   let following = 0
   for (const run of runs) {
@@ -148,7 +148,7 @@ export const divergence = (log: Log, after: Index, last: Index, runs: ReadonlyAr
   return last + 1
 }
 
-/** Appends the entries of `runs`, up to `last`. The first run must start right after the end of the log. */
+/** Appends the entries of `runs` up to `last`. The first run must start directly after the end of the log. */
 export const append = (
   log: Log,
   runs: ReadonlyArray<Run>,
@@ -157,17 +157,17 @@ export const append = (
   bytes = 0
 ): Log => {
   const isContinued = log.runs.length > 0 && runs[0]?.term === lastTerm(log)
-  const begun = runs.length - (isContinued ? 1 : 0)
+  const newRuns = runs.length - (isContinued ? 1 : 0)
   return {
     boundary: log.boundary,
-    runs: begun === 0 ? log.runs : [...log.runs, ...runs.slice(-begun)],
+    runs: newRuns === 0 ? log.runs : [...log.runs, ...runs.slice(-newRuns)],
     memberships: memberships.length === 0 ? log.memberships : [...log.memberships, ...memberships],
     last,
     sizes: Sizes.add(log.sizes, log.last, last, bytes)
   }
 }
 
-/** Removes all entries after `index`, and the memberships among them. */
+/** Removes all entries after `index`, including memberships. */
 export const truncateAfter = (log: Log, index: Index): Log => ({
   boundary: log.boundary,
   runs: log.runs.filter((run) => run.start <= index),
@@ -176,7 +176,7 @@ export const truncateAfter = (log: Log, index: Index): Log => ({
   sizes: Sizes.truncateAfter(log.sizes, index)
 })
 
-/** Removes all entries up to `boundary`, which a snapshot covers. The boundary may lie after the end of the log. */
+/** Compacts the log up to `boundary`, which a snapshot must cover. The boundary may be past the end of the log. */
 export const beginAt = (log: Log, boundary: Boundary): Log => ({
   boundary,
   runs: runsBetween(log, boundary.index + 1, log.last),
@@ -185,62 +185,58 @@ export const beginAt = (log: Log, boundary: Boundary): Log => ({
   sizes: Sizes.dropUpTo(log.sizes, boundary.index)
 })
 
-/** The boundary for a log that begins after `index`; undefined if this log does not know the term there. */
+/** The boundary that results from compacting up to `index`, or `undefined` if the term at `index` is unknown. */
 export const boundaryAt = (log: Log, index: Index): Boundary | undefined => {
   const term = termAt(log, index)
   return typeof term === "number" ? keepOrigin(log, { index, term, membership: membershipAt(log, index) }) : undefined
 }
 
-/**
- * A later boundary of the same log, with the origin that this one has: a node that has confirmed it never forgets it.
- */
+/** Copies the log's confirmed cluster ID (`origin`) to a later boundary, so that compaction never loses it. */
 export const keepOrigin = <B extends Boundary>({ boundary: { membership } }: Log, later: B): B => {
   const { format, origin } = membership
   if (origin === undefined || later.membership.origin !== undefined) return later
   return { ...later, membership: { ...later.membership, ...(format !== undefined && { format }), origin } }
 }
 
-/** The membership in force: the last one in the log, whether committed or not (§4.1). */
+/** The current membership: the last one in the log, committed or not (§4.1). */
 export const membership = (log: Log): Membership => Sizes.newest(log.memberships)?.membership ?? log.boundary.membership
 
-/** The entry with the membership in force; the boundary if it is older than the log. */
+/** The index of the current membership, or of the boundary if that entry was compacted. */
 export const membershipIndex = (log: Log): Index => Sizes.newest(log.memberships)?.index ?? log.boundary.index
 
 /**
- * Whether an operator has asked for a membership. Leaders also add entries that only record the disks of the members,
- * and one that names the cluster. A node that was not told the founders learns of them by that one.
+ * Whether a membership entry is an operator's change. Leaders also append memberships that only record disk IDs or set
+ * the cluster ID. A node that was not configured with the initial members receives them from the latter.
  */
 const isChange = (log: Log, { index, membership }: MembershipEntry): boolean => {
   const before = membershipAt(log, index - 1)
-  const isFounding = log.boundary.index === 0 && before.members.length === 0 && membership.format !== undefined
-  return !isFounding && !isRecorded(before, membership)
+  const isBootstrap = log.boundary.index === 0 && before.members.length === 0 && membership.format !== undefined
+  return !isBootstrap && !isRecorded(before, membership)
 }
 
-/**
- * The entry with the last change that an operator asked for, up to `index`; 0 if the founders are still the members.
- */
+/** The index of the last operator-requested change up to `index`, or 0 if the initial members are unchanged. */
 export const changeIndex = (log: Log, index: Index = log.last): Index =>
   log.memberships.findLast((entry) => entry.index <= index && isChange(log, entry))?.index
     ?? log.boundary.membership.lastChange ?? log.boundary.index
 
-/** The membership in force at the entry `index`, which must not be below the boundary. */
+/** The membership in effect at `index`, which must not be below the boundary. */
 export const membershipAt = (log: Log, index: Index): Membership =>
   log.memberships.findLast((entry) => entry.index <= index)?.membership ?? log.boundary.membership
 
-/** The membership before the one in force. */
+/** The membership before the current one. */
 export const previousMembership = (log: Log): Membership =>
   log.memberships.at(-2)?.membership ?? log.boundary.membership
 
 /**
- * The newest membership that describes `id`: the one in force, or the one before it if `id` has just been removed.
- * Until its removal is committed, a removed node may still vote, and a removed witness still has no payloads.
+ * The latest membership that includes `id`: the current one, or the previous one if `id` was just removed. Until the
+ * removal commits, a removed node may still vote, and a removed witness still has no payloads.
  */
 export const membershipOf = (log: Log, id: NodeId): Membership => {
   const current = membership(log)
   return find(current, id) === undefined ? previousMembership(log) : current
 }
 
-/** The memberships among the entries from `from` to `to` of a log or a message. */
+/** The membership entries of a log or message from `from` to `to` inclusive. */
 export const membershipsBetween = (
   { memberships }: Pick<Log, "memberships">,
   from: Index,
@@ -248,31 +244,31 @@ export const membershipsBetween = (
 ): ReadonlyArray<MembershipEntry> =>
   memberships.length === 0 ? memberships : memberships.filter(({ index }) => from <= index && index <= to)
 
-/** How many runs a refusal contains at most. */
+/** The maximum number of runs in a conflict hint. */
 const maxHint = 16
 
-/** What a follower tells of its log when it refuses entries: its newest runs up to `index`, oldest first. */
+/** The conflict hint that a follower sends with a rejection: its latest runs up to `index`, oldest first. */
 export const hint = (log: Log, index: Index): { readonly last: Index; readonly runs: ReadonlyArray<Run> } => {
   const last = Math.min(index, log.last)
-  const place = runAt(log.runs, last)
-  return { last, runs: log.runs.slice(Math.max(0, place + 1 - maxHint), place + 1) }
+  const i = runAt(log.runs, last)
+  return { last, runs: log.runs.slice(Math.max(0, i + 1 - maxHint), i + 1) }
 }
 
 /**
- * The last index at which this log agrees with a follower's, going by the runs that the follower told (`hint`). It may
- * lie below the boundary. Comparing runs takes one exchange of messages, however many entries differ.
+ * The last index where this log matches a follower's, according to the follower's `hint`. May be below the boundary.
+ * Comparing runs takes one round trip regardless of how many entries differ.
  */
 export const agreement = (log: Log, last: Index, runs: ReadonlyArray<Run>): Index => {
-  for (let place = runs.length - 1; place >= 0; place--) {
-    const run = runs[place]
+  for (let i = runs.length - 1; i >= 0; i--) {
+    const run = runs[i]
     if (run === undefined) continue
-    const end = Math.min((runs[place + 1]?.start ?? last + 1) - 1, log.last)
+    const end = Math.min((runs[i + 1]?.start ?? last + 1) - 1, log.last)
     const own = runAt(log.runs, end)
     for (let at = own; at >= 0; at--) {
-      const mine = log.runs[at]
-      if (mine === undefined || mine.term < run.term) break
+      const ownRun = log.runs[at]
+      if (ownRun === undefined || ownRun.term < run.term) break
       const both = Math.min(end, (log.runs[at + 1]?.start ?? log.last + 1) - 1)
-      if (mine.term === run.term && both >= Math.max(run.start, mine.start)) return both
+      if (ownRun.term === run.term && both >= Math.max(run.start, ownRun.start)) return both
     }
   }
   const { index, term } = log.boundary

@@ -1,33 +1,33 @@
 /**
- * The position of an entry: its term and its index.
+ * Log positions: an entry's term and index.
  *
- * Two entries with the same position are the same entry, and all entries before them agree too (log matching, §3.5).
- * This file also decides which log is more up to date: the one with the later last term, or the longer one if the terms
- * are equal (§3.6.1). Comparing lengths alone would lose committed entries.
+ * Two entries with the same position are identical, and so are all entries before them (log matching, §3.5). Of two
+ * logs, the more up to date has the higher last term, or is longer if the terms are equal (§3.6.1). Comparing only
+ * lengths would lose committed entries.
  */
 
-/** The name of a node. It is never used again, not even for the same machine with a new disk. */
+/** A node's ID. Never reused, not even for the same machine with a new disk. */
 export type NodeId = string
 
-/** A period with at most one leader (§3.3). Zero: before the first election. */
+/** A period with at most one leader (§3.3). 0 before the first election. */
 export type Term = number
 
 /**
- * The terms of an epoch. A forced membership begins a new epoch (`LastResort`), whose terms no election of an earlier
- * epoch can reach.
+ * The number of terms per epoch. A forced membership (`LastResort`) starts a new epoch, whose terms no election in an
+ * earlier epoch can reach.
  */
 const termsPerEpoch = 2 ** 32
 
-/** How many memberships were forced before the term. Almost always 0. */
+/** The epoch of a term: the number of forced memberships before it. Almost always 0. */
 export const epochOf = (term: Term): number => Math.floor(term / termsPerEpoch)
 
-/** The first term of the next epoch after that of `term`. */
+/** The first term of the epoch that follows the epoch of `term`. */
 export const nextEpoch = (term: Term): Term => (epochOf(term) + 1) * termsPerEpoch
 
-/** The number of an entry in the log. The first entry has index 1. */
+/** A log index. The first entry has index 1. */
 export type Index = number
 
-/** Term and index of one entry. */
+/** The term and index of an entry. */
 export interface LogPosition {
   readonly term: Term
   readonly index: Index
@@ -36,8 +36,10 @@ export interface LogPosition {
 /** The position before the first entry, which all logs share. */
 export const start: LogPosition = { term: 0, index: 0 }
 
+/** Creates a log position. */
 export const make = (term: Term, index: Index): LogPosition => ({ term, index })
 
+/** Whether two positions have the same term and index. */
 export const equals = (left: LogPosition, right: LogPosition): boolean =>
   left.term === right.term && left.index === right.index
 

@@ -1,6 +1,4 @@
-/**
- * The result of a step, and the functions with which rules build it.
- */
+/** The result of a step, and the helpers that rules use to build it. */
 import * as Durability from "./Durability.ts"
 import type { Boundary, Log, Snapshot } from "./Log.ts"
 import type { Index, NodeId } from "./LogPosition.ts"
@@ -8,46 +6,52 @@ import type { Message } from "./Message.ts"
 import type { Append, Chunk, Output, Write } from "./Output.ts"
 import type { HardState, Role, State } from "./State.ts"
 
-/** The new state, and what the driver must do. */
+/** The new state and the outputs for the driver to execute. */
 export type Next = readonly [state: State, outputs: ReadonlyArray<Output>]
 
-/** A rule that runs after every input. `undefined` means that it had nothing to do, and costs no copy of the state. */
+/**
+ * A rule that runs after every input. It returns `undefined` if it has nothing to do, which avoids copying the state.
+ *
+ * @stability experimental
+ */
 export type FollowUp = (state: State) => Next | undefined
 
 const nothing: ReadonlyArray<Output> = []
 
+/** Creates a result from a state and its outputs. */
 export const next = (state: State, ...outputs: ReadonlyArray<Output>): Next => [
   state,
   outputs.length === 0 ? nothing : outputs
 ]
 
-/** The state on its way from rule to rule, and the outputs so far. Only the code that runs the rules sees it. */
+/** A mutable accumulator for the state and outputs of consecutive rules. Private to the code that runs the rules. */
 export interface Turn {
   state: State
   readonly outputs: Array<Output>
 }
 
+/** Creates an accumulator with no outputs. */
 export const begin = (state: State): Turn => ({ state, outputs: [] })
 
-/** Adds the result of a rule, if it had anything to do. */
+/** Adds a rule's result, if any, to the accumulator. */
 export const take = (turn: Turn, result: Next | undefined): void => {
   if (result !== undefined) collect(turn, result)
 }
 
-// A function of its own keeps `take` small enough for V8 to inline. Most rules have nothing to do.
+// Separate so that `take` stays small enough for V8 to inline. Most rules return nothing.
 const collect = (turn: Turn, [after, outputs]: Next): void => {
   turn.state = after
   for (const output of outputs) turn.outputs.push(output)
 }
 
-/** Runs rules from left to right, and collects their outputs in order. */
+/** Composes rules from left to right, collecting their outputs in order. */
 export const flow = (...steps: ReadonlyArray<FollowUp>) => (state: State): Next => {
   const turn = begin(state)
   for (const step of steps) take(turn, step(turn.state))
   return [turn.state, turn.outputs]
 }
 
-/** The parts of a write, and the parts of the state that change with it. */
+/** The contents of a write, and the state fields that change with it. */
 export interface WriteParts {
   /** The new log, if it changes. */
   readonly log?: Log
@@ -73,7 +77,7 @@ export const write = <R extends Role>(state: State<R>, change: WriteParts): read
   ]
 }
 
-/** Builds the output for a write that was issued. */
+/** Builds the output for an issued write. */
 export const written = (
   write: Durability.WriteId,
   { append, boundary, chunk, isRepaired, snapshot, truncateAfter }: WriteParts,
@@ -90,16 +94,16 @@ export const written = (
   isRepaired
 })
 
-/** Builds a message that leaves once the write `after` is durable, and also the sender's term and vote. */
+/** Builds a `Send` output that waits until the write `after` and the sender's term and vote are durable. */
 export const send = (state: State, to: NodeId, message: Message, after: Durability.WriteId = 0): Output => {
   const needed = Math.max(after, state.durability.hardStateWrite)
   return { _tag: "Send", to, message, after: needed > state.durability.persisted ? needed : 0 }
 }
 
-/** The cause of an error after which a restart would not help. */
+/** The `cause` of an error that a restart would not fix. */
 export const lasting = "the node would stop again after a restart"
 
-/** Throws, because going on could lose acknowledged data. The driver stops the node with `Fatal`. */
-export const halt = (sentence: string, cause?: typeof lasting): never => {
-  throw new Error(`raft: ${sentence}`, cause && { cause })
+/** Throws because continuing could lose acknowledged data. The driver stops the node with `Fatal`. */
+export const halt = (reason: string, cause?: typeof lasting): never => {
+  throw new Error(`raft: ${reason}`, cause && { cause })
 }

@@ -1,5 +1,6 @@
 /**
- * What the engine asks its driver to do. Writes form one queue. An output that depends on a write names it in `after`.
+ * The actions that the engine requests from its driver. Writes form a single queue. An output that depends on a write
+ * references it in `after`.
  */
 import type { WriteId } from "./Durability.ts"
 import type { Boundary, MembershipEntry, Run, Snapshot } from "./Log.ts"
@@ -7,52 +8,49 @@ import type { Index, NodeId, Term } from "./LogPosition.ts"
 import type { Message } from "./Message.ts"
 import type { Handle, HardState } from "./State.ts"
 
-/** Entries to add to the log on disk. */
+/** Entries to append to the log on disk. */
 export interface Append {
   readonly from: Index
   readonly to: Index
   readonly runs: ReadonlyArray<Run>
   /**
-   * The handle of their payloads; undefined for an entry that the leader makes itself: a membership, or an empty one.
+   * The handle for the payloads, or `undefined` for an entry that the leader creates itself: a membership or a no-op.
    */
   readonly batch: Handle | undefined
   /** The memberships among the entries. */
   readonly memberships: ReadonlyArray<MembershipEntry>
 }
 
-/** A piece of a snapshot that a leader sends. Pieces come in order, without gaps. */
+/** A snapshot chunk received from the leader. Chunks are contiguous and in order. */
 export interface Chunk {
   readonly snapshot: Snapshot
   readonly offset: number
   readonly length: number
-  /** The handle of its bytes; undefined if it is empty. */
+  /** The handle for the chunk's bytes, or `undefined` if it is empty. */
   readonly batch: Handle | undefined
 }
 
-/**
- * An atomic write: after a crash, either all of it is on the disk or nothing. Writes are done in the order of their
- * numbers.
- */
+/** An atomic write: after a crash, either all or none of it is on disk. Writes are executed in ID order. */
 export interface Write {
   readonly _tag: "Write"
   readonly write: WriteId
   readonly hardState: HardState | undefined
-  /** Remove all entries after this one, before adding any. */
+  /** Truncate the log after this index before appending. */
   readonly truncateAfter: Index | undefined
   readonly append: Append | undefined
-  /** The new beginning of the log. */
+  /** The new last compacted entry. */
   readonly boundary: Boundary | undefined
-  /** A piece of an incoming snapshot. The snapshot is not current before a write names it. */
+  /** A chunk of an incoming snapshot. The snapshot becomes current only when a write sets `snapshot`. */
   readonly chunk: Chunk | undefined
-  /** The current snapshot from this write on. It was taken here, or received in chunks up to this write. */
+  /** The new current snapshot, either taken locally or received in chunks up to this write. */
   readonly snapshot: Snapshot | undefined
-  /** The log is as up to date again as it was before the disk lost a part of it. */
+  /** Set when the log is again as up to date as it was before the disk lost part of it. */
   readonly isRepaired?: true | undefined
 }
 
 /**
- * A message to send. It must not leave before all writes up to `after` are durable (0: send it at once). The driver
- * adds the payloads of an `AppendEntries`, and splits the message if it would be too large. Messages may be lost.
+ * A message to send once all writes up to `after` are durable (0: immediately). The driver attaches the payloads of an
+ * `AppendEntries` and splits an oversized message. Messages may be lost.
  */
 export interface Send {
   readonly _tag: "Send"
@@ -61,7 +59,7 @@ export interface Send {
   readonly after: WriteId
 }
 
-/** Proposals are in the log. They are not committed yet, and may never be. */
+/** Proposals were appended to the log. They are not committed yet and may never be. */
 export interface Accepted {
   readonly _tag: "Accepted"
   readonly batch: Handle
@@ -70,7 +68,7 @@ export interface Accepted {
   readonly term: Term
 }
 
-/** Proposals were refused. They will never be committed. */
+/** Proposals were rejected. They will never be committed. */
 export interface Refused {
   readonly _tag: "Refused"
   readonly batch: Handle
@@ -93,7 +91,7 @@ export interface Superseded {
   readonly to: Index
 }
 
-/** A snapshot from the leader covers the indexes of these proposals. They may have been committed or not. */
+/** The outcome of these proposals is unknown, because a snapshot from the leader covers their indexes. */
 export interface Indeterminate {
   readonly _tag: "Indeterminate"
   readonly batch: Handle
@@ -102,9 +100,8 @@ export interface Indeterminate {
 }
 
 /**
- * The read may be answered once `index` is applied, and before `validUntil` on the clock of the inputs (infinity: at
- * any time). The driver reads the state first and the clock after it, because the process may have been suspended in
- * between.
+ * The read may be served once `index` is applied, and before `validUntil` on the input clock (infinity: no deadline).
+ * The driver must read the state first and then check the clock, because the process may be suspended in between.
  */
 export interface ReadReady {
   readonly _tag: "ReadReady"
@@ -113,13 +110,13 @@ export interface ReadReady {
   readonly validUntil: number
 }
 
-/** This node cannot answer the read, because it does not lead or has ceased to lead. */
+/** The read failed because this node is not, or is no longer, the leader. */
 export interface ReadFailed {
   readonly _tag: "ReadFailed"
   readonly read: Handle
 }
 
-/** Entries for the state machine. They come in order, without gaps, and each once. */
+/** Entries for the state machine to apply. Each is dispatched exactly once, in order and without gaps. */
 export interface Apply {
   readonly _tag: "Apply"
   readonly from: Index
@@ -127,9 +124,9 @@ export interface Apply {
 }
 
 /**
- * The state machine must restore the snapshot, once all writes up to `after` are durable (0: at once). Entries that
- * were dispatched before and are not applied yet must be dropped: the snapshot covers them, and the log no longer has
- * them.
+ * Instructs the state machine to restore the snapshot once all writes up to `after` are durable (0: immediately).
+ * Dispatched entries that are not yet applied must be dropped: the snapshot covers them, and they are no longer in the
+ * log.
  */
 export interface RestoreSnapshot {
   readonly _tag: "RestoreSnapshot"
@@ -137,7 +134,7 @@ export interface RestoreSnapshot {
   readonly after: WriteId
 }
 
-/** The state machine must take a snapshot of its state after `index`, the last entry that was dispatched. */
+/** Instructs the state machine to take a snapshot after applying `index`, the last dispatched entry. */
 export interface TakeSnapshot {
   readonly _tag: "TakeSnapshot"
   readonly index: Index
@@ -150,15 +147,15 @@ export interface SnapshotDone {
   readonly index: Index
 }
 
-/** A change of membership is committed and complete. */
+/** A membership change is committed and complete. */
 export interface ChangeDone {
   readonly _tag: "ChangeDone"
   readonly request: Handle
-  /** The entry that put the membership in force. */
+  /** The index of the resulting membership. */
   readonly index: Index
 }
 
-/** A change of membership was refused. Nothing has changed. */
+/** A membership change was rejected and had no effect. */
 export interface ChangeRefused {
   readonly _tag: "ChangeRefused"
   readonly request: Handle
@@ -167,25 +164,25 @@ export interface ChangeRefused {
 }
 
 /**
- * `Pending`: another change is under way, or this leader's term has only begun. `Stale`: another membership than
- * `expected` is in force. `Invalid`: the change makes no sense; `detail` says why.
+ * Why a membership change was rejected. `Pending`: another change is in progress, or the leader's term has just
+ * started. `Stale`: the current membership is not the `expected` one. `Invalid`: the change is invalid; see `detail`.
  */
 export type ChangeRefusal = "NotLeader" | "Pending" | "Stale" | "Invalid"
 
-/** This node cannot see the outcome of a change any more. The change may or may not be made. */
+/** This node can no longer observe the outcome of a membership change. It may or may not take effect. */
 export interface ChangeUnknown {
   readonly _tag: "ChangeUnknown"
   readonly request: Handle
 }
 
-/** Another node leads now. */
+/** A leadership transfer finished, and `leader` is now the leader. */
 export interface TransferDone {
   readonly _tag: "TransferDone"
   readonly request: Handle
   readonly leader: NodeId
 }
 
-/** The leader did not change. */
+/** A leadership transfer failed. */
 export interface TransferFailed {
   readonly _tag: "TransferFailed"
   readonly request: Handle
@@ -193,13 +190,14 @@ export interface TransferFailed {
 }
 
 /**
- * `NotVoter`: the successor does not vote, or is a witness. `Pending`: another successor was asked to stand, and the
- * outcome is open. `Superseded`: a later transfer took the place of this one. `Aborted`: an operator cancelled it.
- * `Timeout`: it did not happen by the deadline. After `Aborted` and `Timeout` it may still happen, if the successor was
- * already asked.
+ * Why a leadership transfer failed. `NotVoter`: the target is a learner or witness. `Pending`: another target was
+ * already sent `TimeoutNow`, and the outcome is open. `Superseded`: a later transfer replaced this one. `Aborted`: an
+ * operator cancelled it. `Timeout`: the deadline passed. After `Aborted` or `Timeout`, the transfer may still happen if
+ * `TimeoutNow` was already sent.
  */
 export type TransferRefusal = "NotLeader" | "NotVoter" | "Pending" | "Superseded" | "Aborted" | "Timeout"
 
+/** Any action or result that the engine passes to its driver. */
 export type Output =
   | Write
   | Send

@@ -1,67 +1,69 @@
 /**
- * What nodes tell each other about the cluster that their logs belong to, and what a node remembers of it.
+ * Peer metadata and cluster identity, as exchanged in handshakes and tracked by each node.
  *
- * Logs are compared by index and term alone, so the logs of two clusters can look alike. Each cluster therefore has an
- * `origin`: a random number from 2 to 2⁵³ − 1, which its first leader writes into the log with the membership.
+ * Logs are compared only by index and term, so the logs of two clusters can look identical. Each cluster therefore has
+ * a cluster ID (`origin`): a random number from 2 to 2⁵³ − 1 that its first leader writes into a membership entry.
  */
 import type { NodeId } from "./LogPosition.ts"
 
-/** What a node tells others of its cluster. */
+/** The cluster identity that a node advertises. */
 export interface Past {
-  /** The confirmed origin. 1 for a log that has none, because older versions write none; 0 for an empty log. */
+  /** The confirmed cluster ID. 1 for a log without one, as written by older versions; 0 for an empty log. */
   readonly origin: number
-  /** While the log is empty: a checksum of the founders that the node was given. Otherwise 0. */
+  /** A checksum of the configured initial members while the log is empty, otherwise 0. */
   readonly founders: number
 }
 
-/** Another node, as it introduced itself when the two connected. */
+/** The metadata from a peer's handshake. */
 export interface Peer {
   readonly id: NodeId
-  /** Names the disk that it runs on. */
+  /** The peer's disk ID. */
   readonly incarnation: number
-  /** Undefined if it runs a version that does not tell it. */
+  /** `undefined` if the peer's version does not send it. */
   readonly past?: Past | undefined
 }
 
-/** Why this node does not accept a peer, or what keeps the two from founding a cluster. */
+/** Why this node rejects a peer, or why the two cannot bootstrap a cluster together. */
 export interface Objection {
   readonly id: NodeId
   readonly sentence: string
   /**
-   * What the peer told, and whether this node had dialled it. The sentence can be checked again by them. Journals of
-   * earlier releases do not have it.
+   * The peer's handshake and the connection's direction, used to re-evaluate the rejection. Absent in journals from
+   * older versions.
    */
   readonly told?: { readonly peer: Pick<Peer, "id" | "incarnation" | "past">; readonly isDialled: boolean }
 }
 
-/** What a node tells of itself for the log. */
+/** A node's supported log format and election timeout. */
 export interface Reader {
   readonly id: NodeId
-  /** The newest log format that the node can read; 0 for versions that know no formats. */
+  /** The newest log format that the node can read. 0 for versions that predate log formats. */
   readonly format: number
-  /** The election timeout in the node's settings, if it tells it. */
+  /** The node's configured election timeout, if it reports one. */
   readonly electionTimeout?: number | undefined
 }
 
-/** What a node knows of its cluster's identity beside the log. It is lost when the process ends. */
+/** A node's in-memory view of its cluster's identity. Not persisted. */
 export interface Identity {
-  /** The origin of the cluster, if this node is its first leader. 0: this node writes no origin. */
+  /** The cluster ID to use if this node becomes the first leader. If 0, this node writes none. */
   readonly drawn: number
-  /** A checksum of the founders that this node was given; 0 without any. */
+  /** A checksum of this node's configured initial members, or 0 if there are none. */
   readonly founders: number
-  /** The origin that a member of this cluster has confirmed; 0 if none has told one. */
+  /** The cluster ID that another member has confirmed, or 0 if none has reported one. */
   readonly told: number
-  /** A node with a log that was met while the log of this node was empty, and when: a cluster exists already. */
+  /** A peer with a log, and when it was seen while this node's log was empty. Proves that a cluster already exists. */
   readonly met: { readonly id: NodeId; readonly at: number } | undefined
-  /** What this node and the peers that it has met can read. */
+  /** The log formats supported by this node and its known peers. */
   readonly readers: ReadonlyArray<Reader>
-  /** The last one for each peer. */
+  /** The latest rejection for each peer. */
   readonly objections: ReadonlyArray<Objection>
-  /** The disks of members whose logs have no origin, as the members told them. */
+  /** The disk IDs reported by members whose logs have no cluster ID. */
   readonly disks?: ReadonlyArray<Pick<Peer, "id" | "incarnation">>
 }
 
-/** Of a node whose driver knows nothing of origins. It founds clusters without one, and refuses nobody. */
+/**
+ * The identity of a node whose driver does not support cluster IDs. It bootstraps without one and accepts all peers.
+ */
 export const unidentified: Identity = {
   drawn: 0,
   founders: 0,

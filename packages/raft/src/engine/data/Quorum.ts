@@ -1,8 +1,9 @@
 /**
- * What a majority has reached. Votes, commitment, reads and check-quorum all use the same median.
+ * Quorum arithmetic. Elections, commits, reads and check-quorum all use the same median.
  *
- * In a joint membership a decision needs a majority of the old voters and one of the new (§4.3). Nodes that do not vote
- * never count.
+ * A joint configuration needs a majority of both the old and the new voters (§4.3). Learners never count.
+ *
+ * @stability experimental
  */
 import { membership as membershipOf } from "./Log.ts"
 import type { NodeId } from "./LogPosition.ts"
@@ -10,7 +11,7 @@ import type { Membership } from "./membership/Membership.ts"
 import * as Progress from "./Progress.ts"
 import type { Leader, State } from "./State.ts"
 
-/** The highest value that more than half of them have reached. */
+/** The highest value that more than half of the voters have reached. */
 const median = (voters: ReadonlyArray<NodeId>, valueOf: (id: NodeId) => number): number => {
   const values = voters.map(valueOf)
   let highest = Number.NEGATIVE_INFINITY
@@ -23,19 +24,19 @@ const median = (voters: ReadonlyArray<NodeId>, valueOf: (id: NodeId) => number):
   return highest
 }
 
-/** The highest value that a majority has reached; minus infinity when there are no voters. */
+/** The highest value that a quorum has reached, or minus infinity if there are no voters. */
 export const reached = (membership: Membership, valueOf: (id: NodeId) => number): number => {
   const incoming = median(membership.voters, valueOf)
   return membership.outgoing.length === 0 ? incoming : Math.min(incoming, median(membership.outgoing, valueOf))
 }
 
-/** The highest value that a majority has reached, as far as the leader knows. Its own value is `own`. */
+/** The highest value that a quorum has reached according to the leader's progress, with `own` as the leader's value. */
 export const reachedByOthers = (
   { id, log, role }: State<Leader>,
   own: number,
   valueOf: (progress: Progress.Progress | undefined) => number
 ): number => reached(membershipOf(log), (voter) => voter === id ? own : valueOf(Progress.find(role.progress, voter)))
 
-/** Whether `granted` contains a majority. */
+/** Whether `granted` contains a quorum. */
 export const isMajority = (membership: Membership, granted: ReadonlyArray<NodeId>): boolean =>
   reached(membership, (id) => (granted.includes(id) ? 1 : 0)) === 1

@@ -1,53 +1,66 @@
-/** The limits and times of the engine. All times are milliseconds. */
+/**
+ * The engine's settings and their defaults.
+ */
+
+/** The engine's limits and timeouts. All durations are in milliseconds. */
 export interface Settings {
-  /** A follower that hears no leader stands for election after a random time from this to twice this (§3.4). */
+  /**
+   * A follower starts an election after a random time of one to two election timeouts without leader contact (§3.4).
+   * Default: 500.
+   */
   readonly electionTimeout: number
-  /** How often an idle leader sends heartbeats. Must be well below the election timeout. */
+  /** The interval between an idle leader's heartbeats. Must be well below the election timeout. Default: 75. */
   readonly heartbeatInterval: number
   /**
-   * How often a leader sends heartbeats while all members hold and know what it has committed. If this is missing or
-   * shorter than `heartbeatInterval`, the leader uses `heartbeatInterval`. At least three heartbeats come in an
-   * election timeout.
+   * The heartbeat interval while all members have the whole log and the current commit index. Capped at a third of the
+   * election timeout. If absent or shorter than `heartbeatInterval`, that is used instead.
    */
   readonly quietHeartbeatInterval?: number
   /**
-   * How long a leader waits for new entries before it tells followers the commit index in a message of its own.
-   * Followers apply entries later by this much at most, and reads do not wait for it. Under load this saves every other
-   * message.
+   * How long the leader waits to piggyback the commit index on new entries before sending it separately. Delays
+   * followers' applies by at most this much, but not reads. Under load, it saves every other message. Default: 5.
    */
   readonly commitDelay: number
   /**
-   * How much faster one node's clock may run than another's, in percent. Leases are shorter than the election timeout
-   * by this share. Reads by lease may miss writes if clocks differ by more.
+   * The maximum clock drift between nodes, in percent. Leases are shorter than the election timeout by this fraction.
+   * If clocks drift more, lease reads may miss writes. Default: 10.
    */
   readonly maxClockDrift: number
-  /** How many entries one message carries at most. */
+  /** The maximum number of entries per message. Default: 1,024. */
   readonly maxEntriesPerMessage: number
-  /** How many unacknowledged entries may be on their way to one follower. */
+  /** The maximum number of unacknowledged entries per follower. Default: 8,192. */
   readonly maxEntriesInFlight: number
-  /** How many bytes of unacknowledged entries may be on their way to one follower. A larger entry is sent alone. */
+  /** The maximum bytes of unacknowledged entries per follower. A larger entry is sent alone. Default: 32 MiB. */
   readonly maxBytesInFlight: number
-  /** How many accepted entries may wait to be applied. Beyond that, the leader refuses proposals with `Busy`. */
+  /**
+   * The maximum number of accepted but unapplied entries. Further proposals are rejected with `Busy`. Default: 16,384.
+   */
   readonly maxEntriesOutstanding: number
-  /** The same limit in bytes. A larger batch is accepted alone. */
+  /** The maximum bytes of accepted but unapplied entries. A larger batch is accepted alone. Default: 64 MiB. */
   readonly maxBytesOutstanding: number
-  /** How many entries may be dispatched to the state machine and not applied yet. */
+  /** The maximum number of entries dispatched to the state machine but not yet applied. Default: 4,096. */
   readonly maxEntriesApplying: number
   /**
-   * A snapshot is taken at each multiple of this index, so that all nodes take the same ones. 0 switches this reason
-   * off. If `snapshotBytes` is 0 as well, the log grows without end.
+   * Takes a snapshot at each multiple of this index, so that all nodes take the same snapshots. 0 disables this
+   * threshold; if `snapshotBytes` is also 0, the log grows without bound. Default: 50,000.
    */
   readonly snapshotEntries: number
-  /** A snapshot is taken earlier if the entries since the last one take this many bytes. 0 switches this reason off. */
+  /**
+   * Takes a snapshot earlier if the entries since the last one reach this many bytes. 0 disables this threshold.
+   * Default: 128 MiB.
+   */
   readonly snapshotBytes: number
-  /** How many entries before a snapshot stay in the log, so that followers a little behind need no snapshot. */
+  /**
+   * The number of entries kept before a snapshot, so that slightly lagging followers need no snapshot. Default: 10,000.
+   */
   readonly entriesKept: number
-  /** How many bytes of a snapshot one message carries. */
+  /** The size of a snapshot chunk in bytes. Default: 256 KiB. */
   readonly snapshotChunkBytes: number
-  /** How many unacknowledged chunks may be on their way to one follower. */
+  /** The maximum number of unacknowledged chunks per follower. Default: 8. */
   readonly maxChunksInFlight: number
 }
 
+/** The default settings. */
 export const defaults: Settings = {
   electionTimeout: 500,
   heartbeatInterval: 75,

@@ -1,11 +1,11 @@
 /**
- * What must hold of every state, and of every step between two.
+ * Runtime invariant checks for every state and every step.
  *
- * The sentence is the name: a failure prints it. The engine checks every step, in tests and in production. If a
- * sentence does not hold, the engine throws, and the node stops before it sends anything.
+ * Each invariant is named by the statement that it asserts, which a violation prints. The engine checks every step, in
+ * tests and in production. On a violation it throws, and the node stops before sending anything.
  *
- * A node takes a hundred thousand steps in a second, and most change little. For those a few comparisons are sufficient
- * (`QuickCheck`). Every other step is checked against all sentences.
+ * A node runs 100,000 steps per second, and most change little. `QuickCheck` verifies those with a few comparisons. All
+ * other steps are checked against every invariant.
  */
 import type { Input } from "../data/Input.ts"
 import { halt, type Next } from "../data/Next.ts"
@@ -17,18 +17,16 @@ import { ofStep, type Step } from "./StepInvariants.ts"
 export { ofState } from "./StateInvariants.ts"
 export { ofStep, type Step } from "./StepInvariants.ts"
 
-// Lists, because a loop over the entries of an object would build them anew at each step.
-const stateSentences = Object.entries(ofState)
-const stepSentences = Object.entries(ofStep)
+// Precomputed, because `Object.entries` would allocate on every step.
+const stateInvariants = Object.entries(ofState)
+const stepInvariants = Object.entries(ofStep)
 
-/**
- * Throws an error that names the first sentence which does not hold. It takes for granted that all held of `before`.
- */
+/** Throws an error that names the first violated invariant. Assumes that `before` satisfies all invariants. */
 export const check = (before: State, inputs: ReadonlyArray<Input>, [after, outputs]: Next): void => {
-  if (QuickCheck.isSound(before, after, outputs)) return
+  if (QuickCheck.passes(before, after, outputs)) return
   const step: Step = { before, inputs, after, outputs }
-  for (const [sentence, holds] of stateSentences) if (!holds(after)) violated(after, sentence)
-  for (const [sentence, holds] of stepSentences) if (!holds(step)) violated(after, sentence)
+  for (const [name, holds] of stateInvariants) if (!holds(after)) violated(after, name)
+  for (const [name, holds] of stepInvariants) if (!holds(step)) violated(after, name)
 }
 
-const violated = ({ id }: State, sentence: string): never => halt(`${id}: invariant violated: ${sentence}`)
+const violated = ({ id }: State, name: string): never => halt(`${id}: invariant violated: ${name}`)

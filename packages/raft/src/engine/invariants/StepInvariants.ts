@@ -1,4 +1,4 @@
-/** What must hold of every step between two states, and of its outputs. */
+/** The invariants of a step: a state transition and its outputs. */
 import * as Durability from "../data/Durability.ts"
 import type { Input } from "../data/Input.ts"
 import * as Log from "../data/Log.ts"
@@ -12,9 +12,9 @@ import { isLeader, type State, type Waiter } from "../data/State.ts"
 import * as Heartbeat from "../rules/election/Heartbeat.ts"
 import * as Successor from "../rules/election/Successor.ts"
 import * as LogRepair from "../rules/replication/LogRepair.ts"
-import type { Sentences } from "./StateInvariants.ts"
+import type { InvariantSet } from "./StateInvariants.ts"
 
-/** One step of the engine. */
+/** One step of the engine, as passed to the step invariants. */
 export interface Step {
   readonly before: State
   readonly inputs: ReadonlyArray<Input>
@@ -24,8 +24,8 @@ export interface Step {
 
 const isWellFormed = ({ boundary, last, runs }: Log.Log): boolean => {
   let { index: start, term } = boundary
-  for (const [place, run] of runs.entries()) {
-    const follows = run.start > start && (place === 0 ? run.term >= term : run.term > term)
+  for (const [i, run] of runs.entries()) {
+    const follows = run.start > start && (i === 0 ? run.term >= term : run.term > term)
     if (!follows) return false
     start = run.start
     term = run.term
@@ -38,31 +38,31 @@ type Of<T extends Tag> = Extract<Output, { readonly _tag: T }>
 
 const isOf = <T extends Tag>(output: Output, tag: T): output is Of<T> => output._tag === tag
 
-/** Whether a test holds for all outputs of one kind. */
+/** Whether a predicate holds for all outputs with this tag. */
 const all = <T extends Tag>({ outputs }: Step, tag: T, holds: (output: Of<T>) => boolean): boolean => {
   for (const output of outputs) if (isOf(output, tag) && !holds(output)) return false
   return true
 }
 
-/** The last output of one kind that passes a test. */
-const last = <T extends Tag>({ outputs }: Step, tag: T, isSo: (output: Of<T>) => boolean): Of<T> | undefined => {
-  for (let place = outputs.length - 1; place >= 0; place--) {
-    const output = outputs[place]
-    if (output !== undefined && isOf(output, tag) && isSo(output)) return output
+/** The last output with this tag that matches a predicate. */
+const last = <T extends Tag>({ outputs }: Step, tag: T, predicate: (output: Of<T>) => boolean): Of<T> | undefined => {
+  for (let i = outputs.length - 1; i >= 0; i--) {
+    const output = outputs[i]
+    if (output !== undefined && isOf(output, tag) && predicate(output)) return output
   }
   return undefined
 }
 
-/** The proposal that an outcome is about. It waited before the step, or was accepted in it. */
+/** Finds the proposal that an outcome refers to. It was pending before the step or accepted during it. */
 const proposal = (step: Step, batch: number, index: number): Waiter | undefined => {
-  const isIt = (each: Waiter) => each.batch === batch && each.from <= index && index <= each.to
-  return step.before.waiters.find(isIt) ?? last(step, "Accepted", isIt)
+  const matches = (each: Waiter) => each.batch === batch && each.from <= index && index <= each.to
+  return step.before.waiters.find(matches) ?? last(step, "Accepted", matches)
 }
 
 /** The number of proposals in these ranges. */
 const count = (ranges: ReadonlyArray<Waiter>): number => ranges.reduce((sum, { from, to }) => sum + to - from + 1, 0)
 
-/** How many more proposals wait for an outcome after these outputs than before. */
+/** The net change in pending proposals caused by these outputs. */
 const balance = (outputs: ReadonlyArray<Output>): number => {
   let sum = 0
   for (const output of outputs) {
@@ -89,22 +89,22 @@ const isForced = (log: Log.Log, index: number): boolean => {
 const changedHardState = ({ after, before }: Step): boolean =>
   before.term !== after.term || before.votedFor !== after.votedFor
 
-/** The write that must be durable before the message leaves. Otherwise a crash could make the message untrue. */
-const promisedBy = (durability: Durability.Durability, { message }: Of<"Send">): Durability.WriteId => {
+/** The write that must be durable before the message is sent, so that a crash cannot invalidate the message. */
+const requiredWrite = (durability: Durability.Durability, { message }: Of<"Send">): Durability.WriteId => {
   const log = message._tag === "AppendReply" && message.accepted
     ? Durability.writeCovering(durability, message.match)
     : 0
   return Math.max(log, durability.hardStateWrite)
 }
 
-/** Whether the message waits for all writes, or depends only on durable ones. This test is quick, and sufficient. */
+/** A cheap sufficient check: the message waits for all issued writes, or depends only on durable ones. */
 const isSafe = (
   { hardStateWrite, issued, persisted }: Durability.Durability,
   { after, message }: Of<"Send">
 ): boolean => after === issued || (hardStateWrite <= persisted && !(message._tag === "AppendReply" && message.accepted))
 
-/** Each message must wait for the writes before it in the same step, but not for those after it. */
-const promisesWait = (step: Step): boolean => {
+/** Each message must wait for earlier writes of the same step, but not for later ones. */
+const sendsWaitForWrites = (step: Step): boolean => {
   const { after, before, outputs } = step
   if (all(step, "Send", (output) => isSafe(after.durability, output))) return true
   let { durability } = before
@@ -117,75 +117,77 @@ const promisesWait = (step: Step): boolean => {
       durability = Durability.issue(durability, { last, keeps, hardState: hardState !== undefined })
     }
     if (output._tag === "Send") {
-      const needed = promisedBy(durability, output)
+      const needed = requiredWrite(durability, output)
       if (needed > after.durability.persisted && output.after < needed) return false
     }
   }
   return true
 }
 
-/** Whether the candidate's log is as up to date as all that this node knows of (§3.6.1). */
-const deserves = ({ before, inputs }: Step, candidate: string): boolean =>
+/** Whether the candidate's log is as up to date as every entry known to this node (§3.6.1). */
+const isUpToDateCandidate = ({ before, inputs }: Step, candidate: string): boolean =>
   inputs.some((input) =>
     input._tag === "Receive" && input.message._tag === "RequestVote"
     && input.message.from === candidate &&
     LogPosition.isUpToDate(input.message.last, LogRepair.requiredOfCandidates(before))
   )
 
-export const ofStep: Sentences<Step> = {
-  "the term and the commit, dispatched and applied indexes never fall": ({ after, before }) =>
+/** The invariants of every step, keyed by name. */
+export const ofStep: InvariantSet<Step> = {
+  "the term and the commit, dispatched and applied indexes never decrease": ({ after, before }) =>
     before.term <= after.term && before.commit <= after.commit
     && before.handed <= after.handed && before.applied <= after.applied,
-  "within a term, a vote is cast once": ({ after, before }) =>
+  "a node votes at most once per term": ({ after, before }) =>
     before.term < after.term || before.votedFor === undefined || before.votedFor === after.votedFor,
-  "within a term, the leader stays the same": ({ after, before }) =>
+  "the leader does not change within a term": ({ after, before }) =>
     before.term < after.term || before.leader === undefined || after.leader === undefined ||
     before.leader === after.leader,
-  "a changed term or vote is written": (step) => {
+  "every change to the term or vote is persisted": (step) => {
     if (!changedHardState(step)) return true
     const saved = last(step, "Write", ({ hardState }) => hardState !== undefined)?.hardState
     return saved !== undefined && saved.term === step.after.term && saved.votedFor === step.after.votedFor
   },
   "within a term, a leader only appends": ({ after, before }) =>
     before.role._tag !== "Leader" || before.term < after.term || Log.holds(after.log, Log.lastPosition(before.log)),
-  "committed entries stay in the log, or are in the snapshot": ({ after, before }) =>
+  "committed entries stay in the log or the snapshot": ({ after, before }) =>
     Log.termAt(after.log, before.commit) === Log.termAt(before.log, before.commit)
     || after.snapshot.index > before.commit,
-  "the log has no gaps, and its terms rise": ({ after, before }) => after.log === before.log || isWellFormed(after.log),
-  "a changed log is written": (step) => {
+  "the log has no gaps and its terms never decrease": ({ after, before }) =>
+    after.log === before.log || isWellFormed(after.log),
+  "every change to the log is persisted": (step) => {
     const { after, before } = step
     if (after.log === before.log) return true
     const added = last(step, "Write", ({ append }) => append !== undefined)?.append
     return (added !== undefined && added.to === after.log.last)
       || last(step, "Write", ({ boundary }) => boundary !== undefined) !== undefined
   },
-  "a leader changes the membership only when the last change is committed, and an entry of its own term": (step) => {
+  "a leader appends a membership only after committing the previous one and an entry from its own term": (step) => {
     const { after, before } = step
     if (!isLeader(before) || before.term < after.term) return true
     const added = after.log.memberships.length - before.log.memberships.length
     return added <= 0 || (added === 1 && Log.membershipIndex(before.log) <= after.commit
       && before.role.since <= after.commit)
   },
-  "majorities of a membership and the next one overlap, unless an operator forced it": ({ after, before }) =>
+  "quorums of consecutive memberships overlap, unless an operator forced the change": ({ after, before }) =>
     after.log === before.log ||
-    after.log.memberships.every(({ index, membership }, place) =>
+    after.log.memberships.every(({ index, membership }, i) =>
       isForced(after.log, index)
-      || Membership.mayFollow(after.log.memberships[place - 1]?.membership ?? after.log.boundary.membership, membership)
+      || Membership.mayFollow(after.log.memberships[i - 1]?.membership ?? after.log.boundary.membership, membership)
     ),
-  "a node never forgets the confirmed origin of its cluster": ({ after, before }) => {
+  "a confirmed cluster ID never changes": ({ after, before }) => {
     const { origin } = before.log.boundary.membership
     return origin === undefined || after.log.boundary.membership.origin === origin
   },
-  "later memberships in the log keep the format and the origin": ({ after: { log }, before }) =>
-    log.memberships === before.log.memberships || log.memberships.every(({ membership }, place) => {
-      const { format = 0, origin } = log.memberships[place - 1]?.membership ?? {}
+  "later memberships preserve the log format and the cluster ID": ({ after: { log }, before }) =>
+    log.memberships === before.log.memberships || log.memberships.every(({ membership }, i) => {
+      const { format = 0, origin } = log.memberships[i - 1]?.membership ?? {}
       return (membership.format ?? 0) >= format && (origin === undefined || membership.origin === origin)
     }),
-  "a truncation removes one membership at most": ({ after, before }) =>
+  "a truncation removes at most one membership": ({ after, before }) =>
     before.log.memberships.filter((entry) =>
       entry.index > after.log.boundary.index && !after.log.memberships.includes(entry)
     ).length <= 1,
-  "the log's beginning and the snapshot that covers it change in one write": (step) => {
+  "a compaction and the snapshot that covers it are persisted in one write": (step) => {
     const { after, before } = step
     return after.log.boundary.index === before.log.boundary.index
       || last(
@@ -195,19 +197,19 @@ export const ofStep: Sentences<Step> = {
           boundary?.index === after.log.boundary.index && snapshot?.index === after.snapshot.index
       ) !== undefined
   },
-  "a leader commits only entries of its own term that a majority has on disk, and all before them": (
+  "a leader advances the commit index only to an entry from its own term that is durable on a quorum": (
     { after, before }
   ) => {
     if (!isLeader(after) || after.commit === before.commit) return true
     const { durability, id, log, role } = after
-    // A membership that this step put in force came after the counting, or needs more votes.
+    // Use the old membership: one appended in this step came after the count, or needs more votes.
     const held = Quorum.reached(
       Log.membership(before.log),
       (voter) => voter === id ? durability.durable : Progress.find(role.progress, voter)?.match ?? 0
     )
     return before.term < after.term || (held >= after.commit && Log.termAt(log, after.commit) === after.term)
   },
-  "a repair ends only when the durable log is as up to date as it was": ({ after, before }) => {
+  "a repair ends only when the durable log is as up to date as before the loss": ({ after, before }) => {
     if (before.lost === undefined || after.lost !== undefined) return true
     const { durability: { durable }, log } = after
     const term = Log.termAt(log, durable)
@@ -215,7 +217,7 @@ export const ofStep: Sentences<Step> = {
   },
   "committed entries are never truncated": (step) =>
     all(step, "Write", ({ truncateAfter }) => truncateAfter === undefined || truncateAfter >= step.before.commit),
-  "a chunk of a snapshot is written only right after the one before it": (step) => {
+  "snapshot chunks are written contiguously and in order": (step) => {
     let { receiving } = step.before
     return all(step, "Write", ({ chunk }) => {
       if (chunk === undefined) return true
@@ -225,21 +227,21 @@ export const ofStep: Sentences<Step> = {
       return chunk.offset === expected
     })
   },
-  "a message leaves only after the writes that it depends on": promisesWait,
-  "a vote goes only to a candidate whose log is as up to date as all that this node knows of": (step) =>
+  "a message is sent only after the writes that it depends on": sendsWaitForWrites,
+  "a vote is granted only to a candidate whose log is as up to date as every entry known to the voter": (step) =>
     all(
       step,
       "Send",
-      ({ message, to }) => message._tag !== "VoteReply" || !message.granted || deserves(step, to)
+      ({ message, to }) => message._tag !== "VoteReply" || !message.granted || isUpToDateCandidate(step, to)
     ),
-  "a node under repair votes for nobody": (step) =>
+  "a node under repair grants no votes": (step) =>
     !LogRepair.isRepairing(step.after) ||
     all(
       step,
       "Send",
       ({ message }) => (message._tag !== "VoteReply" && message._tag !== "PreVoteReply") || !message.granted
     ),
-  "entries are dispatched in order, without gaps except for those that a snapshot covers": (
+  "entries are dispatched in order, with no gaps except those covered by a snapshot": (
     { after, before, outputs }
   ) => {
     let handed = before.handed
@@ -254,25 +256,25 @@ export const ofStep: Sentences<Step> = {
     }
     return handed === after.handed
   },
-  "the snapshot index never falls, and a leader's snapshot is installed only above the commit index": (step) =>
+  "the snapshot index never decreases, and a leader's snapshot is installed only above the commit index": (step) =>
     step.before.snapshot.index <= step.after.snapshot.index
     && all(step, "RestoreSnapshot", ({ snapshot }) => snapshot.index > step.before.commit),
-  "a leader that has asked a successor to stand accepts no proposals": (step) =>
+  "a leader that has sent TimeoutNow accepts no proposals": (step) =>
     step.before.transfer?.isAsked !== true || step.after.transfer !== step.before.transfer
     || all(step, "Accepted", () => false),
-  "a leader asks a successor to stand only when that one has the whole log, and no work to do before it can lead": (
+  "a leader sends TimeoutNow only to a member that has the whole log and is not busy": (
     step
   ) => {
     const { after } = step
     return all(step, "Send", ({ message, to }) => {
       if (message._tag !== "TimeoutNow") return true
-      // A leader that was removed knows nothing of the others once it has stepped down, in the same step.
+      // A removed leader steps down in the same step and discards its progress.
       if (!isLeader(after)) return !Membership.isVoter(Log.membership(after.log), after.id)
       const successor = Progress.find(after.role.progress, to)
       return successor !== undefined && successor.match === after.log.last && !Successor.isBusy(successor)
     })
   },
-  "every accepted proposal has one outcome, or waits for it": ({ after, before, outputs }) =>
+  "every accepted proposal is pending or has exactly one outcome": ({ after, before, outputs }) =>
     count(before.waiters) + balance(outputs) === count(after.waiters),
   "a resolved proposal is committed at its index and term": (step) =>
     all(
@@ -284,17 +286,19 @@ export const ofStep: Sentences<Step> = {
         return to <= commit && Log.termAt(log, to) === term && Log.termAt(log, from) === term
       }
     ),
-  "a superseded proposal has lost its place to an entry of another term, or is behind one of a later term": (step) =>
+  "a superseded proposal was replaced by an entry from another term, or follows a committed entry from a later term": (
+    step
+  ) =>
     all(step, "Superseded", ({ batch, from }) => {
       const { commit, log } = step.after
       const { term = 0 } = proposal(step, batch, from) ?? {}
       const newest = Log.termAt(log, commit)
       return from <= commit ? Log.termAt(log, from) !== term : typeof newest === "number" && newest > term
     }),
-  "a lease ends no later than the promises of a majority, and there is none during a transfer": (step) => {
+  "a lease never outlasts the quorum's election timeouts, and is not used during a transfer": (step) => {
     const { after, before } = step
     if (!isLeader(after)) return true
-    // A change of members in the same step ends no lease: those who promised it still keep to that.
+    // A membership change in the same step does not end the lease: the old voters still honor it.
     const promised = Math.max(Heartbeat.quorumDeadline(after), Heartbeat.quorumDeadline({ ...after, log: before.log }))
     return all(
       step,
@@ -303,11 +307,11 @@ export const ofStep: Sentences<Step> = {
         validUntil === Number.POSITIVE_INFINITY || (validUntil <= promised && before.transfer === undefined)
     )
   },
-  "a read index comes from a leader, and is at least the commit index when the read arrived": (step) => {
+  "a read index comes from a leader and is at least the commit index at the time of the read": (step) => {
     const { after, before, inputs } = step
-    // A leader that was removed may answer reads in its last step.
+    // A removed leader may serve reads in its last step.
     const leader = isLeader(after) ? after : before
-    const isTold = (read: number, index: number) =>
+    const isFromReply = (read: number, index: number) =>
       inputs.some((input) =>
         input._tag === "Receive" && input.message._tag === "ReadReply"
         && input.message.read === read && input.message.index === index
@@ -316,7 +320,7 @@ export const ofStep: Sentences<Step> = {
       step,
       "ReadReady",
       ({ index, read }) =>
-        isTold(read, index) || (isLeader(leader) && index <= after.commit && index >= leader.role.since)
+        isFromReply(read, index) || (isLeader(leader) && index <= after.commit && index >= leader.role.since)
     )
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Decides whether a command may come into the log.
+ * The admission check: decides whether a command may be appended to the log.
  *
- * Each command passes here: those of callers on this node, those of clients, and on the leader also those that other
- * nodes have forwarded. In the log, a command that some member cannot apply would stop that member. One that is too
- * large for a disk or for a message would stop the cluster.
+ * It covers every command: those from local callers, those from remote clients and, on the leader, those that other
+ * nodes forward. A logged command that some member cannot apply would block that member, and one that is too large for
+ * a disk or a message would block the cluster.
  */
 import { Busy } from "../../RaftError.ts"
 import type { CommandCheck, OtherMember, StateMachine } from "../../StateMachine.ts"
@@ -11,45 +11,47 @@ import type { CommandCheck, OtherMember, StateMachine } from "../../StateMachine
 export interface Options {
   readonly maxCommandBytes: number
   readonly checkFor: StateMachine["Service"]["checkFor"]
-  /** What the other members have told of themselves. The array is another one after each change. */
+  /** The metadata of the other members. Returns a new array after each change. */
   readonly others: () => ReadonlyArray<OtherMember>
-  /** Called with each reason for which a command is refused until members have changed. */
+  /** Called with the reason whenever a command is rejected until the members change. */
   readonly onBusy: (reason: string) => void
 }
 
-/** `Busy` says that the command cannot come into the log now. Any other error says that it never can. */
-export type Refusal = Busy | RangeError | TypeError
+/** `Busy` means that the command cannot be admitted now. The other errors are permanent. */
+export type Rejection = Busy | RangeError | TypeError
 
-/** How long a caller is asked to wait for members that run another release, in milliseconds. */
+/** The retry delay suggested to callers while members run another version, in milliseconds. */
 const retryAfter = 1000
 
 export class Admission {
   private readonly options: Options
   private others: ReturnType<Options["others"]> | undefined
-  private newest: CommandCheck | undefined
+  private cachedCheck: CommandCheck | undefined
 
   constructor(options: Options) {
     this.options = options
   }
 
-  /** The check for the members of this moment. It is another object after each change of them. */
+  /** The check for the current members. It is a new object after each change to them. */
   get check(): CommandCheck | undefined {
     const others = this.options.others()
     if (others !== this.others) {
       this.others = others
-      this.newest = this.options.checkFor?.(others)
+      this.cachedCheck = this.options.checkFor?.(others)
     }
-    return this.newest
+    return this.cachedCheck
   }
 
   /**
-   * Returns why a command of so many bytes may not come into the log; undefined if it may. `isKnown` says that a node
-   * with a door has encoded or checked it.
+   * Returns why a command of this size is rejected; undefined if it is admitted. `isKnown` means that a node with an
+   * admission check has already encoded or validated it.
    */
-  refusalOf(command: Uint8Array | string, bytes: number, isKnown: boolean): Refusal | undefined {
+  rejectionOf(command: Uint8Array | string, bytes: number, isKnown: boolean): Rejection | undefined {
     const { maxCommandBytes, onBusy } = this.options
     if (bytes > maxCommandBytes) {
-      return new RangeError(`a command of ${bytes} bytes exceeds maxCommandBytes, which is ${maxCommandBytes} here`)
+      return new RangeError(
+        `a command of ${bytes} bytes exceeds maxCommandBytes, which is ${maxCommandBytes} on this node`
+      )
     }
     const { check } = this
     if (check === undefined || (isKnown && check.isUniform)) return undefined
@@ -60,8 +62,8 @@ export class Admission {
     return new Busy({ retryAfter, reason: obstacle.reason })
   }
 
-  /** Whether all known commands of up to so many bytes may come into the log. */
-  isOpenFor(bytes: number): boolean {
+  /** Whether every already validated command of up to `bytes` bytes is admitted. */
+  admitsAll(bytes: number): boolean {
     return bytes <= this.options.maxCommandBytes && this.check?.isUniform !== false
   }
 }

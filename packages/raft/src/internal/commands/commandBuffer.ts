@@ -1,85 +1,85 @@
 /**
- * Collects commands as the entries that they will be in the log.
+ * Accumulates commands in their log entry encoding.
  *
- * Texts wait as one long text, and one call of the encoder serves them all. To encode them one by one would take twice
- * as long. So a command needs no memory of its own, and one copy takes out the whole batch.
+ * String commands are concatenated and encoded in one call, which is twice as fast as encoding them individually. A
+ * command therefore needs no allocation of its own, and one copy extracts the whole batch.
  */
 import * as Entries from "../../Entries.ts"
 import * as Text from "../../shared/Text.ts"
-import { mostBytes, type Rows, withRoom } from "./entryFormat.ts"
+import { maxBytesPerChar, type Rows, withCapacity } from "./entryFormat.ts"
 
-/** How many bytes the buffer has at first, and how many it keeps at most after a batch that needed more. */
+/** The buffer's initial size, and the maximum size that it retains after a large batch, in bytes. */
 const initialBytes = 16 * 1024
-const maxBytesKept = 1024 * 1024
+const maxRetainedBytes = 1024 * 1024
 
-/** About how many characters are encoded together. With more, the memory for what they might take would cost more. */
-const mostCharacters = 4 * 1024
+/** Roughly how many characters are encoded per call. More would need a costly worst-case allocation. */
+const maxUnencodedLength = 4 * 1024
 
 const kind = String.fromCharCode(Entries.Kind.command)
 
 export class CommandBuffer {
   private memory = new Uint8Array(initialBytes)
   private size = 0
-  /** Texts that are not in the memory yet, each behind the kind of its entry. */
-  private texts = ""
-  /** Where the entries end. Those of `texts` count as many bytes as characters until they are encoded. */
+  /** String commands that are not encoded yet, each prefixed with its entry kind. */
+  private unencoded = ""
+  /** The end offset of each entry. For `unencoded` entries, one byte per character is assumed. */
   private ends: Array<number> = []
 
-  /** How many commands the batch has. */
+  /** The number of commands in the batch. */
   get count(): number {
     return this.ends.length
   }
 
   add(command: Uint8Array | string): void {
     if (typeof command === "string") {
-      this.texts += kind + command
-      this.ends.push(this.size + this.texts.length)
-      if (this.texts.length > mostCharacters) this.encode()
+      this.unencoded += kind + command
+      this.ends.push(this.size + this.unencoded.length)
+      if (this.unencoded.length > maxUnencodedLength) this.encode()
       return
     }
     this.encode()
-    this.memory = withRoom(this.memory, this.size, 1 + command.length)
+    this.memory = withCapacity(this.memory, this.size, 1 + command.length)
     this.memory[this.size] = Entries.Kind.command
     this.memory.set(command, this.size + 1)
     this.size += 1 + command.length
     this.ends.push(this.size)
   }
 
-  /** Returns the batch, and begins the next one. */
+  /** Returns the batch and starts the next one. */
   endBatch(): Rows {
     this.encode()
     const rows = { bytes: this.memory.slice(0, this.size), ends: this.ends }
-    if (this.memory.length > maxBytesKept) this.memory = new Uint8Array(initialBytes)
+    if (this.memory.length > maxRetainedBytes) this.memory = new Uint8Array(initialBytes)
     this.size = 0
     this.ends = []
     return rows
   }
 
-  /** Writes the texts into the memory. */
+  /** Encodes the pending strings into the buffer. */
   private encode(): void {
-    const { size: start, texts: { length } } = this
+    const { size: start, unencoded: { length } } = this
     if (length === 0) return
-    this.memory = withRoom(this.memory, start, length * mostBytes)
-    this.size += Text.write(this.texts, this.memory, start) ?? 0
-    this.texts = ""
+    this.memory = withCapacity(this.memory, start, length * maxBytesPerChar)
+    this.size += Text.write(this.unencoded, this.memory, start) ?? 0
+    this.unencoded = ""
     if (this.size > start + length) this.correctEnds(start)
   }
 
-  /** Some characters of the texts from `start` on have taken several bytes. */
+  /** Corrects the end offsets after `start` for multi-byte characters. */
   private correctEnds(start: number): void {
     const { ends, memory } = this
     let characters = start
     let at = start
-    for (let place = ends.findIndex((end) => end > start); place < ends.length; place++) {
-      const end = ends[place] ?? 0
+    for (let i = ends.findIndex((end) => end > start); i < ends.length; i++) {
+      const end = ends[i] ?? 0
       while (characters < end) {
         const byte = memory[at] ?? 0
         const bytes = byte < 0x80 ? 1 : byte < 0xe0 ? 2 : byte < 0xf0 ? 3 : 4
-        // JavaScript counts two characters for each that takes four bytes.
+        // A four-byte character is two UTF-16 code units.
         characters += bytes === 4 ? 2 : 1
         at += bytes
       }
-      ends[place] = at
+      ends[i] = at
     }
   }
 }

@@ -1,39 +1,39 @@
-/** What the caller of a command gets: the reply of the state machine, or an error that says what is known. */
+/** Builds a command's result for its caller: the state machine's reply, or an error that reflects its outcome. */
 import * as Exit from "effect/Exit"
 import type { LogPosition } from "../../engine/data/LogPosition.ts"
 import { Busy, NotLeader, Unknown } from "../../RaftError.ts"
 import { CommandFailed } from "../../StateMachine.ts"
-import type { Fate } from "./outcome.ts"
+import type { CommandOutcome } from "./outcome.ts"
 
-/** The state machine has applied the command. */
+/** The result of a command that the state machine has applied. */
 export const ofReply = (reply: unknown): Exit.Exit<unknown> =>
   reply instanceof CommandFailed ? Exit.die(reply.defect) : Exit.succeed(reply)
 
-interface LateCommand {
-  /** If it has happened, this node has yet to apply it. */
-  readonly fate: Fate
-  /** Its place in the log; undefined if another node leads. */
+interface TimedOutCommand {
+  /** With `Happened`, this node has not applied the command yet. */
+  readonly outcome: CommandOutcome
+  /** The command's log position; undefined if another node is the leader. */
   readonly position: LogPosition | undefined
-  /** Whether this node has yet to apply other entries, for instance after a restart. */
+  /** Whether this node still has other entries to apply, for example after a restart. */
   readonly isBehind: boolean
 }
 
-/** How long the caller of a node that applies its log is asked to wait, in milliseconds. */
+/** The retry delay suggested to callers while the node replays its log, in milliseconds. */
 const retryAfter = 1000
 
-/** The command was not answered in time. */
-export const errorOf = ({ fate, isBehind, position }: LateCommand): Busy | NotLeader | Unknown => {
-  if (fate === "DidNotHappen") {
+/** The error for a command that timed out. */
+export const errorOf = ({ outcome, isBehind, position }: TimedOutCommand): Busy | NotLeader | Unknown => {
+  if (outcome === "DidNotHappen") {
     return isBehind
-      ? new Busy({ retryAfter, reason: "this node still applies its log" })
+      ? new Busy({ retryAfter, reason: "this node is still replaying its log" })
       : new NotLeader({ leader: undefined })
   }
-  if (fate === "Happened") {
+  if (outcome === "Happened") {
     return new Unknown({
       position,
-      reason: "the command will happen: it is in the log, and this node has not applied it yet"
+      reason: "the command is committed and will take effect, but this node has not applied it yet"
     })
   }
-  const reason = "this node still applies its log, so it does not know yet; the command may have happened"
+  const reason = "this node is still replaying its log, so the outcome is unknown; the command may have happened"
   return new Unknown({ position, ...(isBehind && { reason }) })
 }

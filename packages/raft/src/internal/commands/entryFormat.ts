@@ -1,58 +1,57 @@
 /**
- * Entries of the kind `marked`: a command with marks, or marks alone. Marks are what the ledger reads: times, sessions,
- * numbers and abilities. The log may contain them only in clusters whose membership has a format, because older
- * programs would skip them.
+ * The binary format of `marked` entries, which carry metadata and an optional command. The metadata is read by the
+ * session table: cluster time, sessions, sequence numbers and capabilities. Older versions would skip these entries, so
+ * the log may contain them only once the membership has a `format`.
  *
- *     flags 1 │ time 6 │ session │ number │ key 8 │ agreed: count, then each text with its size │ command
+ *     flags 1 │ time 6 │ session │ number │ key 8 │ agreed: count, then length-prefixed strings │ command
  *
- * An entry has only the parts whose flags are set. The time is big-endian. The other numbers are varints (LEB128):
- * seven bits in a byte, the lowest first; the highest bit says that another byte follows. Each list of marks has
- * exactly one encoding.
+ * A field is present only if its flag is set. The time is big-endian, and the other numbers are varints (LEB128: seven
+ * bits per byte, least significant first, with the high bit as continuation flag). The encoding is canonical.
  */
 import type { Index } from "../../engine/data/LogPosition.ts"
 import * as Text from "../../shared/Text.ts"
 
-/** The first byte of such an entry, as `Entries.Kind` says. */
+/** The first byte of such an entry; see `Entries.Kind`. */
 export const kind = 4
 
-/** A command of a session. A number counts at most once, however often the log contains it. */
-export interface Numbered {
-  /** The index of the entry that began the session. */
+/** Identifies a command in a session. A sequence number is applied at most once, even if the log repeats it. */
+export interface SequenceId {
+  /** The session ID: the index of the entry that opened the session. */
   readonly session: Index
   readonly number: number
 }
 
-export interface Marks {
-  /** The time on the cluster's clock in milliseconds, below 2⁴⁸. An entry with a time alone is a tick. */
+export interface EntryMetadata {
+  /** The cluster time in milliseconds, below 2⁴⁸. An entry with only a time is a tick. */
   readonly time?: number
-  readonly numbered?: Numbered
-  /** Withdraws the session's numbers up to this one that have not counted yet. Such an entry has no command. */
-  readonly isWithdrawn?: true
+  readonly numbered?: SequenceId
+  /** Cancels the session's unapplied sequence numbers up to this one. Such an entry has no command. */
+  readonly isCancelled?: true
   /**
-   * Opens a session. The sender finds the session in the ledger by this key of eight random bytes. The entry belongs to
-   * no other session.
+   * Opens a session. The sender looks up the session in the session table by this key of eight random bytes. The entry
+   * belongs to no other session.
    */
   readonly key?: Uint8Array
-  /** What all members of the cluster can do from now on. */
+  /** The capabilities that all members have from this entry on. */
   readonly agreed?: ReadonlyArray<string>
   readonly command?: Uint8Array
 }
 
-const flags = { time: 1, numbered: 2, withdrawn: 4, key: 8, agreed: 16, command: 32 } as const
+const flags = { time: 1, numbered: 2, cancelled: 4, key: 8, agreed: 16, command: 32 } as const
 const allFlags = 63
 const timeBytes = 6
 const keyBytes = 8
 
-const flagsOf = ({ agreed, command, isWithdrawn, key, numbered, time }: NewMarks): number =>
+const flagsOf = ({ agreed, command, isCancelled, key, numbered, time }: MetadataInput): number =>
   (time === undefined ? 0 : flags.time) | (numbered === undefined ? 0 : flags.numbered)
-  | (isWithdrawn === undefined ? 0 : flags.withdrawn) | (key === undefined ? 0 : flags.key)
+  | (isCancelled === undefined ? 0 : flags.cancelled) | (key === undefined ? 0 : flags.key)
   | (agreed === undefined ? 0 : flags.agreed) | (command === undefined ? 0 : flags.command)
 
-/** Whether these flags make sense together. */
-const isPossible = (present: number): boolean => {
+/** Whether this combination of flags is valid. */
+const isValid = (present: number): boolean => {
   const has = (flag: number) => (present & flag) !== 0
   if (present === 0 || present > allFlags || (has(flags.key) && has(flags.numbered))) return false
-  return has(flags.withdrawn) ? has(flags.numbered) && !has(flags.command) : !has(flags.numbered) || has(flags.command)
+  return has(flags.cancelled) ? has(flags.numbered) && !has(flags.command) : !has(flags.numbered) || has(flags.command)
 }
 
 const sizeOfNumber = (value: number): number => {
@@ -62,60 +61,60 @@ const sizeOfNumber = (value: number): number => {
 }
 
 const putTime = (bytes: Uint8Array, at: number, time: number): void => {
-  for (let place = timeBytes - 1, rest = time; place >= 0; place--, rest = Math.floor(rest / 256)) {
-    bytes[at + place] = rest % 256
+  for (let i = timeBytes - 1, rest = time; i >= 0; i--, rest = Math.floor(rest / 256)) {
+    bytes[at + i] = rest % 256
   }
 }
 
-const sizeOfTexts = (texts: ReadonlyArray<Uint8Array>): number =>
-  texts.reduce((sum, { length }) => sum + sizeOfNumber(length) + length, sizeOfNumber(texts.length))
+const sizeOfStrings = (strings: ReadonlyArray<Uint8Array>): number =>
+  strings.reduce((sum, { length }) => sum + sizeOfNumber(length) + length, sizeOfNumber(strings.length))
 
-/** Entries one after the other, and where each of them ends. */
+/** Concatenated entries, and the end offset of each. */
 export interface Rows {
   readonly bytes: Uint8Array
   readonly ends: ReadonlyArray<number>
 }
 
-/** Returns memory with room for `more` bytes behind the first `size` ones: the same, or a larger copy. */
-export const withRoom = (
+/** Returns `memory` if it has capacity for `more` bytes after the first `size`, and otherwise a larger copy. */
+export const withCapacity = (
   memory: Uint8Array<ArrayBuffer>,
   size: number,
   more: number
 ): Uint8Array<ArrayBuffer> => {
   if (size + more <= memory.length) return memory
-  // Quicker: with less room to spare, it would be copied more often.
+  // Quicker: growing by less would copy more often.
   const larger = new Uint8Array(Math.max(size + more, 2 * memory.length))
   larger.set(memory.subarray(0, size))
   return larger
 }
 
-/** No character of a text takes more bytes. */
-export const mostBytes = 3
+/** The maximum number of UTF-8 bytes per UTF-16 code unit. */
+export const maxBytesPerChar = 3
 
-/** How many bytes a command has at most. */
-export const mostBytesOf = (command: Uint8Array | string | undefined): number =>
-  typeof command === "string" ? command.length * mostBytes : command?.length ?? 0
+/** An upper bound on a command's encoded size, in bytes. */
+export const maxSizeOf = (command: Uint8Array | string | undefined): number =>
+  typeof command === "string" ? command.length * maxBytesPerChar : command?.length ?? 0
 
-/** Marks to write. The command may still be a text. */
-type NewMarks = Omit<Marks, "command"> & { readonly command?: Uint8Array | string }
+/** Metadata to encode. The command may still be a string. */
+type MetadataInput = Omit<EntryMetadata, "command"> & { readonly command?: Uint8Array | string }
 
-/** Encodes entries one behind the other. Quicker than to give each of them memory of its own. */
+/** Encodes consecutive entries into one buffer, which is faster than an allocation per entry. */
 export class Writer {
   #memory: Uint8Array<ArrayBuffer>
   #at = 0
   readonly #ends: Array<number> = []
 
-  /** `room` is about how many bytes the entries will have. */
-  constructor(room = 64) {
-    this.#memory = new Uint8Array(room)
+  /** `capacity` is the estimated total size of the entries, in bytes. */
+  constructor(capacity = 64) {
+    this.#memory = new Uint8Array(capacity)
   }
 
-  /** How many entries there are. */
+  /** The number of entries. */
   get count(): number {
     return this.#ends.length
   }
 
-  /** How many bytes they have. */
+  /** The total size of the entries, in bytes. */
   get size(): number {
     return this.#at
   }
@@ -124,16 +123,16 @@ export class Writer {
     return { bytes: this.#memory.slice(0, this.#at), ends: this.#ends }
   }
 
-  /** Adds an entry, with its kind. Throws if the marks make no sense together. */
-  add(marks: NewMarks): void {
-    const { agreed, command, key, numbered, time } = marks
-    const present = flagsOf(marks)
-    if (!isPossible(present)) throw new Error(`no entry has the flags ${present}`)
-    const texts = agreed?.map(Text.encode)
+  /** Appends an entry, including its kind byte. Throws if the combination of fields is invalid. */
+  add(metadata: MetadataInput): void {
+    const { agreed, command, key, numbered, time } = metadata
+    const present = flagsOf(metadata)
+    if (!isValid(present)) throw new Error(`invalid entry flags: ${present}`)
+    const strings = agreed?.map(Text.encode)
     const more = 2 + (time === undefined ? 0 : timeBytes)
       + (numbered === undefined ? 0 : sizeOfNumber(numbered.session) + sizeOfNumber(numbered.number))
-      + (key === undefined ? 0 : keyBytes) + (texts === undefined ? 0 : sizeOfTexts(texts)) + mostBytesOf(command)
-    this.#memory = withRoom(this.#memory, this.#at, more)
+      + (key === undefined ? 0 : keyBytes) + (strings === undefined ? 0 : sizeOfStrings(strings)) + maxSizeOf(command)
+    this.#memory = withCapacity(this.#memory, this.#at, more)
     this.#memory[this.#at++] = kind
     this.#memory[this.#at++] = present
     if (time !== undefined) this.#time(time)
@@ -142,7 +141,7 @@ export class Writer {
       this.#number(numbered.number)
     }
     if (key !== undefined) this.#put(key)
-    if (texts !== undefined) this.#texts(texts)
+    if (strings !== undefined) this.#strings(strings)
     if (typeof command === "string") this.#at += Text.write(command, this.#memory, this.#at) ?? 0
     else if (command !== undefined) this.#put(command)
     this.#ends.push(this.#at)
@@ -164,34 +163,34 @@ export class Writer {
     this.#at += value.length
   }
 
-  #texts(texts: ReadonlyArray<Uint8Array>): void {
-    this.#number(texts.length)
-    for (const text of texts) {
-      this.#number(text.length)
-      this.#put(text)
+  #strings(strings: ReadonlyArray<Uint8Array>): void {
+    this.#number(strings.length)
+    for (const string of strings) {
+      this.#number(string.length)
+      this.#put(string)
     }
   }
 }
 
-/** One entry, encoded. */
-export const rowOf = (marks: Marks): Rows => {
+/** Encodes a single entry. */
+export const rowOf = (metadata: EntryMetadata): Rows => {
   const writer = new Writer()
-  writer.add(marks)
+  writer.add(metadata)
   return writer.rows
 }
 
 const timeAt = (bytes: Uint8Array, at: number): number => {
   let value = 0
-  for (let place = at; place < at + timeBytes; place++) value = value * 256 + (bytes[place] ?? 0)
+  for (let i = at; i < at + timeBytes; i++) value = value * 256 + (bytes[i] ?? 0)
   return value
 }
 
-/** Reads numbers and bytes. After the first mistake `isDamaged` is set, and what it returns means nothing. */
+/** Reads numbers and bytes. After the first error `isCorrupt` is set, and the results are meaningless. */
 class Reader {
   readonly #bytes: Uint8Array
   readonly #end: number
   at: number
-  isDamaged = false
+  isCorrupt = false
 
   constructor(bytes: Uint8Array, at: number, end: number) {
     this.#bytes = bytes
@@ -201,11 +200,11 @@ class Reader {
 
   take(size: number): Uint8Array {
     const start = this.at
-    this.#pass(size)
+    this.#skip(size)
     return this.#bytes.subarray(start, this.at)
   }
 
-  /** Reads a number. One with more bytes than it needs is damaged. */
+  /** Reads a varint. An overlong encoding is treated as corrupt. */
   number(): number {
     let value = 0
     for (let weight = 1; weight <= Number.MAX_SAFE_INTEGER; weight *= 128) {
@@ -217,75 +216,75 @@ class Reader {
       if ((byte === 0 && weight > 1) || !Number.isSafeInteger(value)) break
       return value
     }
-    this.isDamaged = true
+    this.isCorrupt = true
     return 0
   }
 
   time(): number {
     const start = this.at
-    this.#pass(timeBytes)
+    this.#skip(timeBytes)
     return timeAt(this.#bytes, start)
   }
 
-  text(): string {
+  string(): string {
     try {
       return Text.decode(this.take(this.number()))
     } catch {
-      this.isDamaged = true
+      this.isCorrupt = true
       return ""
     }
   }
 
-  texts(): ReadonlyArray<string> {
+  strings(): ReadonlyArray<string> {
     const count = this.number()
-    const texts: Array<string> = []
-    while (texts.length < count && !this.isDamaged) texts.push(this.text())
-    return texts
+    const strings: Array<string> = []
+    while (strings.length < count && !this.isCorrupt) strings.push(this.string())
+    return strings
   }
 
-  #pass(size: number): void {
-    if (size > this.#end - this.at) this.isDamaged = true
+  #skip(size: number): void {
+    if (size > this.#end - this.at) this.isCorrupt = true
     this.at += size
   }
 }
 
-/** The marks of an entry, and where its command begins; undefined without one. */
-export interface Found extends Omit<Marks, "command"> {
+/** An entry's metadata, and the offset of its command if it has one. */
+export interface ParsedEntry extends Omit<EntryMetadata, "command"> {
   readonly start?: number
 }
 
 /**
- * Reads the entry whose bytes behind its kind are those from `at` to `end`. Returns undefined if they are invalid.
- * Every node does this for every command of others, so it makes no view of the command.
+ * Parses the entry whose bytes after the kind byte run from `at` to `end`. Returns undefined if they are invalid. Every
+ * node runs this for every forwarded command, so it allocates no view of the command.
  */
-export const find = (bytes: Uint8Array, at: number, end: number): Found | undefined => {
+export const find = (bytes: Uint8Array, at: number, end: number): ParsedEntry | undefined => {
   const present = at < end ? bytes[at] ?? 0 : 0
-  if (!isPossible(present)) return undefined
+  if (!isValid(present)) return undefined
   const has = (flag: number) => (present & flag) !== 0
   const reader = new Reader(bytes, at + 1, end)
-  // Conditional spreads would take longer than all the rest.
-  const found: { -readonly [K in keyof Found]: Found[K] } = {}
+  // Conditional spreads would dominate the cost.
+  const found: { -readonly [K in keyof ParsedEntry]: ParsedEntry[K] } = {}
   if (has(flags.time)) found.time = reader.time()
   if (has(flags.numbered)) found.numbered = { session: reader.number(), number: reader.number() }
-  if (has(flags.withdrawn)) found.isWithdrawn = true
+  if (has(flags.cancelled)) found.isCancelled = true
   if (has(flags.key)) found.key = reader.take(keyBytes)
-  if (has(flags.agreed)) found.agreed = reader.texts()
+  if (has(flags.agreed)) found.agreed = reader.strings()
   if (has(flags.command)) found.start = reader.at
   else if (reader.at !== end) return undefined
-  return reader.isDamaged ? undefined : found
+  return reader.isCorrupt ? undefined : found
 }
 
-/** Returns where a number ends that stands at `at`; 0 if another one stands there. */
+/** Returns the end offset of the varint at `at` if it equals `value`, and otherwise 0. */
 const endOfNumber = (bytes: Uint8Array, at: number, value: number): number => {
-  let place = at
+  let i = at
   let rest = value
-  for (; rest >= 128; rest = Math.floor(rest / 128)) if (bytes[place++] !== rest % 128 + 128) return 0
-  return bytes[place] === rest ? place + 1 : 0
+  for (; rest >= 128; rest = Math.floor(rest / 128)) if (bytes[i++] !== rest % 128 + 128) return 0
+  return bytes[i] === rest ? i + 1 : 0
 }
 
 /**
- * Returns where the command begins, if the entry has this number of this session and no other marks. Otherwise `find`
- * must read it. Most commands of others follow one of the same session, and this takes a third as long for them.
+ * Fast path of `find`: returns the command's offset if the entry has exactly this session and sequence number and no
+ * other metadata. Most forwarded commands follow one from the same session, and this is three times faster for them.
  */
 export const findNumbered = (bytes: Uint8Array, at: number, end: number, session: Index, number: number) => {
   const middle = bytes[at] === (flags.numbered | flags.command) ? endOfNumber(bytes, at + 1, session) : 0
@@ -293,45 +292,45 @@ export const findNumbered = (bytes: Uint8Array, at: number, end: number, session
   return start === 0 || start > end ? undefined : start
 }
 
-/** Does the same as `find` for the bytes behind the kind of an entry, and returns the command as a view of them. */
-export const decode = (payload: Uint8Array): Marks | undefined => {
+/** Like `find`, for the bytes after an entry's kind byte, but returns the command as a view of them. */
+export const decode = (payload: Uint8Array): EntryMetadata | undefined => {
   const found = find(payload, 0, payload.length)
   if (found?.start === undefined) return found
-  const { start, ...marks } = found
-  return { ...marks, command: payload.subarray(start) }
+  const { start, ...metadata } = found
+  return { ...metadata, command: payload.subarray(start) }
 }
 
-/** The entries of all pieces, in order. */
-export const join = (pieces: ReadonlyArray<Rows>): Rows => {
-  const [one] = pieces
-  if (one !== undefined && pieces.length === 1) return one
-  const bytes = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.bytes.length, 0))
+/** Concatenates batches of entries, in order. */
+export const join = (batches: ReadonlyArray<Rows>): Rows => {
+  const [one] = batches
+  if (one !== undefined && batches.length === 1) return one
+  const bytes = new Uint8Array(batches.reduce((sum, batch) => sum + batch.bytes.length, 0))
   const ends: Array<number> = []
   let start = 0
-  for (const piece of pieces) {
-    bytes.set(piece.bytes, start)
-    for (const end of piece.ends) ends.push(start + end)
-    start += piece.bytes.length
+  for (const batch of batches) {
+    bytes.set(batch.bytes, start)
+    for (const end of batch.ends) ends.push(start + end)
+    start += batch.bytes.length
   }
   return { bytes, ends }
 }
 
 /** The bytes of each entry. */
 export const split = ({ bytes, ends }: Rows): ReadonlyArray<Uint8Array> =>
-  ends.map((end, place) => bytes.subarray(ends[place - 1] ?? 0, end))
+  ends.map((end, i) => bytes.subarray(ends[i - 1] ?? 0, end))
 
 /**
- * Returns the same entries, with the time in the first one. That one may be a plain command or have marks. If it has a
- * time already, from an earlier attempt, it stays as it is.
+ * Returns the entries with the cluster time added to the first, which may be a plain command or have metadata. If it
+ * already has a time from an earlier attempt, it is left unchanged.
  */
 export const stamp = (rows: Rows, time: number): Rows => {
   const { bytes, ends } = rows
   const isMarked = bytes[0] === kind
   if (isMarked && ((bytes[1] ?? 0) & flags.time) !== 0) return rows
-  // A plain command also gets its flags.
+  // A plain command also needs a flags byte.
   const more = isMarked ? timeBytes : timeBytes + 1
   const stamped = new Uint8Array(bytes.length + more)
-  // Before the rest, which replaces what stood before the command. A view of the command would take longer.
+  // Copy first, then overwrite the old header. Copying from a view of the command would be slower.
   stamped.set(bytes, more)
   stamped[0] = kind
   stamped[1] = isMarked ? (bytes[1] ?? 0) | flags.time : flags.time | flags.command

@@ -1,21 +1,22 @@
 /**
- * What became of a command, as far as one of those who have tried it knows.
+ * The outcome of a command across retries.
  *
- * A command may be tried many times: by a node for each new leader, by a client at each member, and by a proxy that
- * repeats a request or sends it to another member. Each attempt ends with a fate, and `join` gives that of the command.
- * An error says the same in the words of `RaftError`: `NotLeader` and `Busy` stand for `DidNotHappen`, and `Unknown`
- * for the others.
+ * A command may be attempted many times: by a node for each new leader, by a client at each member, and by a proxy that
+ * repeats or redirects a request. Each attempt has an outcome, and `join` combines them. In terms of `RaftError`,
+ * `NotLeader` and `Busy` mean `DidNotHappen`, and `Unknown` covers the other two outcomes.
  */
 
 /**
- * - `DidNotHappen`: it has not come into a log, and will not.
- * - `MayHaveHappened`: some log may have it, or get it.
- * - `Happened`: a majority has it on disk, also if nobody has its reply.
+ * What is known about whether a command took effect.
+ *
+ * - `DidNotHappen`: it is in no log, and never will be.
+ * - `MayHaveHappened`: some log may contain it, now or later.
+ * - `Happened`: it is durable on a quorum, even if its reply is unavailable.
  */
-export type Fate = "DidNotHappen" | "MayHaveHappened" | "Happened"
+export type CommandOutcome = "DidNotHappen" | "MayHaveHappened" | "Happened"
 
-/** One attempt that has come into the log is enough, and one in doubt leaves the command in doubt. */
-export const join = (left: Fate, right: Fate): Fate => {
+/** A command happened if any attempt happened. Otherwise it may have happened if any attempt may have. */
+export const join = (left: CommandOutcome, right: CommandOutcome): CommandOutcome => {
   if (left === "Happened" || right === "Happened") return "Happened"
   return left === "DidNotHappen" ? right : left
 }

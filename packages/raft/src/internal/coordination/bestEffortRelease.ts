@@ -1,10 +1,10 @@
-/** Gives something back that a caller has in the cluster. */
+/** Best-effort release of a resource that a caller holds in the cluster. */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 
 /**
- * Tries for a second at most. Without success the cluster takes it back by itself, and others wait until then. To give
- * something back twice has no effect.
+ * Retries an idempotent release for up to one second. If it does not succeed, other callers wait until the resource
+ * expires.
  */
-export const atMostASecond = <A, E, R>(release: Effect.Effect<A, E, R>): Effect.Effect<void, never, R> =>
+export const releaseBestEffort = <A, E, R>(release: Effect.Effect<A, E, R>): Effect.Effect<void, never, R> =>
   release.pipe(Effect.retry(Schedule.spaced(100)), Effect.interruptible, Effect.timeout("1 second"), Effect.ignore)

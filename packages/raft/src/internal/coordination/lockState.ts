@@ -1,4 +1,4 @@
-/** The state of the locks: who has each of them, and who waits. */
+/** The replicated state of `Locks`: the holder and the waiters of each lock. */
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -8,18 +8,18 @@ import * as SortedMap from "../../SortedMap.ts"
 const Lock = Schema.Struct({
   token: Schema.Int,
   until: Schema.Finite,
-  /** By which its owner has waited. If the answer was lost, the owner asks with it again. */
+  /** The holder's ticket. If the reply was lost, the holder retries with the same ticket. */
   ticket: Schema.optionalKey(Schema.String)
 })
 type Lock = typeof Lock.Type
 
 export const State = Schema.Struct({
   locks: Schema.HashMap(Schema.String, Lock),
-  /** When each lock ends, with its name. */
+  /** The lock names, ordered by expiry time. */
   ends: SortedMap.schema(Schema.Tuple([Schema.Finite, Schema.String]), Schema.Boolean),
-  /** The greatest token so far. */
+  /** The highest fencing token issued so far. */
   token: Schema.Int,
-  /** Those who wait. It is missing until somebody has waited. */
+  /** The wait queues. Absent until the first caller has waited. */
   turns: Schema.optionalKey(Turns.Turns)
 })
 export type State = typeof State.Type
@@ -37,8 +37,8 @@ interface Request {
 export const find = ({ locks }: State, name: string): Lock | undefined =>
   Option.getOrUndefined(HashMap.get(locks, name))
 
-/** Calls the next one who waits for a lock, if it is free. */
-const callNext = (state: State, name: string, now: number): State =>
+/** Wakes the next waiter if the lock is free. */
+const wakeNext = (state: State, name: string, now: number): State =>
   state.turns === undefined || find(state, name) !== undefined
     ? state
     : { ...state, turns: Turns.call(state.turns, name, 1, now) }
@@ -51,19 +51,19 @@ const without = (state: State, name: string): State => {
 }
 
 const put = (state: State, name: string, lock: Lock): State => {
-  const left = without(state, name)
+  const updated = without(state, name)
   return {
-    ...left,
-    locks: HashMap.set(left.locks, name, lock),
-    ends: SortedMap.set(left.ends, [lock.until, name], true),
+    ...updated,
+    locks: HashMap.set(updated.locks, name, lock),
+    ends: SortedMap.set(updated.ends, [lock.until, name], true),
     token: Math.max(lock.token, state.token)
   }
 }
 
-/** Takes a lock that is free. */
+/** Acquires a free lock. */
 export const take = (state: State, request: Request, now: number): readonly [State, token: number] => {
   const { at, millis, name, ticket } = request
-  // A cluster that is restored from a backup has forgotten its last tokens, and time has not.
+  // A restore from backup loses the latest tokens, so the caller's timestamp keeps tokens increasing.
   const token = Math.max(state.token + 1, at)
   return [put(state, name, { token, until: now + millis, ...(ticket !== undefined && { ticket }) }), token]
 }
@@ -73,8 +73,8 @@ export const renew = (state: State, name: string, until: number): State => {
   return lock === undefined ? state : put(state, name, { ...lock, until })
 }
 
-/** Takes a lock if it is the caller's turn. Otherwise the caller waits in line, and gets 0. */
-export const takeInTurn = (
+/** Acquires the lock if the caller is next. Otherwise queues the caller and returns token 0. */
+export const takeOrEnqueue = (
   state: State,
   request: Request & { readonly ticket: string },
   now: number
@@ -84,13 +84,13 @@ export const takeInTurn = (
   const lock = find(state, name)
   if (lock?.ticket === ticket) return [renew(state, name, now + millis), lock.token]
   if (lock !== undefined || !Turns.isTurn(turns, name, ticket, 1)) {
-    return [callNext({ ...state, turns: Turns.join(turns, name, ticket, now) }, name, now), 0]
+    return [wakeNext({ ...state, turns: Turns.join(turns, name, ticket, now) }, name, now), 0]
   }
-  const left = Turns.serve(turns, name, ticket)
-  return take(left === turns ? state : { ...state, turns: left }, request, now)
+  const updated = Turns.serve(turns, name, ticket)
+  return take(updated === turns ? state : { ...state, turns: updated }, request, now)
 }
 
-/** Gives a lock back. With a ticket the caller also leaves the line, and gives back what it may have got meanwhile. */
+/** Releases a lock. With a ticket, also leaves the queue and releases a lock acquired with that ticket. */
 export const release = (
   state: State,
   { name, ticket, token }: { readonly name: string; readonly token: number; readonly ticket?: string },
@@ -98,17 +98,17 @@ export const release = (
 ): State => {
   const lock = find(state, name)
   const isOwner = lock !== undefined && (lock.token === token || (ticket !== undefined && lock.ticket === ticket))
-  const left = isOwner ? without(state, name) : state
-  const { turns } = left
+  const updated = isOwner ? without(state, name) : state
+  const { turns } = updated
   const isWaiting = turns !== undefined && ticket !== undefined
-  return callNext(isWaiting ? { ...left, turns: Turns.leave(turns, name, ticket) } : left, name, now)
+  return wakeNext(isWaiting ? { ...updated, turns: Turns.leave(turns, name, ticket) } : updated, name, now)
 }
 
-/** What somebody who waits sees: undefined when it must ask again. */
+/** The value that a waiter watches: undefined when it must retry. */
 export const tokenFor = ({ token, turns = Turns.empty }: State, name: string, ticket: string): number | undefined =>
   Turns.mustAsk(turns, name, ticket) ? undefined : token
 
-/** The first lock that ends, and when. */
+/** The expiry time and name of the lock that expires first. */
 const next = ({ ends }: State): readonly [until: number, name: string] | undefined =>
   Option.getOrUndefined(SortedMap.first(ends))?.[0]
 
@@ -116,13 +116,13 @@ export const due = (state: State): number =>
   Math.min(next(state)?.[0] ?? Number.POSITIVE_INFINITY, Turns.due(state.turns ?? Turns.empty))
 
 export const onDue = (state: State, now: number): State => {
-  let left = state
-  for (let first = next(left); first !== undefined && first[0] <= now; first = next(left)) {
-    left = callNext(without(left, first[1]), first[1], now)
+  let updated = state
+  for (let first = next(updated); first !== undefined && first[0] <= now; first = next(updated)) {
+    updated = wakeNext(without(updated, first[1]), first[1], now)
   }
-  if (left.turns === undefined || Turns.due(left.turns) > now) return left
-  const [turns, names] = Turns.expire(left.turns, now)
-  left = { ...left, turns }
-  for (const name of names) left = callNext(left, name, now)
-  return left
+  if (updated.turns === undefined || Turns.due(updated.turns) > now) return updated
+  const [turns, names] = Turns.expire(updated.turns, now)
+  updated = { ...updated, turns }
+  for (const name of names) updated = wakeNext(updated, name, now)
+  return updated
 }

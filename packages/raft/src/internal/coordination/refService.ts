@@ -1,4 +1,4 @@
-/** The service behind a `ReplicatedRef`, and how a caller changes its value. */
+/** The service behind a `ReplicatedRef`, and the caller's optimistic update loop. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
@@ -6,7 +6,7 @@ import { Busy } from "../../RaftError.ts"
 import * as Replicated from "../../Replicated.ts"
 import * as Turns from "../../shared/Turns.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
-import { atMostASecond } from "./bestEffortRelease.ts"
+import { releaseBestEffort } from "./bestEffortRelease.ts"
 import * as RefState from "./refState.ts"
 
 type RequestError = Replicated.RequestError
@@ -16,25 +16,25 @@ const ticket = { ticket: Schema.String }
 const definitionOf = <A>(value: Schema.Codec<A, unknown>) => ({
   state: RefState.stateOf(value),
   commands: {
-    /** Writes a value, if there was no write since `after`. Says whether it has. */
+    /** Compare-and-set: writes the value if `after` is still the latest write. Returns whether it was written. */
     Write: Replicated.command({
       payload: { name: Schema.String, after: Schema.optionalKey(Schema.String), value },
       success: Schema.Boolean
     }),
-    /** Joins those who wait. */
+    /** Joins the wait queue. */
     Join: Replicated.command({ payload: ticket }),
-    /** Says that the caller still computes its value. */
+    /** A keep-alive: the caller is still computing its new value. */
     Stay: Replicated.command({ payload: ticket }),
     Leave: Replicated.command({ payload: ticket })
   },
   queries: {
     Get: Replicated.query({ success: value }),
-    /** The value, the write that it comes from, and whether the caller may compute a new one. */
+    /** The value, the ID of the write that set it, and whether the caller may update it now. */
     Read: Replicated.query({
       payload: ticket,
       success: Schema.Struct({ value, write: Schema.String, isTurn: Schema.Boolean })
     }),
-    /** Whether a caller that waits must ask again. */
+    /** Whether a waiter must retry. */
     MustAsk: Replicated.query({ payload: ticket, success: Schema.Boolean })
   }
 })
@@ -44,7 +44,7 @@ type DefinitionOf<A> = ReturnType<typeof definitionOf<A>>
 export type Ref<A> = Replicated.Client<DefinitionOf<A>>
 
 export interface RefClass<Self, Id extends string, A> extends Replicated.ServiceClass<Self, Id, DefinitionOf<A>> {
-  /** The layer of the nodes. */
+  /** The layer that hosts the ref on a node. */
   readonly layer: Replicated.NodeLayer<Self>
 }
 
@@ -60,23 +60,23 @@ export const Service =
       {
         Write: (state, write, _, now) => RefState.write(state, write, now),
         Join: (state, { ticket }, _, now) => [RefState.join(state, ticket, now), undefined],
-        Stay: (state, { ticket }, _, now) => [RefState.stay(state, ticket, now), undefined],
+        Stay: (state, { ticket }, _, now) => [RefState.keepAlive(state, ticket, now), undefined],
         Leave: (state, { ticket }, _, now) => [RefState.leave(state, ticket, now), undefined],
-        // Those who join the line change no value.
+        // The selector keeps changes to the wait queue from rerunning watches of the value.
         Get: Replicated.ofPart(({ value }) => value, (value) => value),
         Read: (state, { ticket }) => ({
           value: state.value,
           write: state.write,
           isTurn: RefState.isTurn(state, ticket)
         }),
-        MustAsk: (state, { ticket }) => RefState.mustAsk(state, ticket)
+        MustAsk: (state, { ticket }) => RefState.mustRetry(state, ticket)
       },
       { due: RefState.due, onDue: RefState.onDue }
     )
     return Object.assign(service, { layer })
   }
 
-/** The answers come from the handler of the query, and the compiler checked that type. */
+/** The results come from the query's handler, whose type the compiler has checked. */
 const watch = <A, Tag extends "Get" | "MustAsk">(ref: Ref<A>, tag: Tag, payload: Parameters<Ref<A>[Tag]>[0]) =>
   ClientStreams.watch(ref, { tag, payload, options: undefined }) as Stream.Stream<
     Effect.Success<ReturnType<Ref<A>[Tag]>>,
@@ -88,7 +88,7 @@ export const changes = <A>(ref: Ref<A>): Stream.Stream<A, RequestError> => watch
 export const set = <A>(ref: Ref<A>, value: A): Effect.Effect<void, RequestError> =>
   Effect.flatMap(Turns.drawTicket, (name) => Effect.asVoid(ref.Write({ name, value })))
 
-/** What fails before the write has changed nothing, whatever became of the request. */
+/** Maps `Unknown` to `Busy` for requests that precede the write, because they cannot have changed the value. */
 const beforeWriting = <A>(request: Effect.Effect<A, RequestError>): Effect.Effect<A, RequestError> =>
   Effect.catchTag(
     request,
@@ -96,17 +96,17 @@ const beforeWriting = <A>(request: Effect.Effect<A, RequestError>): Effect.Effec
     ({ message }) => Effect.fail(new Busy({ retryAfter: 1000, reason: `the value was not changed: ${message}` }))
   )
 
-/** Stands in the line until it is the caller's turn. Asks again at times, to notice that its node is cut off. */
-const waitInLine = <A>(ref: Ref<A>, ticket: string): Effect.Effect<void, RequestError> =>
+/** Waits to be woken. Times out periodically, so that the caller retries and detects a partitioned node. */
+const waitInQueue = <A>(ref: Ref<A>, ticket: string): Effect.Effect<void, RequestError> =>
   watch(ref, "MustAsk", { ticket }).pipe(
-    Stream.filter((mustAsk) => mustAsk),
+    Stream.filter((mustRetry) => mustRetry),
     Stream.runHead,
     Effect.timeoutOption("30 seconds"),
     Effect.andThen(Effect.void)
   )
 
-/** Says every second that the caller still computes: a caller that is silent for three loses its turn. */
-const stay = <A>(ref: Ref<A>, ticket: string): Effect.Effect<never> =>
+/** Sends a keep-alive every second. A woken waiter expires after three seconds without one. */
+const keepAlive = <A>(ref: Ref<A>, ticket: string): Effect.Effect<never> =>
   Effect.forever(Effect.delay(Effect.ignore(ref.Stay({ ticket })), "1 second"))
 
 export const modify = <A, B, E, R>(
@@ -115,25 +115,28 @@ export const modify = <A, B, E, R>(
 ): Effect.Effect<B, E | RequestError, R> =>
   Effect.flatMap(Turns.drawTicket, (name) => {
     const ticket = { ticket: name }
-    let isInLine = false
-    const joinLine = beforeWriting(Effect.suspend(() => {
-      isInLine = true
-      return Effect.andThen(ref.Join(ticket), waitInLine(ref, name))
+    let isQueued = false
+    const joinQueue = beforeWriting(Effect.suspend(() => {
+      isQueued = true
+      return Effect.andThen(ref.Join(ticket), waitInQueue(ref, name))
     }))
-    const inTurn = Effect.gen(function*() {
+    const updateLoop = Effect.gen(function*() {
       while (true) {
         const { isTurn, value, write } = yield* beforeWriting(ref.Read(ticket))
         if (isTurn) {
           const computed = Effect.suspend(() => compute(value))
-          const [reply, next] = yield* isInLine ? Effect.raceFirst(computed, stay(ref, name)) : computed
+          const [reply, next] = yield* isQueued ? Effect.raceFirst(computed, keepAlive(ref, name)) : computed
           if (Object.is(next, value)) return reply
           if (yield* ref.Write({ name, after: write, value: next })) {
-            isInLine = false
+            isQueued = false
             return reply
           }
         }
-        yield* joinLine
+        yield* joinQueue
       }
     })
-    return Effect.ensuring(inTurn, Effect.suspend(() => isInLine ? atMostASecond(ref.Leave(ticket)) : Effect.void))
+    return Effect.ensuring(
+      updateLoop,
+      Effect.suspend(() => isQueued ? releaseBestEffort(ref.Leave(ticket)) : Effect.void)
+    )
   })

@@ -1,13 +1,13 @@
 /**
- * Runs the state machine: applies committed entries in order, takes snapshots when they are due, and answers reads in
- * between.
+ * The applier runs the state machine: it applies committed entries in order, takes snapshots when they are due, and
+ * serves reads in between.
  *
- * It runs beside the loop, so that a slow state machine delays its own answers only. The engine bounds how many entries
- * wait here: it dispatches more only after it has heard that earlier ones are applied.
+ * It runs concurrently with the loop, so a slow state machine delays only its own responses. The engine bounds the
+ * backlog: it dispatches more entries only after earlier ones are reported as applied.
  *
- * A snapshot to restore goes before all waiting entries: it contains them, and the log may no longer hold them. A
- * snapshot to take begins right after its entry. The next entries wait only until the state machine has returned the
- * stream of its state, and not until the stream is written.
+ * A pending restore takes priority over all pending entries, because the snapshot covers them and the log may no longer
+ * hold them. A snapshot starts right after its entry is applied. Later entries wait only until the state machine has
+ * returned the snapshot stream, not until the stream is written.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -40,260 +40,262 @@ export interface Options {
   readonly tail: LogCache
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "commandThrew" | "has" | "raise">
-  /** The other nodes, to compare their states with that of this one. */
-  readonly others: Pick<Others, "id" | "leadsTo" | "membership" | "notes">
-  /**
-   * Work that takes this long, in milliseconds, can cost this node its leadership: it sends no heartbeats meanwhile.
-   */
+  /** Access to the other members, for the divergence check. */
+  readonly others: Pick<Others, "id" | "leaderLastIndex" | "membership" | "notes">
+  /** In milliseconds. Work that blocks heartbeats for this long can cost this node its leadership. */
   readonly electionTimeout: number
-  /** When the loop has made its last turn. */
-  readonly turnedAt: () => number
-  /** The last entry in the log when the node started. Some of the entries up to it were applied before the restart. */
+  /** The time of the last loop iteration. */
+  readonly lastIterationAt: () => number
+  /** The last log index at startup. Some entries up to it were already applied before the restart. */
   readonly lastAtStart: Index
   readonly onApplied: (index: Index) => void
 }
 
-/** The most bytes of entries that are applied at once, or read from the disk. */
-const mostBytes = 1024 * 1024
+/** The maximum bytes of entries applied in one batch, or read from disk in one call. */
+const maxBatchBytes = 1024 * 1024
 
-/** After this many milliseconds of work, the applier lets other code of the process run. */
-const longestTurn = 5
+/** The applier yields to other fibers after this many milliseconds of work. */
+const maxWorkMillis = 5
 
-/** A piece of the log should take this many milliseconds. */
-const longestPiece = longestTurn / 2
+/** The target duration of one batch, in milliseconds. */
+const targetBatchMillis = maxWorkMillis / 2
 
-const distrusted = new Busy({ retryAfter: 1000, reason: "the state of this node is not that of the others" })
+const divergedError = new Busy({
+  retryAfter: 1000,
+  reason:
+    "this node's state has diverged from the majority, so it rejects queries; run `effect-raft alarms` for details"
+})
 
-const broken = (cause: unknown) => new Fatal({ reason: "StateMachine", cause })
+const toFatal = (cause: unknown) => new Fatal({ reason: "StateMachine", cause })
 
 export class Applier {
   private readonly options: Options
-  private readonly lane = new SerialTasks<Fatal | StorageError>({ next: () => this.next() })
+  private readonly tasks = new SerialTasks<Fatal | StorageError>({ next: () => this.next() })
   private hasWork = false
-  /** The last entry that may be applied, and the last one that has been. */
-  private handed: Index = 0
-  private done: Index = 0
+  /** The last index that may be applied, and the last index that has been applied. */
+  private applyLimit: Index = 0
+  private lastApplied: Index = 0
   private persisted: WriteId = 0
   private restoring: RestoreSnapshot | undefined
-  /** The entries after which a snapshot is due, in ascending order. */
-  private takings: Array<Index> = []
-  private questions: Array<Ready> = []
-  /** Whether queries were answered since the last other task. Callers may ask again as soon as they have an answer. */
-  private hasAnswered = false
+  /** The indexes at which a snapshot is due, in ascending order. */
+  private snapshotsDue: Array<Index> = []
+  private pendingReads: Array<Ready> = []
+  /** Whether the last task served reads. Callers may query again immediately, which must not starve other tasks. */
+  private hasServedReads = false
   private readonly log: StateMachineLog
-  private readonly sameState: DivergenceCheck
-  /** How many bytes of entries to apply at once. `pace` adapts it, so that a piece takes about `longestPiece`. */
-  private pieceBytes = 1
-  /** How many milliseconds the pieces have taken since the applier last let others run. */
-  private worked = 0
-  /** Entries from the disk, of which the last ones are not applied yet. */
+  private readonly divergenceCheck: DivergenceCheck
+  /** The current batch size in bytes. `pace` adapts it so that a batch takes about `targetBatchMillis`. */
+  private batchBytes = 1
+  /** Milliseconds spent on batches since the applier last yielded. */
+  private workMillis = 0
+  /** Entries read from disk that are not all applied yet. */
   private fromDisk: Entries.Entries | undefined
-  /** A majority has another state than this node. */
-  private isDistrusted = false
-  /** Open while the state machine waits for another release of the program. */
+  /** Whether this node's state has diverged from the majority. */
+  private isDiverged = false
+  /** Open while the state machine is blocked and needs another version of the application. */
   readonly blocked = Latch.makeUnsafe()
   constructor(options: Options) {
     this.options = options
-    const { alarms, clock, lastAtStart, machine, others, turnedAt } = options
+    const { alarms, clock, lastAtStart, machine, others, lastIterationAt } = options
     this.log = new StateMachineLog({
       clock,
-      turnedAt,
+      lastIterationAt,
       isAlone: () => reachable(others.membership()).length === 1,
       alarms,
-      slow: options.electionTimeout,
+      slowMillis: options.electionTimeout,
       nameOf: machine.nameOf,
       timeInFunctions: machine.timeInFunctions
     })
-    const events = { onAsked: this.lane.start, onOutvoted: this.distrust }
-    this.sameState = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })
+    const events = { onHashRequested: this.tasks.start, onDiverged: this.onDiverged }
+    this.divergenceCheck = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })
   }
 
   /** Allows the applier to apply all entries up to `index`. */
-  handOver(index: Index): void {
-    this.handed = index
+  applyUpTo(index: Index): void {
+    this.applyLimit = index
     this.hasWork = true
   }
 
   /** Requests a snapshot of the state right after `index`, the last entry that may be applied. */
   takeSnapshot(index: Index): void {
-    this.takings.push(index)
+    this.snapshotsDue.push(index)
     this.hasWork = true
   }
 
-  /**
-   * Requests that a snapshot replaces the state. Entries from before it that wait here are dropped: it contains them.
-   */
+  /** Requests a restore from a snapshot. Pending entries that the snapshot covers are dropped. */
   restore(output: RestoreSnapshot): void {
     this.restoring = output
-    this.takings = []
+    this.snapshotsDue = []
     this.hasWork = true
   }
 
-  /** Records that all writes up to `write` are durable. A snapshot that waited for one of them is now restored. */
+  /** Records that all writes up to `write` are durable, which starts a restore that was waiting for one of them. */
   release(write: WriteId): void {
     this.persisted = write
-    if (this.restoring !== undefined) this.lane.start()
+    if (this.restoring !== undefined) this.tasks.start()
   }
 
-  /** Adds queries, which are answered once their index is applied. */
+  /** Queues reads, which are served once their read index is applied. */
   read(ready: Ready): void {
-    this.questions.push(ready)
+    this.pendingReads.push(ready)
     this.hasWork = true
   }
 
   get applied(): Index {
-    return this.done
+    return this.lastApplied
   }
 
-  /** Why the last snapshot could not be taken; undefined if it could. */
+  /** Why the last snapshot failed; undefined if it succeeded. */
   get snapshotFailure(): string | undefined {
     return this.options.snapshots.failure()
   }
 
-  /** What an operator should know of the state machine, in sentences. */
+  /** Warnings about the state machine, for operators. */
   get warnings(): ReadonlyArray<string> {
     const failure = this.snapshotFailure
-    const isStarting = this.done < Math.min(this.handed, this.options.lastAtStart)
-    const starting = isStarting ? [`this node still applies its log, and has come to entry ${this.done}`] : []
+    const isStarting = this.lastApplied < Math.min(this.applyLimit, this.options.lastAtStart)
+    const starting = isStarting
+      ? [`this node is still replaying its log, and has reached entry ${this.lastApplied}`]
+      : []
     const warnings = [...starting, ...this.log.warnings]
-    return failure === undefined ? warnings : [...warnings, `no snapshot can be taken, so the log grows: ${failure}`]
+    return failure === undefined ? warnings : [...warnings, `snapshots are failing, so the log is growing: ${failure}`]
   }
 
-  /** Whether the state machine has held up the node since then, which the log tells. */
-  readonly hasHeldUp = (since: number): boolean => this.log.heldUpAt >= since
+  /** Whether the state machine has blocked the event loop since the given time, which is logged separately. */
+  readonly hasBlockedLoopSince = (since: number): boolean => this.log.blockedLoopAt >= since
 
   get run(): Effect.Effect<never, Fatal | StorageError> {
-    const both = Effect.raceFirst(this.lane.run, this.sameState.run)
-    return Effect.catchDefect(both, (defect) => Effect.fail(broken(defect)))
+    const both = Effect.raceFirst(this.tasks.run, this.divergenceCheck.run)
+    return Effect.catchDefect(both, (defect) => Effect.fail(toFatal(defect)))
   }
 
-  /** Starts to work, if there is something new to do. */
+  /** Starts the applier if there is new work. */
   start(): void {
     if (!this.hasWork) return
     this.hasWork = false
-    this.lane.start()
+    this.tasks.start()
   }
 
   /** Returns the next task, or undefined when there is none. */
   private next(): Effect.Effect<void, Fatal | StorageError> | undefined {
     const lines = this.log.flush()
     if (lines !== undefined) return lines
-    const isAsked = this.questions.some(this.isReady)
-    const other = isAsked && !this.hasAnswered ? undefined : this.nextOther()
-    this.hasAnswered = isAsked && other === undefined
-    return this.hasAnswered ? this.answerReady() : other
+    const hasReadyReads = this.pendingReads.some(this.isReady)
+    const other = hasReadyReads && !this.hasServedReads ? undefined : this.nextOther()
+    this.hasServedReads = hasReadyReads && other === undefined
+    return this.hasServedReads ? this.serveReads() : other
   }
 
-  private readonly isReady = ({ index }: Ready): boolean => index <= this.done || this.isDistrusted
+  private readonly isReady = ({ index }: Ready): boolean => index <= this.lastApplied || this.isDiverged
 
-  /** Returns the next task that is no query. */
+  /** Returns the next task that is not a read. */
   private nextOther(): Effect.Effect<void, Fatal | StorageError> | undefined {
     const { blocked, restoring } = this
-    if (restoring !== undefined) return this.persisted >= restoring.after ? this.become(restoring) : undefined
-    const stop = this.takings[0]
-    if (stop !== undefined && stop <= this.done) {
-      this.takings.shift()
+    if (restoring !== undefined) return this.persisted >= restoring.after ? this.restoreSnapshot(restoring) : undefined
+    const stop = this.snapshotsDue[0]
+    if (stop !== undefined && stop <= this.lastApplied) {
+      this.snapshotsDue.shift()
       return Effect.map(
         this.options.snapshots.take(stop),
-        (elapsed) => this.log.held(elapsed, `the state machine's snapshot at entry ${stop}`)
+        (elapsed) => this.log.warnIfSlow(elapsed, `the state machine's snapshot at entry ${stop}`)
       )
     }
     if (blocked.isOpen()) return undefined
-    this.sameState.reached(this.done)
-    const to = Math.min(this.handed, stop ?? this.handed, this.sameState.stop)
-    return this.done < to ? this.applyPiece(to) : undefined
+    this.divergenceCheck.reached(this.lastApplied)
+    const to = Math.min(this.applyLimit, stop ?? this.applyLimit, this.divergenceCheck.stop)
+    return this.lastApplied < to ? this.applyBatch(to) : undefined
   }
 
-  /** Applies the next piece of the log. Callers hear of it afterwards, so that they find its effects in the state. */
-  private applyPiece(to: Index): Effect.Effect<void, Fatal | StorageError> {
-    const entries = this.options.tail.read(this.done + 1, to, this.pieceBytes)
+  /** Applies the next batch. Callers are notified afterwards, so that they see its effects in the state. */
+  private applyBatch(to: Index): Effect.Effect<void, Fatal | StorageError> {
+    const entries = this.options.tail.read(this.lastApplied + 1, to, this.batchBytes)
     if (entries !== undefined) {
       this.fromDisk = undefined
       return this.apply(entries)
     }
     const { fromDisk } = this
-    return fromDisk !== undefined && Entries.last(fromDisk) > this.done
-      ? this.apply(this.nextOf(fromDisk))
-      : Effect.flatMap(this.readPiece(to), (read) => {
+    return fromDisk !== undefined && Entries.last(fromDisk) > this.lastApplied
+      ? this.apply(this.nextBatchOf(fromDisk))
+      : Effect.flatMap(this.readFromDisk(to), (read) => {
         this.fromDisk = read
-        return read === undefined ? Effect.void : this.apply(this.nextOf(read))
+        return read === undefined ? Effect.void : this.apply(this.nextBatchOf(read))
       })
   }
 
-  /** Returns the next entries to apply, out of those that were read from the disk. */
-  private nextOf(read: Entries.Entries): Entries.Entries {
-    return Entries.within(Entries.slice(read, this.done + 1, Entries.last(read)), this.pieceBytes)
+  /** Returns the next batch from entries that were read from disk. */
+  private nextBatchOf(read: Entries.Entries): Entries.Entries {
+    return Entries.within(Entries.slice(read, this.lastApplied + 1, Entries.last(read)), this.batchBytes)
   }
 
-  /**
-   * A defect here comes from the state machine, and stops the node: its state may now differ from that of the others.
-   */
+  /** A defect here comes from the state machine and is fatal, because this node's state may have diverged. */
   private apply(entries: Entries.Entries): Effect.Effect<void> {
-    const waiting = this.options.snapshots.keepPace(this.done, entries.bytes.length)
+    const waiting = this.options.snapshots.throttle(this.lastApplied, entries.bytes.length)
     if (waiting !== undefined) return waiting
     return Eager.flatMap(this.options.machine.apply(entries), (applied) => {
       const hasWorked = applied.commands.length > 0
-      const elapsed = hasWorked ? this.log.watch(applied.begin, () => applied.commands.toArray()) : 0
+      const elapsed = hasWorked ? this.log.measure(applied.startedAt, () => applied.commands.toArray()) : 0
       this.finish(applied)
       return hasWorked ? this.pace(entries.bytes.length, elapsed) : Effect.void
     })
   }
 
   /**
-   * Adapts the size of the next piece to how long this one took. Lets others have their turn once the pieces since the
-   * last time have taken long together.
+   * Adapts the next batch size to the duration of this batch. Yields once the batches since the last yield have
+   * together exceeded `targetBatchMillis`.
    */
   private pace(size: number, elapsed: number): Effect.Effect<void> {
-    if (elapsed <= longestPiece) {
-      const next = size * Math.min(2, longestPiece / Math.max(elapsed, 1))
-      this.pieceBytes = Math.min(mostBytes, Math.max(this.pieceBytes, next))
-    } else this.pieceBytes = Math.floor(size * longestPiece / elapsed)
-    this.worked += elapsed
-    if (this.worked <= longestPiece) return Effect.void
-    this.worked = 0
+    if (elapsed <= targetBatchMillis) {
+      const next = size * Math.min(2, targetBatchMillis / Math.max(elapsed, 1))
+      this.batchBytes = Math.min(maxBatchBytes, Math.max(this.batchBytes, next))
+    } else this.batchBytes = Math.floor(size * targetBatchMillis / elapsed)
+    this.workMillis += elapsed
+    if (this.workMillis <= targetBatchMillis) return Effect.void
+    this.workMillis = 0
     return Effect.yieldNow
   }
 
-  private finish({ commands, last, obstacle, replies }: Applied): void {
-    if (replies.length !== commands.length) throw new Error(`${commands.length} commands had ${replies.length} replies`)
-    const { machine, onApplied } = this.options
-    if (last > this.done) {
-      this.done = last
-      onApplied(last)
-      replies.forEach((reply, place) => {
-        if (reply instanceof CommandFailed) this.log.failure(commands.indexOf(place), reply)
-      })
-      machine.announce()
+  private finish({ commands, last, blockedReason, replies }: Applied): void {
+    if (replies.length !== commands.length) {
+      throw new Error(`the state machine returned ${replies.length} replies for ${commands.length} commands`)
     }
-    if (obstacle !== undefined) this.block(`apply entry ${last + 1}`, obstacle)
+    const { machine, onApplied } = this.options
+    if (last > this.lastApplied) {
+      this.lastApplied = last
+      onApplied(last)
+      replies.forEach((reply, i) => {
+        if (reply instanceof CommandFailed) this.log.recordFailure(commands.indexOf(i), reply)
+      })
+      machine.notify()
+    }
+    if (blockedReason !== undefined) this.block(`apply entry ${last + 1}`, blockedReason)
   }
 
-  /** Applies nothing more, until a snapshot helps or the node is started with another release of the program. */
+  /** Stops applying entries until a snapshot is restored or the node restarts with another application version. */
   private block(task: string, detail: string): void {
     this.blocked.openUnsafe()
-    this.log.wait(task, detail)
+    this.log.recordBlocked(task, detail)
   }
 
-  /** The state is not that of the cluster. So it must answer no query, and come into no snapshot. */
-  private readonly distrust = (what: string): void => {
-    if (this.isDistrusted) return
-    this.isDistrusted = true
-    this.options.machine.distrust()
-    this.block(`go on after entry ${this.done}`, what)
-    this.lane.start()
+  /** Handles divergence: from now on the state must not serve queries or be written to a snapshot. */
+  private readonly onDiverged = (reason: string): void => {
+    if (this.isDiverged) return
+    this.isDiverged = true
+    this.options.machine.markDiverged()
+    this.block(`continue after entry ${this.lastApplied}`, reason)
+    this.tasks.start()
   }
 
-  /** Reads entries from the disk. Returns undefined when a snapshot has replaced them in the meantime. */
-  private readPiece(to: Index): Effect.Effect<Entries.Entries | undefined, StorageError> {
+  /** Reads entries from disk. Returns undefined if a snapshot has replaced them in the meantime. */
+  private readFromDisk(to: Index): Effect.Effect<Entries.Entries | undefined, StorageError> {
     const { storage, tail } = this.options
     return Effect.catch(
-      storage.read(this.done + 1, Math.min(to, tail.start - 1), mostBytes),
+      storage.read(this.lastApplied + 1, Math.min(to, tail.start - 1), maxBatchBytes),
       (error) => this.restoring === undefined ? Effect.fail(error) : Effect.succeed(undefined)
     )
   }
 
-  /** Restores the snapshot. If a newer one arrives in the meantime, that one is restored next. */
-  private readonly become = Effect.fnUntraced({ self: this }, function*(output: RestoreSnapshot) {
+  /** Restores the snapshot. If a newer snapshot arrives in the meantime, it is restored next. */
+  private readonly restoreSnapshot = Effect.fnUntraced({ self: this }, function*(output: RestoreSnapshot) {
     const { machine, onApplied, snapshots } = this.options
     const isDone = yield* snapshots.restore(output.snapshot, () => this.restoring === output)
     if (this.restoring !== output || isDone === false) return
@@ -304,39 +306,39 @@ export class Applier {
     this.restoring = undefined
     this.fromDisk = undefined
     this.blocked.closeUnsafe()
-    this.isDistrusted = false
-    this.done = output.snapshot.index
+    this.isDiverged = false
+    this.lastApplied = output.snapshot.index
     this.log.restored()
-    onApplied(this.done)
-    const obstacle = machine.restored(output.snapshot)
-    if (obstacle !== undefined) this.block(`apply entry ${this.done + 1}`, obstacle)
+    onApplied(this.lastApplied)
+    const blockedReason = machine.restored(output.snapshot)
+    if (blockedReason !== undefined) this.block(`apply entry ${this.lastApplied + 1}`, blockedReason)
   })
 
-  /** Answers the queries whose index is applied. A query that throws fails its own caller alone: it changes nothing. */
-  private readonly answerReady = Effect.fnUntraced({ self: this }, function*() {
+  /** Serves the reads whose index is applied. Queries change nothing, so one that throws fails only its caller. */
+  private readonly serveReads = Effect.fnUntraced({ self: this }, function*() {
     const { clock, machine } = this.options
-    const ready = this.questions.filter(this.isReady)
-    this.questions = this.questions.filter((each) => !this.isReady(each))
-    let turn = clock.now()
-    let begin = turn
-    for (const { questions, reads, validUntil } of ready) {
-      if (this.isDistrusted) {
-        for (const question of questions) reads.complete(question, Exit.fail(distrusted))
+    const ready = this.pendingReads.filter(this.isReady)
+    this.pendingReads = this.pendingReads.filter((each) => !this.isReady(each))
+    let yieldedAt = clock.now()
+    let startedAt = yieldedAt
+    for (const { requests, reads, validUntil } of ready) {
+      if (this.isDiverged) {
+        for (const request of requests) reads.complete(request, Exit.fail(divergedError))
         continue
       }
-      for (const question of questions) {
-        if (question.answer === undefined) continue
-        const answer = Readiness.answer(machine, question.query, this.done)
-        const exit = Eager.isOver(answer) ? answer : yield* Effect.exit(answer)
-        const now = begin + this.log.watch(begin, () => [question.query])
-        // After the read and not before: the node may have slept between the two.
-        if (now >= validUntil) reads.again(question)
-        else reads.complete(question, Exit.isFailure(exit) ? Exit.die(Cause.squash(exit.cause)) : exit)
-        begin = now
-        if (now - turn <= longestTurn) continue
+      for (const request of requests) {
+        if (request.answer === undefined) continue
+        const result = Readiness.execute(machine, request.query, this.lastApplied)
+        const exit = Eager.hasSucceeded(result) ? result : yield* Effect.exit(result)
+        const now = startedAt + this.log.measure(startedAt, () => [request.query])
+        // Check the lease after the read, not before: the process may have been suspended in between.
+        if (now >= validUntil) reads.retry(request)
+        else reads.complete(request, Exit.isFailure(exit) ? Exit.die(Cause.squash(exit.cause)) : exit)
+        startedAt = now
+        if (now - yieldedAt <= maxWorkMillis) continue
         yield* Effect.yieldNow
-        turn = clock.now()
-        begin = turn
+        yieldedAt = clock.now()
+        startedAt = yieldedAt
       }
     }
   })

@@ -1,19 +1,18 @@
 /**
- * The clock of the engine: milliseconds that never run backwards, and go on while the machine is suspended.
+ * The engine clock: monotonic milliseconds that keep advancing while the machine is suspended.
  *
- * A platform's monotonic clock may stand still during a suspension. A leader would then wake up and believe that its
- * lease is still valid. So this clock also watches the wall clock: if the wall clock runs ahead of the monotonic one,
- * the difference counts as time that has passed. If somebody has only set the wall clock forward, a leader asks the
- * others once without need. Setting it back has no effect.
+ * A platform's monotonic clock may stop during a suspension, so a leader could wake up and treat an expired lease as
+ * valid. This clock therefore also reads the wall clock: if that runs ahead of the monotonic clock, the difference
+ * counts as elapsed time. If the wall clock was merely set forward, the cost is one unnecessary leadership
+ * confirmation. Setting it back has no effect.
  *
- * A follower promises its leader to refuse candidates for an election timeout. A wall clock that was set forward must
- * not end that promise early. So `slept` counts the time that was added from the wall clock, and `Engine.sleep` extends
- * the promise by it.
+ * A follower promises its leader to reject candidates for an election timeout, and a wall clock jump must not end that
+ * promise early. `slept` is the time added from the wall clock, and `Engine.sleep` extends the promise by it.
  */
 import type * as Clock from "effect/Clock"
 import { nowOf } from "../../shared/Monotonic.ts"
 
-/** The two clocks are read one after the other. This many milliseconds may pass between the two readings. */
+/** The maximum expected delay between reading the two clocks, in milliseconds. */
 const tolerance = 20
 
 export class EngineClock {
@@ -31,7 +30,7 @@ export class EngineClock {
     const monotonic = this.monotonic()
     const ahead = this.clock.currentTimeMillisUnsafe() - monotonic
     if (ahead - this.ahead <= 2 * tolerance) this.ahead = ahead
-    // If the process was paused between the two readings, their difference means nothing.
+    // If the process was paused between the two readings, their difference is meaningless.
     else if (this.monotonic() - monotonic <= tolerance) {
       this.asleep += ahead - this.ahead
       this.ahead = ahead

@@ -1,10 +1,9 @@
 /**
- * Keeps everything that the loop will hear in its next turn: messages of other nodes, and reports of the node's own
- * tasks.
+ * The inbox buffers the inputs for the next loop iteration: messages from peers, and reports from this node's tasks.
  *
- * Messages are bounded, in number and in bytes. Those beyond the bounds are lost, as on a network. Reports of the
- * writer, the applier and the sender are cumulative, so one number for each is enough, and none is ever refused. The
- * node takes one snapshot at a time, so there is one report of it at most.
+ * Messages are bounded by count and by bytes; the excess is dropped, as a network might do. Reports from the writer,
+ * the applier and the sender are cumulative, so each needs only one number and none is ever dropped. The node takes one
+ * snapshot at a time, so there is at most one snapshot report.
  */
 import type { WriteId } from "../../engine/data/Durability.ts"
 import type { Input } from "../../engine/data/Input.ts"
@@ -14,9 +13,9 @@ import type { Handle } from "../../engine/data/State.ts"
 import type { Entries } from "../../Entries.ts"
 import type { SnapshotTaken } from "../../Storage.ts"
 import type { Envelope, Past } from "../../Transport.ts"
-import { hasRoom, type Limits } from "../primitives/batchLimits.ts"
+import { hasCapacity, type Limits } from "../primitives/batchLimits.ts"
 
-/** A message, the disk of its sender, and what the sender last told of its cluster. */
+/** A message, with its sender's disk ID (`incarnation`) and last reported cluster ID (`past`). */
 interface Arrival {
   readonly envelope: Envelope
   readonly incarnation: number
@@ -26,8 +25,8 @@ interface Arrival {
 const sizeOf = ({ chunk, entries }: Envelope): number => (entries?.bytes.length ?? 0) + (chunk?.length ?? 0)
 
 /**
- * How the inbox wakes the loop. Some arrivals are not urgent for the engine: the inbox keeps them until something else
- * wakes the loop. The `awaits…` functions tell which arrivals are urgent.
+ * How the inbox wakes the loop. The `awaits…` functions return whether an input is urgent for the engine. Other inputs
+ * stay buffered until something else wakes the loop.
  */
 export interface Listener {
   readonly wake: () => void
@@ -37,15 +36,15 @@ export interface Listener {
 }
 
 export class Inbox {
-  /** How many messages have found no room. */
+  /** How many messages were dropped because the node was at capacity. */
   lost = 0
   private readonly limits: Limits
-  private hasNews = false
+  private isWoken = false
   private listener: Listener | undefined
   private messages: Array<Arrival> = []
   private bytes = 0
-  /** The messages of the last `drain`. Their payloads are needed until the turn ends. */
-  private carried: ReadonlyArray<Arrival> = []
+  /** The messages of the last `drain`. Their payloads are needed until the iteration ends. */
+  private drained: ReadonlyArray<Arrival> = []
   private newestWrite: WriteId = 0
   private newestApplied: Index = 0
   private taken: (SnapshotTaken & { readonly index: Index; readonly isFailed?: boolean }) | undefined
@@ -56,29 +55,29 @@ export class Inbox {
     this.limits = { count: maxMessages, bytes: maxBytes }
   }
 
-  /** Makes the loop take a turn, even if the inbox is empty. */
+  /** Schedules a loop iteration, even if the inbox is empty. */
   readonly wake = (): void => {
-    if (this.hasNews) return
-    this.hasNews = true
+    if (this.isWoken) return
+    this.isWoken = true
     this.listener?.wake()
   }
 
-  /** Sets the loop to wake. The inbox keeps what arrives earlier for the loop's first turn. */
+  /** Registers the loop. Inputs that arrive earlier are buffered for its first iteration. */
   listen(listener: Listener): void {
     this.listener = listener
   }
 
-  /** Whether `wake` was called since the last call of this function. */
-  takeNews(): boolean {
-    const { hasNews } = this
-    this.hasNews = false
-    return hasNews
+  /** Returns whether `wake` was called since the last call, and resets the flag. */
+  takeWakeup(): boolean {
+    const { isWoken } = this
+    this.isWoken = false
+    return isWoken
   }
 
-  /** Keeps a message, or drops it if the inbox is full. `incarnation` names the disk of the sender. */
+  /** Buffers a message, or drops it if the inbox is full. `incarnation` is the sender's disk ID. */
   message(envelope: Envelope, incarnation: number, past: Past | undefined): void {
     const size = sizeOf(envelope)
-    if (!hasRoom(this.limits, this.messages.length, this.bytes, size)) {
+    if (!hasCapacity(this.limits, this.messages.length, this.bytes, size)) {
       this.lost++
       return
     }
@@ -97,13 +96,13 @@ export class Inbox {
     if (this.listener?.awaitsMachine() !== false) this.wake()
   }
 
-  /** Entries for `to` from `from` on were not sent. */
+  /** Reports that the entries for `to`, starting at `from`, were not sent. */
   readonly unsent = (to: NodeId, from: Index): void => {
     this.entriesUnsent.set(to, Math.min(from, this.entriesUnsent.get(to) ?? from))
     this.wake()
   }
 
-  /** The chunk for `to` at `offset` was not sent, and neither were the chunks behind it. */
+  /** Reports that the chunks for `to`, starting at `offset`, were not sent. */
   readonly chunkUnsent = (to: NodeId, offset: number): void => {
     this.chunksUnsent.set(to, Math.min(offset, this.chunksUnsent.get(to) ?? offset))
     this.wake()
@@ -114,13 +113,13 @@ export class Inbox {
     this.wake()
   }
 
-  /** The snapshot at `index` could not be taken. */
+  /** Reports that the snapshot at `index` failed. */
   readonly snapshotFailed = (index: Index): void => {
     this.taken = { index, size: 0, checksum: 0, isFailed: true }
     this.wake()
   }
 
-  /** Returns everything that has come, in the order in which the engine must hear it. */
+  /** Removes and returns all buffered inputs, in the order in which the engine must process them. */
   drain(now: number): Array<Input> {
     const inputs: Array<Input> = []
     if (this.newestWrite > 0) inputs.push({ _tag: "Persisted", now, write: this.newestWrite })
@@ -128,8 +127,8 @@ export class Inbox {
     for (const [to, from] of this.entriesUnsent) inputs.push({ _tag: "Unsent", now, to, from })
     for (const [to, offset] of this.chunksUnsent) inputs.push({ _tag: "ChunkUnsent", now, to, offset })
     if (this.taken !== undefined) inputs.push({ _tag: "SnapshotTaken", now, ...this.taken })
-    this.messages.forEach((arrival, place) => inputs.push(received(arrival, -1 - place, now)))
-    this.carried = this.messages
+    this.messages.forEach((arrival, i) => inputs.push(received(arrival, -1 - i, now)))
+    this.drained = this.messages
     this.newestWrite = 0
     this.newestApplied = 0
     this.taken = undefined
@@ -141,17 +140,15 @@ export class Inbox {
     return inputs
   }
 
-  /**
-   * The entries of a message of the last `drain`. The handles of messages are negative, and those of proposals are not.
-   */
+  /** The entries of a message from the last `drain`. Message handles are negative; proposal handles are not. */
   entries(handle: Handle): Entries | undefined {
     // An array looks up a negative index as a property by name, which is slow.
-    return handle < 0 ? this.carried[-1 - handle]?.envelope.entries : undefined
+    return handle < 0 ? this.drained[-1 - handle]?.envelope.entries : undefined
   }
 
-  /** The chunk of a snapshot in a message of the last `drain`. */
+  /** The snapshot chunk of a message from the last `drain`. */
   chunk(handle: Handle): Uint8Array | undefined {
-    return this.carried[-1 - handle]?.envelope.chunk
+    return this.drained[-1 - handle]?.envelope.chunk
   }
 }
 

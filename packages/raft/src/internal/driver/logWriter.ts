@@ -1,8 +1,8 @@
 /**
- * Writes to the disk in order. All writes that wait go to the storage together.
+ * Writes to storage in order, with group commit.
  *
- * While one batch is made durable, the next one gathers: group commit without a timer. A write is never interrupted,
- * and never tried again after a failure. When the node closes, all issued writes are still written.
+ * While one batch is being fsynced, the next one accumulates, so no timer is needed. A write is never interrupted, and
+ * never retried after a failure. On shutdown, all issued writes are still written.
  */
 import * as Effect from "effect/Effect"
 import type { WriteId } from "../../engine/data/Durability.ts"
@@ -13,9 +13,9 @@ import type { EngineClock } from "./engineClock.ts"
 
 export interface LogWriter {
   readonly push: (write: WriteId, change: StorageWrite) => void
-  /** Writes what was pushed, at once or after the batch under way. */
+  /** Writes everything that was pushed, immediately or after the batch in flight. */
   readonly start: () => void
-  /** When the batch under way began; undefined without one. */
+  /** When the batch in flight started; undefined if there is none. */
   readonly busySince: () => number | undefined
   readonly run: Effect.Effect<never, StorageError>
 }
@@ -23,17 +23,17 @@ export interface LogWriter {
 export interface Options {
   readonly storage: Storage["Service"]
   readonly clock: EngineClock
-  /** Whether other nodes' disks are likely to decide before this one; see `WriteOptions` of `Storage`. */
+  /** Whether other nodes' disks are likely to form the quorum before this one; see `WriteOptions` of `Storage`. */
   readonly inBackground: () => boolean
   readonly onPersisted: (write: WriteId) => void
-  /** Told how long each batch took, in milliseconds. */
+  /** Called with the duration of each batch, in milliseconds. */
   readonly onTimed: (millis: number) => void
 }
 
 export const make = ({ clock, inBackground, onPersisted, onTimed, storage }: Options): LogWriter => {
   let waiting: Array<StorageWrite> = []
   let newest: WriteId = 0
-  // Stays set after a failure: nothing is known of that write, so no other may follow.
+  // Stays set after a failure: the outcome of that write is unknown, so no other write may follow.
   let busySince: number | undefined
 
   const writeAll = (): Effect.Effect<void, StorageError> | undefined => {
@@ -41,16 +41,16 @@ export const make = ({ clock, inBackground, onPersisted, onTimed, storage }: Opt
     const changes = waiting
     const write = newest
     waiting = []
-    const begun = clock.now()
-    busySince = begun
+    const startedAt = clock.now()
+    busySince = startedAt
     const { write: store } = storage
     return Eager.map((store.now ?? store)(changes, { inBackground: inBackground() }), () => {
       busySince = undefined
-      onTimed(clock.now() - begun)
+      onTimed(clock.now() - startedAt)
       onPersisted(write)
     })
   }
-  const lane = new SerialTasks({ next: writeAll, uninterruptible: true })
+  const tasks = new SerialTasks({ next: writeAll, uninterruptible: true })
 
   return {
     push: (write, change) => {
@@ -58,9 +58,9 @@ export const make = ({ clock, inBackground, onPersisted, onTimed, storage }: Opt
       waiting.push(change)
     },
     start: () => {
-      if (waiting.length > 0) lane.start()
+      if (waiting.length > 0) tasks.start()
     },
     busySince: () => busySince,
-    run: Effect.onInterrupt(lane.run, () => Effect.ignore(Effect.suspend(() => writeAll() ?? Effect.void)))
+    run: Effect.onInterrupt(tasks.run, () => Effect.ignore(Effect.suspend(() => writeAll() ?? Effect.void)))
   }
 }

@@ -1,13 +1,13 @@
 /**
- * Gives the engine its inputs, and carries out its outputs. No other module makes a step of the engine.
+ * The driver's main loop: feeds inputs to the engine and executes its outputs. No other module steps the engine.
  *
- *   transport ──┐                          ┌─► writer  ─► Storage, then the messages that waited for it
- *   timer ──────┼─► inbox ─► loop ─► outputs ─► sender ─► Transport
- *   requests ───┘     ▲                    └─► applier ─► StateMachine, then the callers
- *                     └───── persisted, applied, unsent ─────┘
+ *     transport ──┐                          ┌─► writer  ─► Storage, then the messages that waited for the write
+ *     timer ──────┼─► inbox ─► loop ─► outputs ─► sender ─► Transport
+ *     requests ───┘     ▲                    └─► applier ─► StateMachine, then the callers
+ *                       └───── persisted, applied, unsent ─────┘
  *
- * Each turn takes all that has arrived, so that one disk write and one message to each member serve many inputs. A turn
- * is synchronous, so no other code runs in the middle of one.
+ * Each iteration drains all pending inputs, so one disk write and one message per member serve many inputs. An
+ * iteration is synchronous: no other code runs in the middle of it.
  */
 import * as Effect from "effect/Effect"
 import type { Input } from "../../engine/data/Input.ts"
@@ -20,12 +20,12 @@ import { SerialTasks } from "../primitives/serialTasks.ts"
 import type { EngineClock } from "./engineClock.ts"
 import { DiskStall } from "./health/diskStall.ts"
 import * as Outputs from "./outputs.ts"
-import { referralOf } from "./requests/leaderRouting.ts"
+import { routingOf } from "./requests/leaderRouting.ts"
 import type { Timer } from "./timer.ts"
 
 /**
- * The state of a node. The loop replaces it in each turn. Between turns, `peerHandshake.ts` adds what peers tell about
- * themselves. All other modules only read it once the node runs.
+ * The node's current engine state. The loop replaces it in each iteration, and `peerHandshake.ts` adds peer metadata
+ * between iterations. Once the node runs, all other modules only read it.
  */
 export interface Current {
   state: State
@@ -39,98 +39,98 @@ export interface Options extends Outputs.Parts {
   readonly step: typeof Engine.stepAll
   readonly clock: EngineClock
   readonly timer: Timer
-  /** Called with each new state, before any of its outputs are carried out. */
+  /** Called with each new state, before any of its outputs are executed. */
   readonly onState: () => void
-  /** How long the disk may be busy with one batch before the engine is told, in milliseconds. */
+  /** How long one batch of writes may take before a disk stall is reported to the engine, in milliseconds. */
   readonly maxDiskStall: number
-  /** Called after each turn. The next turn waits for the effect that it returns. */
-  readonly onTurn: (before: State, after: State) => Effect.Effect<void> | undefined
+  /** Called after each iteration. The next iteration waits for the returned effect. */
+  readonly onIteration: (before: State, after: State) => Effect.Effect<void> | undefined
 }
 
-/** Returns everything that has come since the last turn, in the order in which the engine must hear it. */
+/** Returns all inputs since the last iteration, in the order in which the engine must process them. */
 const gather = (state: State, now: number, stall: DiskStall, options: Options): ReadonlyArray<Input> => {
   const { applier, commands, inbox, operations, reads } = options
   const inputs: Array<Input> = inbox.drain(now)
-  const isStalled = stall.isSure(now)
+  const isStalled = stall.isStalled(now)
   if (isStalled !== state.isStalled) inputs.push({ _tag: "DiskStalled", now, isStalled })
   const isBlocked = applier.blocked.isOpen()
   if (isBlocked !== (state.isBlocked === true)) inputs.push({ _tag: "Applied", now, index: applier.applied, isBlocked })
   for (const input of commands.collect(now, state)) inputs.push(input)
-  const { isAwaited } = referralOf(state)
+  const { isAwaited } = routingOf(state)
   for (const input of reads.collect(now, isAwaited)) inputs.push(input)
   for (const input of operations.collect(now, isAwaited)) inputs.push(input)
-  // Last: a node that woke late first hears what the others said in the meantime, and then judges their silence.
+  // The timer goes last, so that a node that woke late processes queued messages before it checks for timeouts.
   if (now >= Engine.deadline(state)) inputs.push({ _tag: "Timer", now })
   return inputs
 }
 
 /** Runs the node until something fails. */
 export const run = (options: Options): Effect.Effect<never, Fatal> => {
-  const { applier, clock, commands, current, first, inbox, onState, onTurn, operations, reads } = options
+  const { applier, clock, commands, current, first, inbox, onState, onIteration, operations, reads } = options
   const { tail, timer, writer } = options
   const stall = new DiskStall(writer, options.maxDiskStall)
   let slept = clock.slept
   let wasAwaited = true
 
-  /** When the oldest read or change of members expires. */
+  /** When the oldest read or admin request expires. */
   const expiry = (): number => Math.min(reads.callers.expiry, operations.expiry)
 
-  const carryOut = (now: number, [after, outputs]: Next): void => {
+  const execute = (now: number, [after, outputs]: Next): void => {
     tail.release(after.durability.durable, Engine.unwanted(after))
     current.state = after
     onState()
     for (const output of outputs) Outputs.perform(output, options, now, after)
-    // The write begins before the state machine works, because other nodes may wait for the write.
+    // Start the write before the state machine runs, because other nodes may be waiting for the write.
     writer.start()
     applier.start()
   }
 
-  const turn = (): Effect.Effect<void> => {
+  const iterate = (): Effect.Effect<void> => {
     const now = clock.now()
     const asleep = clock.slept - slept
     slept = clock.slept
     const before = Engine.sleep(current.state, asleep)
-    // Somebody may only have set the wall clock, and no caller has waited longer by that.
+    // The wall clock may merely have been set forward, so do not count the jump against request timeouts.
     if (asleep > 0) { for (const { callers } of [commands, reads, operations]) callers.postpone(asleep) }
-    carryOut(now, options.step(before, gather(before, now, stall, options)))
+    execute(now, options.step(before, gather(before, now, stall, options)))
     const { state } = current
-    commands.endTurn(now, state)
-    // Requests that have waited for a leader are handed over in the next turn.
-    const { isAwaited } = referralOf(state)
+    commands.endIteration(now, state)
+    // Requests that were waiting for a leader are submitted in the next iteration.
+    const { isAwaited } = routingOf(state)
     if (wasAwaited && !isAwaited) inbox.wake()
     wasAwaited = isAwaited
     if (now >= expiry()) {
       for (const requests of [reads, operations]) requests.expire(now)
     }
-    return onTurn(before, state) ?? Effect.void
+    return onIteration(before, state) ?? Effect.void
   }
 
   const setTimer = (): void => {
     const { state } = current
-    // A stall that the engine knows of needs no timer: the end of the write wakes the loop.
+    // A stall that is already reported needs no timer: the end of the write wakes the loop.
     const stalledAt = state.isStalled ? Number.POSITIVE_INFINITY : stall.deadline
     timer.set(Math.min(Engine.deadline(state), expiry(), stalledAt, commands.deadline(clock.now(), state)))
   }
 
   const next = (): Effect.Effect<void> | undefined => {
-    if (inbox.takeNews()) return turn()
-    // Only when no turn is due: an answered caller often asks again at once, and that turn moves the deadline.
+    if (inbox.takeWakeup()) return iterate()
+    // Only when no iteration is due: callers often send a new request immediately, which moves the deadline.
     setTimer()
-    // If the deadline has passed already, the timer has woken the loop.
-    return inbox.takeNews() ? turn() : undefined
+    // If the deadline has already passed, the timer has woken the loop.
+    return inbox.takeWakeup() ? iterate() : undefined
   }
 
-  const turns = new SerialTasks<never>({ next })
-  const begin = Effect.suspend(() => {
+  const iterations = new SerialTasks<never>({ next })
+  const start = Effect.suspend(() => {
     inbox.listen({
-      wake: turns.startSoon,
+      wake: iterations.startSoon,
       awaitsMessage: (message) => Engine.awaitsMessage(current.state, message),
       awaitsDisk: () => tail.isFull || Engine.awaitsDisk(current.state),
       awaitsMachine: () => Engine.awaitsMachine(current.state)
     })
-    carryOut(clock.now(), [current.state, first])
-    return turns.run
+    execute(clock.now(), [current.state, first])
+    return iterations.run
   })
-  // A defect is a broken invariant of the engine. None of the outputs of that step were carried out.
-  return Effect.catchDefect(begin, (cause) => Effect.fail(new Fatal({ reason: "Invariant", cause })))
+  // A defect is an engine invariant violation. None of the outputs of that step were executed.
+  return Effect.catchDefect(start, (cause) => Effect.fail(new Fatal({ reason: "Invariant", cause })))
 }

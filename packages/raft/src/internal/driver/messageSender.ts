@@ -1,11 +1,10 @@
 /**
- * Sends the messages of the engine. A message leaves as soon as the write that it waits for is durable. The sender adds
- * the entries that the message names, and splits large messages into parts.
+ * Sends the engine's messages. Each message is held until the write that it depends on is durable. The sender attaches
+ * the entries that a message refers to, and splits large messages.
  *
- * The sender takes entries from the end of the log in memory. For a follower that is further behind, it reads them from
- * the disk, one piece at a time, and serves other members meanwhile. `chunkSender.ts` does the same with snapshots. A
- * witness gets entries without their commands. The engine is told which entries could not be sent, and sends them
- * again.
+ * Entries come from the log cache. For a follower that is further behind, they are read from disk one batch at a time,
+ * without blocking other members; `chunkSender.ts` does the same for snapshots. Witnesses receive entries without their
+ * commands. Entries that could not be sent are reported to the engine, which resends them.
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -22,7 +21,7 @@ import type { ChunkSender } from "./snapshots/chunkSender.ts"
 
 export interface MessageSender {
   readonly send: (output: Send) => void
-  /** Everything up to `write` is durable: the messages that waited for it leave. */
+  /** Records that all writes up to `write` are durable, and sends the messages that were held for them. */
   readonly release: (write: WriteId) => void
 }
 
@@ -39,9 +38,9 @@ export interface Options {
 
 const isSame = (left: ReadonlyArray<Run>, right: ReadonlyArray<Run>): boolean =>
   left.length === right.length
-  && left.every((run, place) => run.start === right[place]?.start && run.term === right[place]?.term)
+  && left.every((run, i) => run.start === right[i]?.start && run.term === right[i]?.term)
 
-/** The part of a message that these entries fill, or undefined if the message names other entries. */
+/** The part of a message that these entries cover, or undefined if the message refers to different entries. */
 const partWith = (message: AppendEntries, entries: Entries.Entries): AppendEntries | undefined => {
   const last = Entries.last(entries)
   const isWhole = last === message.last && entries.first === message.previous.index + 1
@@ -68,17 +67,15 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   let held: Array<Send> = []
   let persisted: WriteId = 0
 
-  /**
-   * Sends these entries as a part of the message. Returns the last one sent; undefined if the log has changed since.
-   */
+  /** Sends these entries as part of the message. Returns the last index sent; undefined if the log has changed. */
   const sendPart = (to: NodeId, message: AppendEntries, entries: Entries.Entries): Index | undefined => {
     const sent = partWith(message, entries)
     if (sent === undefined) return undefined
-    const carried = isWitness(to) ? Entries.withhold(entries) : entries
-    return connection.send(to, { message: sent, entries: carried }) ? sent.last : message.previous.index
+    const payload = isWitness(to) ? Entries.withhold(entries) : entries
+    return connection.send(to, { message: sent, entries: payload }) ? sent.last : message.previous.index
   }
 
-  /** Reads one piece from the disk and sends it. The engine asks for the next one. */
+  /** Reads one batch from disk and sends it. The engine requests the next batch. */
   const sendFromDisk = (to: NodeId, message: AppendEntries): void => {
     const from = message.previous.index + 1
     if (reading.has(to)) return unsent(to, from)
@@ -90,7 +87,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
           if (sent !== undefined && sent < message.last) unsent(to, sent + 1)
           return Effect.void
         }),
-        // If the disk has failed, the next write fails too, and stops the node.
+        // If the disk has failed, the next write also fails and stops the node.
         Effect.catch(() => Effect.sync(() => unsent(to, from))),
         Effect.ensuring(Effect.sync(() => reading.delete(to))),
         Effect.asVoid

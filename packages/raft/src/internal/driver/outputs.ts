@@ -1,6 +1,4 @@
-/**
- * Hands each output of the engine to the task that carries it out, in the engine's order. No call here waits.
- */
+/** Dispatches each engine output, in order, to the task that executes it. Nothing here blocks. */
 import type { Chunk, Output, Write } from "../../engine/data/Output.ts"
 import type { State } from "../../engine/data/State.ts"
 import * as Entries from "../../Entries.ts"
@@ -12,7 +10,7 @@ import type { LogCache } from "./logCache.ts"
 import type { LogWriter } from "./logWriter.ts"
 import type { MessageSender } from "./messageSender.ts"
 import type { AdminRequests } from "./requests/adminRequests.ts"
-import { referralOf } from "./requests/leaderRouting.ts"
+import { routingOf } from "./requests/leaderRouting.ts"
 import type { Reads } from "./requests/reads.ts"
 
 export interface Parts {
@@ -26,7 +24,7 @@ export interface Parts {
   readonly operations: AdminRequests
 }
 
-/** The payloads of entries to write: from another node's message, from callers, or none. */
+/** The payloads of the entries to write: from a peer's message, from callers, or none. */
 const entriesOf = ({ append }: Write, { commands, inbox }: Parts): Entries.Entries | undefined => {
   if (append === undefined) return undefined
   const { batch, from, memberships, runs, to } = append
@@ -40,7 +38,7 @@ const entriesOf = ({ append }: Write, { commands, inbox }: Parts): Entries.Entri
   return commands.entries(batch, from, term)
 }
 
-/** The bytes of a chunk, which came with a message of this turn. */
+/** The bytes of a chunk that arrived with a message in this iteration. */
 const chunkOf = ({ batch, offset, snapshot }: Chunk, { inbox }: Parts): SnapshotChunk => {
   const bytes = batch === undefined ? undefined : inbox.chunk(batch)
   return { snapshot, offset, bytes: bytes ?? new Uint8Array(0) }
@@ -54,7 +52,7 @@ const write = (output: Write, parts: Parts): void => {
   parts.writer.push(output.write, { boundary, hardState, truncateAfter, entries, chunk, snapshot, isRepaired })
 }
 
-/** Carries out one output. */
+/** Executes one output. */
 export const perform = (output: Output, parts: Parts, now: number, state: State): void => {
   const { applier, commands, operations, reads, sender } = parts
   switch (output._tag) {
@@ -63,7 +61,7 @@ export const perform = (output: Output, parts: Parts, now: number, state: State)
     case "Send":
       return sender.send(output)
     case "Apply":
-      return applier.handOver(output.to)
+      return applier.applyUpTo(output.to)
     case "RestoreSnapshot":
       return applier.restore(output)
     case "TakeSnapshot":
@@ -74,18 +72,18 @@ export const perform = (output: Output, parts: Parts, now: number, state: State)
     case "Resolved":
     case "Superseded":
     case "Indeterminate":
-      // The state machine tells it together with the replies.
+      // These outcomes are delivered with the state machine's replies.
       return
     case "ReadReady":
       return reads.ready(output)
     case "ReadFailed":
-      return reads.failed(output, referralOf(state))
+      return reads.failed(output, routingOf(state))
     case "ChangeDone":
     case "ChangeRefused":
     case "ChangeUnknown":
     case "TransferDone":
     case "TransferFailed":
     case "SnapshotDone":
-      return operations.answered(output, referralOf(state))
+      return operations.onOutcome(output, routingOf(state))
   }
 }

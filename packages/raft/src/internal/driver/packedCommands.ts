@@ -1,9 +1,9 @@
 /**
- * The commands of a batch, without an object for each.
+ * A batch of commands, stored without an object per command.
  *
- * Their payloads stay in the memory of the entries, and a `Command` is made only for those who ask for one. A node
- * keeps thousands of commands, and replaces all of them many times a second. V8 copies each object that outlives a
- * collection, so as objects they made every command a sixth more expensive.
+ * Payloads stay in the entries' buffer, and a `Command` is allocated only on demand. A node retains thousands of
+ * commands and replaces them all many times a second. V8 copies every object that survives a collection, so an object
+ * per command made each command a sixth more expensive.
  */
 import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
@@ -12,23 +12,23 @@ import * as Text from "../../shared/Text.ts"
 import type { Command } from "../../StateMachine.ts"
 import * as Attachment from "../primitives/attachment.ts"
 
-/** How many numbers each command has. */
+/** The number of elements of `numbers` per command. */
 const width = 5
 
 export class PackedCommands {
-  /** Has the payloads of all commands, in order. */
+  /** The buffer that contains all payloads, in order. */
   readonly bytes: Uint8Array
-  /** For each command: where its payload begins and ends, its index, its term and its time. */
+  /** For each command: the start and end of its payload, its index, its term and its time. */
   private readonly numbers: Array<number>
   private count = 0
 
-  /** `room` says how many commands there will be at most. Quicker: a list that grows is copied again and again. */
-  constructor(bytes: Uint8Array, room: number) {
+  /** `capacity` is the maximum number of commands. Quicker: a growing array would be copied repeatedly. */
+  constructor(bytes: Uint8Array, capacity: number) {
     this.bytes = bytes
-    this.numbers = Array<number>(width * room)
+    this.numbers = Array<number>(width * capacity)
   }
 
-  /** Copies the payloads, with a byte between them, as in the log. */
+  /** Packs commands by copying their payloads, separated by one byte as in the log. */
   static of(commands: ReadonlyArray<Command>): PackedCommands {
     const bytes = new Uint8Array(commands.reduce((sum, { payload }) => sum + payload.length + 1, 0))
     const packed = new PackedCommands(bytes, commands.length)
@@ -41,7 +41,7 @@ export class PackedCommands {
     return packed
   }
 
-  /** Adds a command whose payload stands in the bytes from `start` to `end`, behind that of the command before. */
+  /** Adds a command whose payload is `bytes` from `start` to `end`. It must follow the previous command's payload. */
   add(start: number, end: number, index: Index, term: Term, now: number): void {
     const { numbers } = this
     const at = width * this.count++
@@ -56,60 +56,60 @@ export class PackedCommands {
     return this.count
   }
 
-  startOf(place: number): number {
-    return this.numbers[width * place] ?? 0
+  startOf(i: number): number {
+    return this.numbers[width * i] ?? 0
   }
 
-  endOf(place: number): number {
-    return this.numbers[width * place + 1] ?? 0
+  endOf(i: number): number {
+    return this.numbers[width * i + 1] ?? 0
   }
 
-  indexOf(place: number): Index {
-    return this.numbers[width * place + 2] ?? 0
+  indexOf(i: number): Index {
+    return this.numbers[width * i + 2] ?? 0
   }
 
-  termOf(place: number): Term {
-    return this.numbers[width * place + 3] ?? 0
+  termOf(i: number): Term {
+    return this.numbers[width * i + 3] ?? 0
   }
 
-  /** The time of the cluster as of the command; see `Command`. */
-  nowOf(place: number): number {
-    return this.numbers[width * place + 4] ?? 0
+  /** The cluster time of the command; see `Command`. */
+  nowOf(i: number): number {
+    return this.numbers[width * i + 4] ?? 0
   }
 
-  get(place: number): Command {
-    const position = { term: this.termOf(place), index: this.indexOf(place) }
-    return { position, payload: this.bytes.subarray(this.startOf(place), this.endOf(place)), now: this.nowOf(place) }
+  get(i: number): Command {
+    const position = { term: this.termOf(i), index: this.indexOf(i) }
+    return { position, payload: this.bytes.subarray(this.startOf(i), this.endOf(i)), now: this.nowOf(i) }
   }
 
   toArray(): ReadonlyArray<Command> {
-    return Array.from({ length: this.length }, (_, place) => this.get(place))
+    return Array.from({ length: this.length }, (_, i) => this.get(i))
   }
 
-  /** The commands from one place up to another one. */
+  /** The commands from offset `from` up to, but excluding, offset `to`. */
   slice(from: number, to: number): PackedCommands {
     const part = new PackedCommands(this.bytes, to - from)
-    for (let place = from; place < to; place++) {
-      part.add(this.startOf(place), this.endOf(place), this.indexOf(place), this.termOf(place), this.nowOf(place))
+    for (let i = from; i < to; i++) {
+      part.add(this.startOf(i), this.endOf(i), this.indexOf(i), this.termOf(i), this.nowOf(i))
     }
     return part
   }
 
   /**
-   * Returns the function that decodes the payload at a place. Bytes that are not a text become an empty one.
+   * Returns a function that decodes the payload of command `i`. Invalid UTF-8 decodes to the empty string.
    *
-   * The first call decodes all payloads together with what lies between them, which is three times as quick. That is of
-   * use if all of it is ASCII: each byte is then one character.
+   * The first call decodes all payloads and the bytes between them in one pass, which is three times faster. That
+   * result is usable only if it is all ASCII, so that each byte is one character.
    */
-  decoder(): (place: number) => string {
+  decoder(): (i: number) => string {
     const first = this.startOf(0)
     const end = this.endOf(this.length - 1)
-    let row: string | undefined
-    return (place) => {
-      row ??= decode(this.bytes.subarray(first, end))
-      return row.length === end - first
-        ? row.slice(this.startOf(place) - first, this.endOf(place) - first)
-        : decode(this.bytes.subarray(this.startOf(place), this.endOf(place)))
+    let joined: string | undefined
+    return (i) => {
+      joined ??= decode(this.bytes.subarray(first, end))
+      return joined.length === end - first
+        ? joined.slice(this.startOf(i) - first, this.endOf(i) - first)
+        : decode(this.bytes.subarray(this.startOf(i), this.endOf(i)))
     }
   }
 }
@@ -122,11 +122,11 @@ const decode = (bytes: Uint8Array): string => {
   }
 }
 
-/** Applies commands like `apply` of a state machine, and may do so within the call. The node then runs the effect. */
+/** Like a state machine's `apply`, but may apply the commands synchronously. The node then runs the effect. */
 export type ApplyPacked = (commands: PackedCommands) => Effect.Effect<ReadonlyArray<unknown>>
 
 /**
- * Makes such a function, for a node with these services. It is attached to the `apply` that it stands for, so that a
- * program that wraps `apply` gets all commands there.
+ * A factory of `ApplyPacked` for a node's context. It is attached to the `apply` function that it replaces, so an
+ * application that wraps `apply` still receives every command in its wrapper.
  */
 export const applyPacked = Attachment.make<(context: Context.Context<never>) => ApplyPacked>("applyPacked")

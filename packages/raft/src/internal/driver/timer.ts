@@ -1,32 +1,31 @@
 /**
- * Wakes the loop at the deadline that the engine names.
+ * Wakes the loop at the engine's deadline.
  *
- * Each message of a leader postpones the deadline. That happens often, so the timer only notes a later deadline. When
- * the sleep ends at the old deadline, the timer sleeps again until the new one. An earlier deadline interrupts the
- * sleep at once.
+ * Every message from the leader postpones the deadline, so a later deadline is only recorded: the timer wakes at the
+ * old deadline and then sleeps until the new one. An earlier deadline interrupts the sleep immediately.
  */
 import * as Effect from "effect/Effect"
 import * as FiberHandle from "effect/FiberHandle"
 import type { EngineClock } from "./engineClock.ts"
 
 export interface Timer {
-  /** Milliseconds on the clock of the engine; infinity for never. */
+  /** Sets the deadline, in milliseconds on the engine clock; infinity for never. */
   readonly set: (deadline: number) => void
 }
 
-/** A sleep that was over later than it should. */
-export interface Late {
-  readonly begin: number
+/** When a sleep started, and by how many milliseconds it overran. */
+export interface Oversleep {
+  readonly startedAt: number
   readonly millis: number
 }
 
-/** The longest sleep, in milliseconds. Timers of the platform overflow at 2³¹ ms. */
-const longest = 3_600_000
+/** The maximum sleep, in milliseconds. Platform timers overflow at 2³¹ ms. */
+const maxSleep = 3_600_000
 
 export const make = Effect.fnUntraced(function*(
   clock: EngineClock,
   fire: () => void,
-  onSlept: (late: Late) => Effect.Effect<void> | undefined = () => undefined
+  onSlept: (oversleep: Oversleep) => Effect.Effect<void> | undefined = () => undefined
 ) {
   const run = yield* FiberHandle.makeRuntime<never, never, void>()
   let deadline = Number.POSITIVE_INFINITY
@@ -36,16 +35,16 @@ export const make = Effect.fnUntraced(function*(
     const left = deadline - clock.now()
     sleepingUntil = left > 0 ? deadline : Number.POSITIVE_INFINITY
     if (left === Number.POSITIVE_INFINITY) return Effect.void
-    if (left > 0) return sleepFor(Math.min(longest, Math.ceil(left)))
-    deadline = Number.POSITIVE_INFINITY // The loop sets the next one after its turn.
+    if (left > 0) return sleepFor(Math.min(maxSleep, Math.ceil(left)))
+    deadline = Number.POSITIVE_INFINITY // The loop sets the next deadline after its iteration.
     return Effect.sync(fire)
   })
 
   const sleepFor = (millis: number): Effect.Effect<void> => {
-    const begin = clock.now()
+    const startedAt = clock.now()
     return Effect.flatMap(Effect.sleep(millis), () => {
-      const told = onSlept({ begin, millis: clock.now() - begin - millis })
-      return told === undefined ? sleep : Effect.andThen(told, sleep)
+      const warning = onSlept({ startedAt, millis: clock.now() - startedAt - millis })
+      return warning === undefined ? sleep : Effect.andThen(warning, sleep)
     })
   }
 

@@ -1,35 +1,36 @@
 /**
- * Limits what pages may use of the services of a node.
+ * Authorization for browser clients: restricts which commands, queries and change feeds they may use.
  *
- * The server of clients sees the same services as always, but it refuses a payload unless its command or query is
- * allowed. So each way to a command or a query passes the same check: alone, with others, or watched.
+ * The client server receives wrapped services whose payload decoders throw unless the operation is allowed. Every
+ * request therefore passes the same check, whether it is single, batched or a watch.
  */
 import type { ServedService } from "../remote/server/queryHandler.ts"
 import type { Change } from "../service/watch/changeStream.ts"
 
-/** What a page wants to use. */
+/** An operation that a browser client requests, as passed to an `Allowed` predicate. */
 export interface Use {
   readonly kind: "command" | "query" | "changes"
-  /** Such as `app/Events`. */
+  /** The service ID, such as `app/Events`. */
   readonly service: string
-  /** With the service, such as `app/Events.Open`. The stream of changes is `app/Events.changes`. */
+  /** The qualified name of the operation, such as `app/Events.Open`. The change feed is `app/Events.changes`. */
   readonly name: string
-  /** As the handler gets it. The stream of changes has none. */
+  /** The decoded payload, as the handler receives it. Undefined for the change feed. */
   readonly payload: unknown
 }
 
 /**
- * What pages may use: a list of names, or a function that is asked for each command, query and stream.
+ * The operations that browser clients may use: an allowlist of names, or a predicate that is called for each command,
+ * query and stream.
  *
- * - `"app/Events.All"` is a query or a command. Pages that may ask a query may also watch it.
- * - `"app/Events.changes"` is the stream of all commands of the service, with their payloads and replies.
- * - `"app/Events"` is all of the service.
+ * - `"app/Events.All"` allows one query or command. An allowed query may also be watched.
+ * - `"app/Events.changes"` allows the change feed, which includes the payload and reply of every command.
+ * - `"app/Events"` allows the whole service.
  */
 export type Allowed = ReadonlyArray<string> | ((use: Use) => boolean)
 
 type Services = ReadonlyMap<string, ServedService>
 
-/** A command or a query may have the name of the stream. Then only the name of the service allows the stream. */
+/** If a command or query is named `changes`, only the service ID allows the change feed. */
 const nameOfChanges = (id: string, { commands, queries }: ServedService): string =>
   commands.has("changes") || queries.has("changes") ? id : `${id}.changes`
 
@@ -39,28 +40,28 @@ const namesOf = (services: Services): ReadonlyArray<string> =>
     return [id, nameOfChanges(id, service), ...tags.map((tag) => `${id}.${tag}`)]
   })
 
-/** A misspelt name allows nothing, and is the likely cause if the author of a page meets this refusal. */
+/** Lists allowlist names that match nothing, because a typo there is the likely cause of a rejection. */
 const hintOf = (services: Services, names: ReadonlyArray<string>): string => {
   const known = namesOf(services)
   const unknown = names.filter((name) => !known.includes(name))
   return unknown.length === 0 ? "" : `. The route allows ${unknown.join(", ")}, which this node does not have`
 }
 
-/** The services as pages see them that may use only what is allowed. */
+/** Wraps the services so that they reject operations that are not allowed. */
 export const limit = (services: Services, allowed: Allowed): Services => {
   const names = typeof allowed === "function" ? [] : allowed
   const hint = hintOf(services, names)
   const isAllowed = typeof allowed === "function"
-    // A function without types may return a promise, which allows nothing.
+    // An untyped predicate may return a promise, which is truthy but must not allow anything.
     ? (use: Use) => allowed(use) === true
     : ({ name, service }: Pick<Use, "name" | "service">) => names.includes(service) || names.includes(name)
   const check = (use: Use): void => {
-    if (!isAllowed(use)) throw new Error(`pages may not use ${use.name}${hint}`)
+    if (!isAllowed(use)) throw new Error(`browser clients may not use ${use.name}${hint}`)
   }
   return new Map([...services].map(([id, service]) => [id, limitOne(id, service, check)]))
 }
 
-/** Whether pages may send any command. */
+/** Whether at least one command may be allowed. */
 export const hasCommands = (services: Services, allowed: Allowed): boolean =>
   typeof allowed === "function" ||
   [...services].some(([id, { commands }]) =>
@@ -85,7 +86,7 @@ const limitOne = (id: string, service: ServedService, check: (use: Use) => void)
   })
   const changes = described.changes && {
     ...described.changes,
-    read: reading(
+    read: redactUnless(
       described.changes.read,
       () => check({ kind: "changes", service: id, name: nameOfChanges(id, service), payload: undefined })
     )
@@ -98,10 +99,10 @@ const limitOne = (id: string, service: ServedService, check: (use: Use) => void)
 }
 
 /**
- * Pages that may not see the changes get `Missed` for each, which clients of every release know: something has changed,
- * and a query tells what.
+ * Redacts the change feed for unauthorized clients by replacing each change with `Missed`. Clients of every version
+ * handle that by querying the state again.
  */
-const reading = <Event>(read: (event: Event) => Change | undefined, check: () => void) => (event: Event) => {
+const redactUnless = <Event>(read: (event: Event) => Change | undefined, check: () => void) => (event: Event) => {
   const change = read(event)
   try {
     check()

@@ -1,9 +1,9 @@
 /**
- * Clients of typed services outside of the cluster: in workers, in other programs and in browsers. `Replicated` exports
- * all of it.
+ * Remote clients of replicated services, for workers, other applications and browsers. `Replicated` re-exports this
+ * module.
  *
- * A client has the same functions as a node. It finds the leader, repeats lost requests, and waits while the nodes
- * elect a leader. A command counts once, however often it was sent.
+ * A remote client has the same API as the client on a node. It finds the leader, retries lost requests, and waits
+ * through elections. A command is applied exactly once, however often it is retried.
  *
  * @since 0.1.0
  */
@@ -14,7 +14,7 @@ import type * as Scope from "effect/Scope"
 import type { Member } from "../../engine/data/membership/Member.ts"
 import { Raft } from "../../Raft.ts"
 import { Transport, type TransportError } from "../../Transport.ts"
-import { drawName } from "../commands/sessions/sessionKey.ts"
+import { generateClientId } from "../commands/sessions/sessionKey.ts"
 import { share } from "../driver/peers/channels.ts"
 import * as Deadlines from "../primitives/deadlines.ts"
 import type { Endpoints } from "../remote/client/failover.ts"
@@ -32,38 +32,44 @@ import * as NodeAccess from "./nodeAccess.ts"
 type Services = ReadonlyArray<Context.Key<unknown, unknown>>
 
 /**
+ * Options shared by all remote clients.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface RequestOptions {
-  /** How long a caller waits for an answer, in milliseconds. The default is 5000. */
+  /** How long a caller waits for a response, in milliseconds. Default: 5000. */
   readonly requestTimeout?: number | undefined
 }
 
 /**
+ * Options for `client`.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface ClientOptions extends RequestOptions {
-  /** Some members of the cluster. The client learns of the others. */
+  /** One or more members of the cluster. The client discovers the rest. */
   readonly members: ReadonlyArray<Member>
-  /** The name of the cluster, as its nodes have it. The default is `"raft"`. */
+  /** The cluster name, which must match that of the nodes. Default: `"raft"`. */
   readonly cluster?: string | undefined
 }
 
 /**
+ * Options for `clientHttp`.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface HttpClientOptions extends RequestOptions {
   /**
-   * The URLs of the routes that call `answer`, one for each member. One URL is enough if a proxy stands before the
-   * members.
+   * The URL of each member's client route (`ClientRoute`, or a route that calls `answer`). One URL is enough if the
+   * members are behind a proxy.
    */
   readonly urls: ReadonlyArray<string>
   /**
-   * Sent with each request, for instance to sign in. An effect is evaluated for each request, and once more if the
-   * server does not accept the headers, so it can renew a token.
+   * HTTP headers to send with each request, for example for authentication. An effect is evaluated for each request,
+   * and once more if the server rejects the headers, so it can refresh a token.
    */
   readonly headers?: Headers | Effect.Effect<Headers> | undefined
 }
@@ -85,8 +91,11 @@ const layerOf = <const S extends Services, E, R>(
   }))
 
 /**
- * Clients that use the port of the nodes. They need a `Transport` that can be a client, such as
- * `TcpTransport.layerClient`.
+ * A layer that provides remote clients for the given services, connected to the nodes' own port. It requires a
+ * `Transport` that supports clients, such as `TcpTransport.layerClient`.
+ *
+ * The client finds the leader, retries lost requests, and waits through elections. A command is applied exactly once,
+ * however often it is retried.
  *
  * @category layers
  * @since 0.1.0
@@ -99,7 +108,7 @@ export const client = <const S extends Services>(
     const transport = yield* Transport
     const connection = yield* transport.join({
       cluster: options.cluster ?? "raft",
-      node: `client-${yield* drawName}`,
+      node: `client-${yield* generateClientId}`,
       incarnation: 0,
       attributes: {},
       isClient: true
@@ -110,8 +119,8 @@ export const client = <const S extends Services>(
 }
 
 /**
- * Clients that use HTTP, for browsers and for programs behind a proxy. Add `ClientRoute.layer` of
- * `@effect-raft/transport` to the HTTP server of each node.
+ * A layer that provides remote clients for the given services over HTTP, for browsers and for applications behind a
+ * proxy. Add `ClientRoute.layer` from `@effect-raft/transport` to each node's HTTP server.
  *
  * @category layers
  * @since 0.1.0
@@ -127,17 +136,19 @@ export const clientHttp = <const S extends Services>(
   )
 
 /**
+ * Options for `answer`.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface AnswerOptions {
-  /** What the sender may use. By default that is all of the services. */
+  /** The operations that the sender may use. Default: every operation of every service. */
   readonly allows?: Authorization.Allowed | undefined
 }
 
 /**
- * Says that there is no session yet, as a member of an earlier release does. The client then sends its command without
- * one, and hears why it is refused. A visitor who may send no command cannot fill the list of sessions.
+ * The response that an older member gives when it opens no session. The client then sends its command without a session
+ * and receives the rejection reason. This keeps clients that may send no commands from filling the session table.
  */
 const withoutSession = "{\"seen\":0}"
 
@@ -146,16 +157,17 @@ const opensSession = (text: string): boolean => {
   return request !== undefined && "do" in request && request.do.length === 0
 }
 
-const lineOf = (services: RequestServer["services"], { allows }: AnswerOptions) => ({
+const requestContextOf = (services: RequestServer["services"], { allows }: AnswerOptions) => ({
   maxBytes: Number.POSITIVE_INFINITY,
   ...(allows !== undefined && { services: Authorization.limit(services, allows) })
 })
 
 /**
- * Answers a request of `clientHttp` on a node: the body of the request is the argument, and the answer is the body of
- * the response. It is for servers that cannot use `ClientRoute` of `@effect-raft/transport`. Put it behind the guards
- * of your other routes, and accept only `application/json`: otherwise every web site can send commands in the name of
- * your users.
+ * Handles a `clientHttp` request on a node: takes the request body and returns the response body. Use it in servers
+ * that cannot use `ClientRoute` from `@effect-raft/transport`.
+ *
+ * Protect the route like your other routes, and accept only `application/json`. Otherwise any website can send commands
+ * on behalf of your users (CSRF).
  *
  * @category combinators
  * @since 0.1.0
@@ -167,6 +179,6 @@ export const answer = (request: string, options: AnswerOptions = {}): Effect.Eff
     const { allows } = options
     const mayCommand = allows === undefined || Authorization.hasCommands(server.services, allows)
     if (!mayCommand && opensSession(request)) return Effect.succeed(withoutSession)
-    const line = lineOf(server.services, options)
-    return HttpHooks.during((isClosing) => server.answer(request, { ...line, isClosing }))
+    const context = requestContextOf(server.services, options)
+    return HttpHooks.during((isClosing) => server.answer(request, { ...context, isClosing }))
   })

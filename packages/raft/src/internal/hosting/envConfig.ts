@@ -1,4 +1,4 @@
-/** The options of nodes and clients in the program's configuration. */
+/** Reads node and client options from environment variables or another `ConfigProvider`. */
 import * as Config from "effect/Config"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
@@ -8,7 +8,7 @@ import * as MemberList from "../../MemberList.ts"
 import * as RaftConfig from "../../RaftConfig.ts"
 
 const members: Environment.Kind<ReadonlyArray<MemberList.Named>> = {
-  expected: "a list of members with different names and addresses, id=host:port,id=host:port,…",
+  expected: "a list of members with distinct ids and addresses, id=host:port,id=host:port,…",
   parse: (text) => Result.getOrUndefined(MemberList.parse(text)),
   why: (text) => Result.getOrUndefined(Result.flip(MemberList.parse(text)))
 }
@@ -26,36 +26,36 @@ const attributes: Environment.Kind<Readonly<Record<string, string>>> = {
   }
 }
 
-const given = <A>(name: string, kind: Environment.Kind<A>) =>
+const optional = <A>(name: string, kind: Environment.Kind<A>) =>
   Config.withDefault(Environment.setting(`RAFT_${name}`, kind), undefined)
 
 const settings = {
-  id: given("id", Environment.text),
-  cluster: given("cluster", Environment.text),
-  members: given("members", members),
-  attributes: given("attributes", attributes),
-  endsProcess: given("endsProcess", Environment.boolean),
-  allowsRemoteChanges: given("allowsRemoteChanges", Environment.boolean)
+  id: optional("id", Environment.text),
+  cluster: optional("cluster", Environment.text),
+  members: optional("members", members),
+  attributes: optional("attributes", attributes),
+  endsProcess: optional("endsProcess", Environment.boolean),
+  allowsRemoteChanges: optional("allowsRemoteChanges", Environment.boolean)
 }
 
 const names = [...Object.keys(settings), ...Object.keys(RaftConfig.defaults)]
 
 const missing = (message: string) => Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
 
-/** Reads the options of a client by their names under `RAFT`. They stand beside those of nodes. */
+/** Reads a remote client's options from `RAFT_*`. Node settings under the same prefix are allowed. */
 export const readClient = Effect.gen(function*() {
   yield* Environment.check(["RAFT"], names, true)
   const { cluster, members } = settings
-  const requestTimeout = given("requestTimeout", Environment.time(RaftConfig.defaults.requestTimeout))
+  const requestTimeout = optional("requestTimeout", Environment.time(RaftConfig.defaults.requestTimeout))
   const options = yield* Config.all({ cluster, members, requestTimeout })
   if (options.members !== undefined) return { ...options, members: options.members }
-  return yield* missing("RAFT_members is missing: it names some members of the cluster")
+  return yield* missing("RAFT_members is missing: set it to one or more members of the cluster")
 })
 
-/** Reads the options of a node by their names under `RAFT`. */
+/** Reads a node's options from `RAFT_*`. */
 export const read = Effect.gen(function*() {
   yield* Environment.check(["RAFT"], names, true)
   const { id, members, ...others } = yield* Config.all(settings)
   if (id !== undefined) return { ...others, id, bootstrap: members && { members } }
-  return yield* missing("RAFT_id is missing: it is the name of the node")
+  return yield* missing("RAFT_id is missing: set it to the id of this node")
 })

@@ -1,9 +1,9 @@
 /**
- * Watches a query for programs without this library, such as a page with an `EventSource`: the payload comes from
- * texts, and each answer is JSON with a hash.
+ * Query watches for clients that do not use this library, such as a browser's `EventSource`. The payload is decoded
+ * from strings, and each result is JSON with a hash.
  *
- * It asks the node as a client outside of the cluster does, so the same limits hold, and the node answers early when it
- * is cut off or when its HTTP server closes.
+ * Requests take the same path as those of a remote client, so the same limits apply, and a long poll returns early if
+ * the node is partitioned or its HTTP server closes.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -13,27 +13,27 @@ import * as ClientMessages from "../remote/protocol/clientMessages.ts"
 import * as Registry from "../service/registry.ts"
 import { answer } from "./clientLayers.ts"
 
-/** What a node tells of a watched query. */
+/** The result of one long poll on a watched query. */
 export type PlainNews =
   | {
     readonly _tag: "Answer"
-    /** In one line. */
+    /** The query result as single-line JSON. */
     readonly json: string
-    /** Names this answer, on each node. */
+    /** Identifies this result. The hash is the same on every node. */
     readonly hash: string
   }
-  /** Nothing has changed for ten seconds. */
+  /** The result did not change within ten seconds. */
   | { readonly _tag: "Same" }
-  /** This node cannot answer now. Another one may. */
+  /** This node cannot serve the query now. Another node may be able to. */
   | { readonly _tag: "Absent" }
 
-/** Waits for an answer with another hash than `last`. */
+/** A long poll: waits for a query result whose hash differs from `last`. */
 export type NextAnswer = (last: string) => Effect.Effect<PlainNews, never, Raft>
 
-/** Texts by name, such as the parameters of a URL. */
+/** A query payload as named strings, such as URL parameters. */
 export type Fields = Readonly<Record<string, string | ReadonlyArray<string> | undefined>>
 
-const newsOf = (text: string): PlainNews => {
+const parseUpdate = (text: string): PlainNews => {
   const { hash, outcomes: [outcome] = [] } = ClientMessages.readResponse(text) ?? {}
   if (outcome === undefined) return { _tag: "Absent" }
   if ("open" in outcome) return { _tag: "Same" }
@@ -42,7 +42,7 @@ const newsOf = (text: string): PlainNews => {
     : { _tag: "Absent" }
 }
 
-/** Fails if the fields are no payload of the query. */
+/** Creates the long poll for a query. Fails if `fields` does not match the query's payload schema. */
 export const make = (service: object, tag: string, fields: Fields): Effect.Effect<NextAnswer, Schema.SchemaError> =>
   Effect.gen(function*() {
     const { id, queries } = Registry.find(service)
@@ -51,5 +51,8 @@ export const make = (service: object, tag: string, fields: Fields): Effect.Effec
     const decoded = yield* Schema.decodeUnknownEffect(Schema.toCodecStringTree(query.payload))(fields)
     const payload = yield* Schema.encodeEffect(Schema.toCodecJson(query.payload))(decoded)
     return (last) =>
-      Effect.map(answer(JSON.stringify({ see: [id, tag, payload], unlike: last, seen: 0, wait, speaks: 2 })), newsOf)
+      Effect.map(
+        answer(JSON.stringify({ see: [id, tag, payload], unlike: last, seen: 0, wait, speaks: 2 })),
+        parseUpdate
+      )
   })

@@ -1,4 +1,4 @@
-/** What typed services and the clients outside of the cluster need of a node beside the service `Raft`. */
+/** Internal node APIs that typed services and the client server need in addition to the public `Raft` service. */
 import type * as Effect from "effect/Effect"
 import type { Notes } from "../../Transport.ts"
 import type { Alarm } from "../driver/health/alarms.ts"
@@ -9,28 +9,28 @@ import type { Host, RequestServer } from "../remote/server/clientServer.ts"
 import type { Propose } from "../service/localClient.ts"
 import type { Node as Watched } from "../service/watch/watchScheduler.ts"
 
-/** What a node gives to its typed services and to the server of its clients. */
+/** The node internals exposed to typed services and the client server. */
 export interface NodeAccess extends Omit<Host, "clock" | "feed" | "watches" | "deadlines"> {
   readonly notes: Notes
   readonly read: Watched["read"]
-  /** How many bytes one note can have. */
+  /** The maximum size of a side-channel message, in bytes. */
   readonly maxNoteBytes: number
-  /** For commands that were encoded by the schemas of a service. Also tells the place of the command in the log. */
+  /** Proposes a command that a service's schemas encoded. Also reports the command's log position. */
   readonly propose: Propose
 }
 
-/** Users hold a node only as the service `Raft`, so its access is attached to that. */
+/** Attached to the `Raft` service, which is the only reference to a node that users hold. */
 export const access = Attachment.make<NodeAccess>("NodeAccess")
 
-/** What a node keeps for its operators. */
+/** A node's alarms and histories, for operators. */
 export interface Records {
   readonly leaders: Effect.Effect<ReadonlyArray<LeaderChange>>
   readonly history: Effect.Effect<ReadonlyArray<HistoryEvent>>
   readonly clearAlarms: (kind: string | undefined) => Effect.Effect<ReadonlyArray<Alarm>>
 }
 
-/** Attached as well, so that programs may still make a service `Raft` of their own for tests. */
+/** Also an attachment, so that test doubles of the `Raft` service need not implement it. */
 export const records = Attachment.make<Records>("Records")
 
-/** What answers the clients of a node. */
+/** The server that handles a node's remote clients. */
 export const server = Attachment.make<RequestServer>("RequestServer")

@@ -1,12 +1,12 @@
 /**
- * What a node does for the process around it, so that the process ends in good order.
+ * Process-level hooks for graceful shutdown.
  *
- * - SIGHUP, from a closed terminal or a tool that rotates logs, would end the process at once, and the other members
- *   would have to elect a leader. So it does the same as SIGTERM, if the program has a listener for that.
- * - An HTTP server closes before the node behind it, and Node's server waits for clients that keep asking on their
- *   connections. So once it closes, each connection ends with its answer.
+ * - SIGHUP, from a closed terminal or a log rotation tool, would kill the process immediately and force a leader
+ *   election. It is treated as SIGTERM if the application listens for SIGTERM.
+ * - An HTTP server closes before the node behind it, and Node's server waits for busy keep-alive connections. Once the
+ *   server is closing, each connection is therefore closed after its current response.
  *
- * Both need Node, or a runtime that has the same interfaces. Elsewhere nothing happens.
+ * Both hooks need Node or a runtime with the same APIs, and do nothing elsewhere.
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -28,84 +28,84 @@ interface Process {
 declare const process: Process | undefined
 declare const queueMicrotask: (task: () => void) => void
 
-/** What Node tells of each HTTP request. */
-interface Exchange {
+/** The message that Node's diagnostics channels publish for each HTTP request. */
+interface HttpEvent {
   readonly server: { readonly listening: boolean; readonly closeIdleConnections: () => void }
   readonly response: { readonly headersSent: boolean; readonly setHeader: (name: string, value: string) => void }
 }
 
-type Turn = (name: string, listener: (exchange: Exchange) => void) => void
+type Subscribe = (name: string, listener: (event: HttpEvent) => void) => void
 
-/** Node marks these channels experimental. Without them a busy server closes later. */
+/** These diagnostics channels are experimental in Node. Without them, a busy server takes longer to close. */
 const channels = {
-  "http.server.request.start": ({ response, server }: Exchange) => {
+  "http.server.request.start": ({ response, server }: HttpEvent) => {
     if (!server.listening && !response.headersSent) response.setHeader("connection", "close")
   },
-  // A request that came before the server closed has an answer that keeps the connection.
-  "http.server.response.finish": ({ server }: Exchange) => {
+  // The response to a request that arrived before the server closed still keeps its connection alive.
+  "http.server.response.finish": ({ server }: HttpEvent) => {
     if (!server.listening) queueMicrotask(() => server.closeIdleConnections())
   }
 }
 
-/** Finds a field of one of Node's modules. */
+/** Returns an export of a built-in Node module, if available. */
 const builtin = (host: Process, module: string, field: string): unknown => {
   const found = host.getBuiltinModule?.(`node:${module}`)
   return typeof found === "object" && found !== null ? Reflect.get(found, field) : undefined
 }
 
-const isTurn = (value: unknown): value is Turn => typeof value === "function"
+const isSubscribe = (value: unknown): value is Subscribe => typeof value === "function"
 
-const turn = (host: Process, direction: "subscribe" | "unsubscribe"): void => {
-  const turned = builtin(host, "diagnostics_channel", direction)
-  if (isTurn(turned)) { for (const [name, listener] of Object.entries(channels)) turned(name, listener) }
+const setSubscription = (host: Process, direction: "subscribe" | "unsubscribe"): void => {
+  const method = builtin(host, "diagnostics_channel", direction)
+  if (isSubscribe(method)) { for (const [name, listener] of Object.entries(channels)) method(name, listener) }
 }
 
-/** Does what SIGTERM does, or what the system would have done without this listener. */
-const hangUp = (): void => {
-  // The program may have a meaning of its own for the signal, such as to read its settings again.
+/** Handles SIGHUP as SIGTERM, or falls back to the default action if SIGTERM has no listener. */
+const onSighup = (): void => {
+  // The application may handle SIGHUP itself, for example to reload its configuration.
   if (process === undefined || process.listenerCount("SIGHUP") > 1) return
   if (process.listenerCount("SIGTERM") > 0) {
     process.exitCode = ExitCodes.hungUp
     process.emit("SIGTERM", "SIGTERM")
     return
   }
-  process.off("SIGHUP", hangUp)
+  process.off("SIGHUP", onSighup)
   process.kill(process.pid, "SIGHUP")
 }
 
-/** The nodes that run in this process. They share the listeners. */
+/** The nodes running in this process, which share the listeners. */
 const nodes = new Set<object>()
 
-/** Attends to the process until the scope closes. */
-export const attend: Effect.Effect<void, never, Scope.Scope> = Effect.suspend(() => {
+/** Installs the hooks until the scope closes. */
+export const install: Effect.Effect<void, never, Scope.Scope> = Effect.suspend(() => {
   if (typeof process === "undefined") return Effect.void
   const host = process
   const node = {}
-  const begin = Effect.sync(() => {
+  const register = Effect.sync(() => {
     nodes.add(node)
     if (nodes.size > 1) return
-    host.on("SIGHUP", hangUp)
-    turn(host, "subscribe")
+    host.on("SIGHUP", onSighup)
+    setSubscription(host, "subscribe")
   })
   const end = Effect.sync(() => {
     nodes.delete(node)
     if (nodes.size > 0) return
-    host.off("SIGHUP", hangUp)
-    turn(host, "unsubscribe")
+    host.off("SIGHUP", onSighup)
+    setSubscription(host, "unsubscribe")
   })
-  return Effect.acquireRelease(begin, () => end)
+  return Effect.acquireRelease(register, () => end)
 })
 
-/** How long the other threads have to write the log of this one, in milliseconds. */
-const lastWords = 100
+/** How long a worker thread waits before SIGKILL so that its log output is flushed, in milliseconds. */
+const logFlushDelay = 100
 
-/** Ends the process after the node has stopped itself, and has logged the reason. */
+/** Exits the process after the node has stopped with a fatal error and logged it. */
 export const end = (fatal: Fatal): Effect.Effect<void> =>
   Effect.suspend(() => {
     if (fatal.reason === "Stopped" || typeof process === "undefined") return Effect.void
     const host = process
-    // A worker thread can only end itself by `exit`.
+    // In a worker thread, `exit` ends only that thread.
     return builtin(host, "worker_threads", "isMainThread") === false
-      ? Effect.delay(Effect.sync(() => void host.kill(host.pid, "SIGKILL")), lastWords)
+      ? Effect.delay(Effect.sync(() => void host.kill(host.pid, "SIGKILL")), logFlushDelay)
       : Effect.sync(() => host.exit(ExitCodes.ofFatal(fatal)))
   })

@@ -1,4 +1,4 @@
-/** Runs typed services on a node: the node itself, its state machine, and a client for each service. */
+/** Hosts typed services: builds the node, its state machine, and a local client for each service. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -17,7 +17,7 @@ import * as RequestFraming from "../remote/protocol/requestFraming.ts"
 import { RequestServer } from "../remote/server/clientServer.ts"
 import { noState } from "../service/determinism/stateCheck.ts"
 import * as TypedClient from "../service/localClient.ts"
-import { besideAbility, optionsOf, type Part, type Parts, prefixOf } from "../service/multiService.ts"
+import { optionsOf, type Part, type Parts, prefixOf, serviceCapability } from "../service/multiService.ts"
 import type { Described } from "../service/registry.ts"
 import type { Description, NodeLayer } from "../service/serviceDefinition.ts"
 import * as Machine from "../service/stateMachine.ts"
@@ -28,13 +28,11 @@ import * as WatchScheduler from "../service/watch/watchScheduler.ts"
 import * as WatchStream from "../service/watch/watchStream.ts"
 import * as NodeAccess from "./nodeAccess.ts"
 
-// Lets a node answer clients outside of the cluster.
-
-/** Runs until the scope closes. */
+/** Serves remote clients until the scope closes. */
 const serve = Effect.fnUntraced(function*(raft: object, services: ReadonlyArray<Described>) {
   const served = NodeAccess.access.find(raft)
   const feed = yield* ChangeNotifier.Current
-  // A stand-in for a node, as tests have them, has no clients.
+  // A test double of a node has no remote clients.
   if (served === undefined || feed === undefined) return
   const clock = yield* Clock.Clock
   const host = {
@@ -46,17 +44,17 @@ const serve = Effect.fnUntraced(function*(raft: object, services: ReadonlyArray<
   }
   const server = new RequestServer(host, services)
   NodeAccess.server.attach(raft, server)
-  const line = { maxBytes: served.maxNoteBytes, isClosing: () => false }
-  yield* RequestFraming.serve(served.notes, (text) => server.answer(text, line))
+  const context = { maxBytes: served.maxNoteBytes, isClosing: () => false }
+  yield* RequestFraming.serve(served.notes, (text) => server.answer(text, context))
 })
 
-/** The service of each layer, for `together`. For a retired service it is the name alone. */
+/** The service behind each layer, for `together`. For a retired service, this is only its ID. */
 const described = Attachment.make<Part | string>("Part")
 
-/** How long a caller is asked to wait for members that do not run a service yet, in milliseconds. */
+/** The `retryAfter` of a command whose service does not run on all members yet, in milliseconds. */
 const retryAfter = 1000
 
-/** The commands of all services, by their names in the log. */
+/** The commands of all services, keyed by their names in the log. */
 const commandsOf = (parts: Parts) =>
   [parts.first, ...parts.others].flatMap((part) =>
     Object.entries(part.described.commands).map(([tag, command]) => [prefixOf(part, parts) + tag, command] as const)
@@ -64,7 +62,7 @@ const commandsOf = (parts: Parts) =>
 
 const commandsIn = (parts: Parts) => CommandCompatibility.commandsOf(Object.fromEntries(commandsOf(parts)))
 
-/** Where a service finds its own changes among those of the node. */
+/** Filters the node's change feed down to one service. */
 const sourceOf = (
   feed: ChangeNotifier.ChangeNotifier,
   parts: Parts,
@@ -78,7 +76,7 @@ const sourceOf = (
   return { feed, read: TypedClient.changeOf(part.described.id, codecs, tagOf) }
 }
 
-/** Makes the client of each service. */
+/** Creates the local client of each service. */
 const clientsOf = Effect.fnUntraced(function*(
   parts: Parts,
   { codecs }: Machine.Options,
@@ -88,7 +86,7 @@ const clientsOf = Effect.fnUntraced(function*(
   const feed = yield* ChangeNotifier.Current
   const watchable = feed && { feed, read: raft.read, watches: WatchScheduler.of({ feed, read: raft.read }) }
   const { requestTimeout } = yield* RaftConfig
-  // A mock of a node, as tests have it, does not tell the place of a command.
+  // A test double of a node does not report a command's log position.
   const { propose }: Pick<NodeAccess.NodeAccess, "propose"> = NodeAccess.access.find(raft) ?? raft
 
   const clientOf = (part: Part): object => {
@@ -96,9 +94,9 @@ const clientsOf = Effect.fnUntraced(function*(
     const prefix = prefixOf(part, parts)
     const isAgreed = feed === undefined || prefix === ""
       ? Effect.void
-      : Effect.timeoutOrElse(feed.untilAgreed(besideAbility(id, parts)), {
+      : Effect.timeoutOrElse(feed.untilAgreed(serviceCapability(id, parts)), {
         duration: requestTimeout,
-        orElse: () => Effect.fail(new Busy({ retryAfter, reason: `${id} waits until all members run it` }))
+        orElse: () => Effect.fail(new Busy({ retryAfter, reason: `${id} is unavailable until all members run it` }))
       })
     const callOf = CallSpans.ofService(id, "internal", CallSpans.attributesOf(node))
     const proposeLater = (command: string, applied?: CallSpans.Applied) =>
@@ -108,14 +106,14 @@ const clientsOf = Effect.fnUntraced(function*(
     if (watchable === undefined) return client
     const source = sourceOf(watchable.feed, parts, part, codecs)
     return ClientStreams.attach(client, {
-      watch: (watched) => WatchStream.answers(watchable, { ...watched, tag: prefix + watched.tag }),
+      watch: (watched) => WatchStream.results(watchable, { ...watched, tag: prefix + watched.tag }),
       changes: (after) => ChangeStream.stream(after, (from) => ChangeStream.next(source, from))
     })
   }
   return new Map([parts.first, ...parts.others].map((part) => [part.described.id, clientOf(part)]))
 })
 
-/** What the clients outside of the cluster need to know of the services. */
+/** Describes the services for the client server. */
 const servicesOf = Effect.fnUntraced(function*(parts: Parts, { codecs }: Machine.Options) {
   const feed = yield* ChangeNotifier.Current
   return [parts.first, ...parts.others].map((part) => ({
@@ -123,16 +121,16 @@ const servicesOf = Effect.fnUntraced(function*(parts: Parts, { codecs }: Machine
     codecs,
     prefix: prefixOf(part, parts),
     ...(feed !== undefined && { changes: sourceOf(feed, parts, part, codecs) }),
-    isReady: () => part === parts.first || feed?.agreed.includes(besideAbility(part.described.id, parts)) === true
+    isReady: () => part === parts.first || feed?.agreed.includes(serviceCapability(part.described.id, parts)) === true
   }))
 })
 
-/** Makes the state machine of one node. Warns of initial states that no snapshot can hold. */
+/** Creates one node's state machine. Warns if an initial state does not round-trip through a snapshot. */
 const machineOf = Effect.fnUntraced(function*(parts: Parts) {
   for (const { described: { codecs, id }, initial } of [parts.first, ...parts.others]) {
-    const fault = codecs.checkState(noState, initial, () => {})
-    if (fault === undefined) continue
-    yield* Effect.logWarning(`the initial state of ${id} would not come back from a snapshot: ${fault}`)
+    const problem = codecs.checkState(noState, initial, () => {})
+    if (problem === undefined) continue
+    yield* Effect.logWarning(`the initial state of ${id} does not round-trip through a snapshot: ${problem}`)
   }
   const options = optionsOf(parts, Effect.runSyncWith(yield* Effect.context<never>()))
   const { codecs, id, nameOf = (tag: string) => `${id}.${tag}` } = options
@@ -142,7 +140,7 @@ const machineOf = Effect.fnUntraced(function*(parts: Parts) {
 
 const run = <Self>(parts: Parts, options: Raft.Options): ReturnType<NodeLayer<Self>> => {
   const machine = optionsOf(parts)
-  // Each client has the functions of its service, and the compiler checked their types.
+  // Each client has the methods of its service, whose types the compiler has checked.
   const clients = Layer.effectContext(
     Effect.map(clientsOf(parts, machine, options), (made) => Context.makeUnsafe<Self>(made))
   )
@@ -154,7 +152,7 @@ const run = <Self>(parts: Parts, options: Raft.Options): ReturnType<NodeLayer<Se
       return raft
     })
   )
-  // Effects and not values: each node needs its own state machine, also when several are built together.
+  // Use effects rather than values, so that nodes built together each get their own state machine.
   const own = Layer.merge(
     Layer.effect(StateMachine, machineOf(parts)),
     Layer.effect(ChangeNotifier.Current, Effect.sync(() => new ChangeNotifier.ChangeNotifier()))
@@ -166,7 +164,7 @@ const run = <Self>(parts: Parts, options: Raft.Options): ReturnType<NodeLayer<Se
   )
 }
 
-/** Makes nodes that run one service. */
+/** Creates the layer constructor for nodes that host one service. */
 export const alone = <Self>(part: Part): NodeLayer<Self> => {
   const parts = { first: part, others: [], retired: [] }
   const node = Object.assign((options: Raft.Options) => run<Self>(parts, options), {
@@ -176,17 +174,17 @@ export const alone = <Self>(part: Part): NodeLayer<Self> => {
   return node
 }
 
-/** Stands for a service that the nodes no longer run. */
+/** Creates the placeholder for a retired service. */
 export const retired = (id: string): NodeLayer<never> => {
-  const refuse = (): never => {
-    throw new TypeError(`${id} is retired. Name it behind a service that still runs`)
+  const fail = (): never => {
+    throw new TypeError(`${id} is retired. List it after a service that still runs`)
   }
-  const node = Object.assign(refuse, { machine: Effect.sync(refuse) })
+  const node = Object.assign(fail, { machine: Effect.sync(fail) })
   described.attach(node, id)
   return node
 }
 
-/** Checks that these services can run on one node. */
+/** Resolves the layers to services, and checks that they can share a node. */
 const partsOf = (layers: ReadonlyArray<NodeLayer<never>>): Parts => {
   const [first, ...others] = layers.map((layer) => described.find(layer))
   if (first === undefined || typeof first === "string" || others.includes(undefined)) {
@@ -198,22 +196,22 @@ const partsOf = (layers: ReadonlyArray<NodeLayer<never>>): Parts => {
     retired: others.filter((part) => typeof part === "string")
   }
   const ids = [first, ...parts.others].map((part) => part.described.id).concat(parts.retired)
-  const taken = Object.keys({ ...first.described.commands, ...first.described.queries })
+  const ambiguous = Object.keys({ ...first.described.commands, ...first.described.queries })
     .find((tag) => ids.some((id) => tag.startsWith(`${id}/`)))
-  if (new Set(ids).size < ids.length) throw new TypeError(`a service is named twice: ${ids.join(", ")}`)
-  if (taken !== undefined) {
-    throw new TypeError(`${taken} has the name of another service, and the log could not tell them apart`)
+  if (new Set(ids).size < ids.length) throw new TypeError(`a service is listed twice: ${ids.join(", ")}`)
+  if (ambiguous !== undefined) {
+    throw new TypeError(`${ambiguous} starts with the id of another service, so its name in the log would be ambiguous`)
   }
   return parts
 }
 
-/** Makes a node that runs several services. */
+/** Creates the layer of a node that hosts several services. */
 export const together = <Self>(
   layers: ReadonlyArray<NodeLayer<never>>,
   options: Raft.Options
 ): ReturnType<NodeLayer<Self>> => run(partsOf(layers), options)
 
-/** What a node with these services applies. */
+/** Describes the state machine and commands of a node that hosts these services. */
 export const describe = (layers: ReadonlyArray<NodeLayer<never>>): Description => {
   const parts = partsOf(layers)
   const { codecs } = optionsOf(parts)

@@ -1,4 +1,4 @@
-/** What programs and operators change on a node. The history names each change, and who has asked for it. */
+/** Administrative actions on a node. The history records each change and who requested it. */
 import * as Effect from "effect/Effect"
 import type { Index, NodeId } from "../../engine/data/LogPosition.ts"
 import type { Change } from "../../engine/data/membership/Membership.ts"
@@ -7,27 +7,27 @@ import { MembershipError } from "../../RaftError.ts"
 import type { Connection } from "../../Transport.ts"
 import type { AdminRequests, ChangeOptions } from "../driver/requests/adminRequests.ts"
 import type { EventHistory } from "../observability/history/eventHistory.ts"
-import type { Ground } from "./driverWiring.ts"
-import { faultOfChange } from "./memberValidation.ts"
+import type { NodeContext } from "./driverWiring.ts"
+import { validateChange } from "./memberValidation.ts"
 
-/** A backup that has arrived where it is kept. */
+/** A backup that is complete and stored. */
 export interface BackupMade {
-  /** The last entry in it. */
+  /** The index of the last entry in the backup. */
   readonly index: Index
-  /** Its size in bytes. */
+  /** The size in bytes. */
   readonly size: number
 }
 
-const sentenceOf = (change: Change): string => {
+const describeChange = (change: Change): string => {
   switch (change._tag) {
     case "AddVoter":
       return `${change.member.id} was added at ${change.member.address}`
     case "AddLearner":
-      return `${change.member.id} was added at ${change.member.address}, without a vote`
+      return `${change.member.id} was added at ${change.member.address} as a learner`
     case "Promote":
-      return `${change.id} was given a vote`
+      return `${change.id} was promoted to voter`
     case "Demote":
-      return `the vote of ${change.id} was taken away`
+      return `${change.id} was demoted to learner`
     case "Remove":
       return `${change.id} was removed`
     case "Replace":
@@ -40,31 +40,35 @@ interface Parts {
   readonly operations: AdminRequests
 }
 
-export const make = ({ alarms, current, spans }: Ground, { events, operations }: Parts, connection: Connection) => {
-  const ofProgram = `a program on ${current.state.id}`
+export const make = (
+  { alarms, current, spans }: NodeContext,
+  { events, operations }: Parts,
+  connection: Connection
+) => {
+  const application = `the application on ${current.state.id}`
   const record = (message: string, by: string) => Effect.sync(() => events.add("changed", message, by))
   return {
-    changeMembership: (change: Change, options: ChangeOptions = {}, by = ofProgram) =>
+    changeMembership: (change: Change, options: ChangeOptions = {}, by = application) =>
       spans.ofRequest("changeMembership", { "raft.change": change._tag }, () => {
-        const fault = faultOfChange(current.state, change, connection)
-        if (fault !== undefined) return Effect.fail(new MembershipError({ reason: "Invalid", detail: fault }))
+        const problem = validateChange(current.state, change, connection)
+        if (problem !== undefined) return Effect.fail(new MembershipError({ reason: "Invalid", detail: problem }))
         const before = current.state.log.last
         return operations.change(change, options).pipe(
-          // A change that is in force already has an earlier index.
-          Effect.tap((index) => index > before ? record(sentenceOf(change), by) : Effect.void),
-          Effect.tapErrorTag("Unknown", () => record(`it is not known whether ${sentenceOf(change)}`, by))
+          // A change that was already in effect returns an older index, and is not recorded.
+          Effect.tap((index) => index > before ? record(describeChange(change), by) : Effect.void),
+          Effect.tapErrorTag("Unknown", () => record(`it is not known whether ${describeChange(change)}`, by))
         )
       }),
-    transfer: (to: NodeId, by = ofProgram) =>
-      spans.ofRequest("transfer", { "raft.to": to }, () => operations.transfer(to, `${by} has asked for it`)),
+    transfer: (to: NodeId, by = application) =>
+      spans.ofRequest("transfer", { "raft.to": to }, () => operations.transfer(to, `${by} requested it`)),
     abortTransfer: operations.abortTransfer(),
     snapshot: operations.snapshot(),
-    force: (plan: Pick<Plan, "last" | "membership" | "term">, by = ofProgram) =>
+    force: (plan: Pick<Plan, "last" | "membership" | "term">, by = application) =>
       Effect.tap(
         operations.force(plan),
-        () => record(`the members were forced to be ${plan.membership.members.map(({ id }) => id).join(", ")}`, by)
+        () => record(`the membership was forced to ${plan.membership.members.map(({ id }) => id).join(", ")}`, by)
       ),
-    clearAlarms: (kind: string | undefined, by = ofProgram) =>
+    clearAlarms: (kind: string | undefined, by = application) =>
       Effect.tap(
         alarms.clear(kind),
         (cleared) =>

@@ -1,6 +1,4 @@
-/**
- * Makes the parts of a node that know commands: what brings them to the log, counts them, and answers their callers.
- */
+/** Wires up a node's command pipeline: admission, proposals, forwarding, deduplication and replies. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Log from "../../engine/data/Log.ts"
@@ -11,7 +9,7 @@ import { Admission } from "../commands/admission.ts"
 import { Current as CurrentFeed } from "../commands/changes/changeNotifier.ts"
 import { CommandRouter } from "../commands/forwarding/commandRouter.ts"
 import { Proposals } from "../commands/proposals.ts"
-import { keyOfNode } from "../commands/sessions/sessions.ts"
+import { nodeKeyPrefix } from "../commands/sessions/sessions.ts"
 import { SessionStateMachine } from "../commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../commands/sessions/sessionTable.ts"
 import { QueryTime } from "../commands/time/queryTime.ts"
@@ -27,49 +25,49 @@ export interface Options {
   readonly clock: EngineClock
   readonly current: Loop.Current
   readonly inbox: Inbox
-  readonly introductions: PeerHandshake
+  readonly handshake: PeerHandshake
   readonly notes: ReturnType<typeof share>
-  /** Whether this node sends commands to the leader. */
+  /** Whether this node forwards commands to the leader. */
   readonly canForward: boolean
 }
 
-const makeDoor = Effect.fnUntraced(function*({ config, introductions }: Options) {
+const makeAdmission = Effect.fnUntraced(function*({ config, handshake }: Options) {
   const { checkFor } = yield* StateMachine
   const run = Effect.runSyncWith(yield* Effect.context<never>())
   return new Admission({
     maxCommandBytes: config.maxCommandBytes,
     checkFor,
-    others: () => introductions.members,
-    onBusy: (reason) => void (introductions.isNew(reason) && run(Effect.logWarning(reason)))
+    others: () => handshake.members,
+    onBusy: (reason) => void (handshake.isNew(reason) && run(Effect.logWarning(reason)))
   })
 })
 
 export const make = Effect.fnUntraced(function*(options: Options) {
-  const { canForward, clock, config, current, inbox, introductions, notes } = options
-  const ledger = new SessionTable()
-  const queryTime = new QueryTime(yield* Clock.Clock, ledger)
+  const { canForward, clock, config, current, inbox, handshake, notes } = options
+  const sessionTable = new SessionTable()
+  const queryTime = new QueryTime(yield* Clock.Clock, sessionTable)
   const feed = yield* CurrentFeed
   if (feed !== undefined) feed.recent.originOf = () => Log.membership(current.state.log).origin ?? 0
-  const door = yield* makeDoor(options)
-  const drawKey = yield* UniqueIds.drawer(current.state.id)
-  const proposals = new Proposals(config, inbox.wake, door)
+  const admission = yield* makeAdmission(options)
+  const generateKey = yield* UniqueIds.makeGenerator(current.state.id)
+  const proposals = new Proposals(config, inbox.wake, admission)
   const forwarding: CommandRouter = new CommandRouter({
     id: current.state.id,
     clock: yield* Clock.Clock,
-    ledger,
+    sessionTable,
     notes: notes("commands"),
-    isOn: canForward,
-    drawKey: () => drawKey().with(0, keyOfNode),
+    isForwardingEnabled: canForward,
+    generateKey: () => generateKey().with(0, nodeKeyPrefix),
     proposals,
-    common: () => introductions.common,
+    common: () => handshake.common,
     wake: inbox.wake,
-    door,
-    checksCommands: (node) => introductions.checksCommands(node),
+    admission,
+    checksCommands: (node) => handshake.checksCommands(node),
     limits: config
   })
   const machine = new SessionStateMachine({
     machine: yield* StateMachine,
-    ledger,
+    sessionTable,
     forwarding,
     feed,
     queryTime,
@@ -77,12 +75,12 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     context: yield* Effect.context<never>()
   })
   const clients = {
-    door,
+    admission,
     sessions: forwarding.clients,
     wake: inbox.wake,
     applied: () => machine.applied,
-    nameOf: (key: string) => ledger.named(key),
-    lastOf: (session: Index) => ledger.find(session)?.used ?? 0,
+    nameOf: (key: string) => sessionTable.idOf(key),
+    lastOf: (session: Index) => sessionTable.find(session)?.used ?? 0,
     notes: notes("clients")
   }
   return { clients, commands: forwarding, feed, machine, proposals, queryTime }

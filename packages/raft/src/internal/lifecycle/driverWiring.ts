@@ -1,4 +1,4 @@
-/** Makes the parts of a node that serve the loop. Each is given only parts that are made before it. */
+/** Wires up the components around the driver loop. Each component depends only on those created before it. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Log from "../../engine/data/Log.ts"
@@ -37,8 +37,7 @@ import type { NodeSpans } from "../observability/tracing/nodeSpans.ts"
 import * as CommandWiring from "./commandWiring.ts"
 import * as SizeLimits from "./sizeLimits.ts"
 
-// Makes what remembers the leaders and the events of a cluster.
-
+/** Creates the leadership history and the event history. */
 const makeHistories = Effect.fnUntraced(function*(
   { current, record }: { readonly current: Current; readonly record: OperatorStore },
   { attributes }: PeerHandshake,
@@ -47,20 +46,20 @@ const makeHistories = Effect.fnUntraced(function*(
 ) {
   const shared = { current, record, clock: yield* Clock.Clock }
   return {
-    events: new EventHistory({ ...shared, notes: notes("events"), program: ProcessInfo.programOf(attributes) }),
+    events: new EventHistory({ ...shared, notes: notes("events"), program: ProcessInfo.describeVersion(attributes) }),
     history: new LeaderHistory({
       ...shared,
       notes: notes("leaders"),
-      whyOf: (request) => operations.whyOf(request)
+      transferReasonOf: (request) => operations.transferReasonOf(request)
     })
   }
 })
 
-/** What all parts of a node share. */
-export interface Ground {
+/** The dependencies shared by all components of a node. */
+export interface NodeContext {
   readonly spans: NodeSpans
   readonly activity: Counters
-  /** Whether this node sends commands to the leader. */
+  /** Whether this node forwards commands to the leader. */
   readonly forwards: boolean
   readonly config: Config
   readonly clock: EngineClock
@@ -71,17 +70,17 @@ export interface Ground {
   readonly record: OperatorStore
 }
 
-/** After so many election timeouts without news of the cluster, a node has none for its clients, either. */
-const cutOffAfter = 3
+/** A node reports itself to clients as partitioned once its state is this many election timeouts stale. */
+const partitionedAfter = 3
 
-/** Makes the task that applies entries, and takes and restores snapshots. */
+/** Creates the applier, which applies entries and takes and restores snapshots. */
 const applierOf = Effect.fnUntraced(
   function*(
-    { alarms, clock, config, current, inbox, spans, tail }: Ground,
+    { alarms, clock, config, current, inbox, spans, tail }: NodeContext,
     machine: ApplyTarget,
     notes: ReturnType<typeof share>,
-    onPiece: () => void,
-    copying: SnapshotExport
+    onChunk: () => void,
+    exporter: SnapshotExport
   ) {
     const storage = yield* Storage
     const snapshots = yield* SaveAndRestore.make({
@@ -89,8 +88,8 @@ const applierOf = Effect.fnUntraced(
       storage,
       snapshotEntries: config.snapshotEntries,
       isWithoutState: (snapshot) => SnapshotSending.isWithoutState(current.state, snapshot),
-      onPiece,
-      untilFree: () => copying.whileRead(),
+      onChunk,
+      untilReplaceable: () => exporter.whileExporting(),
       onTaken: inbox.snapshotTaken,
       onFailed: inbox.snapshotFailed,
       spans
@@ -106,10 +105,10 @@ const applierOf = Effect.fnUntraced(
         id: current.state.id,
         membership: () => Log.membership(current.state.log),
         notes: notes("states"),
-        leadsTo: () => isLeader(current.state) ? current.state.log.last : undefined
+        leaderLastIndex: () => isLeader(current.state) ? current.state.log.last : undefined
       },
       electionTimeout: config.electionTimeout,
-      turnedAt: () => current.state.now,
+      lastIterationAt: () => current.state.now,
       lastAtStart: current.state.log.last,
       onApplied: inbox.applied
     })
@@ -117,10 +116,10 @@ const applierOf = Effect.fnUntraced(
 )
 
 export const assemble = Effect.fnUntraced(
-  function*(ground: Ground, introductions: PeerHandshake, connection: Connection) {
-    const { activity, clock, current, forwards, inbox, tail } = ground
+  function*(context: NodeContext, handshake: PeerHandshake, connection: Connection) {
+    const { activity, clock, current, forwards, inbox, tail } = context
     const storage = yield* Storage
-    const config = yield* SizeLimits.fit(ground.config, connection, storage)
+    const config = yield* SizeLimits.fit(context.config, connection, storage)
     current.state = { ...current.state, settings: config }
     const isAWitness = (id: NodeId) => isWitness(Log.membershipOf(current.state.log, id), id)
 
@@ -140,24 +139,23 @@ export const assemble = Effect.fnUntraced(
 
     const notes = share(connection.notes)
     const canForward = forwards && connection.notes !== undefined
-    const commandParts = yield* CommandWiring.make({ ...ground, config, introductions, notes, canForward })
-    let pieces = 0
-    const countPiece = () => void pieces++
+    const commandParts = yield* CommandWiring.make({ ...context, config, handshake, notes, canForward })
+    let snapshotChunks = 0
+    const countChunk = () => void snapshotChunks++
     const maxNoteBytes = connection.maxEntryBytes ?? Number.POSITIVE_INFINITY
-    const copying = new SnapshotExport({ storage, clock, current, maxBytes: maxNoteBytes, onPiece: countPiece })
-    const applier = yield* applierOf({ ...ground, config }, commandParts.machine, notes, countPiece, copying)
-    const whyNotFresh = (maxAge: number) => {
+    const exporter = new SnapshotExport({ storage, clock, current, maxBytes: maxNoteBytes, onChunk: countChunk })
+    const applier = yield* applierOf({ ...context, config }, commandParts.machine, notes, countChunk, exporter)
+    const checkStaleness = (maxAge: number) => {
       const { id, leader } = current.state
-      const isOld = maxAge < Number.POSITIVE_INFINITY
+      const isStale = maxAge < Number.POSITIVE_INFINITY
         && Engine.age({ ...current.state, now: clock.now(), applied: applier.applied }) > maxAge
-      if (!isAWitness(id) && !isOld) return undefined
-      // A leader cannot refer the caller to another node. It asks a majority to confirm that it still leads, and then
-      // answers.
+      if (!isAWitness(id) && !isStale) return undefined
+      // A leader cannot redirect the caller, so it confirms its leadership with a quorum and then serves the read.
       return leader === id ? "confirm" : new NotLeader({ leader })
     }
-    const reads = new Reads(config, inbox.wake, applier, whyNotFresh)
-    // A new snapshot waits as long as the last one is being sent to a member.
-    const progress = () => pieces + SnapshotSending.movedAt(current.state)
+    const reads = new Reads(config, inbox.wake, applier, checkStaleness)
+    // Sending a snapshot to a member counts as progress, because a new snapshot must wait for it.
+    const progress = () => snapshotChunks + SnapshotSending.movedAt(current.state)
     const operations = new AdminRequests(config, inbox.wake, { progress, failure: () => applier.snapshotFailure })
 
     const writer = LogWriter.make({
@@ -172,14 +170,14 @@ export const assemble = Effect.fnUntraced(
       }
     })
     const operators = notes("operators")
-    const histories = yield* makeHistories(ground, introductions, notes, operations)
+    const histories = yield* makeHistories(context, handshake, notes, operations)
     const clients = {
       ...commandParts.clients,
       state: () => current.state,
       limits: config,
       maxNoteBytes,
-      isCutOff: () => whyNotFresh(cutOffAfter * config.electionTimeout) instanceof NotLeader
+      isCutOff: () => checkStaleness(partitionedAfter * config.electionTimeout) instanceof NotLeader
     }
-    return { ...commandParts, clients, sender, applier, reads, operations, operators, ...histories, copying, writer }
+    return { ...commandParts, clients, sender, applier, reads, operations, operators, ...histories, exporter, writer }
   }
 )

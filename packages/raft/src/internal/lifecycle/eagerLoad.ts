@@ -1,8 +1,7 @@
 /**
- * Loads the driver together with `Raft`, so that a node starts without a pause.
+ * Loads the driver eagerly with `Raft`, so that a node starts without waiting for a dynamic import.
  *
- * Bundlers leave this module out: nothing uses what it exports, and the package has no side effects that they must
- * keep.
+ * Bundlers drop this module, because it exports nothing and the package declares no side effects.
  */
 import * as LazyLoad from "./lazyLoad.ts"
 import * as StartNode from "./startNode.ts"

@@ -1,8 +1,8 @@
 /**
- * What a node does when it is closed, before it stops: it hands leadership over, and answers the requests under way.
+ * Graceful shutdown: before a node stops, it transfers leadership and drains its in-flight requests.
  *
- * Otherwise the others would notice only after an election timeout that their leader is gone, and callers would not
- * learn what became of their commands.
+ * Otherwise the other nodes would detect the leader's absence only after an election timeout, and callers would not
+ * learn the outcome of their commands.
  */
 import * as Effect from "effect/Effect"
 import * as Engine from "../../engine/Engine.ts"
@@ -19,46 +19,46 @@ export interface Options {
   readonly commands: CommandSource
   readonly reads: Reads
   readonly operations: AdminRequests
-  /** How long all of it may take, in milliseconds. */
+  /** The maximum duration of the shutdown, in milliseconds. */
   readonly shutdownTimeout: number
 }
 
-/** The pause between two checks of `waitUntil`, in milliseconds. */
-const pause = 2
+/** The polling interval of `waitUntil`, in milliseconds. */
+const pollInterval = 2
 
 /**
- * How many turns of the event loop `waitUntil` waits while the clock stands still. Nodes in memory need far fewer for
- * an election.
+ * The maximum number of event loop iterations that `waitUntil` waits while the clock is frozen. An election between
+ * in-memory nodes needs far fewer.
  */
-const maxTurns = 1000
+const maxIterations = 1000
 
 /**
- * Waits until `isDone` returns true, but not beyond `end`. The clock of a test may stand still, with nobody left to
- * advance it. In that case the wait ends after `maxTurns` turns of the event loop.
+ * Waits until `isDone` returns true or the time reaches `end`. A test clock may never advance, in which case the wait
+ * ends after `maxIterations` event loop iterations.
  */
 const waitUntil = Effect.fnUntraced(function*(clock: EngineClock, isDone: () => boolean, end: number) {
-  const begin = clock.now()
-  for (let turn = 0; !isDone() && clock.now() < end; turn++) {
-    const isStill = clock.now() === begin
-    if (isStill && turn === maxTurns) return
-    yield* isStill ? Effect.yieldNow : Effect.sleep(pause)
+  const start = clock.now()
+  for (let iteration = 0; !isDone() && clock.now() < end; iteration++) {
+    const isFrozen = clock.now() === start
+    if (isFrozen && iteration === maxIterations) return
+    yield* isFrozen ? Effect.yieldNow : Effect.sleep(pollInterval)
   }
 })
 
-/** Returns once the node may stop. */
-export const farewell = Effect.fnUntraced(function*(options: Options) {
+/** Shuts down gracefully, and completes when the node may stop. */
+export const shutDownGracefully = Effect.fnUntraced(function*(options: Options) {
   const { clock, commands, current, operations, reads, shutdownTimeout } = options
   const end = clock.now() + shutdownTimeout
   if (shutdownTimeout === 0) return
   const successor = Engine.successor(current.state)
   if (successor !== undefined) {
     const handover = Effect.interruptible(
-      Effect.exit(operations.transfer(successor, `${current.state.id} is being stopped`))
+      Effect.exit(operations.transfer(successor, `${current.state.id} is shutting down`))
     )
     const transfer = yield* Effect.forkChild(handover, { startImmediately: true })
-    // After an election timeout the others elect a leader by themselves, unless they are being stopped as well.
-    const latest = Math.min(end, clock.now() + current.state.settings.electionTimeout)
-    yield* waitUntil(clock, () => transfer.pollUnsafe() !== undefined, latest)
+    // After an election timeout, the other nodes elect a leader anyway, unless they are also shutting down.
+    const deadline = Math.min(end, clock.now() + current.state.settings.electionTimeout)
+    yield* waitUntil(clock, () => transfer.pollUnsafe() !== undefined, deadline)
   }
   const callers = [commands, reads, operations].map((each) => each.callers)
   for (const each of callers) each.close(new Fatal({ reason: "Stopped", cause: new Error("its scope is closing") }))

@@ -1,15 +1,15 @@
 /**
- * Loads the driver once a node starts.
+ * Loads the driver lazily, when the first node starts.
  *
- * A page in a browser imports the same service as the nodes, but runs no node. So only this `import()` refers to the
- * driver, and a bundler puts it into a file that the page never loads.
+ * A browser client imports the same service definition as the nodes, but runs no node. Only this `import()` references
+ * the driver, so a bundler puts it in a chunk that the browser never loads.
  */
 import * as Effect from "effect/Effect"
 import type * as StartNode from "./startNode.ts"
 
 let loaded: typeof StartNode | undefined
 
-/** Saves the first node the `import()`. */
+/** Registers an already loaded driver, so that `load` skips the `import()`. */
 export const provide = (driver: typeof StartNode): void => {
   loaded = driver
 }

@@ -1,8 +1,8 @@
 /**
- * Checks members that a user names, before they get into the log.
+ * Validates user-supplied members before they enter the log.
  *
- * The engine checks names, attributes and `host:port`. The transport may have further rules for addresses. Members that
- * the log holds already are not checked again.
+ * The engine validates IDs, attributes and `host:port`, and the transport may add its own rules for addresses. Members
+ * that are already in the log are not validated again.
  */
 import * as Log from "../../engine/data/Log.ts"
 import { isSameDescription, type Member, priorityOf } from "../../engine/data/membership/Member.ts"
@@ -11,39 +11,39 @@ import * as MemberValidation from "../../engine/data/membership/MemberValidation
 import type { State } from "../../engine/data/State.ts"
 import type { Connection } from "../../Transport.ts"
 
-const faultForTransport = (members: ReadonlyArray<Member>, { faultOfMember }: Connection): string | undefined => {
+const validateForTransport = (members: ReadonlyArray<Member>, { faultOfMember }: Connection): string | undefined => {
   for (const member of members) {
-    const fault = faultOfMember?.(member)
-    if (fault !== undefined) return `${member.id}: ${fault}`
+    const problem = faultOfMember?.(member)
+    if (problem !== undefined) return `${member.id}: ${problem}`
   }
   return undefined
 }
 
 /**
- * Why this node cannot found a cluster with these members; undefined if it can, or if it belongs to a cluster already.
+ * Returns why these initial members are invalid. Undefined if they are valid or the node already belongs to a cluster.
  */
-export const faultOfFounders = (
+export const validateInitialMembers = (
   { log }: State,
   bootstrap: Membership | undefined,
   connection: Connection
 ): string | undefined => {
   if (bootstrap === undefined || log.last > 0) return undefined
   const { members } = bootstrap
-  if (!members.some((member) => priorityOf(member) > 0)) return "nobody would lead"
-  // No node connects to a founder that is alone, so its address does not matter.
+  if (!members.some((member) => priorityOf(member) > 0)) return "no initial member can become leader"
+  // No node connects to a sole initial member, so its address is not validated.
   if (members.length === 1) {
     return MemberValidation.ofMembers(members.map((member) => ({ ...member, address: "" })), members)
   }
-  return MemberValidation.ofMembers(members, members) ?? faultForTransport(members, connection)
+  return MemberValidation.ofMembers(members, members) ?? validateForTransport(members, connection)
 }
 
-/** Why other nodes could not reach a member that a change adds or moves. */
-export const faultOfChange = ({ log }: State, change: Change, connection: Connection): string | undefined => {
+/** Returns why other nodes could not connect to a member that the change adds or moves, if there is a reason. */
+export const validateChange = ({ log }: State, change: Change, connection: Connection): string | undefined => {
   const named = "member" in change ? [change.member] : "members" in change ? change.members : []
   const current = Log.membership(log)
   const changed = named.filter((member) => {
     const before = find(current, member.id)
     return before === undefined || !isSameDescription(before, member)
   })
-  return faultForTransport(changed, connection)
+  return validateForTransport(changed, connection)
 }

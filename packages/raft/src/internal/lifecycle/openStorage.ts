@@ -1,16 +1,15 @@
 /**
- * Opens the storage of a node, also right after another start.
+ * Opens a node's storage, retrying while it is locked.
  *
- * A program that is reloaded while somebody works on it, and some service managers, start a node while the one before
- * still hands over. That one has its storage for a second as a rule, so the new one waits. A storage that stays in use
- * is a mistake.
+ * Hot reloading and some service managers start a node while its previous instance is still shutting down. That
+ * instance usually holds the lock for about a second, so the new node waits. A storage that stays locked is an error.
  */
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { Identity, Loaded, Storage, StorageError } from "../../Storage.ts"
 
-/** How long the node waits, and how often it tries, in milliseconds. */
-const patience = { duration: 5000, interval: 100 }
+/** The total retry duration and the retry interval, in milliseconds. */
+const lockRetry = { duration: 5000, interval: 100 }
 
 const isLocked = ({ reason }: StorageError): boolean => reason._tag === "Locked"
 
@@ -21,12 +20,12 @@ export const open = (
   storage.open(identity).pipe(
     Effect.tapError((error) =>
       isLocked(error)
-        ? Effect.logInfo(`${error.message}. ${identity.node} waits for up to ${patience.duration} ms`)
+        ? Effect.logInfo(`${error.message}. ${identity.node} will retry for up to ${lockRetry.duration} ms`)
         : Effect.void
     ),
     Effect.catchIf(isLocked, () =>
       Effect.retry(storage.open(identity), {
         while: isLocked,
-        schedule: Schedule.upTo(Schedule.spaced(patience.interval), { duration: patience.duration })
+        schedule: Schedule.upTo(Schedule.spaced(lockRetry.interval), { duration: lockRetry.duration })
       }))
   )

@@ -1,8 +1,8 @@
 /**
- * A node at work: the engine between its storage, its transport and its state machine.
+ * Starts a node: connects the engine to its storage, transport and state machine.
  *
- * Everything runs in one scope. When one part fails, all parts stop. From then on the node answers every request with
- * the reason. No acknowledged command is lost: a majority had it on disk before the caller got the answer.
+ * All components run in one scope. If one fails, they all stop, and every later request fails with the reason. No
+ * acknowledged command is lost, because a quorum had it on disk before the caller got the reply.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -29,10 +29,10 @@ import { OperatorStore } from "../driver/health/operatorStore.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as Loop from "../driver/loop.ts"
-import { ignoredFounders, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
+import { ignoredBootstrapWarning, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import { type ReadOptions } from "../driver/requests/reads.ts"
-import type { Wanted } from "../driver/snapshots/snapshotExport.ts"
+import type { ChunkRequest } from "../driver/snapshots/snapshotExport.ts"
 import * as Timer from "../driver/timer.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
@@ -43,9 +43,9 @@ import * as ProcessPauses from "../observability/warnings/processPauses.ts"
 import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
 import * as UniqueIds from "../primitives/uniqueIds.ts"
 import * as AdminActions from "./adminActions.ts"
-import { assemble, type Ground } from "./driverWiring.ts"
-import { farewell } from "./gracefulShutdown.ts"
-import { faultOfFounders } from "./memberValidation.ts"
+import { assemble, type NodeContext } from "./driverWiring.ts"
+import { shutDownGracefully } from "./gracefulShutdown.ts"
+import { validateInitialMembers } from "./memberValidation.ts"
 import * as OpenStorage from "./openStorage.ts"
 import * as Supervisor from "./supervisor.ts"
 
@@ -59,86 +59,84 @@ export interface Options {
   readonly forwards: boolean
 }
 
-/** Opens the storage, and starts the engine with what it held. */
+/** Opens the storage, and starts the engine from the recovered state. */
 const recover = Effect.fnUntraced(function*({ bootstrap, cluster, id }: Options, settings: Config, clock: EngineClock) {
   const storage = yield* Storage
-  const disk = yield* UniqueIds.drawNumber(`the disk of ${id}`)
+  const disk = yield* UniqueIds.generateNumber(`the disk of ${id}`)
   const recovered = yield* OpenStorage.open(storage, { cluster, node: id, incarnation: disk })
-  // The engine draws the numbers of its questions from it. A late answer must not fit to one after a restart.
-  const seed = (yield* UniqueIds.drawNumber(id)) % 0x7fff_ffff
+  // The engine derives request IDs from this seed. A response from before a restart must not match a new request.
+  const seed = (yield* UniqueIds.generateNumber(id)) % 0x7fff_ffff
   const { incarnation } = recovered
-  // The engine takes 0 for "no founders", so a checksum of 0 becomes 1.
-  const founding = bootstrap && { bootstrap, founders: crc32(MembershipCodec.encode(bootstrap)) || 1 }
-  const origin = yield* UniqueIds.drawNumber(`a cluster that ${id} founds`, 2)
+  // The engine reserves 0 for "no initial members", so a checksum of 0 becomes 1.
+  const bootstrapOptions = bootstrap && { bootstrap, founders: crc32(MembershipCodec.encode(bootstrap)) || 1 }
+  const origin = yield* UniqueIds.generateNumber(`a cluster that ${id} founds`, 2)
   const now = clock.now()
-  const started = Engine.start({ id, incarnation, settings, seed, now, recovered, drawn: origin, ...founding })
-  const warning = ignoredFounders(started[0], bootstrap)
+  const started = Engine.start({ id, incarnation, settings, seed, now, recovered, drawn: origin, ...bootstrapOptions })
+  const warning = ignoredBootstrapWarning(started[0], bootstrap)
   if (warning !== undefined) yield* Effect.logWarning(warning)
   const record = new OperatorStore({ storage, kept: recovered.alarms })
   const alarms = new Alarms({ record, clock: yield* Clock.Clock, id })
-  yield* Effect.forEach(alarms.all, ({ message }) => Effect.logWarning(`not cleared yet: ${message}`), {
+  yield* Effect.forEach(alarms.all, ({ message }) => Effect.logWarning(`alarm not cleared yet: ${message}`), {
     discard: true
   })
-  const damage = DiskAlarms.sentenceOf(id, recovered)
-  if (damage !== undefined) {
-    yield* Effect.logWarning(damage)
-    alarms.raise("disk", id, damage)
-    // Now, because the repair may remove every other trace.
-    yield* record.keep
+  const corruption = DiskAlarms.corruptionMessage(id, recovered)
+  if (corruption !== undefined) {
+    yield* Effect.logWarning(corruption)
+    alarms.raise("disk", id, corruption)
+    // Persist the alarm now, because the repair may erase all other evidence.
+    yield* record.flush
   }
   const watchDisk = DiskAlarms.run({ id, storage, alarms })
   return { started, alarms, record, watchDisk, snapshotAt: now - Math.max(0, recovered.snapshotAge ?? 0) }
 })
 
-/** Joins the network. Messages wait in the inbox; those that find no room are lost. */
-const join = Effect.fnUntraced(function*({ cluster, id }: Options, ground: Ground, introductions: PeerHandshake) {
-  const { current, inbox, tail } = ground
+/** Joins the network. Incoming messages are queued in the inbox, and dropped if it is full. */
+const join = Effect.fnUntraced(function*({ cluster, id }: Options, context: NodeContext, handshake: PeerHandshake) {
+  const { current, inbox, tail } = context
   const transport = yield* Transport
   const receive = (envelope: Envelope, from: number, past?: Past) => {
-    // While the disk does not keep up, entries are dropped instead of piled up. The leader sends them again.
+    // Backpressure: drop entries while the disk is behind. The leader resends them.
     if (envelope.entries === undefined || !tail.isFull) inbox.message(envelope, from, past)
     else inbox.lost++
   }
   const { incarnation = 0 } = current.state
-  const { attributes, judge, past } = introductions
+  const { attributes, judge, past } = handshake
   return yield* transport.join({ cluster, node: id, incarnation, attributes, past, judge }, receive)
 })
 
-/** How often a node asks a transport that does not introduce peers whom it has met, in milliseconds. */
+/** How often to poll `peers` on a transport without handshake callbacks, in milliseconds. */
 const peersInterval = 1000
 
-/** Learns what the other members can apply, also from a transport that does not call `judge`. */
-const meet = ({ introduce, peers }: Connection, introductions: PeerHandshake) =>
+/** Polls for peer metadata if the transport does not call `judge`, to learn what the other members can apply. */
+const pollPeers = ({ introduce, peers }: Connection, handshake: PeerHandshake) =>
   introduce === undefined
-    ? Effect.map(peers, (met) => met.forEach((peer) => introductions.learn(peer))).pipe(
+    ? Effect.map(peers, (known) => known.forEach((peer) => handshake.recordPeer(peer))).pipe(
       Effect.andThen(Effect.sleep(peersInterval)),
       Effect.forever,
       Effect.forkScoped({ startImmediately: true })
     )
     : Effect.void
 
-/**
- * Returns the engine's step function. If the program provides a `Journal`, the function also records each step there.
- */
+/** The engine's step function, wrapped to record each step if the application provides a `Journal`. */
 const stepOf = Effect.map(
   Journal,
   (journal) => journal === undefined ? Engine.stepAll : EngineJournal.recording(journal)
 )
 
-/** Adds to the explanation of the engine what other parts of the node know. */
+/** Extends the engine's explanation with alarms and warnings from the node's other components. */
 const explanationOf =
-  ({ alarms, clock, current }: Ground, { applier }: Pick<Loop.Options, "applier">, introductions: PeerHandshake) =>
+  ({ alarms, clock, current }: NodeContext, { applier }: Pick<Loop.Options, "applier">, handshake: PeerHandshake) =>
   (index: Index | undefined): Effect.Effect<Explain.Explanation> =>
     Effect.sync(() => {
       const now = Math.max(clock.now(), current.state.now)
       const explanation = Explain.explain({ ...current.state, now }, index)
-      // While this node remembers a loss of another one, the engine explains it, with the time.
-      const { losses, strangers } = current.state
-      const explained = new Set([...losses, ...strangers].map(({ id }) => id))
+      // Skip disk alarms that the engine still tracks, because its own explanation includes the time.
+      const { losses, strangers: unknownPeers } = current.state
+      const explained = new Set([...losses, ...unknownPeers].map(({ id }) => id))
       const raised = alarms.all.flatMap(({ about, kind, message }) =>
         kind === "disk" && explained.has(about) ? [] : [message]
       )
-      const reasons = [...explanation.reasons, ...raised, ...introductions.warnings, ...applier.warnings]
+      const reasons = [...explanation.reasons, ...raised, ...handshake.warnings, ...applier.warnings]
       return { ...explanation, reasons: [...new Set(reasons)] }
     })
 
@@ -151,39 +149,40 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const tail = new LogCache(config.maxTailBytes)
   const activity = new Counters(snapshotAt)
   const spans = yield* NodeSpans.make(CallSpans.attributesOf(options))
-  const ground: Ground = { ...kept, spans, activity, config, clock, current, inbox, tail, forwards: options.forwards }
+  const { bootstrap: { members: elsewhere } = { members: [] }, cluster, forwards } = options
+  const context: NodeContext = { ...kept, spans, activity, config, clock, current, inbox, tail, forwards }
 
-  // The network has a scope of its own: a node that stops itself leaves the network at once, while the outer scope is
+  // The network gets its own scope, so that a node disconnects immediately on a fatal error, while the outer scope is
   // still open.
-  const presence = yield* Scope.fork(yield* Effect.scope)
+  const networkScope = yield* Scope.fork(yield* Effect.scope)
   const { maxDiskStall, maxLogFormat = defaults.maxLogFormat, shutdownTimeout = defaults.shutdownTimeout } = config
   const { abilities = [] } = yield* StateMachine
-  const introductions = new PeerHandshake(current, inbox.wake, options.attributes, maxLogFormat, abilities)
-  const connection = yield* Scope.provide(join(options, ground, introductions), presence)
-  yield* Scope.provide(meet(connection, introductions), presence)
-  const invalid = (detail: string) => Effect.fail(new MembershipError({ reason: "Invalid", detail }))
-  const fault = faultOfFounders(state, options.bootstrap, connection)
-  if (fault !== undefined) return yield* invalid(fault)
-  const parts = yield* Scope.provide(assemble(ground, introductions, connection), presence)
+  const handshake = new PeerHandshake(current, inbox.wake, options.attributes, maxLogFormat, abilities)
+  const connection = yield* Scope.provide(join(options, context, handshake), networkScope)
+  yield* Scope.provide(pollPeers(connection, handshake), networkScope)
+  const problem = validateInitialMembers(state, options.bootstrap, connection)
+  if (problem !== undefined) return yield* Effect.fail(new MembershipError({ reason: "Invalid", detail: problem }))
+  const parts = yield* Scope.provide(assemble(context, handshake, connection), networkScope)
   const { applier, commands, feed, operations, proposals, reads, writer } = parts
-  const { bootstrap: { members: elsewhere } = { members: [] }, cluster } = options
-  const publisher = yield* StatusPublisher.make({ ...ground, ...parts, cluster, connection, introductions, elsewhere })
-  const timer = yield* Timer.make(clock, inbox.wake, ProcessPauses.judge({ current, hasSaidWhy: applier.hasHeldUp }))
-  const onState = () => introductions.tellPast(connection)
+  const publisher = yield* StatusPublisher.make({ ...context, ...parts, cluster, connection, handshake, elsewhere })
+  const warnIfPaused = ProcessPauses.warnIfPaused({ current, hasBlockedLoopSince: applier.hasBlockedLoopSince })
+  const timer = yield* Timer.make(clock, inbox.wake, warnIfPaused)
+  const onState = () => handshake.advertisePast(connection)
   const step = yield* stepOf
-  const loop = Loop.run({ ...ground, ...parts, step, first, timer, maxDiskStall, onState, onTurn: publisher.onTurn })
+  const { onIteration } = publisher
+  const loop = Loop.run({ ...context, ...parts, step, first, timer, maxDiskStall, onState, onIteration })
 
   const onStop = Effect.fnUntraced(function*(reason: Fatal) {
     for (const { callers } of [commands, reads, operations]) callers.stop(reason)
     feed?.stop(reason)
     yield* publisher.stop(reason)
     yield* parts.events.end(reason)
-    yield* Scope.close(presence, Exit.void)
+    yield* Scope.close(networkScope, Exit.void)
   })
   const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
-  // They run before the fibers above are interrupted, the last one first.
-  yield* Effect.addFinalizer(() => farewell({ clock, commands, current, reads, operations, shutdownTimeout }))
+  // These finalizers run in reverse order, before the fibers above are interrupted.
+  yield* Effect.addFinalizer(() => shutDownGracefully({ clock, commands, current, reads, operations, shutdownTimeout }))
   yield* Effect.addFinalizer(() => parts.events.end())
 
   return {
@@ -191,15 +190,15 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     proposeKnown: Object.assign(
       (command: string, applied?: CallSpans.Applied) => proposals.propose(command, true, applied),
       {
-        submit: (command: string, answer: Resume, applied?: CallSpans.Applied) =>
-          proposals.submit(command, true, answer, applied)
+        submit: (command: string, resume: Resume, applied?: CallSpans.Applied) =>
+          proposals.submit(command, true, resume, applied)
       }
     ),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
-    ...AdminActions.make(ground, parts, connection),
-    readSnapshot: (wanted: Wanted) => parts.copying.read(wanted),
+    ...AdminActions.make(context, parts, connection),
+    readSnapshot: (request: ChunkRequest) => parts.exporter.read(request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
-    explain: explanationOf(ground, parts, introductions),
+    explain: explanationOf(context, parts, handshake),
     outcomeOf: (position: LogPosition) => Effect.sync(() => Engine.outcomeOf(current.state, position)),
     status: publisher.status,
     leaders: Effect.sync(() => parts.history.all),

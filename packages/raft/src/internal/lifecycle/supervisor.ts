@@ -1,6 +1,4 @@
-/**
- * Keeps a node's fibers together: when one of them ends, all end, and the node says why.
- */
+/** Supervises a node's fibers: if one exits, all are stopped and the node reports the reason. */
 import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -12,7 +10,7 @@ import { StorageError } from "../../Storage.ts"
 type Failure = Fatal | StorageError
 
 const reasonOf = (exit: Exit.Exit<unknown, Failure>): Fatal => {
-  if (Exit.isSuccess(exit)) return new Fatal({ reason: "Stopped", cause: new Error("its work has ended") })
+  if (Exit.isSuccess(exit)) return new Fatal({ reason: "Stopped", cause: new Error("its tasks have exited") })
   const error = Cause.squash(exit.cause)
   if (error instanceof Fatal) return error
   if (error instanceof StorageError) return new Fatal({ reason: "Storage", cause: error })
@@ -21,8 +19,8 @@ const reasonOf = (exit: Exit.Exit<unknown, Failure>): Fatal => {
 }
 
 /**
- * Runs the fibers until the scope closes or one of them fails, and then `onStop`, once. Returns an effect that waits
- * for that, and succeeds with the reason.
+ * Runs the fibers until the scope closes or one of them fails, then runs `onStop` once. Returns an effect that waits
+ * for the stop and yields its reason.
  */
 export const supervise = Effect.fnUntraced(function*(
   id: NodeId,

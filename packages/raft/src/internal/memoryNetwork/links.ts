@@ -1,10 +1,10 @@
-/** Which nodes of a network in memory reach each other, in each direction. */
+/** Directed reachability between the nodes of an in-memory network. */
 import type { NodeId } from "../../engine/data/LogPosition.ts"
 
-/** One direction between two nodes, as a key. */
+/** The map key of a directed link. */
 export const pair = (from: NodeId, to: NodeId): string => JSON.stringify([from, to])
 
-/** The faults that a test has put between nodes. At first there are none. */
+/** The partitions, isolated nodes and cut links that a test has injected. Initially there are none. */
 export class Links {
   readonly #isolated = new Set<NodeId>()
   readonly #cuts = new Set<string>()
@@ -18,10 +18,10 @@ export class Links {
     this.#cuts.add(pair(from, to))
   }
 
-  /** Replaces earlier groups. Nodes that are in no group form one more. */
+  /** Replaces any previous partition. Unlisted nodes form one more group. */
   partition(groups: ReadonlyArray<ReadonlyArray<NodeId>>): void {
     this.#groups.clear()
-    for (const [place, group] of groups.entries()) for (const node of group) this.#groups.set(node, place)
+    for (const [index, group] of groups.entries()) for (const node of group) this.#groups.set(node, index)
   }
 
   heal(): void {
@@ -30,7 +30,7 @@ export class Links {
     this.#cuts.clear()
   }
 
-  /** Whether messages of `from` reach `to`. */
+  /** Whether messages from `from` reach `to`. */
   passes(from: NodeId, to: NodeId): boolean {
     if (this.#isolated.has(from) || this.#isolated.has(to)) return false
     return this.#groups.get(from) === this.#groups.get(to) && !this.#cuts.has(pair(from, to))

@@ -1,20 +1,20 @@
-/** A node or client of a network in memory: whom it is connected to, and what it knows of them. */
+/** A node or client on an in-memory network, with its connections and peer metadata. */
 import * as Effect from "effect/Effect"
 import type * as Queue from "effect/Queue"
 import type { NodeId } from "../../engine/data/LogPosition.ts"
 import * as Text from "../../shared/Text.ts"
 import type { Envelope, Notes, Past, Peer, Self } from "../../Transport.ts"
 
-/** What a node last told of its cluster. Later introductions of one node have greater numbers. */
-interface Introduction {
+/** The cluster identity that a node last sent. `number` increases with each change. */
+interface Handshake {
   readonly number: number
   readonly past: Past | undefined
 }
 
-/** What arrives at a node: a message, a note, or only a new introduction of the sender. */
+/** A delivery: a Raft message, a side-channel message, or only the sender's updated handshake. */
 export interface Arrival {
   readonly sender: Participant
-  readonly introduction: Introduction
+  readonly handshake: Handshake
   readonly content: Envelope | Uint8Array | undefined
 }
 
@@ -23,26 +23,26 @@ interface Link {
   readonly other: Participant
   /** Whether this node opened the connection. */
   readonly isDialled: boolean
-  introduction: Introduction
+  handshake: Handshake
 }
 
 type Receive = (envelope: Envelope, incarnation: number, past?: Past) => void
 
-/** One stay of a node in the network. A node that comes back is another participant. */
+/** A node from joining the network until leaving it. A node that rejoins is a new participant. */
 export class Participant {
   readonly self: Self
   readonly inbox: Queue.Queue<Arrival>
-  /** Runs an effect in the node's scope: never after the node has left. */
-  readonly later: (effect: Effect.Effect<void>) => unknown
+  /** Forks an effect in the node's scope, so that it never runs after the node has left. */
+  readonly fork: (effect: Effect.Effect<void>) => unknown
   members: ReadonlySet<NodeId> = new Set()
-  /** All nodes that this one has been connected to, and what each last told of itself. */
-  readonly met = new Map<NodeId, Peer>()
+  /** Every node that this node has connected to, with its latest metadata. */
+  readonly peers = new Map<NodeId, Peer>()
   readonly connected = new Map<NodeId, Link>()
-  /** Peers that this node refuses, and why. */
-  readonly refused = new Map<NodeId, string>()
+  /** The peers that this node rejects, with the reasons. */
+  readonly rejected = new Map<NodeId, string>()
   isPresent = false
   onNote: Parameters<Notes["listen"]>[0] = () => {}
-  introduction: Introduction = { number: 0, past: undefined }
+  handshake: Handshake = { number: 0, past: undefined }
   readonly #receive: Receive
   readonly #messages = new Map<NodeId, number>()
   readonly #notes = new Map<NodeId, number>()
@@ -51,12 +51,12 @@ export class Participant {
     self: Self,
     receive: Receive,
     inbox: Queue.Queue<Arrival>,
-    later: (effect: Effect.Effect<void>) => unknown
+    fork: (effect: Effect.Effect<void>) => unknown
   ) {
     this.self = self
     this.#receive = receive
     this.inbox = inbox
-    this.later = later
+    this.fork = fork
   }
 
   get id(): NodeId {
@@ -67,23 +67,23 @@ export class Participant {
     return this.self.isClient === true
   }
 
-  /** How many messages, or notes, of each sender are on their way to this node. */
+  /** The number of in-flight messages per sender, for the same kind of message as `content`. */
   inFlight(content: Arrival["content"]): Map<NodeId, number> {
     return Text.isBytes(content) ? this.#notes : this.#messages
   }
 
-  /** Updates `introduction` if the node now tells something else about its cluster. */
+  /** Updates `handshake` if the node's cluster identity has changed. */
   renew(): void {
-    const { number, past } = this.introduction
+    const { number, past } = this.handshake
     const now = this.self.past?.()
     if (now?.origin === past?.origin && now?.founders === past?.founders) return
-    this.introduction = { number: number + 1, past: now }
+    this.handshake = { number: number + 1, past: now }
   }
 
   connectTo(other: Participant, isDialled: boolean): void {
-    this.refused.delete(other.id)
-    this.connected.set(other.id, { other, isDialled, introduction: other.introduction })
-    if (!other.isClient) this.met.set(other.id, peerOf(other, other.introduction.past))
+    this.rejected.delete(other.id)
+    this.connected.set(other.id, { other, isDialled, handshake: other.handshake })
+    if (!other.isClient) this.peers.set(other.id, peerOf(other, other.handshake.past))
   }
 
   disconnect(id: NodeId): void {
@@ -91,35 +91,35 @@ export class Participant {
     this.connected.delete(id)
   }
 
-  /** Whether the node refuses the other one, which is logged once. Clients are not judged. */
-  refuses(other: Participant, past: Past | undefined, isDialled: boolean): boolean {
+  /** Whether this node rejects the peer. Each rejection is logged once. Clients are never rejected. */
+  rejects(other: Participant, past: Past | undefined, isDialled: boolean): boolean {
     if (this.isClient || other.isClient) return false
     const detail = this.self.judge?.(peerOf(other, past), isDialled)
     if (detail === undefined) return false
-    if (this.refused.get(other.id) !== detail) {
-      for (const [one, peer] of [[this, other], [other, this]] as const) one.#logRefusal(peer.id, detail)
+    if (this.rejected.get(other.id) !== detail) {
+      for (const [one, peer] of [[this, other], [other, this]] as const) one.#logRejection(peer.id, detail)
     }
-    this.refused.set(other.id, detail)
+    this.rejected.set(other.id, detail)
     return true
   }
 
-  /** Hands what has arrived to the node, unless the node refuses the sender. */
-  take({ content, introduction, sender }: Arrival): void {
+  /** Delivers a message to the node, unless the node rejects the sender. */
+  take({ content, handshake, sender }: Arrival): void {
     const link = this.connected.get(sender.id)
     const known = link?.other === sender ? link : undefined
-    if (known !== undefined && introduction.number > known.introduction.number) {
-      known.introduction = introduction
-      if (!sender.isClient) this.met.set(sender.id, peerOf(sender, introduction.past))
-      if (this.refuses(sender, introduction.past, known.isDialled)) this.disconnect(sender.id)
+    if (known !== undefined && handshake.number > known.handshake.number) {
+      known.handshake = handshake
+      if (!sender.isClient) this.peers.set(sender.id, peerOf(sender, handshake.past))
+      if (this.rejects(sender, handshake.past, known.isDialled)) this.disconnect(sender.id)
     }
-    if (content === undefined || this.refused.has(sender.id)) return
+    if (content === undefined || this.rejected.has(sender.id)) return
     if (Text.isBytes(content)) this.onNote(content, sender.id, sender.isClient)
-    else this.#receive(content, sender.self.incarnation, (known ?? { introduction }).introduction.past)
+    else this.#receive(content, sender.self.incarnation, (known ?? { handshake }).handshake.past)
   }
 
-  #logRefusal(peer: NodeId, detail: string): void {
+  #logRejection(peer: NodeId, detail: string): void {
     const { cluster, node } = this.self
-    this.later(Effect.annotateLogs(Effect.logWarning("refused"), { reason: "Origin", detail, cluster, node, peer }))
+    this.fork(Effect.annotateLogs(Effect.logWarning("refused"), { reason: "Origin", detail, cluster, node, peer }))
   }
 }
 

@@ -1,7 +1,7 @@
-/** Random decisions that a seed repeats. */
+/** Deterministic randomness for fault injection. */
 import { draw, type Seed } from "../../engine/data/Chance.ts"
 
-/** A sequence of random numbers. */
+/** A seeded pseudorandom number generator. */
 export class SeededRandom {
   #seed: Seed
 
@@ -9,12 +9,12 @@ export class SeededRandom {
     this.#seed = seed
   }
 
-  /** A whole number from `low` to `high`, both included. Draws nothing when there is only one. */
+  /** Returns an integer from `low` to `high`, inclusive. Consumes no randomness if the range has one value. */
   between(low: number, high: number): number {
     return high <= low ? low : low + Math.floor(this.#fraction() * (high - low + 1))
   }
 
-  /** Draws nothing for a probability of 0. */
+  /** Returns true with the given probability. Consumes no randomness if it is 0. */
   happens(probability: number): boolean {
     return probability > 0 && this.#fraction() < probability
   }

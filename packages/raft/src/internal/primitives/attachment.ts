@@ -1,8 +1,8 @@
 /**
- * Values that travel with an object of the user's, such as the definition of a service with its class.
+ * Hidden values attached to user-visible objects, such as a service's definition on its class.
  *
- * A spread copies the value, and a class that extends the object has it, too. Its key is a symbol, because users choose
- * the names of the fields.
+ * The value survives object spread and is inherited by subclasses. The key is a symbol, so it cannot collide with
+ * user-defined field names.
  */
 
 export interface Attachment<A> {

@@ -1,28 +1,29 @@
 /**
- * A pause between attempts that fail in a row. Each failure doubles it, up to the longest one.
+ * Exponential backoff: each consecutive failure doubles the delay, up to a maximum.
  *
- * It is short again after a success, and after a time in which nothing has failed.
+ * The delay resets after a success, and after a period without failures.
  */
 export interface Limits {
-  /** The pause after the first failure, in milliseconds. */
+  /** The delay after the first failure, in milliseconds. */
   readonly first: number
+  /** The maximum delay, in milliseconds. */
   readonly longest: number
 }
 
-/** Returns the pause after so many failures in a row that came before this one. */
+/** Returns the delay after a failure that follows `failures` consecutive ones. */
 export const after = ({ first, longest }: Limits, failures: number): number => Math.min(longest, first * 2 ** failures)
 
 export class Backoff {
   readonly #limits: Limits
   #failures = 0
-  /** A failure from then on begins a new row. */
-  #calmAt = Number.POSITIVE_INFINITY
+  /** A failure at or after this time restarts the backoff. */
+  #resetAt = Number.POSITIVE_INFINITY
 
   constructor(limits: Limits) {
     this.#limits = limits
   }
 
-  /** The pause after a failure now. */
+  /** The delay that the next failure would cause. */
   get millis(): number {
     return after(this.#limits, this.#failures)
   }
@@ -31,12 +32,12 @@ export class Backoff {
     this.#failures = 0
   }
 
-  /** Returns the pause until the next attempt. `now` is a time of a clock for durations. */
+  /** Records a failure, and returns the delay before the next attempt. `now` is a monotonic time. */
   failed(now: number): number {
-    if (now >= this.#calmAt) this.#failures = 0
+    if (now >= this.#resetAt) this.#failures = 0
     const { millis } = this
     this.#failures++
-    this.#calmAt = now + millis + this.#limits.longest
+    this.#resetAt = now + millis + this.#limits.longest
     return millis
   }
 }

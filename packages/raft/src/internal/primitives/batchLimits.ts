@@ -1,42 +1,42 @@
-/** What goes together: into one queue, one write, one message, one request or one response. */
+/** Count and size limits for batching items into one queue, write, message, request or response. */
 
 export interface Limits {
   readonly count: number
-  /** The bytes of all together, unless a single one has more. */
+  /** The maximum total size in bytes. A single item may exceed it. */
   readonly bytes: number
 }
 
 /**
- * Whether an item of `size` bytes finds room beside others: `count` of them, with so many bytes in all. `more` is how
- * many the item counts for.
+ * Whether an item of `size` bytes fits in a batch that has `count` items and `bytes` bytes. `weight` is the item's
+ * contribution to the count.
  */
-export const hasRoom = (limits: Limits, count: number, bytes: number, size: number, more = 1): boolean =>
-  count === 0 || (count + more <= limits.count && (bytes === 0 || bytes + size <= limits.bytes))
+export const hasCapacity = (limits: Limits, count: number, bytes: number, size: number, weight = 1): boolean =>
+  count === 0 || (count + weight <= limits.count && (bytes === 0 || bytes + size <= limits.bytes))
 
 const one = (): number => 1
 
-/** How many of the first items fit together: at least one, if there is any. */
+/** Returns the length of the longest prefix that fits in one batch: at least 1, unless `items` is empty. */
 export const countFitting = <A>(
   items: ReadonlyArray<A>,
   limits: Limits,
-  sizeOf: (item: A, place: number) => number,
+  sizeOf: (item: A, index: number) => number,
   countOf: (item: A) => number = one
 ): number => {
   let count = 0
   let bytes = 0
-  let place = 0
+  let index = 0
   for (const item of items) {
-    const size = sizeOf(item, place)
-    const more = countOf(item)
-    if (!hasRoom(limits, count, bytes, size, more)) break
-    count += more
+    const size = sizeOf(item, index)
+    const weight = countOf(item)
+    if (!hasCapacity(limits, count, bytes, size, weight)) break
+    count += weight
     bytes += size
-    place++
+    index++
   }
-  return place
+  return index
 }
 
-/** The first items that fit together: at least one, if there is any. */
+/** Returns the longest prefix that fits in one batch: at least one item, unless `items` is empty. */
 export const fitting = <A>(items: ReadonlyArray<A>, limits: Limits, sizeOf: (item: A) => number): ReadonlyArray<A> => {
   const count = countFitting(items, limits, sizeOf)
   return count === items.length ? items : items.slice(0, count)

@@ -1,8 +1,8 @@
 /**
- * Calls functions after a time, unless they are cancelled before.
+ * Cancellable timeouts that share one fiber.
  *
- * One fiber serves all of them. Almost every request is answered in time, and a timer for each would cost more than the
- * rest of its work. So a call may come up to `longest` milliseconds late.
+ * Almost every request completes in time, and a timer per request would cost more than the rest of its work. In
+ * exchange, a callback may run up to `maxSleep` milliseconds late.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -10,15 +10,15 @@ import * as Latch from "effect/Latch"
 import type * as Scope from "effect/Scope"
 import { nowOf } from "../../shared/Monotonic.ts"
 
-const longest = 100
+const maxSleep = 100
 
-/** How often `hold` looks whether the answer is still wanted, in milliseconds. */
+/** How often `hold` checks whether the result is still needed, in milliseconds. */
 const interval = 250
 
 export class Deadlines {
   private readonly clock: Clock.Clock
-  private readonly news = Latch.makeUnsafe()
-  /** When to call each function. */
+  private readonly wakeUp = Latch.makeUnsafe()
+  /** The deadline of each callback. */
   private readonly waiting = new Map<() => void, number>()
 
   constructor(clock: Clock.Clock) {
@@ -27,14 +27,14 @@ export class Deadlines {
 
   after(millis: number, call: () => void): void {
     this.waiting.set(call, nowOf(this.clock) + millis)
-    this.news.openUnsafe()
+    this.wakeUp.openUnsafe()
   }
 
   cancel(call: () => void): void {
     this.waiting.delete(call)
   }
 
-  /** Waits until `start` has called its argument, or until the time is over. */
+  /** Waits until `start` calls its callback, or until the timeout expires. */
   wait(millis: number, start: (finish: () => void) => void): Effect.Effect<void> {
     return Effect.callback((resume) => {
       const finish = () => {
@@ -47,33 +47,33 @@ export class Deadlines {
     })
   }
 
-  /** Waits for the answer, but returns undefined once `isOver` returns true. Looks at that a few times in a second. */
-  hold<A>(answer: Effect.Effect<A>, isOver: () => boolean): Effect.Effect<A | undefined> {
-    const over = Effect.callback<undefined>((resume) => {
-      const look = () => isOver() ? resume(Effect.undefined) : this.after(interval, look)
-      look()
-      return Effect.sync(() => this.cancel(look))
+  /** Waits for `result`, but returns undefined once `isCancelled` returns true. Polls every `interval`. */
+  hold<A>(result: Effect.Effect<A>, isCancelled: () => boolean): Effect.Effect<A | undefined> {
+    const cancelled = Effect.callback<undefined>((resume) => {
+      const poll = () => isCancelled() ? resume(Effect.undefined) : this.after(interval, poll)
+      poll()
+      return Effect.sync(() => this.cancel(poll))
     })
-    return Effect.raceFirst(over, answer)
+    return Effect.raceFirst(cancelled, result)
   }
 
-  /** Waits for the next deadline, and calls what is due. */
-  readonly turn: Effect.Effect<void> = Effect.suspend(() => {
+  /** One iteration: runs the callbacks that are due, then waits for the next deadline. */
+  readonly tick: Effect.Effect<void> = Effect.suspend(() => {
     const time = nowOf(this.clock)
-    let next = time + longest
+    let next = time + maxSleep
     for (const [call, at] of this.waiting) {
       if (at > time) next = Math.min(next, at)
       else if (this.waiting.delete(call)) call()
     }
     if (this.waiting.size > 0) return Effect.sleep(Math.ceil(next - time))
-    this.news.closeUnsafe()
-    return this.news.await
+    this.wakeUp.closeUnsafe()
+    return this.wakeUp.await
   })
 }
 
-/** Works until the scope closes. */
+/** Creates a `Deadlines` whose fiber runs until the scope closes. */
 export const make: Effect.Effect<Deadlines, never, Scope.Scope> = Effect.gen(function*() {
   const deadlines = new Deadlines(yield* Clock.Clock)
-  yield* Effect.forkScoped(Effect.forever(deadlines.turn), { startImmediately: true })
+  yield* Effect.forkScoped(Effect.forever(deadlines.tick), { startImmediately: true })
   return deadlines
 })

@@ -1,6 +1,6 @@
-/** Tells of what user code has thrown. That can be anything, also an object that throws when it is read. */
+/** Formats values thrown by user code, which can be anything, including objects whose getters throw. */
 
-/** Returns the message of something thrown. */
+/** Returns the message of a thrown value. */
 export const messageOf = (defect: unknown): string => {
   try {
     return defect instanceof Error ? defect.message : String(defect)
@@ -9,5 +9,5 @@ export const messageOf = (defect: unknown): string => {
   }
 }
 
-/** Returns the message of something thrown, in one line. */
+/** Returns the message of a thrown value, as a single line. */
 export const lineOf = (defect: unknown): string => messageOf(defect).split("\n").map((line) => line.trim()).join(" ")

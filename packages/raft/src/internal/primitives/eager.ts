@@ -1,27 +1,27 @@
 /**
- * Goes on with the value of an effect. If the effect has its value already, this happens within the call.
+ * Eager combinators: continue synchronously if an effect has already succeeded.
  *
- * An `Exit` is an effect that has nothing left to do. Most writes to memory and most batches of commands end as one,
- * and to run a fiber for them would take longer than they do.
+ * An `Exit` is an effect that is already complete. Most in-memory writes and most command batches return one, and
+ * running a fiber for them would cost more than the work itself.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type { StateMachine } from "../../StateMachine.ts"
 import * as Attachment from "./attachment.ts"
 
-export const isOver = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A, E> =>
+export const hasSucceeded = <A, E>(effect: Effect.Effect<A, E>): effect is Exit.Success<A, E> =>
   Exit.isExit(effect) && Exit.isSuccess(effect)
 
 export const map = <A, B, E>(effect: Effect.Effect<A, E>, use: (value: A) => B): Effect.Effect<B, E> =>
-  isOver(effect) ? Effect.succeed(use(effect.value)) : Effect.map(effect, use)
+  hasSucceeded(effect) ? Effect.succeed(use(effect.value)) : Effect.map(effect, use)
 
 export const flatMap = <A, B, E>(
   effect: Effect.Effect<A, E>,
   use: (value: A) => Effect.Effect<B, E>
-): Effect.Effect<B, E> => isOver(effect) ? use(effect.value) : Effect.flatMap(effect, use)
+): Effect.Effect<B, E> => hasSucceeded(effect) ? use(effect.value) : Effect.flatMap(effect, use)
 
 /**
- * Answers a query within the call. It is attached to the `read` of a state machine that it stands for, so that a
- * program that wraps `read` gets all queries there. Saves a third of the processor time of a query.
+ * A synchronous variant of a state machine's `read`, which saves a third of a query's CPU time. It is attached to the
+ * `read` function itself, so that a wrapper that replaces `read` intercepts all queries.
  */
-export const read = Attachment.make<StateMachine["Service"]["read"]>("readAtOnce")
+export const read = Attachment.make<StateMachine["Service"]["read"]>("readEagerly")

@@ -1,27 +1,27 @@
-/** Keeps a node running when a logger of the program throws, for instance because its disk is full. */
+/** Keeps a node running when an application's logger throws, for example because its disk is full. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as Predicate from "effect/Predicate"
 
 /**
- * A logger reads the fields of what user code has thrown, and these may throw as well. So it gets such a line again,
- * with the texts alone. If it throws again, the line is lost.
+ * A logger reads the properties of values thrown by user code, and their getters may also throw. If logging fails,
+ * retries with only the strings of the message. If that also fails, the line is dropped.
  */
 const guard = <A>(logger: Logger.Logger<unknown, A>): Logger.Logger<unknown, void> =>
   Logger.make((line) => {
     try {
       logger.log(line)
     } catch {
-      const texts = [line.message].flat().filter(Predicate.isString)
+      const strings = [line.message].flat().filter(Predicate.isString)
       try {
-        logger.log({ ...line, cause: Cause.empty, message: [...texts, "The details cannot be printed"] })
+        logger.log({ ...line, cause: Cause.empty, message: [...strings, "The details cannot be printed"] })
       } catch {
-        // Nobody else can be told.
+        // There is nowhere left to report the error.
       }
     }
   })
 
-/** Runs an effect so that no logger can make it fail, nor the fibers that it starts. */
+/** Runs an effect with guarded loggers, so that a throwing logger cannot fail it or the fibers that it forks. */
 export const withGuardedLoggers: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R> = Effect
   .updateService(Logger.CurrentLoggers, (loggers) => new Set(Array.from(loggers, guard)))

@@ -1,10 +1,10 @@
 /**
- * Runs tasks one at a time. If none is under way, a task starts inside the call that announces it. So a write begins
- * within the turn of the loop that requested it, and waits for no other fiber.
+ * A serial task runner. When it is idle, a task starts synchronously in the call that schedules it, so a write starts
+ * in the loop iteration that requested it, without waiting for another fiber.
  *
- * The fiber of `run` only waits: it ends when a task fails, and interrupting it interrupts the task under way. Waking
- * it for each task would take longer than most tasks do. So each task runs in a fiber of its own, and most tasks end
- * without suspending that fiber.
+ * The `run` fiber only supervises: it fails when a task fails, and interrupting it interrupts the task in flight.
+ * Waking it for each task would cost more than most tasks, so each task runs in its own fiber, and most complete
+ * without suspending.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -13,36 +13,36 @@ import type { SchedulerDispatcher } from "effect/Scheduler"
 import * as Eager from "./eager.ts"
 
 export interface Options<E> {
-  /** Returns the next task, or undefined if there is none. Returns a success if it has done the task itself. */
+  /** Returns the next task, or undefined if there is none. Returns a successful `Exit` if it ran the task itself. */
   readonly next: () => Effect.Effect<void, E> | undefined
-  /** Interrupting `run` waits for the end of the task under way, instead of interrupting it. */
+  /** If set, interrupting `run` waits for the task in flight instead of interrupting it. */
   readonly uninterruptible?: boolean
 }
 
-/** What the tasks use of the fiber of `run`. */
+/** The facilities that tasks borrow from the `run` fiber. */
 interface Runner<E> {
   readonly fork: (effect: Effect.Effect<void, E>) => Fiber.Fiber<void, E>
   readonly dispatcher: SchedulerDispatcher
   readonly end: (exit: Exit.Exit<never, E>) => void
 }
 
-/** After this many tasks in a row, other code of the process gets its turn. */
-const maxInRow = 64
+/** After this many consecutive tasks, the runner yields to other work in the process. */
+const maxConsecutive = 64
 
 export class SerialTasks<E> {
   private readonly options: Options<E>
-  /** Undefined unless `run` runs. */
+  /** Defined only while `run` is running. */
   private runner: Runner<E> | undefined
-  /** A task is under way; others that are announced follow it. Stays true after a failure. */
+  /** Whether a task is in flight, so that new tasks must wait. Stays true after a failure. */
   private isBusy = false
   private isDue = false
-  private underWay: Fiber.Fiber<void, E> | undefined
+  private inFlight: Fiber.Fiber<void, E> | undefined
 
   constructor(options: Options<E>) {
     this.options = options
   }
 
-  /** Runs all tasks, until one fails. */
+  /** Runs tasks until one fails. */
   readonly run: Effect.Effect<never, E> = Effect.withFiber((fiber) =>
     Effect.callback((end) => {
       const { uninterruptible = false } = this.options
@@ -55,21 +55,18 @@ export class SerialTasks<E> {
       this.start()
       return Effect.suspend(() => {
         this.runner = undefined
-        return this.underWay === undefined ? Effect.void : Fiber.interrupt(this.underWay)
+        return this.inFlight === undefined ? Effect.void : Fiber.interrupt(this.inFlight)
       })
     })
   )
 
-  /** Announces a task, which runs at once or after the one under way. */
+  /** Schedules a task, which runs immediately or after the task in flight. */
   readonly start = (): void => {
     this.isDue = false
     if (!this.isBusy) this.proceed()
   }
 
-  /**
-   * Announces a task, which runs once all code that is ready to run now has run. If it is called several times before
-   * that, the task runs once.
-   */
+  /** Schedules a task to run after all currently runnable code. Calls made before it runs are coalesced into one. */
   readonly startSoon = (): void => {
     if (this.isBusy || this.isDue || this.runner === undefined) return
     this.isDue = true
@@ -82,8 +79,8 @@ export class SerialTasks<E> {
       for (let done = 0; this.runner !== undefined; done++) {
         const effect = this.options.next()
         if (effect === undefined) break
-        if (!Eager.isOver(effect) && !this.isOver(this.runner.fork(effect))) return
-        if (done === maxInRow) return this.runner.dispatcher.scheduleTask(() => this.proceed(), 0)
+        if (!Eager.hasSucceeded(effect) && !this.observe(this.runner.fork(effect))) return
+        if (done === maxConsecutive) return this.runner.dispatcher.scheduleTask(() => this.proceed(), 0)
       }
       this.isBusy = false
     } catch (defect) {
@@ -91,13 +88,13 @@ export class SerialTasks<E> {
     }
   }
 
-  /** Returns whether the task is done. If not, the next one follows when its fiber has succeeded. */
-  private isOver(fiber: Fiber.Fiber<void, E>): boolean {
+  /** Returns whether the task has succeeded. If not, arranges for the next task to run when it does. */
+  private observe(fiber: Fiber.Fiber<void, E>): boolean {
     const exit = fiber.pollUnsafe()
     if (exit !== undefined && Exit.isSuccess(exit)) return true
-    this.underWay = fiber
+    this.inFlight = fiber
     fiber.addObserver((end) => {
-      this.underWay = undefined
+      this.inFlight = undefined
       if (Exit.isFailure(end)) this.runner?.end(Exit.failCause(end.cause))
       else this.proceed()
     })

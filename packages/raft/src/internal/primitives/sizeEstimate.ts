@@ -1,37 +1,36 @@
 /**
- * Estimates how much memory a reply takes.
+ * Estimates the memory size of a reply.
  *
- * Replies are values of the program, of any size. A node keeps some of them for those who ask later, and must know when
- * to let go of them. It weighs the reply of every command. So of many objects it looks at some, and takes these for the
- * average.
+ * Replies are application values of any size. A node caches some for later requests, and needs their size to decide
+ * when to evict them. The estimate runs for every command, so it samples large collections and extrapolates.
  */
 
-/** A number, or anything else that has no parts. */
-const plain = 8
+/** The size of a number or other primitive, in bytes. */
+const primitiveBytes = 8
 
-/** An object, an array or a text, without what it holds. */
-const shell = 32
+/** The overhead of an object, array or string, excluding its contents, in bytes. */
+const overheadBytes = 32
 
-/** At about how many objects `weightOf` looks. */
-const mostObjects = 4096
+/** The approximate number of objects that one estimate visits at most. */
+const maxObjects = 4096
 
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
 
-/** Adds up a plain object without further objects in it: most replies. Returns undefined for all others. */
+/** Fast path for a plain object without nested objects, which covers most replies. Otherwise returns undefined. */
 const weightOfFlat = (value: object): number | undefined => {
   if (!isPlain(value)) return undefined
-  let sum = shell
-  // Three times as quick as `Object.values`.
+  let sum = overheadBytes
+  // Three times as fast as `Object.values`.
   for (const name in value) {
     const part = value[name]
     if (isObject(part)) return undefined
-    sum += typeof part === "string" ? shell + part.length : plain
+    sum += typeof part === "string" ? overheadBytes + part.length : primitiveBytes
   }
   return sum
 }
 
 const isPlain = (value: object): value is Readonly<Record<string, unknown>> =>
-  // Quicker: other objects are weighed alike.
+  // Quicker: the general path gives the same estimate for other objects.
   Object.getPrototypeOf(value) === Object.prototype
 
 const partsOf = (value: object): ReadonlyArray<unknown> => {
@@ -40,37 +39,37 @@ const partsOf = (value: object): ReadonlyArray<unknown> => {
   return value instanceof Map || value instanceof Set ? [...value] : Object.values(value)
 }
 
-const weightOfObject = (value: object, most: number): number => {
-  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return shell + value.byteLength
+const weightOfObject = (value: object, budget: number): number => {
+  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return overheadBytes + value.byteLength
   let objects: Array<object> | undefined
-  let sum = shell
+  let sum = overheadBytes
   for (const part of partsOf(value)) {
     if (isObject(part)) (objects ??= []).push(part)
-    else sum += typeof part === "string" ? shell + part.length : plain
+    else sum += typeof part === "string" ? overheadBytes + part.length : primitiveBytes
   }
   if (objects === undefined) return sum
-  // An object may contain itself. So each level has less to look at than the one above it.
-  // Quicker: no object is looked at twice.
-  const count = Math.min(objects.length, Math.ceil(Math.sqrt(most)))
-  const share = Math.floor((most - 1) / count)
-  if (share <= 0) return sum + shell * objects.length
-  let seen = 0
-  for (let place = 0; place < count; place++) {
-    const object = objects[Math.floor(place * objects.length / count)]
-    if (object !== undefined) seen += weightOfObject(object, share)
+  // An object may be cyclic, so each level gets a smaller budget than its parent.
+  // Quicker: no object is sampled twice.
+  const count = Math.min(objects.length, Math.ceil(Math.sqrt(budget)))
+  const share = Math.floor((budget - 1) / count)
+  if (share <= 0) return sum + overheadBytes * objects.length
+  let sampled = 0
+  for (let index = 0; index < count; index++) {
+    const object = objects[Math.floor(index * objects.length / count)]
+    if (object !== undefined) sampled += weightOfObject(object, share)
   }
-  return sum + seen * objects.length / count
+  return sum + sampled * objects.length / count
 }
 
-/** Returns about how many bytes a value takes. A letter counts as one, although some take two. */
+/** Estimates the size of a value in bytes. Each character counts as one byte, although some take two. */
 export const weightOf = (value: unknown): number => {
-  if (typeof value === "string") return shell + value.length
-  // Untested: what follows would throw, and say nearly the same.
-  if (!isObject(value)) return plain
+  if (typeof value === "string") return overheadBytes + value.length
+  // Untested: the code below would throw and return nearly the same estimate.
+  if (!isObject(value)) return primitiveBytes
   try {
-    return weightOfFlat(value) ?? weightOfObject(value, mostObjects)
+    return weightOfFlat(value) ?? weightOfObject(value, maxObjects)
   } catch {
-    // Reading a property can run code of the program.
-    return shell
+    // Reading a property can run application code.
+    return overheadBytes
   }
 }

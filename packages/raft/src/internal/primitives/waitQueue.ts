@@ -1,28 +1,25 @@
-/**
- * Callers that wait for answers, in the order in which they have asked. All wait equally long, so the time of the first
- * one is over first.
- */
+/** A FIFO queue of callers that wait for a result. All have the same timeout, so they expire in order. */
 
 export interface Waiting {
-  /** Undefined once the caller has its answer, or wants none. */
+  /** Undefined once the caller has its result or has cancelled. */
   answer: object | undefined
-  /** Undefined for those whose time has not begun. */
+  /** Undefined until the caller's timeout starts. */
   expiresAt?: number | undefined
 }
 
 const never = Number.POSITIVE_INFINITY
 
-/** `add` removes the callers that have their answers, once they outnumber the others by more than this. */
-const mostAnswered = 64
+/** `add` removes completed callers once they outnumber the waiting ones by more than this. */
+const maxCompleted = 64
 
 const isOpen = ({ answer }: Waiting): boolean => answer !== undefined
 
 export class WaitQueue<C extends Waiting> {
-  /** Quicker than a set: those that have their answers leave it together. */
+  /** An array is faster than a set, because completed callers are removed in bulk. */
   private queue: Array<C> = []
   private open = 0
 
-  /** How many wait. */
+  /** The number of waiting callers. */
   get count(): number {
     return this.open
   }
@@ -31,30 +28,30 @@ export class WaitQueue<C extends Waiting> {
     return this.open === 0
   }
 
-  /** Those who wait now. */
+  /** The waiting callers. */
   get all(): ReadonlyArray<C> {
     return this.queue.filter(isOpen)
   }
 
   add(caller: C): void {
-    if (this.queue.length > 2 * this.open + mostAnswered) this.queue = this.queue.filter(isOpen)
+    if (this.queue.length > 2 * this.open + maxCompleted) this.queue = this.queue.filter(isOpen)
     this.queue.push(caller)
     this.open++
   }
 
-  /** The caller wants no answer any more. */
+  /** Marks a caller as no longer waiting. */
   giveUp(caller: C): void {
     if (caller.answer === undefined) return
     caller.answer = undefined
     this.open--
   }
 
-  /** Gives every caller more time. */
+  /** Extends every caller's deadline. */
   postpone(millis: number): void {
     for (const caller of this.queue) if (caller.expiresAt !== undefined) caller.expiresAt += millis
   }
 
-  /** Returns the callers whose time is over. */
+  /** Returns the callers whose deadline has passed. */
   late(now: number): ReadonlyArray<C> {
     const late: Array<C> = []
     for (const caller of this.queue) {
@@ -66,9 +63,9 @@ export class WaitQueue<C extends Waiting> {
     return late
   }
 
-  /** When the time of the next caller is over; infinity without any. */
+  /** The next deadline, or infinity if there is none. */
   get expiry(): number {
-    // Quicker: those that have their answers are looked at once.
+    // Quicker: completed callers are scanned only once.
     const first = this.queue.findIndex(isOpen)
     if (first > 0) this.queue.splice(0, first)
     else if (first < 0 && this.queue.length > 0) this.queue = []

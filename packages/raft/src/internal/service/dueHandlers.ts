@@ -37,7 +37,9 @@ export class DueHandlers {
 
   /** Returns the time of the next timed state change. */
   dueOf(state: unknown): number {
-    if (this.cached === undefined || !Object.is(this.cached.state, state)) this.cached = { state, at: this.callDue(state) }
+    if (this.cached === undefined || !Object.is(this.cached.state, state)) {
+      this.cached = { state, at: this.callDue(state) }
+    }
     return this.cached.at
   }
 
@@ -62,7 +64,10 @@ export class DueHandlers {
     try {
       const accepted = validator.accept(state, onDue(state, now))
       if (validator.error !== undefined) {
-        this.logOnce("onDue", `returned a state that cannot be stored in a snapshot: ${validator.error}. The state is unchanged`)
+        this.logOnce(
+          "onDue",
+          `returned a state that cannot be stored in a snapshot: ${validator.error}. The state is unchanged`
+        )
       } else if (validator.invalid !== undefined) {
         this.logOnce("onDue", `returned a state that fails a check: ${validator.invalid}. The state is kept anyway`)
       }

@@ -12,7 +12,7 @@ import * as Codecs from "./codec/codecs.ts"
 import { DueHandlers } from "./dueHandlers.ts"
 import * as HandlerResult from "./handlerResult.ts"
 import type { Described } from "./registry.ts"
-import type { Apply, RunQuery, Options } from "./stateMachine.ts"
+import type { Apply, Options, RunQuery } from "./stateMachine.ts"
 import type { StateCodec } from "./upgrade/stateMigrations.ts"
 import * as Selector from "./watch/selector.ts"
 
@@ -185,7 +185,9 @@ const handlersOf = (parts: Parts, replace: Replace): object => {
       const own = functions.get(tag) as RunQuery
       const query: RunQuery = (state, payload, applied, now) => own(statesOf(state).of(part), payload, applied, now)
       const selector = Selector.find(own)
-      if (selector !== undefined) Selector.attach(query, (state, payload) => selector(statesOf(state).of(part), payload))
+      if (selector !== undefined) {
+        Selector.attach(query, (state, payload) => selector(statesOf(state).of(part), payload))
+      }
       handlers.set(prefixOf(part, parts) + tag, query)
     }
   }

@@ -1,18 +1,17 @@
 /**
- * An immutable B+ tree: the entries are in its leaves, in the order of their keys, and all leaves are equally deep.
+ * A persistent B+ tree: entries are stored in the leaves in key order, and all leaves have the same depth.
  *
- * A change copies the nodes on the way to its leaf, and shares all others with the tree before. A node has up to 32
- * entries or children, so a large map consists of few objects. The garbage collector visits each of them again and
- * again.
+ * An update copies the path to its leaf and shares all other nodes with the previous tree. A node has up to 32 entries
+ * or children, so a large map consists of few objects, which keeps garbage collection cheap.
  */
 import * as Hash from "effect/Hash"
 import { compare, type Key } from "./keyOrder.ts"
 
-/** The most entries or children of a node. */
-const most = 32
+/** The maximum number of entries or children in a node. */
+const maxWidth = 32
 
-/** A node with fewer entries or children is joined with its neighbour. */
-const least = 8
+/** A node with fewer entries or children is merged with a sibling. */
+const minWidth = 8
 
 export type Node<K, V> = Leaf<K, V> | Branch<K, V>
 
@@ -30,10 +29,10 @@ export class Leaf<K, V> {
     return this.keys.length
   }
 
-  /** The sum of the hashes of all entries. Each node computes its part once. */
+  /** The sum of the hashes of all entries, cached per node. */
   get hash(): number {
     return this.#hash ??= sum(
-      this.keys.map((key, place) => Hash.combine(Hash.hash(key), Hash.hash(this.values[place])))
+      this.keys.map((key, index) => Hash.combine(Hash.hash(key), Hash.hash(this.values[index])))
     )
   }
 }
@@ -64,7 +63,7 @@ const sizeOf = (nodes: ReadonlyArray<Node<unknown, unknown>>): number => {
   return size
 }
 
-/** Returns how many of the keys come before `key`. */
+/** Returns the number of keys less than `key`, by binary search. */
 export const countBefore = <K extends Key>(keys: ReadonlyArray<K>, key: Key): number => {
   let low = 0
   let high = keys.length
@@ -77,107 +76,107 @@ export const countBefore = <K extends Key>(keys: ReadonlyArray<K>, key: Key): nu
   return low
 }
 
-export const isAt = <K extends Key>(keys: ReadonlyArray<K>, place: number, key: Key): boolean => {
-  const found = keys[place]
+export const isAt = <K extends Key>(keys: ReadonlyArray<K>, index: number, key: Key): boolean => {
+  const found = keys[index]
   return found !== undefined && compare(found, key) === 0
 }
 
-/** Returns the place of the child that has `key`, if any has it. */
+/** Returns the index of the child that would contain `key`. */
 export const childFor = <K extends Key>({ keys }: Branch<K, unknown>, key: Key): number => {
-  const place = countBefore(keys, key)
-  return isAt(keys, place, key) ? place : Math.max(0, place - 1)
+  const index = countBefore(keys, key)
+  return isAt(keys, index, key) ? index : Math.max(0, index - 1)
 }
 
-/** Returns the leaf that has `key`, if any has it. */
+/** Returns the leaf that would contain `key`. */
 export const leafFor = <K extends Key, V>(node: Node<K, V>, key: Key): Leaf<K, V> =>
   node instanceof Leaf ? node : leafFor(node.children[childFor(node, key)] ?? new Leaf<K, V>([], []), key)
 
-/** Returns how many keys of the tree come before `key`. */
+/** Returns the number of keys in the tree that are less than `key`. */
 export const rankOf = <K extends Key, V>(node: Node<K, V>, key: Key): number => {
   if (node instanceof Leaf) return countBefore(node.keys, key)
-  const place = childFor(node, key)
+  const index = childFor(node, key)
   let rank = 0
-  for (const child of node.children.slice(0, place)) rank += child.size
-  const child = node.children[place]
+  for (const child of node.children.slice(0, index)) rank += child.size
+  const child = node.children[index]
   return child === undefined ? rank : rank + rankOf(child, key)
 }
 
 const withChildren = <K, V>(
   { children, keys, size }: Branch<K, V>,
-  place: number,
+  index: number,
   count: number,
   nodes: ReadonlyArray<Node<K, V>>
 ): Branch<K, V> => {
   const [first] = nodes
-  const hasSameKeys = count === 1 && nodes.length === 1 && first?.keys[0] === keys[place]
+  const hasSameKeys = count === 1 && nodes.length === 1 && first?.keys[0] === keys[index]
   return new Branch(
-    hasSameKeys ? keys : keys.toSpliced(place, count, ...nodes.flatMap((node) => node.keys.slice(0, 1))),
-    children.toSpliced(place, count, ...nodes),
-    size + sizeOf(nodes) - sizeOf(children.slice(place, place + count))
+    hasSameKeys ? keys : keys.toSpliced(index, count, ...nodes.flatMap((node) => node.keys.slice(0, 1))),
+    children.toSpliced(index, count, ...nodes),
+    size + sizeOf(nodes) - sizeOf(children.slice(index, index + count))
   )
 }
 
-/** Cuts a node in two if it has become too large. Where entries are added at the end, the first part stays full. */
+/** Splits an overfull node in two. When appending at the end, the left node stays full. */
 const split = <K, V>(node: Node<K, V>, isAtEnd: boolean): ReadonlyArray<Node<K, V>> => {
   const { length } = node.keys
-  if (length <= most) return [node]
-  const half = isAtEnd ? most : length >>> 1
+  if (length <= maxWidth) return [node]
+  const half = isAtEnd ? maxWidth : length >>> 1
   const [before, after] = [node.keys.slice(0, half), node.keys.slice(half)]
   return node instanceof Leaf
     ? [new Leaf(before, node.values.slice(0, half)), new Leaf(after, node.values.slice(half))]
     : [new Branch(before, node.children.slice(0, half)), new Branch(after, node.children.slice(half))]
 }
 
-/** Returns the tree with the entry; the same tree if it has exactly this value already. */
+/** Returns the tree with the entry set, or the same tree if it already has this exact value. */
 export const set = <K extends Key, V>(root: Node<K, V>, key: K, value: V): Node<K, V> => {
   const [first, second] = put(root, key, value)
   if (first === undefined || second === undefined) return first ?? root
   return new Branch([first, second].flatMap(({ keys }) => keys.slice(0, 1)), [first, second])
 }
 
-/** Returns one node, or the two parts of it. */
+/** Returns the updated node, or two nodes if it was split. */
 const put = <K extends Key, V>(node: Node<K, V>, key: K, value: V): ReadonlyArray<Node<K, V>> => {
   const { keys } = node
   if (node instanceof Leaf) {
-    const place = countBefore(keys, key)
-    const count = isAt(keys, place, key) ? 1 : 0
-    if (count === 1 && Object.is(node.values[place], value)) return [node]
-    const leaf = new Leaf(keys.toSpliced(place, count, key), node.values.toSpliced(place, count, value))
-    return split(leaf, place === keys.length)
+    const index = countBefore(keys, key)
+    const count = isAt(keys, index, key) ? 1 : 0
+    if (count === 1 && Object.is(node.values[index], value)) return [node]
+    const leaf = new Leaf(keys.toSpliced(index, count, key), node.values.toSpliced(index, count, value))
+    return split(leaf, index === keys.length)
   }
-  const place = childFor(node, key)
-  const child = node.children[place]
+  const index = childFor(node, key)
+  const child = node.children[index]
   if (child === undefined) return [node]
   const parts = put(child, key, value)
-  return parts[0] === child ? [node] : split(withChildren(node, place, 1, parts), place === keys.length - 1)
+  return parts[0] === child ? [node] : split(withChildren(node, index, 1, parts), index === keys.length - 1)
 }
 
-/** Returns the tree without the key; the same tree if it does not have it. */
+/** Returns the tree without the key, or the same tree if the key is absent. */
 export const remove = <K extends Key, V>(root: Node<K, V>, key: K): Node<K, V> => {
   let node = take(root, key)
   while (node instanceof Branch && node.children.length < 2) node = node.children[0] ?? new Leaf<K, V>([], [])
   return node
 }
 
-/** Returns the node without the key. It may be smaller than `least` then. */
+/** Returns the node without the key. The result may have fewer than `minWidth` entries or children. */
 const take = <K extends Key, V>(node: Node<K, V>, key: K): Node<K, V> => {
   if (node instanceof Leaf) {
-    const place = countBefore(node.keys, key)
-    if (!isAt(node.keys, place, key)) return node
-    return new Leaf(node.keys.toSpliced(place, 1), node.values.toSpliced(place, 1))
+    const index = countBefore(node.keys, key)
+    if (!isAt(node.keys, index, key)) return node
+    return new Leaf(node.keys.toSpliced(index, 1), node.values.toSpliced(index, 1))
   }
-  const place = childFor(node, key)
-  const child = node.children[place]
+  const index = childFor(node, key)
+  const child = node.children[index]
   if (child === undefined) return node
   const rest = take(child, key)
   if (rest === child) return node
-  if (rest.keys.length >= least) return withChildren(node, place, 1, [rest])
-  const start = Math.max(0, place - 1)
+  if (rest.keys.length >= minWidth) return withChildren(node, index, 1, [rest])
+  const start = Math.max(0, index - 1)
   const parts = node.children.slice(start, start + 2).map((each) => each === child ? rest : each)
   return withChildren(node, start, parts.length, join(parts))
 }
 
-/** Makes one node of neighbours, or two if it would be too large. */
+/** Merges siblings into one node, or two if one would be overfull. */
 const join = <K, V>(nodes: ReadonlyArray<Node<K, V>>): ReadonlyArray<Node<K, V>> => {
   const keys = nodes.flatMap((node) => node.keys)
   if (keys.length === 0) return []
@@ -187,9 +186,7 @@ const join = <K, V>(nodes: ReadonlyArray<Node<K, V>>): ReadonlyArray<Node<K, V>>
   return split(joined, false)
 }
 
-/**
- * The leaves in order, from the one that has `start` or would have it. Backwards they come in the opposite order.
- */
+/** Iterates over the leaves in key order or in reverse, from the leaf that would contain `start`. */
 export function* leaves<K extends Key, V>(
   node: Node<K, V>,
   start: Key | undefined,
@@ -199,8 +196,8 @@ export function* leaves<K extends Key, V>(
   const { length } = node.children
   const step = isBackwards ? -1 : 1
   const first = start === undefined ? (isBackwards ? length - 1 : 0) : childFor(node, start)
-  for (let place = first; place >= 0 && place < length; place += step) {
-    const child = node.children[place]
-    if (child !== undefined) yield* leaves(child, place === first ? start : undefined, isBackwards)
+  for (let index = first; index >= 0 && index < length; index += step) {
+    const child = node.children[index]
+    if (child !== undefined) yield* leaves(child, index === first ? start : undefined, isBackwards)
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Finds the entries of a sorted map that an earlier one did not have. It passes over all nodes that the two trees
- * share, so the time depends on what has changed.
+ * Finds the new and changed entries between two versions of a sorted map. It skips subtrees that both versions share,
+ * so the cost depends on the size of the change.
  */
 import { Branch, type Leaf, type Node } from "./btree.ts"
 import { compare, type Key } from "./keyOrder.ts"
@@ -9,7 +9,7 @@ type Entry = readonly [key: Key, value: unknown]
 type AnyNode = Node<Key, unknown>
 type Change = readonly [before: Entry | undefined, after: Entry]
 
-/** Returns the new entries of `after`, each with the one that had its key. */
+/** Returns the new and changed entries of `after`, each with the previous entry for its key, if any. */
 export const newEntries = (before: AnyNode, after: AnyNode): ReadonlyArray<Change> => {
   const changes: Array<Change> = []
   const height = Math.min(heightOf(before), heightOf(after))
@@ -17,16 +17,16 @@ export const newEntries = (before: AnyNode, after: AnyNode): ReadonlyArray<Chang
   return changes
 }
 
-/** Neighbours, all of them equally high. */
+/** Adjacent nodes of the same height. */
 type Nodes = ReadonlyArray<AnyNode>
 
 const heightOf = (node: AnyNode | undefined): number => node instanceof Branch ? 1 + heightOf(node.children[0]) : 0
 
-/** Returns the nodes of a tree that have this height. */
+/** Returns the nodes of a tree at the given height. */
 const downTo = (height: number, node: AnyNode): Nodes =>
   node instanceof Branch && heightOf(node) > height ? node.children.flatMap((child) => downTo(height, child)) : [node]
 
-/** Adds the changes between neighbours in two trees. In both, they have all entries from one key up to another. */
+/** Collects the changes between two lists of adjacent nodes that cover the same key range. */
 const compareNodes = (old: Nodes, found: Nodes, changes: Array<Change>): void => {
   if (found[0] instanceof Branch) compareChildren(childrenOf(old), childrenOf(found), changes)
   else compareEntries(entriesOf(old), entriesOf(found), changes)
@@ -53,7 +53,7 @@ const entriesOf = (nodes: Nodes): Entries => {
   }
 }
 
-/** Nearly all children are shared. Those that are not are compared up to the next key with which both have a child. */
+/** Skips shared children, which are nearly all of them, and compares the rest up to the next common first key. */
 const compareChildren = (old: Children, found: Children, changes: Array<Change>): void => {
   let [from, start] = [0, 0]
   while (start < found.children.length) {
@@ -69,28 +69,28 @@ const compareChildren = (old: Children, found: Children, changes: Array<Change>)
   }
 }
 
-/** Returns the places of the next key that both have behind `start`, or the ends. */
+/** Returns the index in each array of the next common key after `start`, or the array lengths if there is none. */
 const nextCommon = (
   old: ReadonlyArray<Key>,
   from: number,
   found: ReadonlyArray<Key>,
   start: number
 ): readonly [to: number, end: number] => {
-  for (const [place, key] of found.slice(start + 1).entries()) {
+  for (const [index, key] of found.slice(start + 1).entries()) {
     const to = old.indexOf(key, from)
-    if (to >= 0) return [to, start + 1 + place]
+    if (to >= 0) return [to, start + 1 + index]
   }
   return [old.length, found.length]
 }
 
-/** Nearly all entries of a leaf are the same. So those that the two have in common at both ends are not compared. */
+/** Nearly all entries of a leaf are unchanged, so the common prefix and suffix are skipped. */
 const compareEntries = (old: Entries, found: Entries, changes: Array<Change>): void => {
-  const isSame = (place: number, other: number) =>
-    Object.is(old.keys[place], found.keys[other]) && Object.is(old.values[place], found.values[other])
+  const isSame = (index: number, other: number) =>
+    Object.is(old.keys[index], found.keys[other]) && Object.is(old.values[index], found.values[other])
   let [oldEnd, end] = [old.keys.length, found.keys.length]
-  let place = 0
-  while (place < oldEnd && place < end && isSame(place, place)) place++
-  const start = place
+  let index = 0
+  while (index < oldEnd && index < end && isSame(index, index)) index++
+  const start = index
   while (oldEnd > start && end > start && isSame(oldEnd - 1, end - 1)) {
     oldEnd--
     end--
@@ -99,8 +99,8 @@ const compareEntries = (old: Entries, found: Entries, changes: Array<Change>): v
     const key = found.keys[each]
     if (key === undefined) break
     let order = -1
-    for (; place < oldEnd; place++) {
-      order = compare(old.keys[place] ?? key, key)
+    for (; index < oldEnd; index++) {
+      order = compare(old.keys[index] ?? key, key)
       if (order >= 0) break
     }
     const value = found.values[each]
@@ -108,7 +108,7 @@ const compareEntries = (old: Entries, found: Entries, changes: Array<Change>): v
       changes.push([undefined, [key, value]])
       continue
     }
-    const before = old.values[place++]
+    const before = old.values[index++]
     if (before !== value) changes.push([[key, before], [key, value]])
   }
 }

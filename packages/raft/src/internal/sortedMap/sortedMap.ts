@@ -1,4 +1,4 @@
-/** The class behind `SortedMap`, and its schema. */
+/** The `SortedMap` class and its schema. */
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Hash from "effect/Hash"
@@ -12,13 +12,15 @@ import * as Btree from "./btree.ts"
 import { compare, type Key } from "./keyOrder.ts"
 
 export interface Range {
-  /** The first key that counts. */
+  /** The inclusive lower bound. Default: unbounded. */
   readonly from?: Key | undefined
-  /** The first key that no longer counts. */
+  /** The exclusive upper bound. Default: unbounded. */
   readonly to?: Key | undefined
+  /** Iterates in descending key order. Default: `false`. */
   readonly isBackwards?: boolean | undefined
 }
 
+/** An immutable map sorted by key. Two maps are equal if their entries are equal. */
 export class SortedMap<K extends Key, out V> implements Iterable<[K, V]>, Equal.Equal, Pipeable, Inspectable {
   /** @internal */
   readonly root: Btree.Node<K, V>
@@ -74,7 +76,7 @@ export const fromIterable = <K extends Key, V>(entries: Iterable<readonly [K, V]
   return new SortedMap(root)
 }
 
-/** The entries of a range, in order. */
+/** Iterates over the entries in a key range, in order. */
 export function* within<K extends Key, V>(
   { root }: SortedMap<K, V>,
   { from, isBackwards = false, to }: Range
@@ -83,16 +85,16 @@ export function* within<K extends Key, V>(
     const start = from === undefined ? 0 : Btree.countBefore(keys, from)
     const end = to === undefined ? keys.length : Btree.countBefore(keys, to)
     for (let each = start; each < end; each++) {
-      const place = isBackwards ? start + end - 1 - each : each
-      // Both arrays have this place.
-      yield [keys[place] as K, values[place] as V]
+      const index = isBackwards ? start + end - 1 - each : each
+      // The index is within the bounds of both arrays.
+      yield [keys[index] as K, values[index] as V]
     }
     const isPast = isBackwards ? start > 0 : end < keys.length
     if (isPast) return
   }
 }
 
-/** The name of the schema. `chunkPlan.ts` recognizes it. */
+/** The schema's identifier, by which `chunkPlan.ts` recognizes it. */
 export const schemaId = "effect-raft/schema/SortedMap"
 
 type KeySchema = Schema.Codec<Key, Key>

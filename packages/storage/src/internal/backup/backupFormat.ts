@@ -1,13 +1,12 @@
 /**
- * The format of a backup: two lines of text, and then the bytes of the snapshot.
+ * The backup file format: a header of two text lines, followed by the snapshot bytes.
  *
  *     {"format":"effect-raft backup","version":1,"cluster":"kv",…}      the description
  *     1a2b3c4d                                                          the CRC-32 of that line
  *
- * A backup has version 2 if the membership of its snapshot has a format, and otherwise version 1, which older programs
- * can read.
+ * The version is 2 if the snapshot's membership has a `format`, and otherwise 1, which older versions can read.
  *
- * So `head -1` shows what a backup contains. The description has the size and the checksum of the snapshot.
+ * `head -1` prints the description, which includes the size and checksum of the snapshot.
  */
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -26,18 +25,18 @@ export const Description = Schema.Struct({
   /** The cluster and the node that were backed up. */
   cluster: Schema.String,
   node: Schema.NonEmptyString,
-  /** When the backup was made, by the clock of the machine that made it. */
+  /** When the backup was created, by the clock of the machine that created it. */
   madeAt: Schema.String,
-  /** The position of the last entry in the backup. */
+  /** The index and term of the last entry in the backup. */
   index: Count,
   term: Count,
-  /** The members of the cluster at that entry, and those of them who voted. */
+  /** The members and voters of the cluster as of that entry. */
   members: Schema.Array(Schema.Struct({ id: Schema.String, address: Schema.String })),
   voters: Schema.Array(Schema.String),
   /** The size of the snapshot in bytes, and its CRC-32. */
   size: Count,
   checksum: Count,
-  /** The format of the cluster's membership, if it has one. */
+  /** The `format` of the cluster's membership, if it has one. */
   clusterFormat: Schema.optionalKey(Schema.Literal(1))
 })
 
@@ -46,48 +45,48 @@ const Line = Schema.fromJsonString(
 )
 const Preamble = Schema.fromJsonString(Schema.Struct({ format: Schema.Literal(format), version: Schema.Int }))
 
-/** The maximum size of the two lines. */
-const maxHeadBytes = 1024 * 1024
+/** The maximum size of the header. */
+const maxHeaderBytes = 1024 * 1024
 
-/** Encodes the two lines. Returns undefined if they are too long. */
-export const encodeHead = (description: typeof Description.Type): Uint8Array | undefined => {
+/** Encodes the header. Returns undefined if it is too long. */
+export const encodeHeader = (description: typeof Description.Type): Uint8Array | undefined => {
   const version = description.clusterFormat === undefined ? versions.plain : versions.withFormat
   const line = Buffer.from(`${Schema.encodeSync(Line)({ format, version, ...description })}\n`)
-  const head = Buffer.concat([line, Buffer.from(`${checksumOf(line)}\n`)])
-  return head.length > maxHeadBytes ? undefined : head
+  const header = Buffer.concat([line, Buffer.from(`${checksumOf(line)}\n`)])
+  return header.length > maxHeaderBytes ? undefined : header
 }
 
 const checksumOf = (line: Uint8Array): string => crc32(line).toString(16).padStart(8, "0")
 
-/** Reads the description and the position of the snapshot, or returns what is wrong. */
-export const readHead = Effect.fnUntraced(function*(file: File) {
-  const bytes = Buffer.alloc(Math.min(maxHeadBytes, yield* file.size))
-  const there = bytes.subarray(0, yield* readAll(file, bytes, 0))
-  const line = there.subarray(0, there.indexOf("\n") + 1)
+/** Reads the description and the offset of the snapshot bytes, or returns an error message. */
+export const readHeader = Effect.fnUntraced(function*(file: File) {
+  const bytes = Buffer.alloc(Math.min(maxHeaderBytes, yield* file.size))
+  const prefix = bytes.subarray(0, yield* readAll(file, bytes, 0))
+  const line = prefix.subarray(0, prefix.indexOf("\n") + 1)
   const text = line.toString()
   const preamble = Option.getOrUndefined(Schema.decodeUnknownOption(Preamble)(text))
-  if (preamble === undefined) return "it is no backup of effect-raft, or its first line is damaged"
+  if (preamble === undefined) return "it is not an effect-raft backup, or its header is corrupt"
   if (preamble.version !== versions.plain && preamble.version !== versions.withFormat) {
-    return `it has version ${preamble.version} of the format, and this program reads ${
+    return `it has format version ${preamble.version}, but this version of effect-raft reads only ${
       Object.values(versions).join(" and ")
     }`
   }
   const start = line.length + 9
   const description = Option.getOrUndefined(Schema.decodeUnknownOption(Line)(text))
-  if (there.subarray(line.length, start).toString() !== `${checksumOf(line)}\n` || description === undefined) {
-    return "its first line is damaged"
+  if (prefix.subarray(line.length, start).toString() !== `${checksumOf(line)}\n` || description === undefined) {
+    return "its header is corrupt"
   }
   return { description, start }
 })
 
-const pieceBytes = 256 * 1024
+const chunkBytes = 256 * 1024
 
 /** Streams the bytes from `start` to the end of the file. */
 export const stream = (file: File, start: number): Stream.Stream<Uint8Array, StorageError> =>
   Stream.paginate(start, (offset) => {
-    const piece = new Uint8Array(pieceBytes)
+    const chunk = new Uint8Array(chunkBytes)
     return Effect.map(
-      readAll(file, piece, offset),
-      (count) => [[piece.subarray(0, count)], count < pieceBytes ? Option.none() : Option.some(offset + count)] as const
+      readAll(file, chunk, offset),
+      (count) => [[chunk.subarray(0, count)], count < chunkBytes ? Option.none() : Option.some(offset + count)] as const
     )
   })

@@ -1,8 +1,7 @@
 /**
- * A window on a file that moves forward, so that a large log can be read with little memory.
+ * A buffered file reader with a sliding window, for scanning a large log with little memory.
  *
- * Bytes in the window are available without waiting. The returned bytes are views that stay valid until the window
- * moves.
+ * Bytes in the window are available synchronously. Returned buffers are views that stay valid until the window moves.
  */
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -13,7 +12,7 @@ export class BufferedReader {
   /** The size of the file when it was opened. */
   readonly size: number
   readonly #width: number
-  /** The memory of the window, which is reused when it moves. */
+  /** The window's backing buffer, reused when the window moves. */
   #memory: Buffer = Buffer.alloc(0)
   #bytes: Buffer = this.#memory
   #start = 0
@@ -33,13 +32,13 @@ export class BufferedReader {
 
   /** Returns `length` bytes at `offset`, or fewer at the end of the file. */
   at(offset: number, length: number): Effect.Effect<Buffer, StorageError> {
-    const there = Math.max(0, Math.min(length, this.size - offset))
-    const seen = this.peek(offset, there)
-    return seen === undefined ? this.#move(offset, there) : Effect.succeed(seen)
+    const available = Math.max(0, Math.min(length, this.size - offset))
+    const buffered = this.peek(offset, available)
+    return buffered === undefined ? this.#move(offset, available) : Effect.succeed(buffered)
   }
 
-  /** Forgets the bytes of the window, so that they are read again. */
-  forget(): void {
+  /** Discards the buffered bytes, so that they are read from the file again. */
+  invalidate(): void {
     this.#bytes = this.#bytes.subarray(0, 0)
   }
 

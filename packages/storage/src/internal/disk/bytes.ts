@@ -1,8 +1,8 @@
 /**
- * Numbers and text as bytes, little endian, for the formats of files.
+ * Little-endian binary encoding of numbers and strings for the file formats.
  *
- * A `Writer` fills a buffer of a given size. A `Reader` checks everything: if a value exceeds the end or is not a safe
- * integer, the reader is `damaged` and returns zeros from then on. Check `damaged` once at the end.
+ * A `Writer` fills a fixed-size buffer. A `Reader` validates every value: after an out-of-bounds read or an unsafe
+ * integer, it sets `damaged` and returns zeros. Check `damaged` once at the end.
  */
 const high = 2 ** 32
 
@@ -10,24 +10,22 @@ export class Writer {
   readonly bytes: Buffer
   #at: number
 
-  /** Writes from `start` on. The bytes before it can be written later. */
+  /** Starts writing at `start`. Earlier bytes can be filled in later. */
   constructor(size: number, start = 0) {
     this.bytes = Buffer.allocUnsafe(size)
     this.#at = start
   }
 
-  /** Continues at another position. */
-  moveTo(place: number): void {
-    this.#at = place
+  /** Sets the write offset. */
+  moveTo(index: number): void {
+    this.#at = index
   }
 
   uint8(value: number): void {
     this.bytes[this.#at++] = value
   }
 
-  /**
-   * Writes the bytes one by one. This is faster than `Buffer.writeUInt32LE`, and each log record has a dozen numbers.
-   */
+  /** Writes byte by byte, which is faster than `Buffer.writeUInt32LE`. Each log record has about a dozen numbers. */
   uint32(value: number): void {
     const { bytes } = this
     const at = this.#at
@@ -44,7 +42,7 @@ export class Writer {
     this.uint32(value / high)
   }
 
-  text(value: string): void {
+  string(value: string): void {
     this.uint32(Buffer.byteLength(value))
     this.#at += this.bytes.write(value, this.#at)
   }
@@ -55,8 +53,8 @@ export class Writer {
   }
 }
 
-/** The number of bytes that `Writer.text` writes. */
-export const textSize = (value: string): number => 4 + Buffer.byteLength(value)
+/** The number of bytes that `Writer.string` writes. */
+export const stringSize = (value: string): number => 4 + Buffer.byteLength(value)
 
 export class Reader {
   readonly #bytes: Buffer
@@ -80,7 +78,7 @@ export class Reader {
     return this.#end - this.#at
   }
 
-  /** Skips `size` bytes if there are as many. */
+  /** Advances by `size` bytes if that many remain. */
   #take(size: number): boolean {
     if (this.#damaged || size > this.left) this.#damaged = true
     else this.#at += size
@@ -102,7 +100,7 @@ export class Reader {
     return this.#damaged ? 0 : value
   }
 
-  text(): string {
+  string(): string {
     const size = this.uint32()
     return this.#take(size) ? this.#bytes.toString("utf8", this.#at - size, this.#at) : ""
   }
@@ -112,8 +110,8 @@ export class Reader {
     return this.#take(size) ? this.#bytes.subarray(this.#at - size, this.#at) : this.#bytes.subarray(0, 0)
   }
 
-  /** Marks the input as damaged. */
-  refuse(): void {
+  /** Marks the input as corrupt. */
+  markDamaged(): void {
     this.#damaged = true
   }
 
@@ -121,7 +119,7 @@ export class Reader {
   list<A>(item: () => A): Array<A> {
     const count = this.uint32()
     const items: Array<A> = []
-    for (let place = 0; place < count && !this.#damaged; place++) items.push(item())
+    for (let index = 0; index < count && !this.#damaged; index++) items.push(item())
     return items
   }
 

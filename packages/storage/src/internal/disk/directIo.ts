@@ -1,16 +1,15 @@
 /**
- * Direct writes, which bypass the page cache. One call writes the data and makes it durable (`O_DIRECT` and `O_DSYNC`).
+ * Direct I/O for the WAL. One call writes the data and makes it durable, bypassing the page cache (`O_DIRECT` and
+ * `O_DSYNC`).
  *
- * A normal write makes the system allocate a page for every 4 KiB of the log, copy into it, and search for dirty pages
- * at the next sync. For large batches this takes longer than the disk itself. The pages also stay in memory although
- * nobody reads them.
+ * For a buffered write, the kernel allocates a page per 4 KiB, copies into it, and searches for dirty pages at the next
+ * fsync. For large batches this takes longer than the disk write. The pages also stay in memory without being read.
  *
- * Direct writes need whole blocks and aligned memory. So this class keeps the last block of the log in memory and
- * writes it again with the next records, followed by zeros. The system drops its cached copies of these blocks, so
- * normal reads see the new data.
+ * Direct I/O requires whole blocks and aligned memory, so this class keeps the last block of the log in memory and
+ * rewrites it with the next records, padded with zeros. The kernel drops its cached copies of these blocks, so buffered
+ * reads see the new data.
  *
- * Some systems and file systems do not support direct writes. They refuse the first one, and the log then uses normal
- * writes.
+ * If the operating system or file system rejects the first direct write, the log falls back to buffered writes.
  */
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -18,23 +17,23 @@ import * as fs from "node:fs"
 import { codeOf } from "../errorCodes.ts"
 
 /** Bytes to append to a file. */
-export interface Addition {
-  readonly pieces: ReadonlyArray<Uint8Array>
-  /** The total size of the pieces. */
+export interface Append {
+  readonly buffers: ReadonlyArray<Uint8Array>
+  /** The total size of the buffers. */
   readonly size: number
-  /** How many bytes must be written. The others are written only if there is room for them. */
+  /** The number of bytes that must be written. The rest is written only if there is space. */
   readonly needed: number
 }
 
 const block = 4096
-/** The size of the largest direct write. A larger batch is written normally. */
-const most = 1024 * 1024
+/** The maximum size of a direct write. Larger batches use buffered writes. */
+const maxWriteBytes = 1024 * 1024
 
-/** The memory of a resizable buffer begins at a page boundary. */
+/** Allocates aligned memory: a resizable `ArrayBuffer` starts at a page boundary. */
 const aligned = (size: number): Buffer => Buffer.from(new ArrayBuffer(size, { maxByteLength: size }))
 
-/** The error of a write that wrote nothing. */
-export const full = (): Error => new Error("the disk is full")
+/** The error for a write of zero bytes. */
+export const diskFull = (): Error => new Error("the disk is full")
 
 type Failed = (cause: unknown, position: number) => StorageError
 
@@ -44,10 +43,10 @@ export class DirectIo {
   #isPossible = "O_DIRECT" in fs.constants
   #descriptor: number | undefined
   #memory: Buffer = Buffer.alloc(0)
-  /** The position in the file of the blocks in `#memory`, and their size. */
+  /** The file offset and size of the blocks in `#memory`. */
   #start = 0
   #size = 0
-  /** How many bytes of `#memory` must be written. There may be no room for the rest. */
+  /** The number of bytes in `#memory` that must be written. The rest may not fit on the disk. */
   #needed = 0
 
   constructor(path: string, failed: Failed) {
@@ -56,21 +55,21 @@ export class DirectIo {
   }
 
   /**
-   * Prepares a write at `position`, behind which the file contains only zeros. Returns false if the caller must write
-   * normally.
+   * Prepares a write at `position`, after which the file must contain only zeros. Returns false if the caller must use
+   * a buffered write.
    */
-  prepare({ needed, pieces, size }: Addition, position: number): boolean {
+  prepare({ needed, buffers, size }: Append, position: number): boolean {
     const offset = position % block
     const start = position - offset
     const length = Math.ceil((offset + size) / block) * block
-    if (!this.#isPossible || length > most || !this.#loadFirstBlock(start, offset)) {
+    if (!this.#isPossible || length > maxWriteBytes || !this.#loadFirstBlock(start, offset)) {
       this.#size = 0
       return false
     }
     let end = offset
-    for (const piece of pieces) {
-      this.#memory.set(piece, end)
-      end += piece.length
+    for (const buffer of buffers) {
+      this.#memory.set(buffer, end)
+      end += buffer.length
     }
     this.#memory.fill(0, end, length)
     this.#start = start
@@ -79,21 +78,21 @@ export class DirectIo {
     return true
   }
 
-  /** Whether direct writes work here, as far as it is known. */
+  /** False once direct I/O is known to be unsupported. */
   get isPossible(): boolean {
     return this.#isPossible
   }
 
-  /** Writes the prepared bytes by blocking calls. If this fails and `isPossible` is false now, write them normally. */
+  /** Writes the prepared bytes synchronously. If this fails and clears `isPossible`, retry with a buffered write. */
   writeNow(): StorageError | undefined {
     const descriptor = this.#descriptor ?? 0
     for (let done = 0; done < this.#needed;) {
       try {
         const count = fs.writeSync(descriptor, this.#memory, done, this.#size - done, this.#start + done)
-        if (count === 0) throw full()
+        if (count === 0) throw diskFull()
         done += count
       } catch (cause) {
-        if (!this.#retries(cause)) return this.#failed(cause, this.#start)
+        if (!this.#shouldRetry(cause)) return this.#failed(cause, this.#start)
       }
     }
     return undefined
@@ -104,26 +103,26 @@ export class DirectIo {
     const writeFrom = (done: number): void => {
       const left = this.#size - done
       fs.write(this.#descriptor ?? 0, this.#memory, done, left, this.#start + done, (error, count) => {
-        const cause = error ?? (count === 0 ? full() : undefined)
+        const cause = error ?? (count === 0 ? diskFull() : undefined)
         if (cause === undefined && done + count >= this.#needed) resume(Effect.void)
         else if (cause === undefined) writeFrom(done + count)
-        else if (this.#retries(cause)) writeFrom(done)
+        else if (this.#shouldRetry(cause)) writeFrom(done)
         else resume(Effect.fail(this.#failed(cause, this.#start)))
       })
     }
     writeFrom(0)
   }))
 
-  /** Decides what to do after an error. Returns whether to write again. */
-  #retries(cause: unknown): boolean {
+  /** Handles a write error. Returns whether to retry. */
+  #shouldRetry(cause: unknown): boolean {
     const code = codeOf(cause)
-    const least = Math.ceil(this.#needed / block) * block
-    // There is no room for all the zeros, but perhaps for the records.
-    if ((code === "ENOSPC" || code === "EDQUOT") && this.#size > least) {
-      this.#size = least
+    const minSize = Math.ceil(this.#needed / block) * block
+    // The zero padding does not fit on the disk, but the records might.
+    if ((code === "ENOSPC" || code === "EDQUOT") && this.#size > minSize) {
+      this.#size = minSize
       return true
     }
-    // Some file systems accept the flag and then refuse blocks of this size. Nothing was written.
+    // Some file systems accept the flag but reject this block size. Nothing was written.
     if (code === "EINVAL") this.#isPossible = false
     return false
   }
@@ -135,8 +134,8 @@ export class DirectIo {
   }
 
   /**
-   * Puts the existing bytes of the first block at the beginning of the memory. Returns false if direct writes do not
-   * work.
+   * Loads the existing bytes of the first block into the start of `#memory`. Returns false if direct I/O is
+   * unsupported.
    */
   #loadFirstBlock(start: number, offset: number): boolean {
     const at = start - this.#start
@@ -147,11 +146,11 @@ export class DirectIo {
     try {
       const { O_DIRECT, O_DSYNC, O_RDWR } = fs.constants
       this.#descriptor ??= fs.openSync(this.#path, O_RDWR | O_DIRECT | O_DSYNC)
-      if (this.#memory.length === 0) this.#memory = aligned(most)
+      if (this.#memory.length === 0) this.#memory = aligned(maxWriteBytes)
       if (offset > 0) fs.readSync(this.#descriptor, this.#memory, 0, block, start)
       return true
     } catch {
-      // If the disk itself is broken, the normal write will report it.
+      // If the disk itself has failed, the buffered write reports the error.
       this.#isPossible = false
       return false
     }

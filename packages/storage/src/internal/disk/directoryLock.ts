@@ -1,4 +1,4 @@
-/** The lock on a node's directory. It is a reference, so that tests with a simulated disk can replace it. */
+/** The lock on a node's directory. It is a `Context.Reference` so that tests with a simulated disk can replace it. */
 import { Locked, StorageError } from "effect-raft/Storage"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -8,7 +8,7 @@ import { failed } from "./file.ts"
 import { isBusy, lockFile } from "./lockFile.ts"
 
 export interface DirectoryLock {
-  /** Locks the directory until the scope closes. Fails with `Locked` if someone else has locked it. */
+  /** Locks the directory until the scope closes. Fails with `Locked` if the lock is already held. */
   readonly acquire: (directory: string) => Effect.Effect<void, StorageError, Scope.Scope>
 }
 

@@ -1,11 +1,11 @@
 /**
- * The operations of `FileStorage` on the file system.
+ * The file system operations that `FileStorage` uses.
  *
- * `Disk` is a reference, so that tests can replace it with a full, broken or slow disk. No operation can be
- * interrupted, because the system finishes what it has begun, and a descriptor that was closed meanwhile could belong
- * to another file.
+ * `Disk` is a `Context.Reference` so that tests can substitute a full, failing or slow disk. All operations are
+ * uninterruptible: the kernel completes a call once it has started, and a descriptor closed in the meantime could be
+ * reused for another file.
  *
- * Only the owner can read the files and directories that it creates, because they contain the application's data.
+ * New files and directories are accessible only to their owner, because they contain application data.
  */
 import type { StorageError } from "effect-raft/Storage"
 import * as Context from "effect/Context"
@@ -22,7 +22,7 @@ import * as Windows from "./windows.ts"
 export interface Disk {
   /** Creates a directory and its parents. Returns the topmost directory that it created, if any. */
   readonly makeDirectory: (path: string) => Effect.Effect<string | undefined, StorageError>
-  /** Makes the list of files in a directory durable. */
+  /** Fsyncs a directory, which makes its entries durable. */
   readonly syncDirectory: (path: string) => Effect.Effect<void, StorageError>
   readonly exists: (path: string) => Effect.Effect<boolean, StorageError>
   readonly rename: (from: string, to: string) => Effect.Effect<void, StorageError>
@@ -31,15 +31,15 @@ export interface Disk {
   /** Returns the names in a directory, in any order. */
   readonly list: (path: string) => Effect.Effect<ReadonlyArray<string>, StorageError>
   /** Opens a file. The scope closes it. */
-  readonly open: (path: string, as: Opening) => Effect.Effect<File, StorageError, Scope.Scope>
+  readonly open: (path: string, as: OpenMode) => Effect.Effect<File, StorageError, Scope.Scope>
 }
 
-/** Opens an existing file for writing, an existing file for reading, or an empty file in its place. */
-export type Opening = "existing" | "read" | "empty"
+/** The open mode: an existing file for writing, an existing file for reading, or a new or truncated file. */
+export type OpenMode = "existing" | "read" | "empty"
 
 const flags = { existing: "r+", read: "r", empty: "w+" } as const
 
-/** Node and its substitutes report success as `null` or as `undefined`. */
+/** Node and compatible runtimes report success as either `null` or `undefined`. */
 type Done<A> = (error: NodeJS.ErrnoException | null | undefined, value: A) => void
 
 const call = <A>(
@@ -71,7 +71,7 @@ const openDescriptor = (path: string, flags: string) =>
           catch: (cause) => failed("open", path, cause)
         })
     ),
-    // The data was synced before, so an error of `close` does not matter.
+    // The data has already been fsynced, so errors from `close` are ignored.
     (descriptor) =>
       Effect.andThen(
         Effect.ignore(callVoid("close", path, (done) => fs.close(descriptor, done))),
@@ -86,7 +86,7 @@ const fileOf = (path: string, descriptor: number, direct: DirectIo | undefined):
     call<number>(
       "read",
       path,
-      (done) => fs.read(descriptor, buffer, 0, Math.min(buffer.length, maxCall), position, done),
+      (done) => fs.read(descriptor, buffer, 0, Math.min(buffer.length, maxReadBytes), position, done),
       position
     ),
   write: (buffers, position) =>
@@ -116,56 +116,59 @@ const onEventLoop = (path: string, descriptor: number, direct: DirectIo | undefi
   }
 })
 
-/** Node does not read more than this in one call. */
-const maxCall = 2 ** 30
+/** The maximum number of bytes that Node reads in one call. */
+const maxReadBytes = 2 ** 30
 
 /**
- * Whoever writes `~` means a home directory. A shell replaces it only at the beginning of a word, and not after
- * `--data=`, in quotes or in the settings of a service. Data in a directory of that name are
- * easily lost. One that is there already is used.
+ * The error for an unexpanded `~`. A shell expands it only at the start of a word: not after `--data=`, in quotes or in
+ * a service definition. Data in a directory named `~` is easily lost, so one is never created. An existing one is used.
  */
-const notHome = new Error("nothing has replaced ~ by the home directory here: write the whole path")
+const unexpandedTilde = new Error("~ was not expanded to the home directory: use the full path")
 
 /**
- * Creates a directory. Returns its path, or undefined if it exists already, perhaps because another process was faster.
+ * Creates a directory. Returns its path, or undefined if it already exists, for example because another process created
+ * it concurrently.
  */
 const makeOne = (path: string): Effect.Effect<string | undefined, StorageError> => {
-  const isThere = call<boolean>(
+  const exists = call<boolean>(
     "stat",
     path,
     (done) => fs.stat(path, (error, stats) => done(undefined, !error && stats.isDirectory()))
   )
   const make = basename(path) === "~"
-    ? Effect.fail(failed("mkdir", path, notHome))
+    ? Effect.fail(failed("mkdir", path, unexpandedTilde))
     : callVoid("mkdir", path, (done) => fs.mkdir(path, directoryMode, done))
   return make.pipe(
     Effect.as(path),
-    Effect.catch((error) => Effect.flatMap(isThere, (isThere) => isThere ? Effect.undefined : Effect.fail(error)))
+    Effect.catch((error) => Effect.flatMap(exists, (exists) => exists ? Effect.undefined : Effect.fail(error)))
   )
 }
 
 /**
- * Creates a directory and its parents one by one. With `recursive`, Node would report a read-only or full volume as a
- * missing directory.
+ * Creates a directory and its parents one at a time. With `recursive`, Node would report a read-only or full volume as
+ * a missing directory.
  */
 const makeDirectories = (path: string): Effect.Effect<string | undefined, StorageError> =>
   Effect.catchIf(
     makeOne(path),
     (error) => codeOf(error) === "ENOENT" && dirname(path) !== path,
     () =>
-      Effect.flatMap(makeDirectories(dirname(path)), (topmost) => Effect.map(makeOne(path), (made) => topmost ?? made))
+      Effect.flatMap(
+        makeDirectories(dirname(path)),
+        (topmost) => Effect.map(makeOne(path), (created) => topmost ?? created)
+      )
   )
 
 const node: Disk = {
   makeDirectory: makeDirectories,
   syncDirectory: (path) => {
-    // Windows cannot sync a directory. It journals renames itself.
+    // Windows cannot fsync a directory, but it journals renames.
     if (Windows.isWindows) return Effect.void
     const sync = Effect.flatMap(
       openDescriptor(path, "r"),
       (descriptor) => callVoid("sync", path, (done) => fs.fsync(descriptor, done))
     )
-    // Some file systems, such as shared folders of virtual machines, cannot sync a directory and say so with this code.
+    // Some file systems, such as VM shared folders, cannot fsync a directory and return EINVAL.
     return Effect.scoped(Effect.catchIf(sync, (error) => codeOf(error) === "EINVAL", () => Effect.void))
   },
   exists: (path) =>
@@ -193,8 +196,8 @@ export const makeDirectory = Effect.fnUntraced(function*(directory: string) {
   const disk = yield* Disk
   const topmost = yield* disk.makeDirectory(directory)
   if (topmost === undefined) return
-  const above = dirname(topmost)
-  for (let made = directory; made !== above && made !== dirname(made); made = dirname(made)) {
-    yield* disk.syncDirectory(dirname(made))
+  const parent = dirname(topmost)
+  for (let created = directory; created !== parent && created !== dirname(created); created = dirname(created)) {
+    yield* disk.syncDirectory(dirname(created))
   }
 })

@@ -1,36 +1,35 @@
 /**
- * Looks after the files of a node between its writes.
+ * Monitors a node's data file and free disk space between writes.
  *
- * A file that was deleted takes writes as before, and nobody finds them again: after `rm -rf`, after a move, or when
- * another volume is mounted over the directory. So the node stops. And it tells that the disk fills while there is
- * still time to make room.
+ * Writes to a deleted file still succeed, but are lost. This happens after `rm -rf`, after a move, or when another
+ * volume is mounted over the directory, and the monitor then stops the node. It also warns of low disk space while
+ * there is still time to free some.
  *
- * The files are known by their numbers in the file system. A file that was never there, as on a simulated disk, is not
- * missed.
+ * Files are identified by device and inode. A file that never existed, as on a simulated disk, is not reported missing.
  */
 import { type StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
 import { failed } from "./file.ts"
 
-/** The pause between two looks, in milliseconds. */
+/** The interval between checks, in milliseconds. */
 const interval = 1000
 
-/** A file may be exchanged by the storage itself while it is looked at, so two looks must agree. */
-const looksToMiss = 2
+/** The storage itself may replace a file during a check, so two consecutive checks must fail. */
+const maxMisses = 2
 
-/** What a node needs beside its present size: the next file of the log. */
+/** The free space that a node needs in addition to its current size: one more WAL segment. */
 const reserve = 64 * 1024 * 1024
 
 export interface Watched {
-  /** The file that takes the writes. Another object stands for another file. */
+  /** The file currently being written. A different object means a different file. */
   readonly file: () => { readonly path: string } | undefined
-  /** How many bytes the data take. */
+  /** The size of the node's data in bytes. */
   readonly size: () => number
 }
 
-/** The number of a file; undefined if it is not there. Other errors say nothing of that. */
-const numberOf = (path: string): Effect.Effect<string | undefined | "unknown"> =>
+/** Returns a file's device and inode, undefined if it does not exist, or `"unknown"` after any other error. */
+const fileIdOf = (path: string): Effect.Effect<string | undefined | "unknown"> =>
   Effect.callback((resume) =>
     fs.stat(path, { bigint: true }, (error, stats) => {
       const isGone = error?.code === "ENOENT" || error?.code === "ENOTDIR"
@@ -38,8 +37,8 @@ const numberOf = (path: string): Effect.Effect<string | undefined | "unknown"> =
     })
   )
 
-/** The room for this user, in bytes. Infinity if the system does not say. */
-const roomAt = (path: string): Effect.Effect<number> =>
+/** Returns the bytes available to this user, or infinity if that is unknown. */
+const freeBytesAt = (path: string): Effect.Effect<number> =>
   Effect.callback((resume) =>
     fs.statfs(path, (error, stats) => {
       resume(Effect.succeed(error === null ? stats.bavail * stats.bsize : Number.POSITIVE_INFINITY))
@@ -48,33 +47,37 @@ const roomAt = (path: string): Effect.Effect<number> =>
 
 const inMebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`
 
-/** Runs until the files are lost. `warn` is called at each look at which there is too little room. */
+/** Runs until the data file is lost, then fails. Calls `warn` on every check that finds too little free space. */
 export const run = (
   { file, size }: Watched,
   warn: (message: string) => Effect.Effect<void>
 ): Effect.Effect<never, StorageError> =>
   Effect.gen(function*() {
     let watched: ReturnType<Watched["file"]>
-    let known: string | undefined
-    let missed = 0
+    let expectedId: string | undefined
+    let misses = 0
     while (true) {
-      const now = file()
-      const found = now && (yield* numberOf(now.path))
-      if (now !== watched) {
-        watched = now
-        known = found
-        missed = 0
+      const current = file()
+      const actualId = current && (yield* fileIdOf(current.path))
+      if (current !== watched) {
+        watched = current
+        expectedId = actualId
+        misses = 0
       }
-      missed = known === undefined || found === known || found === "unknown" ? 0 : missed + 1
-      if (now !== undefined && missed >= looksToMiss) {
-        const detail = found === undefined ? "it was deleted or moved" : "another file has taken its place"
-        return yield* failed("find", now.path, new Error(`${detail} while the node used it, and its writes are lost`))
+      misses = expectedId === undefined || actualId === expectedId || actualId === "unknown" ? 0 : misses + 1
+      if (current !== undefined && misses >= maxMisses) {
+        const detail = actualId === undefined ? "it was deleted or moved" : "it was replaced by another file"
+        return yield* failed(
+          "find",
+          current.path,
+          new Error(`${detail} while the node was using it, so its writes are lost`)
+        )
       }
-      const room = now === undefined ? Number.POSITIVE_INFINITY : yield* roomAt(now.path)
-      if (room < reserve + size()) {
-        const taken = `the data of this node take ${inMebibytes(size())}`
+      const free = current === undefined ? Number.POSITIVE_INFINITY : yield* freeBytesAt(current.path)
+      if (free < reserve + size()) {
+        const usage = `this node's data uses ${inMebibytes(size())}`
         yield* warn(
-          `the disk is almost full: ${inMebibytes(room)} are left, and ${taken}. Make room before it has to stop`
+          `the disk is almost full: ${inMebibytes(free)} free, and ${usage}. Free up space, or the node will stop`
         )
       }
       yield* Effect.sleep(interval)

@@ -1,23 +1,23 @@
 /**
- * An open file, and how to read and write all of a buffer. A call may process fewer bytes than asked for: `readAll` and
- * `writeAll` repeat it until everything is done.
+ * The interface of an open file, with helpers for short reads and writes: `readAll` and `writeAll` repeat a call until
+ * the whole buffer is transferred.
  */
 import { Failed, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as ErrorCodes from "../errorCodes.ts"
-import { type DirectIo, full } from "./directIo.ts"
+import { type DirectIo, diskFull } from "./directIo.ts"
 
 export interface File {
   readonly path: string
   readonly size: Effect.Effect<number, StorageError>
   /** Reads some bytes at `position` into `buffer`. Returns 0 at the end of the file. */
   readonly read: (buffer: Uint8Array, position: number) => Effect.Effect<number, StorageError>
-  /** Writes some of the first bytes at `position`. Returns how many. */
+  /** Writes a prefix of `buffers` at `position`. Returns the number of bytes written. */
   readonly write: (buffers: ReadonlyArray<Uint8Array>, position: number) => Effect.Effect<number, StorageError>
   readonly truncate: (size: number) => Effect.Effect<void, StorageError>
-  /** Makes the written data durable, with the metadata that is needed to read it. */
+  /** `fdatasync`: makes the written data durable, with the metadata needed to read it. */
   readonly syncData: Effect.Effect<void, StorageError>
-  /** Makes everything durable, including a smaller size of the file. */
+  /** `fsync`: makes data and all metadata durable, including a truncation. */
   readonly sync: Effect.Effect<void, StorageError>
   /** Undefined if the disk does not support blocking calls. */
   readonly onEventLoop: OnEventLoop | undefined
@@ -25,19 +25,18 @@ export interface File {
 
 /** Blocking calls on a file. They return an error instead of throwing it. */
 export interface OnEventLoop {
-  /** Direct writes at the end of the file, if the disk supports them. */
+  /** Direct I/O for appends, if the disk supports it. */
   readonly direct: DirectIo | undefined
   readonly write: (buffers: ReadonlyArray<Uint8Array>, position: number) => number | StorageError
   readonly syncData: () => StorageError | undefined
 }
 
-/** `offset` is the position in the file, if it is known. */
+/** Creates a `Failed` storage error. `offset` is the position in the file, if known. */
 export const failed = (operation: string, path: string, cause: unknown, offset?: number): StorageError =>
   new StorageError({ reason: new Failed({ operation, path, cause, ...(offset !== undefined && { offset }) }) })
 
 /**
- * Fills `buffer` from `position` on. Returns how many bytes were read, which is less than its size only at the end of
- * the file.
+ * Fills `buffer` starting at `position`. Returns the number of bytes read, which is short only at the end of the file.
  */
 export const readAll = Effect.fnUntraced(function*(file: File, buffer: Uint8Array, position: number) {
   let done = 0
@@ -50,43 +49,43 @@ export const readAll = Effect.fnUntraced(function*(file: File, buffer: Uint8Arra
 })
 
 /**
- * Writes all of `buffers` at `position`, or at least `least` bytes. If the disk has no room for all of them, it
- * writes only `least` bytes. After an error it is unknown what was written.
+ * Writes all of `buffers` at `position`, or only the first `minBytes` bytes if the disk has no space for the rest.
+ * After an error, it is unknown what was written.
  */
 export const writeAll = (
   file: File,
   buffers: ReadonlyArray<Uint8Array>,
   position: number,
-  least = Number.POSITIVE_INFINITY
+  minBytes = Number.POSITIVE_INFINITY
 ): Effect.Effect<void, StorageError> =>
   Effect.matchEffect(file.write(buffers, position), {
     onFailure: (error) =>
-      isFull(error) && sizeOf(buffers) > least
-        ? writeAll(file, firstBytes(buffers, least), position, least)
+      isFull(error) && sizeOf(buffers) > minBytes
+        ? writeAll(file, firstBytes(buffers, minBytes), position, minBytes)
         : Effect.fail(error),
     onSuccess: (count) => {
-      const left = count >= least ? [] : withoutFirst(buffers, count)
+      const left = count >= minBytes ? [] : withoutFirst(buffers, count)
       if (left.length === 0) return Effect.void
       return count === 0
-        ? Effect.fail(failed("write", file.path, full(), position))
-        : writeAll(file, left, position + count, least - count)
+        ? Effect.fail(failed("write", file.path, diskFull(), position))
+        : writeAll(file, left, position + count, minBytes - count)
     }
   })
 
-/** Does the same by blocking calls. */
+/** The blocking version of `writeAll`. */
 export const writeAllNow = (
   file: File,
   onEventLoop: OnEventLoop,
   buffers: ReadonlyArray<Uint8Array>,
   position: number,
-  least: number
+  minBytes: number
 ): StorageError | undefined => {
   let left = buffers
   for (let at = position; left.length > 0;) {
     const count = onEventLoop.write(left, at)
-    const needed = least - (at - position)
+    const needed = minBytes - (at - position)
     if (typeof count === "number") {
-      if (count === 0) return failed("write", file.path, full(), at)
+      if (count === 0) return failed("write", file.path, diskFull(), at)
       at += count
       left = count >= needed ? [] : withoutFirst(left, count)
     } else {
@@ -117,12 +116,12 @@ const firstBytes = (buffers: ReadonlyArray<Uint8Array>, count: number): Readonly
 
 const withoutFirst = (buffers: ReadonlyArray<Uint8Array>, count: number): ReadonlyArray<Uint8Array> => {
   let skipped = 0
-  let place = 0
-  for (let next = buffers[0]; next !== undefined && skipped + next.length <= count; next = buffers[place]) {
+  let index = 0
+  for (let next = buffers[0]; next !== undefined && skipped + next.length <= count; next = buffers[index]) {
     skipped += next.length
-    place++
+    index++
   }
-  const partly = buffers[place]
-  if (partly === undefined) return []
-  return [partly.subarray(count - skipped), ...buffers.slice(place + 1)]
+  const partial = buffers[index]
+  if (partial === undefined) return []
+  return [partial.subarray(count - skipped), ...buffers.slice(index + 1)]
 }

@@ -1,6 +1,6 @@
 /**
- * What the system knows of files without reading them. These calls block, but only for microseconds. They serve the
- * metrics, and the storage does not depend on them: a file that is gone has no bytes and no age.
+ * File sizes and ages for metrics. The calls block, but only for microseconds. The storage does not depend on them: a
+ * missing file has size 0 and no age.
  */
 import { readdirSync, type Stats, statSync } from "node:fs"
 import { join } from "node:path"
@@ -16,7 +16,7 @@ const statsOf = (path: string): Stats | undefined => {
 export const bytesOf = (paths: ReadonlyArray<string>): number =>
   paths.reduce((sum, path) => sum + (statsOf(path)?.size ?? 0), 0)
 
-/** The bytes of all files that stand in the directory itself. */
+/** The total size of the files directly in the directory. */
 export const bytesIn = (directory: string): number => {
   try {
     return bytesOf(readdirSync(directory).map((name) => join(directory, name)))
@@ -25,7 +25,7 @@ export const bytesIn = (directory: string): number => {
   }
 }
 
-/** For how many milliseconds nobody has changed the file. Negative if the clock was set back since. */
+/** Milliseconds since the file was last modified. Negative if the clock has since been set back. */
 export const ageOf = (path: string, now: number): number | undefined => {
   const changed = statsOf(path)?.mtimeMs
   return changed === undefined ? undefined : now - changed

@@ -1,13 +1,13 @@
 /**
- * A lock file. The operating system releases the lock when the process ends.
+ * A lock file. The operating system releases the lock when the process exits.
  *
- * Node has no `flock`, but SQLite locks files through the operating system. The lock is an exclusive transaction on an
- * empty database that never ends. It cannot become stale, unlike a file with a process id, which may be reused or may
- * mean nothing in another container. SQLite also knows which files its own process has locked, so two storages in one
- * process exclude each other too.
+ * Node has no `flock`, but SQLite takes operating system file locks, so the lock is an exclusive transaction that stays
+ * open on an empty database. It cannot become stale, unlike a PID file: a PID may be reused, or be meaningless in
+ * another container. SQLite also tracks the locks of its own process, so two storages in one process exclude each other
+ * too.
  *
- * On POSIX a process loses its lock when it closes any other descriptor of the file. So a program must not copy or read
- * the lock file of its own storage while a node is running. Other processes may.
+ * On POSIX, a process loses its lock when it closes any other descriptor of the file. An application must therefore not
+ * read or copy its own lock file while its node is running. Other processes may.
  */
 import { accessSync, constants, existsSync, lstatSync, readlinkSync, realpathSync, statSync } from "node:fs"
 import { basename, dirname, join, resolve } from "node:path"
@@ -24,15 +24,15 @@ export const lockFile = (path: string): DatabaseSync => {
     createFile(path)
     return lockExisting(path)
   } catch (cause) {
-    throw isBusy(cause) ? cause : explained(path, cause)
+    throw isBusy(cause) ? cause : withOsReason(path, cause)
   }
 }
 
 const lockExisting = (path: string): DatabaseSync => {
   const database = new DatabaseSync(path, { timeout: 0 })
   try {
-    // With a journal in memory, no other file is left behind. SQLite opens a file that it cannot write to for reading,
-    // and then an exclusive transaction excludes nobody. Only a change shows this. It is never written.
+    // An in-memory journal leaves no extra file. SQLite silently opens an unwritable file as read-only, and an
+    // exclusive transaction then takes no lock. Setting `user_version` detects this; the change is never committed.
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE; PRAGMA user_version = 1")
     return database
   } catch (cause) {
@@ -41,27 +41,24 @@ const lockExisting = (path: string): DatabaseSync => {
   }
 }
 
-/** SQLite says only that it cannot open or write a file. The operating system says why. */
-const explained = (path: string, cause: unknown): unknown => {
+/** Replaces SQLite's generic error for an unwritable file with the operating system's reason. */
+const withOsReason = (path: string, cause: unknown): unknown => {
   try {
     accessSync(existsSync(path) ? path : dirname(path), constants.W_OK)
     return cause
   } catch (reason) {
     const owner = existsSync(path) ? statSync(path).uid : undefined
-    const isOthers = owner !== undefined && owner !== process.getuid?.()
-    if (!(reason instanceof Error) || !isOthers) return reason
-    const whose = `the file belongs to user ${owner}, and this process runs as user ${process.getuid?.()}`
-    return Object.assign(new Error(`${reason.message}: ${whose}`), { code: codeOf(reason) })
+    const hasOtherOwner = owner !== undefined && owner !== process.getuid?.()
+    if (!(reason instanceof Error) || !hasOtherOwner) return reason
+    const ownership = `the file belongs to user ${owner}, and this process runs as user ${process.getuid?.()}`
+    return Object.assign(new Error(`${reason.message}: ${ownership}`), { code: codeOf(reason) })
   }
 }
 
-/** Linux follows no more symbolic links than this. */
+/** The maximum number of symbolic links that Linux follows. */
 const maxLinks = 40
 
-/**
- * The path behind all symbolic links, also if the file does not exist yet. Different paths to one file must lead to one
- * lock.
- */
+/** Resolves all symbolic links, even if the file does not exist yet, so that all paths to a file share one lock. */
 export const realPathOf = (path: string, links = maxLinks): string => {
   if (existsSync(path) || links === 0) return realpathSync(path)
   const directory = dirname(path)
@@ -74,7 +71,7 @@ export const realPathOf = (path: string, links = maxLinks): string => {
 /** SQLITE_BUSY. */
 const busy = 5
 
-/** Whether the error means that someone else has the lock. */
+/** Whether the error means that the lock is already held. */
 export const isBusy = (cause: unknown): boolean => sqliteCodeOf(cause) === busy
 
 /** Whether a process has locked the file at `path`. Changes nothing. */

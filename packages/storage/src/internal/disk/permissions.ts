@@ -1,14 +1,12 @@
-/**
- * The permissions of new files and directories. They contain the application's data, so only their owner has any.
- */
+/** Permissions for new files and directories: owner only, because they contain application data. */
 import { closeSync, existsSync, openSync } from "node:fs"
 
 export const fileMode = 0o600
 export const directoryMode = 0o700
 
 /**
- * Creates an empty file, unless it exists. It never opens an existing file, because closing that descriptor would
- * release the locks of this process.
+ * Creates an empty file unless it exists. Never opens an existing file, because closing that descriptor would release
+ * this process's locks on it.
  */
 export const createFile = (path: string): void => {
   try {

@@ -1,4 +1,4 @@
-/** Files that are written and read as a whole. */
+/** Small files that are read whole and replaced atomically. */
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
 import { Disk } from "./disk.ts"
@@ -16,15 +16,15 @@ export const read = Effect.fnUntraced(function*(path: string) {
 })
 
 /**
- * Writes the file, in place of an older one. It is durable when this succeeds. A crash leaves the older one or the new
- * one, and perhaps a draft, which the next call replaces.
+ * Atomically and durably replaces the file. A crash leaves either the old or the new version, and possibly a temporary
+ * file, which the next call overwrites.
  */
 export const replace = Effect.fnUntraced(function*(directory: string, name: string, bytes: Uint8Array) {
   const disk = yield* Disk
-  const draft = join(directory, `${name}.draft`)
+  const tempPath = join(directory, `${name}.draft`)
   yield* Effect.scoped(
-    Effect.flatMap(disk.open(draft, "empty"), (file) => Effect.andThen(writeAll(file, [bytes], 0), file.sync))
+    Effect.flatMap(disk.open(tempPath, "empty"), (file) => Effect.andThen(writeAll(file, [bytes], 0), file.sync))
   )
-  yield* disk.rename(draft, join(directory, name))
+  yield* disk.rename(tempPath, join(directory, name))
   yield* disk.syncDirectory(directory)
 })

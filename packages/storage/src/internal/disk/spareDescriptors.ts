@@ -1,21 +1,21 @@
 /**
- * File descriptors that are kept for the storage. A process has a limited number of them, and the connections of
- * clients may use them up. Without a descriptor the storage could not begin its next file, and the node would stop.
+ * A reserve of file descriptors. Client connections may exhaust the process's limit; the storage could then not create
+ * its next file, and the node would stop.
  *
- * The limit belongs to the process, and so do the spare descriptors: all storages of a process share them.
+ * The limit is per process, so all storages in a process share the reserve.
  */
 import { closeSync, openSync } from "node:fs"
 import { devNull } from "node:os"
 
-/** Beginning a log file while a snapshot is taken needs four. */
-const wanted = 8
+/** Starting a WAL segment while a snapshot is in progress needs four descriptors. */
+const reserveSize = 8
 
 const spares: Array<number> = []
 
 /** Opens spare descriptors as far as the limit allows. */
 export const refill = (): void => {
   try {
-    while (spares.length < wanted) spares.push(openSync(devNull, "r"))
+    while (spares.length < reserveSize) spares.push(openSync(devNull, "r"))
   } catch {
     // The next refill may succeed.
   }
@@ -25,8 +25,8 @@ export const refill = (): void => {
 export const isExhausted = (code: unknown): boolean => code === "EMFILE" || code === "ENFILE"
 
 /**
- * Opens a file with one of the spare descriptors. It blocks, so that no new connection can take the descriptor first.
- * Throws if there is none left.
+ * Opens a file using a spare descriptor. The call is synchronous, so that a new connection cannot take the freed
+ * descriptor first. Throws if none is left.
  */
 export const openWithSpare = (path: string, flags: string, mode: number): number => {
   const spare = spares.pop()

@@ -1,6 +1,4 @@
-/**
- * What Windows does differently from POSIX systems.
- */
+/** Workarounds for file system behaviour on Windows. */
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -8,12 +6,12 @@ import { codeOf } from "./file.ts"
 
 export const isWindows = process.platform === "win32"
 
-/** While a virus scanner or an indexer reads a file, Windows refuses to rename or delete it with one of these codes. */
+/** Windows fails a rename or delete with one of these codes while a virus scanner or indexer is reading the file. */
 const busyCodes = ["EPERM", "EACCES", "EBUSY"]
 
 const retries = { times: 9, schedule: Schedule.exponential("10 millis") }
 
-/** Retries a renaming or a deletion for about five seconds. On other systems, the same codes are final. */
+/** Retries a rename or delete for about five seconds. On other systems, these errors are not retried. */
 export const retryWhileBusy = <A>(
   change: Effect.Effect<A, StorageError>,
   isNeeded = isWindows

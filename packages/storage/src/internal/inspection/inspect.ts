@@ -1,9 +1,9 @@
 /**
- * Inspects a storage from outside, without its lock and without changes.
+ * Read-only inspection of a storage, without taking its lock.
  *
- * The node may be running. Then one reading can show a state that never existed, for instance half of one write and all
- * of the next one, or a log that names a snapshot which was replaced meanwhile. Such a state is gone at the next
- * reading. So damage is reported only if two consecutive readings agree on it.
+ * If the node is running, one pass can observe a state that never existed, such as half of one write and all of the
+ * next, or a log that references a snapshot that has since been replaced. Such states are transient, so corruption is
+ * reported only if two consecutive passes agree on it.
  */
 import type { StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -20,27 +20,27 @@ import * as InspectDatabase from "./inspectDatabase.ts"
 import * as InspectDirectory from "./inspectDirectory.ts"
 import { type InspectionResult, NotAStorage } from "./inspectionResult.ts"
 
-/** The number of readings after which an inspection gives up. */
-const maxReadings = 10
+/** The maximum number of passes before an inspection fails. */
+const maxPasses = 10
 
 /** Inspects a directory or a database. It stays open until the scope closes. */
 export const inspect = Effect.fnUntraced(function*(path: string) {
   const outer = yield* Effect.scope
   const database = yield* databaseAt(path)
   const read = database === undefined ? InspectDirectory.inspect(path) : InspectDatabase.inspect(database)
-  let before: string | undefined
-  for (let count = 0; count < maxReadings; count++) {
+  let previous: string | undefined
+  for (let count = 0; count < maxPasses; count++) {
     const scope = yield* Scope.fork(outer)
-    const reading = yield* Scope.provide(Effect.result(read), scope)
-    const complaint = complaintOf(reading)
-    if (complaint === "" || complaint === before) {
-      return (yield* Effect.fromResult(reading)) ??
+    const result = yield* Scope.provide(Effect.result(read), scope)
+    const problems = problemsOf(result)
+    if (problems === "" || problems === previous) {
+      return (yield* Effect.fromResult(result)) ??
         (yield* new NotAStorage({ path, detail: "it contains neither a log nor a snapshot" }))
     }
-    before = complaint
+    previous = problems
     yield* Scope.close(scope, Exit.void)
   }
-  return yield* failed("read", path, new Error("a node changes the files faster than they can be read"))
+  return yield* failed("read", path, new Error("a running node is changing the files faster than they can be read"))
 })
 
 /** Returns the database at `path`, or the only one in the directory at `path`. Undefined if there is none. */
@@ -52,11 +52,13 @@ export const databaseAt = Effect.fnUntraced(function*(path: string) {
   const [only, ...others] = found
   if (only === undefined) return undefined
   if (others.length === 0) return join(path, only)
-  return yield* new NotAStorage({ path, detail: `it contains ${found.join(" and ")}: name one of them` })
+  return yield* new NotAStorage({ path, detail: `it contains ${found.join(" and ")}: specify one of them` })
 })
 
-const complaintOf = (reading: Result.Result<InspectionResult | undefined, StorageError>): string => {
-  if (Result.isFailure(reading)) return reading.failure.message
-  const { hidden = [], lost, refusals = [] } = reading.success ?? {}
-  return [...refusals, ...hidden, ...(lost === undefined ? [] : [lost.found])].map(({ message }) => message).join("\n")
+const problemsOf = (result: Result.Result<InspectionResult | undefined, StorageError>): string => {
+  if (Result.isFailure(result)) return result.failure.message
+  const { hidden = [], lost, startupErrors = [] } = result.success ?? {}
+  return [...startupErrors, ...hidden, ...(lost === undefined ? [] : [lost.found])].map(({ message }) => message).join(
+    "\n"
+  )
 }

@@ -1,4 +1,4 @@
-/** Inspects a database of `SqliteStorage` as it is at one moment. Changes nothing and ignores the lock. */
+/** Inspects a point-in-time view of a `SqliteStorage` database. Read-only; ignores the lock. */
 import type { Log } from "effect-raft/engine"
 import { Corrupt, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -10,61 +10,65 @@ import * as MetadataRows from "../sqlite/metadataRows.ts"
 import * as OpenDatabase from "../sqlite/openDatabase.ts"
 import { SnapshotBlocks } from "../sqlite/snapshotBlocks.ts"
 import * as Tables from "../sqlite/tables.ts"
-import { collectDamage, type Inspect, type InspectionResult, type LogFile, nothing } from "./inspectionResult.ts"
+import { collectDamage, emptyResult, type Inspect, type InspectionResult, type LogFile } from "./inspectionResult.ts"
 
-/** How many bytes of the log are in memory at once, unless one entry is larger. */
+/** The number of log bytes held in memory at a time, unless a single entry is larger. */
 const scanBytes = 1024 * 1024
 
 /**
  * Reads the database, which stays open until the scope closes. Returns undefined if no node has stored anything in it.
  */
 export const inspect: Inspect = Effect.fnUntraced(function*(file) {
-  // The journal and the lock are beside the database itself, not beside a symbolic link to it.
+  // The WAL and lock files are next to the real file, not next to a symbolic link to it.
   const path = realpathSync(file)
-  const refusals: Array<StorageError> = []
-  const note = collectDamage(refusals)
+  const startupErrors: Array<StorageError> = []
+  const collect = collectDamage(startupErrors)
   const databases = yield* Databases
-  const database = yield* note(databases.look(path))
-  const found = database && (yield* note(database.run("read", [Tables.findMark, Tables.findVersion])))
-  const [marks = [], versions = []] = found ?? []
-  const mark = marks[0]?.["application_id"]
-  const isNew = mark === 0 && versions[0]?.["user_version"] === 0
-  // An unreadable database, or one with another mark, belonged to a node only if it has a lock file.
-  const isOurs = mark === Tables.mark || (existsSync(lockOf(path)) && !isNew)
+  const database = yield* collect(databases.openReadOnly(path))
+  const found = database && (yield* collect(database.run("read", [Tables.findApplicationId, Tables.findVersion])))
+  const [applicationIds = [], versions = []] = found ?? []
+  const applicationId = applicationIds[0]?.["application_id"]
+  const isNew = applicationId === 0 && versions[0]?.["user_version"] === 0
+  // A database that is unreadable or has another application ID is a node's only if it has a lock file.
+  const isOurs = applicationId === Tables.applicationId || (existsSync(lockOf(path)) && !isNew)
   if (!isOurs) return undefined
-  if (database === undefined || found === undefined) return { ...nothing, refusals } satisfies InspectionResult
-  if (mark !== Tables.mark) {
-    const reason = new Corrupt({ path, offset: Tables.markOffset, detail: "this is no storage of effect-raft" })
-    return { ...nothing, refusals: [new StorageError({ reason })] } satisfies InspectionResult
+  if (database === undefined || found === undefined) return { ...emptyResult, startupErrors } satisfies InspectionResult
+  if (applicationId !== Tables.applicationId) {
+    const reason = new Corrupt({ path, offset: Tables.applicationIdOffset, detail: "not an effect-raft database" })
+    return { ...emptyResult, startupErrors: [new StorageError({ reason })] } satisfies InspectionResult
   }
 
-  const corrupt = ((yield* note(database.examine)) ?? []).map((fault) => new Corrupt(fault))
-  refusals.push(...corrupt.filter((each) => each.path !== path).map((reason) => new StorageError({ reason })))
+  const corrupt = ((yield* collect(database.examine)) ?? []).map((corruption) => new Corrupt(corruption))
+  startupErrors.push(...corrupt.filter((each) => each.path !== path).map((reason) => new StorageError({ reason })))
   const pages = corrupt.filter((each) => each.path === path)
-  const holds = yield* contentsOf(database, note)
-  // If a node would refuse the database, damaged pages are the likely reason.
-  const isRefused = refusals.length > 0
+  const contents = yield* contentsOf(database, collect)
+  // If a node would fail to start on this database, corrupt pages are the likely cause.
+  const failsStartup = startupErrors.length > 0
   return {
-    ...nothing,
-    ...holds,
-    refusals: isRefused ? [...refusals, ...pages.map((reason) => new StorageError({ reason }))] : refusals,
-    hidden: isRefused ? [] : pages
+    ...emptyResult,
+    ...contents,
+    startupErrors: failsStartup
+      ? [...startupErrors, ...pages.map((reason) => new StorageError({ reason }))]
+      : startupErrors,
+    hidden: failsStartup ? [] : pages
   } satisfies InspectionResult
 })
 
 /** Reads the tables as far as possible. */
-const contentsOf = Effect.fnUntraced(function*(database: View, note: ReturnType<typeof collectDamage>) {
-  const { rows, version } = (yield* note(OpenDatabase.metadataIn(database))) ?? { version: Tables.versions.plain }
-  const facts = rows && (yield* note(OpenDatabase.decodeMetadata(database, rows)))
+const contentsOf = Effect.fnUntraced(function*(database: View, collect: ReturnType<typeof collectDamage>) {
+  const { rows, version } = (yield* collect(OpenDatabase.metadataIn(database))) ?? { version: Tables.versions.plain }
+  const metadata = rows && (yield* collect(OpenDatabase.decodeMetadata(database, rows)))
   const owner = rows && MetadataRows.ownerIn(rows)
-  const state = facts && (yield* note(OpenDatabase.stateIn(database, facts, scanBytes)))?.state
+  const state = metadata && (yield* collect(OpenDatabase.stateIn(database, metadata, scanBytes)))?.state
   if (state === undefined) return { owner, files: [fileOf(database.path, version, undefined)] }
   const { damaged: lost, number, recovered } = state
-  const newest = yield* note(OpenDatabase.newestSnapshotIn(database, state))
+  const newest = yield* collect(OpenDatabase.newestSnapshotIn(database, state))
   const { log, snapshot } = recovered
-  const kept = newest === undefined ? undefined : new SnapshotBlocks(database, newest, snapshot && { snapshot, number })
-  const snapshots: InspectionResult["snapshots"] = kept && {
-    readSnapshot: (each, offset, length) => kept.read(each, offset, length)
+  const blocks = newest === undefined
+    ? undefined
+    : new SnapshotBlocks(database, newest, snapshot && { snapshot, number })
+  const snapshots: InspectionResult["snapshots"] = blocks && {
+    readSnapshot: (each, offset, length) => blocks.read(each, offset, length)
   }
   return {
     owner,

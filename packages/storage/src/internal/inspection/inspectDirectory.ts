@@ -1,4 +1,4 @@
-/** Inspects a directory of `FileStorage`. Changes nothing and ignores the lock. */
+/** Inspects a `FileStorage` directory. Read-only; ignores the lock. */
 import * as Recovery from "effect-raft/Recovery"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -10,7 +10,7 @@ import * as SnapshotStore from "../snapshots/snapshotStore.ts"
 import * as CorruptionMarker from "../wal/corruptionMarker.ts"
 import * as LogRecovery from "../wal/logRecovery.ts"
 import * as Segment from "../wal/segment.ts"
-import { collectDamage, type Inspect, type InspectionResult, type LogFile, nothing } from "./inspectionResult.ts"
+import { collectDamage, emptyResult, type Inspect, type InspectionResult, type LogFile } from "./inspectionResult.ts"
 
 /** The largest values that `FileStorage` accepts, because the node's own options are unknown. */
 const options: LogRecovery.Options = { maxRecordBytes: 1024 * 1024 * 1024, scanBytes: 1024 * 1024 }
@@ -28,41 +28,43 @@ export const inspect: Inspect = Effect.fnUntraced(function*(directory) {
 })
 
 const read = Effect.fnUntraced(function*(directory: string) {
-  const refusals: Array<StorageError> = []
-  const note = collectDamage(refusals)
+  const startupErrors: Array<StorageError> = []
+  const collect = collectDamage(startupErrors)
   const sequences = yield* Segment.sequences(directory)
   if (sequences.length === 0) {
-    yield* note(SnapshotNames.assertNone(directory))
-    return refusals.length === 0 ? undefined : { ...nothing, refusals } satisfies InspectionResult
+    yield* collect(SnapshotNames.assertNone(directory))
+    return startupErrors.length === 0 ? undefined : { ...emptyResult, startupErrors } satisfies InspectionResult
   }
   const opened: Array<Segment.Segment | undefined> = []
   for (const sequence of sequences) {
     const owner: Identity | undefined = opened.find((each) => each !== undefined)?.header.identity
-    opened.push(yield* note(Segment.open(directory, sequence, owner)))
+    opened.push(yield* collect(Segment.open(directory, sequence, owner)))
   }
   const header = opened.find((each) => each !== undefined)?.header
-  if (header === undefined) return { ...nothing, refusals } satisfies InspectionResult
+  if (header === undefined) return { ...emptyResult, startupErrors } satisfies InspectionResult
   const { identity: owner, seed } = header
-  const unknown = opened.indexOf(undefined)
-  const segments = opened.slice(0, unknown < 0 ? undefined : unknown).filter((each) => each !== undefined)
+  const firstUnreadable = opened.indexOf(undefined)
+  const segments = opened.slice(0, firstUnreadable < 0 ? undefined : firstUnreadable).filter((each) =>
+    each !== undefined
+  )
 
   let log: LogRecovery.RecoveredLog | undefined
-  for (let followed = segments; log === undefined && followed.length > 0;) {
-    log = yield* note(LogRecovery.recover(options, followed))
-    // The log is sound up to the file that was refused.
-    const broken = refusals.at(-1)?.reason.path
-    if (log === undefined) followed = followed.slice(0, followed.findIndex(({ file }) => file.path === broken))
+  for (let candidates = segments; log === undefined && candidates.length > 0;) {
+    log = yield* collect(LogRecovery.recover(options, candidates))
+    // The log is intact up to the segment that failed.
+    const broken = startupErrors.at(-1)?.reason.path
+    if (log === undefined) candidates = candidates.slice(0, candidates.findIndex(({ file }) => file.path === broken))
   }
-  const noted = yield* note(CorruptionMarker.read(directory, seed))
-  const lost = log && (yield* note(LogRecovery.damageIn(log, noted, options)))
-  const sound = log?.recovered ?? Recovery.fresh
-  const recovered = lost === undefined ? sound : Recovery.damaged(sound, lost)
-  const snapshots = yield* note(SnapshotStore.open({ directory, ...unused }, seed, recovered.snapshot))
-  const places: Places = log === undefined ? new Map() : placesIn(log)
-  const files = yield* Effect.forEach(segments, (segment) => fileOf(segment, places))
-  const isUnfinished = log?.sound.isUnfinished === true
+  const marker = yield* collect(CorruptionMarker.read(directory, seed))
+  const lost = log && (yield* collect(LogRecovery.damageIn(log, marker, options)))
+  const intact = log?.recovered ?? Recovery.fresh
+  const recovered = lost === undefined ? intact : Recovery.damaged(intact, lost)
+  const snapshots = yield* collect(SnapshotStore.open({ directory, ...unused }, seed, recovered.snapshot))
+  const ranges: Ranges = log === undefined ? new Map() : rangesIn(log)
+  const files = yield* Effect.forEach(segments, (segment) => fileOf(segment, ranges))
+  const isUnfinished = log?.intact.isUnfinished === true
   return {
-    ...nothing,
+    ...emptyResult,
     owner,
     files,
     recovered,
@@ -70,32 +72,32 @@ const read = Effect.fnUntraced(function*(directory: string) {
     isUnfinished,
     snapshots,
     blockSize,
-    refusals
+    startupErrors
   } satisfies InspectionResult
 })
 
-/** The entries of the log in each file, by the file's sequence. */
-type Places = ReadonlyMap<number, { readonly first: number; readonly last: number }>
+/** The range of log entries in each segment, keyed by the segment's sequence number. */
+type Ranges = ReadonlyMap<number, { readonly first: number; readonly last: number }>
 
-const fileOf = ({ file, header, sequence }: Segment.Segment, places: Places) =>
+const fileOf = ({ file, header, sequence }: Segment.Segment, ranges: Ranges) =>
   Effect.map(file.size, (bytes): LogFile => ({
     name: basename(file.path),
     bytes,
     format: header.version,
-    entries: places.get(sequence)
+    entries: ranges.get(sequence)
   }))
 
-/** How many bytes of entries are looked up in the index at once. */
+/** The number of entry bytes covered by each index lookup. */
 const pageBytes = 1024 * 1024
 
-const placesIn = ({ index, recovered: { log: { boundary, last } } }: LogRecovery.RecoveredLog): Places => {
-  const places = new Map<number, { readonly first: number; readonly last: number }>()
+const rangesIn = ({ index, recovered: { log: { boundary, last } } }: LogRecovery.RecoveredLog): Ranges => {
+  const ranges = new Map<number, { readonly first: number; readonly last: number }>()
   for (let from = boundary.index + 1; from <= last;) {
     const rows = index.between(from, last, pageBytes)
     for (const row of rows) {
-      places.set(row.segment, { first: places.get(row.segment)?.first ?? Math.max(row.first, from), last: row.last })
+      ranges.set(row.segment, { first: ranges.get(row.segment)?.first ?? Math.max(row.first, from), last: row.last })
     }
     from = (rows.at(-1)?.last ?? last) + 1
   }
-  return places
+  return ranges
 }

@@ -1,4 +1,4 @@
-/** The result of inspecting a storage from outside, whatever its kind. */
+/** The internal result of an inspection, common to both storage backends. */
 import type { State } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
 import type { Corrupt, Damaged, Identity, Storage, StorageError } from "effect-raft/Storage"
@@ -7,7 +7,7 @@ import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
 
 /**
- * No node has stored anything at this path, or several have and the path does not say which one is meant.
+ * The path contains no node's data, or contains several databases and is therefore ambiguous.
  *
  * @category errors
  * @since 0.1.0
@@ -17,43 +17,43 @@ export class NotAStorage extends Schema.TaggedError<NotAStorage>()("NotAStorage"
   detail: Schema.String
 }) {
   override get message() {
-    return `${this.path} is not the directory of a node: ${this.detail}`
+    return `${this.path} is not a node's data directory: ${this.detail}`
   }
 }
 
-/** A file with entries of the log. */
+/** A file that contains log entries. */
 export interface LogFile {
   readonly name: string
   readonly bytes: number
   readonly format: number
-  /** The entries of the log in this file. Undefined if there are none, or if they are unknown. */
+  /** The log entries in this file. Undefined if there are none or they are unknown. */
   readonly entries: { readonly first: number; readonly last: number } | undefined
 }
 
 export interface InspectionResult {
-  /** The node that the storage belongs to. Undefined if it is unknown. */
+  /** The node that owns the storage. Undefined if unknown. */
   readonly owner: Identity | undefined
   readonly files: ReadonlyArray<LogFile>
   /** The state with which a node would start. */
   readonly recovered: State.Recovered
   /** Lost data whose extent is known. The node starts and is repaired. */
   readonly lost: Damaged | undefined
-  /** Whether the log ends with an incomplete write. */
+  /** Whether the log ends in a torn write. */
   readonly isUnfinished: boolean
-  /** Reads the current snapshot. Undefined if it is missing or is another one. */
+  /** Reads the current snapshot. Undefined if it is missing or does not match the log. */
   readonly snapshots: Pick<Storage["Service"], "readSnapshot"> | undefined
-  /** How many bytes of a snapshot are lost if one place is damaged. */
+  /** The number of snapshot bytes that one checksum covers, and so the unit of loss. */
   readonly blockSize: number
-  /** The errors with which a node would refuse to start. */
-  readonly refusals: ReadonlyArray<StorageError>
-  /** Damage that a node does not find when it starts. */
+  /** The errors that would prevent a node from starting. */
+  readonly startupErrors: ReadonlyArray<StorageError>
+  /** Corruption that a node does not detect at startup. */
   readonly hidden: ReadonlyArray<Corrupt>
 }
 
-/** Undefined if no node has stored anything at the path. */
+/** Inspects one kind of storage. Returns undefined if no node has stored anything at the path. */
 export type Inspect = (path: string) => Effect.Effect<InspectionResult | undefined, StorageError, Scope>
 
-export const nothing: InspectionResult = {
+export const emptyResult: InspectionResult = {
   owner: undefined,
   files: [],
   recovered: Recovery.fresh,
@@ -61,23 +61,22 @@ export const nothing: InspectionResult = {
   isUnfinished: false,
   snapshots: undefined,
   blockSize: 1,
-  refusals: [],
+  startupErrors: [],
   hidden: []
 }
 
 /**
- * Whether the error shows damage of the storage, including a disk that cannot be read. Other errors are about the
- * reader.
+ * Whether the error indicates corruption, including an unreadable disk. Other errors concern the inspecting process.
  */
 export const isDamage = ({ reason }: StorageError): boolean =>
   reason._tag === "Corrupt" || reason._tag === "Foreign" || (reason._tag === "Failed" && reason.operation === "read")
 
-/** Adds damage to `refusals` and returns undefined, so that the inspection can continue. */
+/** Catches a corruption error, adds it to `startupErrors` and returns undefined, so that the inspection continues. */
 export const collectDamage =
-  (refusals: Array<StorageError>) =>
-  <A, R>(looking: Effect.Effect<A, StorageError, R>): Effect.Effect<A | undefined, StorageError, R> =>
-    Effect.catch(looking, (error) => {
+  (startupErrors: Array<StorageError>) =>
+  <A, R>(effect: Effect.Effect<A, StorageError, R>): Effect.Effect<A | undefined, StorageError, R> =>
+    Effect.catch(effect, (error) => {
       if (!isDamage(error)) return Effect.fail(error)
-      refusals.push(error)
+      startupErrors.push(error)
       return Effect.succeed(undefined)
     })

@@ -1,6 +1,6 @@
 /**
- * The current snapshot of a node, open for reading. When another snapshot replaces it, its file is closed after the
- * last read from it has finished.
+ * A node's current snapshot, open for reading. After a newer snapshot replaces it, its file is closed when the last
+ * read completes.
  */
 import { Log } from "effect-raft/engine"
 import type { StorageError } from "effect-raft/Storage"
@@ -31,7 +31,7 @@ export class CurrentSnapshot {
     this.#scope = scope
   }
 
-  /** Opens the file and checks its header. It is closed with `outer` at the latest. */
+  /** Opens the file and verifies its header. The file is closed no later than `outer`. */
   static open(
     disk: Disk,
     directory: string,
@@ -49,8 +49,8 @@ export class CurrentSnapshot {
     })
   }
 
-  /** Whether it is `snapshot` and contains the bytes up to `end`. */
-  holds(snapshot: Log.Snapshot, end: number): boolean {
+  /** Whether this is `snapshot` and it has at least `end` bytes. */
+  covers(snapshot: Log.Snapshot, end: number): boolean {
     return Log.isSameSnapshot(this.snapshot, snapshot) && end <= snapshot.size
   }
 
@@ -67,7 +67,7 @@ export class CurrentSnapshot {
     )
   }
 
-  /** Another snapshot is current now. */
+  /** Marks this snapshot as replaced. */
   replace(): Effect.Effect<void> {
     this.#isReplaced = true
     return this.#closeIfUnused()

@@ -1,6 +1,4 @@
-/**
- * A snapshot that another node sends, as far as its pieces have arrived.
- */
+/** A snapshot that is being received from another node, chunk by chunk. */
 import { Log } from "effect-raft/engine"
 import type { SnapshotChunk, SnapshotTaken, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -23,8 +21,8 @@ export class ReceivedSnapshot {
     this.#scope = scope
   }
 
-  /** Begins a new file at `path`, which is closed with `outer` at the latest. */
-  static begin(
+  /** Creates a new file at `path`. The file is closed no later than `outer`. */
+  static create(
     disk: Disk,
     path: string,
     options: { readonly seed: number; readonly syncBytes: number },
@@ -38,7 +36,7 @@ export class ReceivedSnapshot {
     })
   }
 
-  /** Whether the piece continues this snapshot where the last one ended. */
+  /** Whether the chunk belongs to this snapshot and starts where the previous one ended. */
   isNext({ offset, snapshot }: SnapshotChunk): boolean {
     return Log.isSameSnapshot(this.snapshot, snapshot) && this.#writer.taken.size === offset
   }
@@ -47,14 +45,14 @@ export class ReceivedSnapshot {
     return this.#writer.write(bytes)
   }
 
-  /** Makes the file durable, closes it, and checks that it contains the whole snapshot. */
+  /** Fsyncs and closes the file, and verifies that it contains the whole snapshot. */
   complete(): Effect.Effect<SnapshotTaken, StorageError> {
     return Effect.gen({ self: this }, function*() {
       const { snapshot } = this
       const taken = yield* this.#writer.complete(snapshot.index)
       yield* this.close()
       if (taken.size !== snapshot.size || taken.checksum !== snapshot.checksum) {
-        return yield* corrupt(this.#path, 0, `the received bytes are not the snapshot at ${snapshot.index}`)
+        return yield* corrupt(this.#path, 0, `the received bytes do not match the snapshot at ${snapshot.index}`)
       }
       return taken
     })

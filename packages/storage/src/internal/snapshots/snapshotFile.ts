@@ -1,12 +1,12 @@
 /**
- * A snapshot file: the bytes in blocks, each with its own checksum, behind a header that is written last.
+ * The snapshot file format: a header, which is written last, followed by individually checksummed blocks.
  *
- *     header   magic 8 │ version 4 │ index 8 │ size 8 │ checksum of the bytes 4 │ checksum of these 4, padded
- *     blocks   65,536 bytes of the snapshot (the last one fewer) │ checksum 4
+ *     header   magic 8 │ version 4 │ index 8 │ size 8 │ snapshot checksum 4 │ header checksum 4, padded
+ *     blocks   65,536 bytes of the snapshot (the last may be shorter) │ checksum 4
  *
- * So any part of a snapshot can be read and checked by itself, with one block in memory. The checksum of a block
- * depends on the log's seed and on the block's place, so a block of another file or from another place is not valid. A
- * file without a header is incomplete.
+ * Any range can be read and verified independently, with one block in memory. A block's checksum includes the log's
+ * seed and the block index, so a misplaced block, or one from another node, is invalid. A file without a header is
+ * incomplete.
  */
 import type { LogPosition } from "effect-raft/engine"
 import type { SnapshotTaken, StorageError } from "effect-raft/Storage"
@@ -23,15 +23,15 @@ const fieldsSize = 8 + 4 + 8 + 8 + 4
 export const blockSize = 64 * 1024
 const stride = blockSize + 4
 
-const blockChecksum = (seed: number, place: number, bytes: Uint8Array): number => {
-  const where = new Writer(8)
-  where.integer(place)
-  return crc32(bytes, crc32(where.bytes, seed))
+const blockChecksum = (seed: number, blockIndex: number, bytes: Uint8Array): number => {
+  const encodedIndex = new Writer(8)
+  encodedIndex.integer(blockIndex)
+  return crc32(bytes, crc32(encodedIndex.bytes, seed))
 }
 
 /**
- * Writes the bytes of a snapshot in pieces of any size. It syncs after every `syncBytes`, so that the last sync, for
- * which others wait, is short.
+ * Writes a snapshot from chunks of any size. Fsyncs every `syncBytes`, to keep the final fsync short, since other
+ * writes wait for it.
  */
 export class SnapshotWriter {
   readonly #file: File
@@ -58,7 +58,7 @@ export class SnapshotWriter {
   write(bytes: Uint8Array): Effect.Effect<void, StorageError> {
     this.#size += bytes.length
     this.#checksum = crc32(bytes, this.#checksum)
-    return this.#take(bytes)
+    return this.#append(bytes)
   }
 
   /** Writes the last block and the header. The snapshot is durable when this succeeds. */
@@ -72,13 +72,13 @@ export class SnapshotWriter {
     )
   }
 
-  #take(bytes: Uint8Array): Effect.Effect<void, StorageError> {
+  #append(bytes: Uint8Array): Effect.Effect<void, StorageError> {
     const fitting = bytes.subarray(0, blockSize - this.#filled)
     this.#block.set(fitting, this.#filled)
     this.#filled += fitting.length
     if (this.#filled < blockSize) return Effect.void
     const rest = bytes.subarray(fitting.length)
-    return Effect.andThen(this.#flush(), Effect.suspend(() => rest.length === 0 ? Effect.void : this.#take(rest)))
+    return Effect.andThen(this.#flush(), Effect.suspend(() => rest.length === 0 ? Effect.void : this.#append(rest)))
   }
 
   #flush(): Effect.Effect<void, StorageError> {
@@ -108,7 +108,7 @@ const encodeHeader = (seed: number, index: LogPosition.Index, { checksum, size }
   return writer.bytes
 }
 
-/** Fails with `Corrupt` if the header or the size of the file do not belong to this snapshot. */
+/** Fails with `Corrupt` if the file's header or size does not match this snapshot. */
 export const verify = Effect.fnUntraced(function*(
   file: File,
   seed: number,
@@ -118,7 +118,7 @@ export const verify = Effect.fnUntraced(function*(
   const bytes = Buffer.alloc(headerSize)
   const found = bytes.subarray(0, yield* readAll(file, bytes, 0))
   if (!found.equals(encodeHeader(seed, index, taken))) {
-    return yield* corrupt(file.path, 0, `the file is not the snapshot at ${index} that the log names`)
+    return yield* corrupt(file.path, 0, `the file is not the snapshot at ${index} that the log references`)
   }
   const expected = headerSize + taken.size + 4 * Math.ceil(taken.size / blockSize)
   const size = yield* file.size
@@ -127,7 +127,7 @@ export const verify = Effect.fnUntraced(function*(
   }
 })
 
-/** Reads `length` bytes from `offset` on. `size` is the size of the snapshot. */
+/** Reads `length` bytes starting at `offset`. `size` is the size of the whole snapshot. */
 export const read = Effect.fnUntraced(function*(
   file: File,
   seed: number,
@@ -138,15 +138,15 @@ export const read = Effect.fnUntraced(function*(
   const result = Buffer.allocUnsafe(length)
   const block = Buffer.allocUnsafe(stride)
   for (let done = 0; done < length;) {
-    const place = Math.floor((offset + done) / blockSize)
-    const filled = Math.min(blockSize, size - place * blockSize)
-    const position = headerSize + place * stride
-    const there = yield* readAll(file, block.subarray(0, filled + 4), position)
+    const blockIndex = Math.floor((offset + done) / blockSize)
+    const filled = Math.min(blockSize, size - blockIndex * blockSize)
+    const position = headerSize + blockIndex * stride
+    const bytesRead = yield* readAll(file, block.subarray(0, filled + 4), position)
     const bytes = block.subarray(0, filled)
-    if (there < filled + 4 || blockChecksum(seed, place, bytes) !== block.readUInt32LE(filled)) {
-      return yield* corrupt(file.path, position, "a block of the snapshot is damaged")
+    if (bytesRead < filled + 4 || blockChecksum(seed, blockIndex, bytes) !== block.readUInt32LE(filled)) {
+      return yield* corrupt(file.path, position, "a snapshot block is corrupt")
     }
-    const from = offset + done - place * blockSize
+    const from = offset + done - blockIndex * blockSize
     const part = bytes.subarray(from, Math.min(filled, from + length - done))
     result.set(part, done)
     done += part.length

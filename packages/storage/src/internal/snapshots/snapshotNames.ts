@@ -1,18 +1,15 @@
-/**
- * The names of snapshot files in a node's directory. A name contains the snapshot's last entry, its size and its
- * checksum, so the names sort in the order of the entries.
- */
+/** Snapshot file names. A name contains the snapshot's last index, size and checksum, so names sort by index. */
 import type { SnapshotTaken } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
 import { Disk } from "../disk/disk.ts"
 import { corrupt } from "../wal/logScan.ts"
 
-/** The file of a snapshot that is being taken. */
-export const takenDraft = "taken.draft"
+/** The temporary file for a snapshot that is being taken. */
+export const takenTempName = "taken.draft"
 
-/** The file of a snapshot that another node sends. */
-export const receivedDraft = "received.draft"
+/** The temporary file for a snapshot that is being received. */
+export const receivedTempName = "received.draft"
 
 const suffix = ".snapshot"
 const indexDigits = 16
@@ -22,11 +19,11 @@ export const nameOf = (index: number, { checksum, size }: SnapshotTaken): string
 
 export const isName = (name: string): boolean => name.endsWith(suffix)
 
-/** The index of the last entry in the snapshot of that name. */
+/** Parses the snapshot's last index from its file name. */
 export const indexIn = (name: string): number => Number(name.slice(0, indexDigits))
 
-/** Refuses a directory with a snapshot and no log: data that other nodes rely on was lost. */
+/** Fails if a directory without a log contains a snapshot: data that other nodes rely on has been lost. */
 export const assertNone = Effect.fnUntraced(function*(directory: string) {
   const found = (yield* (yield* Disk).list(directory)).find(isName)
-  if (found !== undefined) return yield* corrupt(join(directory, found), 0, "there is a snapshot, but no log")
+  if (found !== undefined) return yield* corrupt(join(directory, found), 0, "found a snapshot but no log")
 })

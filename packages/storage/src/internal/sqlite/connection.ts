@@ -1,47 +1,47 @@
 /**
- * A database that this process has locked. It runs in a `DatabaseThread` and does not use Effect.
+ * A connection to a database that this process has locked. It runs in the worker thread and does not use Effect.
  *
- * The lock is on a file beside the database, and the system releases it when the process ends. SQLite's own exclusive
- * lock would also exclude readers, so that nobody could inspect or back up a running node.
+ * The lock is on a separate file next to the database, and is released when the process exits. SQLite's own exclusive
+ * lock would also block readers, which would prevent inspecting or backing up a running node.
  */
 import { closeSync, existsSync, fsyncSync, openSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { isBusy, lockFile, realPathOf } from "../disk/lockFile.ts"
 import { createFile } from "../disk/permissions.ts"
-import { faultOfJournal, journalOf, lockOf } from "./databaseFiles.ts"
-import { refusalOf, Refused, type Rows, type Statement, Statements } from "./statements.ts"
+import { findWalCorruption, lockOf, walFileOf } from "./databaseFiles.ts"
+import { FailureError, failureOf, type Rows, type Statement, Statements } from "./statements.ts"
 
-/** A larger journal is truncated when it is restarted. */
-const maxJournalBytes = 16 * 1024 * 1024
+/** A larger WAL file is truncated to this size when SQLite resets it. */
+const maxWalBytes = 16 * 1024 * 1024
 
-/** How many milliseconds to wait for a reader that must recover the journal first. */
-export const patience = 5000
+/** The time in milliseconds to wait for a reader that is running WAL recovery. */
+export const busyTimeout = 5000
 
 export class Connection {
   readonly #file: string
   readonly #database: DatabaseSync
-  readonly #held: DatabaseSync
+  readonly #lock: DatabaseSync
   readonly #statements: Statements
 
-  private constructor(path: string, file: string, database: DatabaseSync, held: DatabaseSync) {
+  private constructor(path: string, file: string, database: DatabaseSync, lock: DatabaseSync) {
     this.#file = file
     this.#database = database
-    this.#held = held
+    this.#lock = lock
     this.#statements = new Statements(path, database)
   }
 
-  /** Opens and locks the database, or creates it. A database with another mark is left unchanged. */
-  static open(path: string, mark: number): Connection {
-    // All symbolic links to a database lead to the same lock.
+  /** Opens or creates the database, and locks it. A database with another application ID is left unchanged. */
+  static open(path: string, applicationId: number): Connection {
+    // All symbolic links to a database share one lock.
     const file = realPathOf(path)
-    const held = acquireLock(path, lockOf(file))
+    const lock = acquireLock(path, lockOf(file))
     try {
-      const fault = faultOfJournal(file)
-      if (fault !== undefined) throw new Refused({ _tag: "Corrupt", ...fault })
+      const corruption = findWalCorruption(file)
+      if (corruption !== undefined) throw new FailureError({ _tag: "Corrupt", ...corruption })
       createFile(file)
-      return new Connection(path, file, openMarked(path, mark), held)
+      return new Connection(path, file, openChecked(path, applicationId), lock)
     } catch (cause) {
-      held.close()
+      lock.close()
       throw cause
     }
   }
@@ -50,29 +50,28 @@ export class Connection {
   run(statements: ReadonlyArray<Statement>): ReadonlyArray<Rows> {
     this.#statements.do("BEGIN")
     try {
-      const answers = this.#statements.rowsOf(statements)
+      const results = this.#statements.rowsOf(statements)
       this.#statements.do("COMMIT")
-      return answers
+      return results
     } catch (cause) {
-      // After some errors SQLite has rolled back already.
+      // After some errors, SQLite has already rolled back.
       if (this.#database.isTransaction) this.#database.exec("ROLLBACK")
       throw this.#statements.located(cause)
     }
   }
 
   /**
-   * Makes durable what an earlier process left in the journal. SQLite reads the journal after a crash without syncing
-   * it, so the system may have its newest transactions only in memory. With `isUnchanged`, the files keep their
-   * contents.
+   * Makes durable what an earlier process left in the WAL file. SQLite recovers the WAL without fsyncing it, so the
+   * latest transactions may be only in the page cache. With `preserveFiles`, the file contents do not change.
    */
-  makeDurable(isUnchanged: boolean): void {
+  makeDurable(preserveFiles: boolean): void {
     const checkpoint = this.#database.prepare("PRAGMA wal_checkpoint(PASSIVE)")
-    const { busy, checkpointed, log } = isUnchanged ? {} : checkpoint.get() ?? {}
+    const { busy, checkpointed, log } = preserveFiles ? {} : checkpoint.get() ?? {}
     if (busy === 0 && checkpointed === log) return
-    // Someone is reading, so a part of the journal must stay.
-    const journal = journalOf(this.#file)
-    if (!existsSync(journal)) return
-    const descriptor = openSync(journal, "r+")
+    // Part of the WAL was not checkpointed, for example because of a reader, so fsync the WAL file itself.
+    const walFile = walFileOf(this.#file)
+    if (!existsSync(walFile)) return
+    const descriptor = openSync(walFile, "r+")
     try {
       fsyncSync(descriptor)
     } finally {
@@ -84,7 +83,7 @@ export class Connection {
     try {
       this.#database.close()
     } finally {
-      this.#held.close()
+      this.#lock.close()
     }
   }
 }
@@ -93,25 +92,25 @@ const acquireLock = (path: string, file: string): DatabaseSync => {
   try {
     return lockFile(file)
   } catch (cause) {
-    if (isBusy(cause)) throw new Refused({ _tag: "Locked", path, offset: 0, detail: "it is in use" })
-    throw new Refused({ ...refusalOf(file, cause), _tag: "Failed" })
+    if (isBusy(cause)) throw new FailureError({ _tag: "Locked", path, offset: 0, detail: "it is in use" })
+    throw new FailureError({ ...failureOf(file, cause), _tag: "Failed" })
   }
 }
 
-const openMarked = (path: string, mark: number): DatabaseSync => {
-  const database = new DatabaseSync(path, { timeout: patience })
+const openChecked = (path: string, applicationId: number): DatabaseSync => {
+  const database = new DatabaseSync(path, { timeout: busyTimeout })
   try {
-    const number = (name: string) => database.prepare(`PRAGMA ${name}`).get()?.[name]
-    if (number("schema_version") !== 0 && number("application_id") !== mark) {
-      throw new Refused({ _tag: "Corrupt", path, offset: 68, detail: "this is no storage of effect-raft" })
+    const pragma = (name: string) => database.prepare(`PRAGMA ${name}`).get()?.[name]
+    if (pragma("schema_version") !== 0 && pragma("application_id") !== applicationId) {
+      throw new FailureError({ _tag: "Corrupt", path, offset: 68, detail: "not an effect-raft database" })
     }
-    // The last two settings make macOS write to the disk itself, as `fs.fsync` does.
+    // The two `fullfsync` settings make macOS flush the drive's cache, as `fs.fsync` does.
     database.exec(`
       PRAGMA journal_mode = WAL;
       PRAGMA synchronous = FULL;
       PRAGMA fullfsync = ON;
       PRAGMA checkpoint_fullfsync = ON;
-      PRAGMA journal_size_limit = ${maxJournalBytes}`)
+      PRAGMA journal_size_limit = ${maxWalBytes}`)
     return database
   } catch (cause) {
     database.close()

@@ -1,6 +1,5 @@
 /**
- * Finds the position of a damaged row in the file. This reads most of the table, so it happens only after damage was
- * found.
+ * Locates a corrupt row in the database file. This reads most of the table, so it runs only after corruption is found.
  */
 import { Corrupt, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
@@ -8,15 +7,15 @@ import type { Database } from "./database.ts"
 import type { Row } from "./statements.ts"
 import * as Tables from "./tables.ts"
 
-/** Returns the position of the page with the row. 0 if the row is missing. */
+/** Returns the file offset of the page that contains the row, or 0 if the row is missing. */
 export const offsetOf = Effect.fnUntraced(function*(database: Database, table: Tables.Table, row: Row | undefined) {
-  const place = row?.["row"]
-  const [pages = []] = typeof place === "number" ? yield* database.run("read", [Tables.findPage(table, place)]) : []
+  const rowId = row?.["row"]
+  const [pages = []] = typeof rowId === "number" ? yield* database.run("read", [Tables.findPage(table, rowId)]) : []
   const offset = pages[0]?.["offset"]
   return typeof offset === "number" ? offset : 0
 })
 
-/** Describes the damage of a row with its position. */
+/** Creates a `Corrupt` error reason with the row's file offset. */
 export const describeRow = Effect.fnUntraced(function*(
   database: Database,
   table: Tables.Table,

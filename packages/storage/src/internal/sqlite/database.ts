@@ -1,8 +1,8 @@
 /**
- * An SQLite database in its own thread, as Effects. Transactions run one after the other, in the order of the calls.
- * After one has failed, all others fail too.
+ * An Effect interface to a SQLite database in a worker thread. Transactions run serially, in call order. After one
+ * fails, all later ones fail too.
  *
- * `Databases` is a reference, so that tests can replace the database with a full or broken one.
+ * `Databases` is a `Context.Reference` so that tests can substitute a full or failing database.
  */
 import { Corrupt, Failed, Locked, StorageError } from "effect-raft/Storage"
 import * as Context from "effect/Context"
@@ -10,12 +10,12 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { extname } from "node:path"
 import { Worker } from "node:worker_threads"
-import type { Fault } from "./databaseFiles.ts"
-import type { Refusal, Rows, Statement as Sent, Value } from "./statements.ts"
-import type { Answer, Ask } from "./worker.ts"
+import type { Corruption } from "./databaseFiles.ts"
+import type { Failure, Rows, Statement as WorkerStatement, Value } from "./statements.ts"
+import type { WorkerRequest, WorkerResponse } from "./worker.ts"
 
-/** Bytes are given in pieces and copied once. The caller keeps them. */
-export interface Statement extends Omit<Sent, "values"> {
+/** A statement whose blobs are lists of chunks. They are copied once, and the caller retains ownership. */
+export interface Statement extends Omit<WorkerStatement, "values"> {
   readonly values: ReadonlyArray<Exclude<Value, Uint8Array> | ReadonlyArray<Uint8Array>>
 }
 
@@ -30,24 +30,24 @@ export interface Database {
 
 /** A database that this process has locked. */
 export interface LockedDatabase extends Database {
-  /** Makes everything durable that was read from it. With `isUnchanged`, its files keep their contents. */
-  readonly makeDurable: (isUnchanged: boolean) => Effect.Effect<void, StorageError>
+  /** Makes everything read so far durable. With `preserveFiles`, the file contents do not change. */
+  readonly makeDurable: (preserveFiles: boolean) => Effect.Effect<void, StorageError>
 }
 
-/** A database as it was when it was opened for reading. Statements that change something fail. */
+/** A read-only, point-in-time view of a database. Statements that write fail. */
 export interface View extends Database {
-  /** Reads all pages and returns the first faults of the journal and of the pages. */
-  readonly examine: Effect.Effect<ReadonlyArray<Fault>, StorageError>
+  /** Reads all pages and returns the first corruptions found in the WAL file and in the pages. */
+  readonly examine: Effect.Effect<ReadonlyArray<Corruption>, StorageError>
 }
 
 export interface Databases {
-  /** Opens and locks the database at `path` until the scope closes, or creates it. `mark` identifies our databases. */
-  readonly open: (path: string, mark: number) => Effect.Effect<LockedDatabase, StorageError, Scope.Scope>
-  /** Opens the database at `path` for reading until the scope closes, also if a node has locked it. */
-  readonly look: (path: string) => Effect.Effect<View, StorageError, Scope.Scope>
+  /** Opens or creates the database at `path` and locks it until the scope closes. Checks its `applicationId`. */
+  readonly open: (path: string, applicationId: number) => Effect.Effect<LockedDatabase, StorageError, Scope.Scope>
+  /** Opens the database at `path` read-only until the scope closes, even if a node has locked it. */
+  readonly openReadOnly: (path: string) => Effect.Effect<View, StorageError, Scope.Scope>
 }
 
-const errorOf = (operation: string, { _tag, detail, offset, path }: Refusal): StorageError => {
+const errorOf = (operation: string, { _tag, detail, offset, path }: Failure): StorageError => {
   switch (_tag) {
     case "Locked":
       return new StorageError({ reason: new Locked({ path }) })
@@ -58,38 +58,38 @@ const errorOf = (operation: string, { _tag, detail, offset, path }: Refusal): St
   }
 }
 
-/** The maximum number of reported faults of the pages. */
-const maxFaults = 10
+/** The maximum number of corrupt pages to report. */
+const maxCorruptPages = 10
 
-/** A thread with one database at a time. */
+/** A worker thread that hosts one database at a time. */
 export class Thread {
-  // The sources run as TypeScript, the published package as JavaScript. Both files have the same extension.
+  // The sources run as TypeScript and the published package as JavaScript, so use this file's extension.
   readonly #worker = new Worker(new URL(`./worker${extname(import.meta.url)}`, import.meta.url))
-  /** The callers that wait for an answer, longest first. */
-  readonly #waiting: Array<(answer: Answer) => void> = []
+  /** Callbacks of the pending requests, oldest first. */
+  readonly #pending: Array<(response: WorkerResponse) => void> = []
   #path = ""
-  /** Why the thread answers no more, after it has ended. */
-  #ended: Refusal | undefined
+  /** The error for all requests after the thread has exited. */
+  #exitError: Failure | undefined
 
   constructor() {
-    this.#worker.on("message", (answer: Answer) => this.#hear(answer))
-    this.#worker.on("error", (cause) => this.#end(String(cause)))
-    this.#worker.on("exit", () => this.#end("its thread has ended"))
+    this.#worker.on("message", (response: WorkerResponse) => this.#onResponse(response))
+    this.#worker.on("error", (cause) => this.#onExit(String(cause)))
+    this.#worker.on("exit", () => this.#onExit("the worker thread exited"))
   }
 
-  open(path: string, mark: number): Effect.Effect<LockedDatabase, StorageError> {
+  open(path: string, applicationId: number): Effect.Effect<LockedDatabase, StorageError> {
     return Effect.suspend(() => {
       const database: LockedDatabase = {
         ...this.#database(path),
-        makeDurable: (isUnchanged) => Effect.asVoid(this.#ask("sync", { _tag: "MakeDurable", isUnchanged }))
+        makeDurable: (preserveFiles) => Effect.asVoid(this.#request("sync", { _tag: "MakeDurable", preserveFiles }))
       }
-      return Effect.as(this.#ask("open", { _tag: "Open", path, mark }), database)
+      return Effect.as(this.#request("open", { _tag: "Open", path, applicationId }), database)
     })
   }
 
-  look(path: string): Effect.Effect<View, StorageError> {
+  openReadOnly(path: string): Effect.Effect<View, StorageError> {
     const examine = Effect.map(
-      this.#ask("read", { _tag: "Examine", most: maxFaults }),
+      this.#request("read", { _tag: "Examine", limit: maxCorruptPages }),
       ([rows = []]) =>
         rows.map((row) => ({
           path: String(row["path"]),
@@ -100,11 +100,11 @@ export class Thread {
     return Effect.suspend(() => {
       const { run } = this.#database(path)
       const view: View = { path, run: (_, statements) => run("read", statements), examine }
-      return Effect.as(this.#ask("open", { _tag: "Look", path }), view)
+      return Effect.as(this.#request("open", { _tag: "OpenReadOnly", path }), view)
     })
   }
 
-  readonly close: Effect.Effect<void> = Effect.suspend(() => Effect.ignore(this.#ask("close", { _tag: "Close" })))
+  readonly close: Effect.Effect<void> = Effect.suspend(() => Effect.ignore(this.#request("close", { _tag: "Close" })))
 
   readonly end: Effect.Effect<void> = Effect.promise(() => this.#worker.terminate())
 
@@ -117,60 +117,62 @@ export class Thread {
     return Effect.suspend(() => {
       const buffers: Array<ArrayBuffer> = []
       const sent = statements.map((statement) => ({ ...statement, values: valuesOf(statement, buffers) }))
-      return this.#ask(operation, { _tag: "Run", statements: sent }, buffers)
+      return this.#request(operation, { _tag: "Run", statements: sent }, buffers)
     })
   }
 
-  #ask(operation: string, ask: Ask, buffers: ReadonlyArray<ArrayBuffer> = []) {
+  #request(operation: string, request: WorkerRequest, buffers: ReadonlyArray<ArrayBuffer> = []) {
     return Effect.uninterruptible(Effect.callback<ReadonlyArray<Rows>, StorageError>((resume) => {
-      if (this.#ended !== undefined) return resume(Effect.fail(errorOf(operation, this.#ended)))
-      // The thread keeps the process alive only while a call is running, like an open file.
+      if (this.#exitError !== undefined) return resume(Effect.fail(errorOf(operation, this.#exitError)))
+      // Like an open file, the thread keeps the process alive only while a call is in flight.
       this.#worker.ref()
-      this.#waiting.push((answer) =>
-        resume(answer._tag === "Done" ? Effect.succeed(answer.rows) : Effect.fail(errorOf(operation, answer.refusal)))
+      this.#pending.push((response) =>
+        resume(
+          response._tag === "Done" ? Effect.succeed(response.rows) : Effect.fail(errorOf(operation, response.failure))
+        )
       )
-      this.#worker.postMessage(ask, buffers)
+      this.#worker.postMessage(request, buffers)
     }))
   }
 
-  #hear(answer: Answer): void {
-    const resume = this.#waiting.shift()
-    // The caller may continue at once with another call.
-    if (this.#waiting.length === 0) this.#worker.unref()
-    resume?.(answer)
+  #onResponse(response: WorkerResponse): void {
+    const resume = this.#pending.shift()
+    // Unref before resuming, because the caller may synchronously send another request.
+    if (this.#pending.length === 0) this.#worker.unref()
+    resume?.(response)
   }
 
-  /** All waiting callers must be told, or they would wait forever. */
-  #end(detail: string): void {
-    const refusal: Refusal = { _tag: "Failed", path: this.#path, offset: 0, detail }
-    this.#ended = refusal
-    for (const resume of this.#waiting.splice(0)) resume({ _tag: "Refused", refusal })
+  /** Fails all pending requests, which would otherwise hang. */
+  #onExit(detail: string): void {
+    const failure: Failure = { _tag: "Failed", path: this.#path, offset: 0, detail }
+    this.#exitError = failure
+    for (const resume of this.#pending.splice(0)) resume({ _tag: "Error", failure })
   }
 }
 
-/** Prepares the values of a statement for the other thread. Bytes are copied into buffers that are then transferred. */
+/** Prepares a statement's values for the worker. Blobs are copied into buffers that are then transferred. */
 const valuesOf = ({ values }: Statement, buffers: Array<ArrayBuffer>): ReadonlyArray<Value> =>
   values.map((value) => {
     if (typeof value !== "object" || value === null) return value
-    const bytes = new Uint8Array(value.reduce((size, piece) => size + piece.length, 0))
+    const bytes = new Uint8Array(value.reduce((size, chunk) => size + chunk.length, 0))
     let at = 0
-    for (const piece of value) {
-      bytes.set(piece, at)
-      at += piece.length
+    for (const chunk of value) {
+      bytes.set(chunk, at)
+      at += chunk.length
     }
     buffers.push(bytes.buffer)
     return bytes
   })
 
-const started = Effect.acquireRelease(Effect.sync(() => new Thread()), ({ end }) => end)
+const started = Effect.acquireRelease(Effect.sync(() => new Thread()), ({ end: onExit }) => onExit)
 
-/** Opens each database in a thread of its own. */
+/** Opens each database in its own thread. */
 export const inThreads = (thread: Effect.Effect<Thread, never, Scope.Scope>): Databases => {
   const within = <A>(open: (thread: Thread) => Effect.Effect<A, StorageError>) =>
     Effect.flatMap(thread, (each) => Effect.acquireRelease(open(each), () => each.close))
   return {
-    open: (path, mark) => within((each) => each.open(path, mark)),
-    look: (path) => within((each) => each.look(path))
+    open: (path, applicationId) => within((each) => each.open(path, applicationId)),
+    openReadOnly: (path) => within((each) => each.openReadOnly(path))
   }
 }
 

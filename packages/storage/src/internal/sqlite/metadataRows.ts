@@ -1,7 +1,7 @@
 /**
- * The metadata of a node, which is everything except entries and snapshots, in three rows: `owner` never changes,
- * `beginning` changes with the boundary and the snapshot, and `progress` changes with every write. A fourth row,
- * `alarms`, is there after the first alarm. Releases that do not know it pass over it.
+ * A node's metadata (everything except entries and snapshot data) in three rows: `owner` never changes, `beginning`
+ * changes with the compaction boundary and the snapshot, and `progress` changes with every write. A fourth row,
+ * `alarms`, is added at the first alarm; older versions ignore it.
  */
 import { Log, type State as Engine } from "effect-raft/engine"
 import * as MembershipCodec from "effect-raft/MembershipCodec"
@@ -17,15 +17,15 @@ import * as Tables from "./tables.ts"
 /** The contents of a storage. */
 export interface State {
   readonly recovered: Engine.Recovered
-  /** Lost data that no write has declared repaired yet. */
+  /** Lost data that no write has marked as repaired yet. */
   readonly damaged: Damaged | undefined
-  /** The number of the current snapshot's blocks. 0 if there is none. */
+  /** The ID under which the current snapshot's blocks are stored. 0 if there is none. */
   readonly number: number
-  /** When the current snapshot became that, in milliseconds since 1970. Undefined if an earlier version stored it. */
+  /** When the snapshot became current, in Unix milliseconds. Undefined if an older version stored it. */
   readonly since?: number | undefined
 }
 
-/** The membership is JSON too. `MembershipCodec` checks it. */
+/** The membership is nested JSON, which `MembershipCodec` validates. */
 const boundaryFields = { index: Schema.Natural, term: Schema.Natural, membership: Schema.Json }
 
 const Reach = { last: Schema.Natural, lastTerm: Schema.Natural, term: Schema.Natural }
@@ -39,7 +39,7 @@ const Owner = Schema.fromJsonString(Schema.Struct({
 /** The term and vote, and the end of the log. */
 const Progress = Schema.fromJsonString(Schema.Struct({ ...Reach, votedFor: Schema.NullOr(Schema.String) }))
 
-/** The beginning of the log, the current snapshot, and damage that is not repaired. */
+/** The start of the log, the current snapshot, and any unrepaired corruption. */
 const Beginning = Schema.fromJsonString(Schema.Struct({
   boundary: Schema.Struct(boundaryFields),
   snapshot: Schema.NullOr(
@@ -70,27 +70,27 @@ export const progress = ({ recovered }: State): Statement => {
 
 export const beginning = ({ damaged, number, recovered: { log, snapshot }, since }: State): Statement => {
   const value = {
-    boundary: placeOf(log.boundary),
+    boundary: encodeBoundary(log.boundary),
     snapshot: snapshot === undefined
       ? null
       : {
-        ...placeOf(snapshot),
+        ...encodeBoundary(snapshot),
         size: snapshot.size,
         checksum: snapshot.checksum,
         number,
         ...(since !== undefined && { since })
       },
-    damaged: damaged === undefined ? null : lossOf(damaged)
+    damaged: damaged === undefined ? null : encodeDamaged(damaged)
   }
   return Tables.putFact("beginning", encodeBeginning(value))
 }
 
-const placeOf = ({ index, membership, term }: Log.Boundary) => {
+const encodeBoundary = ({ index, membership, term }: Log.Boundary) => {
   const json: Schema.Json = JSON.parse(Text.decode(MembershipCodec.encode(membership)))
   return { index, term, membership: json }
 }
 
-const lossOf = ({ found: { detail, offset, path }, last, lastTerm, term }: Damaged) => ({
+const encodeDamaged = ({ found: { detail, offset, path }, last, lastTerm, term }: Damaged) => ({
   last,
   lastTerm,
   term,
@@ -101,34 +101,34 @@ const lossOf = ({ found: { detail, offset, path }, last, lastTerm, term }: Damag
 
 export const alarms = (text: string): Statement => Tables.putFact("alarms", text)
 
-/** Returns the text of the alarms. It is empty if its row is damaged. */
+/** Returns the serialized alarms, or an empty string if their row is corrupt. */
 export const alarmsIn = (rows: ReadonlyArray<Row>): string | undefined => {
   const row = rows.find((each) => each["name"] === "alarms")
   return row && (Tables.valueIn(row) ?? "")
 }
 
-/** The decoded metadata, and how far the log had gone. */
+/** The decoded metadata, with the last term and log position (`reach`). */
 export interface Metadata {
   readonly owner: Identity
   readonly state: State
   readonly reach: Recovery.Reach
 }
 
-const factIn = <A>(rows: ReadonlyArray<Row>, name: string, schema: Schema.Decoder<A>): A | undefined => {
+const decodeRow = <A>(rows: ReadonlyArray<Row>, name: string, schema: Schema.Decoder<A>): A | undefined => {
   const row = rows.find((each) => each["name"] === name)
   return row && Option.getOrUndefined(Schema.decodeUnknownOption(schema)(Tables.valueIn(row)))
 }
 
-/** Returns the owner, also if another row is damaged. */
-export const ownerIn = (rows: ReadonlyArray<Row>): Identity | undefined => factIn(rows, "owner", Owner)
+/** Returns the owner, even if another row is corrupt. */
+export const ownerIn = (rows: ReadonlyArray<Row>): Identity | undefined => decodeRow(rows, "owner", Owner)
 
-/** Returns undefined if a row is damaged or missing. */
+/** Returns undefined if a row is corrupt or missing. */
 export const decode = (rows: ReadonlyArray<Row>): Metadata | undefined => {
   const identity = ownerIn(rows)
-  const reach = factIn(rows, "progress", Progress)
-  const start = factIn(rows, "beginning", Beginning)
-  const boundary = start && boundaryOf(start.boundary)
-  const snapshot = start?.snapshot ? boundaryOf(start.snapshot) : undefined
+  const reach = decodeRow(rows, "progress", Progress)
+  const start = decodeRow(rows, "beginning", Beginning)
+  const boundary = start && decodeBoundary(start.boundary)
+  const snapshot = start?.snapshot ? decodeBoundary(start.snapshot) : undefined
   if (identity === undefined || reach === undefined || boundary === undefined) return undefined
   if (start === undefined || (start.snapshot !== null && snapshot === undefined)) return undefined
   const { checksum = 0, number = 0, since, size = 0 } = start.snapshot ?? {}
@@ -137,16 +137,18 @@ export const decode = (rows: ReadonlyArray<Row>): Metadata | undefined => {
     log: Log.beginAt(Log.empty(), boundary),
     ...(snapshot && { snapshot: { ...snapshot, size, checksum } })
   }
-  const damaged = start.damaged === null ? undefined : damagedOf(start.damaged)
+  const damaged = start.damaged === null ? undefined : decodeDamaged(start.damaged)
   return { owner: identity, state: { recovered, damaged, number, since }, reach }
 }
 
-const boundaryOf = ({ index, membership: json, term }: ReturnType<typeof placeOf>): Log.Boundary | undefined => {
+const decodeBoundary = (
+  { index, membership: json, term }: ReturnType<typeof encodeBoundary>
+): Log.Boundary | undefined => {
   const membership = MembershipCodec.decode(Text.encode(JSON.stringify(json)))
   return membership && { index, term, membership }
 }
 
-const damagedOf = ({ detail, last, lastTerm, offset, path, term }: ReturnType<typeof lossOf>): Damaged => ({
+const decodeDamaged = ({ detail, last, lastTerm, offset, path, term }: ReturnType<typeof encodeDamaged>): Damaged => ({
   last,
   lastTerm,
   term,

@@ -1,8 +1,8 @@
 /**
- * Opens a database and reads what is in it. Changes nothing, unless the database is new.
+ * Opens a database and recovers its state. Changes nothing unless the database is new.
  *
- * Every row of the log is read and checked. The metadata tells how far the log had gone. So if a row is damaged or
- * missing, the entries before it are sound, and the extent of the loss is known.
+ * Every log row is read and verified. The metadata records where the log ended, so if a row is corrupt or missing, the
+ * entries before it are intact and the extent of the loss is known.
  */
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
@@ -16,42 +16,42 @@ import * as Tables from "./tables.ts"
 
 /** Opens the database at `path` for this node, or creates it. */
 export const open = Effect.fnUntraced(function*(path: string, identity: Identity, scanBytes: number) {
-  const database = yield* (yield* Databases).open(path, Tables.mark)
+  const database = yield* (yield* Databases).open(path, Tables.applicationId)
   if ((yield* versionOf(database)) === 0) yield* create(database, identity)
   const { rows, version } = yield* metadataIn(database)
-  const facts = yield* decodeMetadata(database, rows)
-  const { owner } = facts
+  const metadata = yield* decodeMetadata(database, rows)
+  const { owner } = metadata
   if (owner.cluster !== identity.cluster || owner.node !== identity.node) {
     const offset = yield* offsetOf(database, "facts", rows.find((row) => row["name"] === "owner"))
-    const reason = new Foreign({ path, offset, expected: whose(identity), found: whose(owner) })
+    const reason = new Foreign({ path, offset, expected: describeOwner(identity), found: describeOwner(owner) })
     return yield* new StorageError({ reason })
   }
-  const { isSound, state } = yield* stateIn(database, facts, scanBytes)
+  const { isIntact, state } = yield* stateIn(database, metadata, scanBytes)
   const newest = yield* newestSnapshotIn(database, state)
-  yield* database.makeDurable(!isSound)
+  yield* database.makeDurable(!isIntact)
   return {
     database,
     newest,
     incarnation: owner.incarnation,
-    isSound,
+    isIntact,
     state,
     version,
     alarms: MetadataRows.alarmsIn(rows)
   }
 })
 
-const whose = ({ cluster, node }: Identity) => `node ${node} of cluster ${cluster}`
+const describeOwner = ({ cluster, node }: Identity) => `node ${node} of cluster ${cluster}`
 
 const versionOf = (database: Database) =>
   Effect.map(database.run("open", [Tables.findVersion]), ([rows = []]) => Number(rows[0]?.["user_version"]))
 
 const create = (database: Database, identity: Identity) => {
   const state = { recovered: Recovery.fresh, damaged: undefined, number: 0 }
-  const facts = [MetadataRows.owner(identity), MetadataRows.progress(state), MetadataRows.beginning(state)]
-  return database.run("create", [...Tables.create, ...facts])
+  const metadata = [MetadataRows.owner(identity), MetadataRows.progress(state), MetadataRows.beginning(state)]
+  return database.run("create", [...Tables.create, ...metadata])
 }
 
-/** Reads the metadata and the version of the format, after checking that. */
+/** Validates the format version, and returns it with the metadata rows. */
 export const metadataIn = Effect.fnUntraced(function*(database: Database) {
   const version = yield* versionOf(database)
   if (version !== Tables.versions.plain && version !== Tables.versions.withFormat) {
@@ -64,21 +64,21 @@ export const metadataIn = Effect.fnUntraced(function*(database: Database) {
 
 export const decodeMetadata = Effect.fnUntraced(function*(database: Database, rows: ReadonlyArray<Row>) {
   return MetadataRows.decode(rows) ??
-    (yield* corruptRow(database, "facts", rows[0], "the metadata of the node is damaged"))
+    (yield* corruptRow(database, "facts", rows[0], "the node's metadata is corrupt"))
 })
 
-/** Returns the state with which the node continues, and whether the whole log is sound. */
+/** Returns the state that the node starts from, and whether the whole log is intact. */
 export const stateIn = Effect.fnUntraced(
-  function*(database: Database, facts: MetadataRows.Metadata, scanBytes: number) {
-    const { reach, state: start } = facts
+  function*(database: Database, metadata: MetadataRows.Metadata, scanBytes: number) {
+    const { reach, state: start } = metadata
     const { damage, recovered } = yield* readLog(database, start.recovered, reach.last, scanBytes)
     const damaged = damage === undefined ? start.damaged : { ...Recovery.farther(start.damaged, reach), found: damage }
     const state: MetadataRows.State = { ...start, damaged, recovered: afterDamage(recovered, damaged) }
-    return { isSound: damage === undefined, state }
+    return { isIntact: damage === undefined, state }
   }
 )
 
-/** Returns the largest number of a snapshot, after checking the size of the current one. */
+/** Verifies the size of the current snapshot, and returns the highest snapshot ID. */
 export const newestSnapshotIn = Effect.fnUntraced(
   function*(database: Database, { number, recovered }: MetadataRows.State) {
     const [sizes = []] = yield* database.run("open", [Tables.measureBlocks(number)])
@@ -90,7 +90,7 @@ export const newestSnapshotIn = Effect.fnUntraced(
   }
 )
 
-/** Reads all entries after the boundary, up to `last` or to the first damaged one. */
+/** Reads the entries after the compaction boundary, up to `last` or the first corrupt entry. */
 const readLog = Effect.fnUntraced(function*(
   database: Database,
   start: MetadataRows.State["recovered"],
@@ -104,27 +104,24 @@ const readLog = Effect.fnUntraced(function*(
     for (const row of rows) {
       const next = recovered.log.last + 1
       const entries = entriesFrom(row, next, last)
-      const misfit = entries && Recovery.misfit(recovered, { ...nothing, entries })
+      const misfit = entries && Recovery.misfit(recovered, { ...emptyWrite, entries })
       if (entries === undefined || misfit !== undefined) {
-        const detail = misfit ?? `the entries from ${next} on are damaged`
+        const detail = misfit ?? `entries starting at ${next} are corrupt`
         return { recovered, damage: yield* describeRow(database, "entries", row, detail) }
       }
-      recovered = Recovery.after(recovered, { ...nothing, entries })
+      recovered = Recovery.after(recovered, { ...emptyWrite, entries })
     }
     if (rows.length === 0) {
-      const damage = yield* describeRow(database, "entries", undefined, `the entries from ${from} on are missing`)
+      const damage = yield* describeRow(database, "entries", undefined, `entries starting at ${from} are missing`)
       return { recovered, damage }
     }
   }
   return { recovered, damage: undefined }
 })
 
-const nothing = { hardState: undefined, truncateAfter: undefined, entries: undefined, boundary: undefined }
+const emptyWrite = { hardState: undefined, truncateAfter: undefined, entries: undefined, boundary: undefined }
 
-/**
- * Returns those entries of a row that are between `from` and `to`. Undefined if the row is damaged or does not contain
- * `from`.
- */
+/** Returns the row's entries between `from` and `to`. Undefined if the row is corrupt or does not contain `from`. */
 export const entriesFrom = (row: Row, from: number, to: number): Entries.Entries | undefined => {
   const slab = Tables.entriesIn(row)
   return slab !== undefined && slab.first <= from && Entries.last(slab) >= from
@@ -132,7 +129,7 @@ export const entriesFrom = (row: Row, from: number, to: number): Entries.Entries
     : undefined
 }
 
-/** Returns the state with which a node continues after it lost a part of its log. */
+/** Returns the state that a node starts from after losing part of its log. */
 const afterDamage = (
   recovered: MetadataRows.State["recovered"],
   damaged: MetadataRows.State["damaged"]

@@ -1,8 +1,8 @@
 /**
- * An open storage in a database.
+ * The implementation of an open `SqliteStorage`.
  *
- * Each batch of writes is one transaction. Only its result is written, not each step. The session's state changes after
- * the transaction is durable. Reads during a transaction run after it.
+ * Each batch of writes is one transaction that stores only the batch's net effect. The in-memory state changes once the
+ * transaction is durable. Reads issued during a transaction run after it.
  */
 import type { LogPosition } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
@@ -31,19 +31,19 @@ interface OpenStorage {
   readonly scope: Scope.Scope
   readonly sweeping: Semaphore.Semaphore
   state: State
-  /** The version of the format. */
+  /** The format version. */
   version: number
-  /** Whether the database contains only sound entries. If not, the first write removes the others. */
-  isSound: boolean
-  /** The number of writes that have removed entries, and whether one of them is running. */
-  cuts: number
-  isCutting: boolean
+  /** Whether all stored entries are intact. If not, the first write removes the corrupt part of the log. */
+  isIntact: boolean
+  /** The number of writes that have removed entries, and whether one is in flight. */
+  removals: number
+  isRemoving: boolean
 }
 
 /** Opens the database and recovers what earlier sessions made durable. */
 export const open = Effect.fnUntraced(function*(path: string, identity: Identity, scanBytes: number) {
   const opening = yield* OpenDatabase.open(path, identity, scanBytes)
-  const { alarms, database, incarnation, isSound, newest, state, version } = opening
+  const { alarms, database, incarnation, isIntact, newest, state, version } = opening
   const { damaged, number, recovered, since } = state
   const session: OpenStorage = {
     database,
@@ -52,12 +52,12 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
     sweeping: yield* Semaphore.make(1),
     state,
     version,
-    isSound,
-    cuts: 0,
-    isCutting: false
+    isIntact,
+    removals: 0,
+    isRemoving: false
   }
-  // A damaged database stays unchanged until the first write.
-  if (isSound) yield* removeUnused(session)
+  // A corrupt database stays unchanged until the first write.
+  if (isIntact) yield* removeUnused(session)
   const opened: Lifecycle.Session = {
     loaded: {
       ...recovered,
@@ -79,19 +79,19 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
 /** The combined effect of a batch of writes. */
 interface BatchResult {
   readonly recovered: State["recovered"]
-  /** The last of the old entries that remains. */
+  /** The index of the last existing entry that is retained. */
   readonly kept: Index
   readonly added: ReadonlyArray<Entries.Entries>
 }
 
-/** Applies the writes in order. A write that does not fit is a programming error. */
+/** Applies the writes in order. Throws if a write is inconsistent with the log, which is a bug. */
 const applyAll = (before: State["recovered"], writes: ReadonlyArray<StorageWrite>): BatchResult => {
   let recovered = before
   let kept = before.log.last
   let added: ReadonlyArray<Entries.Entries> = []
   for (const write of writes) {
-    const misfit = Recovery.misfit(recovered, write)
-    if (misfit !== undefined) throw new Error(misfit)
+    const inconsistency = Recovery.misfit(recovered, write)
+    if (inconsistency !== undefined) throw new Error(inconsistency)
     recovered = Recovery.after(recovered, write)
     const { entries, truncateAfter } = write
     if (truncateAfter !== undefined) {
@@ -104,63 +104,63 @@ const applyAll = (before: State["recovered"], writes: ReadonlyArray<StorageWrite
   return { recovered, kept, added }
 }
 
-/** Whether the storage contains a membership with a format. */
+/** Whether any stored membership has a `format`. */
 const hasFormat = ({ log, snapshot }: State["recovered"]): boolean =>
   [log.boundary, ...(snapshot === undefined ? [] : [snapshot]), ...log.memberships]
     .some(({ membership }) => membership.format !== undefined)
 
 const write = (session: OpenStorage, writes: ReadonlyArray<StorageWrite>): Effect.Effect<void, StorageError> =>
   Effect.gen(function*() {
-    const { database, isSound, snapshots, state: before } = session
+    const { database, isIntact, snapshots, state: before } = session
     const { added, kept, recovered } = applyAll(before.recovered, writes)
     const statements: Array<Statement> = []
-    if (kept < before.recovered.log.last || !isSound) statements.push(Tables.dropEntriesAfter(kept))
+    if (kept < before.recovered.log.last || !isIntact) statements.push(Tables.dropEntriesAfter(kept))
     for (const entries of added) statements.push(...Tables.addEntries(entries))
-    let counting: Current | undefined
+    let current: Current | undefined
     for (const { chunk, snapshot } of writes) {
       if (chunk !== undefined) statements.push(...snapshots.receive(chunk))
       if (snapshot === undefined) continue
-      const claimed = snapshots.prepareCurrent(snapshot)
-      if (claimed === undefined) {
+      const prepared = snapshots.prepareCurrent(snapshot)
+      if (prepared === undefined) {
         const detail = `the snapshot at ${snapshot.index} was neither taken nor received`
         return yield* corruptRow(database, "blocks", undefined, detail)
       }
-      statements.push(...claimed.rest)
-      counting = claimed
+      statements.push(...prepared.rest)
+      current = prepared
     }
     const damaged = writes.some(({ isRepaired }) => isRepaired === true) ? undefined : before.damaged
-    const { number, since } = counting === undefined
+    const { number, since } = current === undefined
       ? before
-      : { number: counting.number, since: yield* Clock.currentTimeMillis }
+      : { number: current.number, since: yield* Clock.currentTimeMillis }
     const state: State = { recovered, damaged, number, since }
-    const isMoved = recovered.log.boundary !== before.recovered.log.boundary || counting !== undefined
-    if (isMoved || damaged !== before.damaged || !isSound) statements.push(MetadataRows.beginning(state))
+    const isMoved = recovered.log.boundary !== before.recovered.log.boundary || current !== undefined
+    if (isMoved || damaged !== before.damaged || !isIntact) statements.push(MetadataRows.beginning(state))
     const version = hasFormat(recovered) ? Tables.versions.withFormat : session.version
     if (version > session.version) statements.push(Tables.putVersion(version))
-    session.isCutting = isMoved || kept < before.recovered.log.last
-    if (session.isCutting) session.cuts++
+    session.isRemoving = isMoved || kept < before.recovered.log.last
+    if (session.isRemoving) session.removals++
     yield* database.run("write", [...statements, MetadataRows.progress(state)])
-    session.isCutting = false
+    session.isRemoving = false
     session.state = state
     session.version = Math.max(version, session.version)
-    session.isSound = true
-    if (counting !== undefined) snapshots.makeCurrent(counting)
+    session.isIntact = true
+    if (current !== undefined) snapshots.makeCurrent(current)
     if (isMoved || writes.some(({ chunk }) => chunk?.offset === 0)) yield* removeUnused(session)
   })
 
 /**
- * Deletes unused rows in small transactions in the background, because one large transaction would delay the log. If
- * the storage closes before this ends, the next `open` continues it.
+ * Deletes unused rows in the background, in small transactions, because a large one would stall log writes. If the
+ * storage closes first, the next `open` resumes the work.
  */
 const removeUnused = ({ database, scope, snapshots, state, sweeping }: OpenStorage): Effect.Effect<void> => {
-  const some = Effect.suspend(() =>
+  const sweepBatch = Effect.suspend(() =>
     database.run("sweep", [
       Tables.sweepEntries(state.recovered.log.boundary.index),
       Tables.sweepBlocks(snapshots.numbers)
     ])
   )
-  return some.pipe(
-    Effect.repeat({ while: (gone) => gone.some((rows) => rows.length > 0) }),
+  return sweepBatch.pipe(
+    Effect.repeat({ while: (deleted) => deleted.some((rows) => rows.length > 0) }),
     sweeping.withPermit,
     // If this fails, the next write reports the error.
     Effect.ignore,
@@ -170,18 +170,18 @@ const removeUnused = ({ database, scope, snapshots, state, sweeping }: OpenStora
 }
 
 const read = Effect.fnUntraced(function*(session: OpenStorage, from: Index, to: Index, maxBytes: number) {
-  const { cuts, database, isCutting, state } = session
+  const { removals, database, isRemoving, state } = session
   const { boundary, last } = state.recovered.log
-  const notThere = failed("read", database.path, new Error(`not all of the entries ${from} to ${to} are there`))
-  if (from <= boundary.index || from > to || to > last) return yield* notThere
-  // If a row was truncated, fewer of its bytes count than were read. Then more rows may be needed.
-  for (let wanted = maxBytes, before = 0;; wanted = 2 * wanted + Tables.slabBytes) {
-    const [rows = []] = yield* database.run("read", [Tables.findEntries(from, to, wanted)])
+  const unavailable = failed("read", database.path, new Error(`entries ${from} to ${to} are not all in the log`))
+  if (from <= boundary.index || from > to || to > last) return yield* unavailable
+  // A truncated row yields fewer bytes than were read, so more rows may be needed.
+  for (let limit = maxBytes, before = 0;; limit = 2 * limit + Tables.slabBytes) {
+    const [rows = []] = yield* database.run("read", [Tables.findEntries(from, to, limit)])
     const entries = entriesOf(rows, from, to)
     if (entries === undefined) {
-      // A write may have removed the entries after the read began. This is no damage.
-      if (isCutting || session.cuts > cuts) return yield* notThere
-      return yield* corruptRow(database, "entries", rows[0], `entries from ${from} on are damaged`)
+      // A concurrent write may have removed the entries, which is not corruption.
+      if (isRemoving || session.removals > removals) return yield* unavailable
+      return yield* corruptRow(database, "entries", rows[0], `entries starting at ${from} are corrupt`)
     }
     const isEnough = Entries.last(entries) === to || entries.bytes.length > maxBytes || rows.length === before
     if (isEnough) return Entries.within(entries, maxBytes)
@@ -189,16 +189,16 @@ const read = Effect.fnUntraced(function*(session: OpenStorage, from: Index, to: 
   }
 })
 
-/** Joins the entries of consecutive rows. Undefined if one is damaged or missing. */
+/** Concatenates the entries of consecutive rows. Undefined if a row is corrupt or missing. */
 const entriesOf = (rows: ReadonlyArray<Row>, from: Index, to: Index): Entries.Entries | undefined => {
-  const pieces: Array<Entries.Entries> = []
+  const slabs: Array<Entries.Entries> = []
   let next = from
   for (const row of rows) {
-    const piece = OpenDatabase.entriesFrom(row, next, to)
-    if (piece === undefined) return undefined
-    pieces.push(piece)
-    next = Entries.last(piece) + 1
+    const slab = OpenDatabase.entriesFrom(row, next, to)
+    if (slab === undefined) return undefined
+    slabs.push(slab)
+    next = Entries.last(slab) + 1
   }
-  const [head, ...rest] = pieces
+  const [head, ...rest] = slabs
   return head && Entries.concat([head, ...rest])
 }

@@ -1,30 +1,29 @@
 /**
- * A database as it is at one moment, for reading. It changes nothing in the database's directory, which may be
- * read-only.
+ * A read-only, point-in-time view of a database. It writes nothing to the database's directory, which may be read-only.
  *
- * While a node has the database open, its later changes stay in the journal as long as the view is open.
+ * If a node has the database open, its later changes stay in the WAL file until the view closes.
  */
 import { existsSync, statSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import { isLocked } from "../disk/lockFile.ts"
-import { patience } from "./connection.ts"
-import { type Fault, faultOfJournal, faultsOfPages, journalOf, lockOf } from "./databaseFiles.ts"
-import { Refused, type Rows, type Statement, Statements } from "./statements.ts"
+import { busyTimeout } from "./connection.ts"
+import { type Corruption, findCorruptPages, findWalCorruption, lockOf, walFileOf } from "./databaseFiles.ts"
+import { FailureError, type Rows, type Statement, Statements } from "./statements.ts"
 import * as WalCheck from "./walCheck.ts"
 
 export class ReadOnlyView {
   readonly #path: string
   readonly #database: DatabaseSync
   readonly #statements: Statements
-  /** The state of the files, if no node has the database open. */
-  readonly #idle: string | undefined
+  /** The fingerprint of the files, if no node has the database open. */
+  readonly #idleFingerprint: string | undefined
 
   constructor(path: string) {
     this.#path = path
-    this.#idle = isLocked(lockOf(path)) ? undefined : stateOf(path)
-    this.#database = this.#idle === undefined
-      ? new DatabaseSync(path, { readOnly: true, timeout: patience })
+    this.#idleFingerprint = isLocked(lockOf(path)) ? undefined : fingerprintOf(path)
+    this.#database = this.#idleFingerprint === undefined
+      ? new DatabaseSync(path, { readOnly: true, timeout: busyTimeout })
       : openIdle(path)
     this.#statements = new Statements(path, this.#database)
     try {
@@ -36,26 +35,29 @@ export class ReadOnlyView {
   }
 
   run(statements: ReadonlyArray<Statement>): ReadonlyArray<Rows> {
-    let answers: ReadonlyArray<Rows> | undefined
+    let results: ReadonlyArray<Rows> | undefined
     let cause: unknown
     try {
-      answers = this.#statements.rowsOf(statements)
+      results = this.#statements.rowsOf(statements)
     } catch (thrown) {
       cause = thrown
     }
-    // The result may be wrong, because a node was changing the database.
-    if (this.#idle !== undefined && (isLocked(lockOf(this.#path)) || stateOf(this.#path) !== this.#idle)) {
+    // The result is unreliable if a node has opened the database in the meantime.
+    if (
+      this.#idleFingerprint !== undefined &&
+      (isLocked(lockOf(this.#path)) || fingerprintOf(this.#path) !== this.#idleFingerprint)
+    ) {
       const detail = "a node was started on it during the inspection"
-      throw new Refused({ _tag: "Locked", path: this.#path, offset: 0, detail })
+      throw new FailureError({ _tag: "Locked", path: this.#path, offset: 0, detail })
     }
-    if (answers === undefined) throw this.#statements.located(cause)
-    return answers
+    if (results === undefined) throw this.#statements.located(cause)
+    return results
   }
 
-  /** Returns the first faults of the journal and of the pages, at most `most` of the latter. */
-  examine(most: number): ReadonlyArray<Fault> {
-    const fault = faultOfJournal(this.#path)
-    return [...(fault === undefined ? [] : [fault]), ...faultsOfPages(this.#database, this.#path, most)]
+  /** Returns the first corruption in the WAL file, and up to `limit` corrupt pages. */
+  examine(limit: number): ReadonlyArray<Corruption> {
+    const corruption = findWalCorruption(this.#path)
+    return [...(corruption === undefined ? [] : [corruption]), ...findCorruptPages(this.#database, this.#path, limit)]
   }
 
   close(): void {
@@ -63,26 +65,25 @@ export class ReadOnlyView {
   }
 }
 
-/** Changes whenever someone writes to the database. */
-const stateOf = (path: string): string =>
-  [path, journalOf(path)].filter((file) => existsSync(file)).map((file) => {
+/** A fingerprint that changes on every write to the database. */
+const fingerprintOf = (path: string): string =>
+  [path, walFileOf(path)].filter((file) => existsSync(file)).map((file) => {
     const { mtimeMs, size } = statSync(file)
     return `${size} ${mtimeMs}`
   }).join()
 
 /**
- * Opens a database that no node has open. Normally SQLite would create or change a file beside it, for sharing the
- * index of the journal with other processes. Without a transaction in the journal, `immutable` avoids this. Otherwise
- * SQLite keeps that index in its own memory if it believes that it has locked the database: `unix-none` does not lock
- * anything.
+ * Opens a database that no node has open, without creating or changing the shared-memory file for the WAL index. If the
+ * WAL has no transactions, `immutable` achieves this. Otherwise exclusive locking mode keeps the index in private
+ * memory, and the `unix-none` VFS ensures that no lock is actually taken.
  */
 const openIdle = (path: string): DatabaseSync => {
-  const place = (parameter: string) => new URL(`?${parameter}`, pathToFileURL(path))
-  if (!WalCheck.examine(journalOf(path)).hasTransactions) {
-    return new DatabaseSync(place("immutable=1"), { readOnly: true })
+  const urlWith = (parameter: string) => new URL(`?${parameter}`, pathToFileURL(path))
+  if (!WalCheck.examine(walFileOf(path)).hasTransactions) {
+    return new DatabaseSync(urlWith("immutable=1"), { readOnly: true })
   }
-  if (process.platform === "win32") return new DatabaseSync(path, { readOnly: true, timeout: patience })
-  const database = new DatabaseSync(place("vfs=unix-none"), { readOnly: true })
+  if (process.platform === "win32") return new DatabaseSync(path, { readOnly: true, timeout: busyTimeout })
+  const database = new DatabaseSync(urlWith("vfs=unix-none"), { readOnly: true })
   database.exec("PRAGMA locking_mode = EXCLUSIVE")
   return database
 }

@@ -1,9 +1,9 @@
 /**
- * The snapshots in a database: the current one, and those that may become current.
+ * The snapshots in a database: the current snapshot and the candidates to replace it.
  *
- * The blocks of each snapshot have their own number. The transaction of a write that names a snapshot makes it current,
- * by changing the metadata. While that write runs, no newer snapshot replaces the one that it names. Blocks of other
- * snapshots are deleted in the background.
+ * Each snapshot's blocks are stored under a snapshot ID (`number`). A write that references a snapshot makes it current
+ * by updating the metadata in the same transaction. While that write is in flight, no newer snapshot replaces the one
+ * it references. Blocks of other snapshots are deleted in the background.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
 import type { SnapshotChunk, SnapshotTaken, StorageError } from "effect-raft/Storage"
@@ -15,10 +15,10 @@ import { corruptRow } from "./corruptRows.ts"
 import type { Database, Statement } from "./database.ts"
 import * as Tables from "./tables.ts"
 
-// Splits a snapshot into blocks for the database. Bytes that do not fill a block wait in memory.
+// Splits a snapshot into blocks for the database. A partial block is buffered in memory.
 
 class SnapshotBuffer {
-  /** The number of the snapshot's blocks. */
+  /** The snapshot ID. */
   readonly number: number
   #block = new Uint8Array(Tables.blockSize)
   #filled = 0
@@ -35,7 +35,7 @@ class SnapshotBuffer {
     return { size: this.#size, checksum: this.#checksum }
   }
 
-  /** Adds bytes. Returns the statements that write the blocks which are full now. */
+  /** Appends bytes. Returns the statements that write any completed blocks. */
   push(bytes: Uint8Array): ReadonlyArray<Statement> {
     this.#size += bytes.length
     this.#checksum = crc32(bytes, this.#checksum)
@@ -61,7 +61,7 @@ class SnapshotBuffer {
   }
 }
 
-/** A snapshot and the number of its blocks. The number is 0 if it has no blocks. */
+/** A snapshot and its ID, which is 0 if it has no blocks. */
 export interface Current {
   readonly snapshot: Log.Snapshot
   readonly number: number
@@ -73,32 +73,32 @@ interface Complete extends SnapshotTaken {
   readonly number: number
 }
 
-/** How many blocks are written in one transaction. */
+/** The number of blocks written per transaction. */
 const batch = 4
 
-const isWhole = (taken: SnapshotTaken, { checksum, size }: Log.Snapshot): boolean =>
+const matches = (taken: SnapshotTaken, { checksum, size }: Log.Snapshot): boolean =>
   taken.size === size && taken.checksum === checksum
 
 export class SnapshotBlocks {
   readonly #database: Database
   #newest: number
-  #counting: Current | undefined
-  /** The snapshot that is being taken. There is one at a time. */
-  #draft: SnapshotBuffer | undefined
+  #current: Current | undefined
+  /** The snapshot being taken. There is at most one. */
+  #taking: SnapshotBuffer | undefined
   #taken: Complete | undefined
-  #receiving: { readonly snapshot: Log.Snapshot; readonly draft: SnapshotBuffer } | undefined
-  /** The numbers of the snapshots that a running write makes current. */
+  #receiving: { readonly snapshot: Log.Snapshot; readonly buffer: SnapshotBuffer } | undefined
+  /** The IDs of the snapshots that an in-flight write will make current. */
   #reserved: Array<number> = []
 
-  constructor(database: Database, newest: number, counting: Current | undefined) {
+  constructor(database: Database, newest: number, current: Current | undefined) {
     this.#database = database
     this.#newest = newest
-    this.#counting = counting
+    this.#current = current
   }
 
-  /** The numbers of all snapshots whose blocks are needed. */
+  /** The IDs of all snapshots whose blocks are still needed. */
   get numbers(): ReadonlyArray<number> {
-    const all = [this.#counting, this.#draft, this.#taken, this.#receiving?.draft]
+    const all = [this.#current, this.#taking, this.#taken, this.#receiving?.buffer]
     return [...this.#reserved, ...all.flatMap((each) => (each === undefined ? [] : [each.number]))]
   }
 
@@ -107,70 +107,67 @@ export class SnapshotBlocks {
     bytes: Stream.Stream<Uint8Array, E>
   ): Effect.Effect<SnapshotTaken, StorageError | E> {
     const taking = Effect.gen({ self: this }, function*() {
-      const draft = this.#newBuffer()
-      this.#draft = draft
+      const buffer = this.#newBuffer()
+      this.#taking = buffer
       let full: Array<Statement> = []
       const write = Effect.suspend(() => {
         const written = full
         full = []
         return this.#database.run("take a snapshot", written)
       })
-      yield* Stream.runForEach(bytes, (piece) => {
-        full.push(...draft.push(piece))
+      yield* Stream.runForEach(bytes, (chunk) => {
+        full.push(...buffer.push(chunk))
         return full.length < batch ? Effect.void : write
       })
-      full.push(...draft.takeLastBlock())
+      full.push(...buffer.takeLastBlock())
       yield* write
-      this.#taken = { ...draft.taken, index, number: draft.number }
-      return draft.taken
+      this.#taken = { ...buffer.taken, index, number: buffer.number }
+      return buffer.taken
     })
     return taking.pipe(
       Effect.ensuring(Effect.sync(() => {
-        this.#draft = undefined
+        this.#taking = undefined
       }))
     )
   }
 
-  /**
-   * Adds a piece. Returns the statements that write it. A piece that does not follow the last one is a programming
-   * error.
-   */
+  /** Appends a chunk and returns the statements that write it. Throws if the chunk is out of order, which is a bug. */
   receive({ bytes, offset, snapshot }: SnapshotChunk): ReadonlyArray<Statement> {
-    if (offset === 0) this.#receiving = { snapshot, draft: this.#newBuffer() }
+    if (offset === 0) this.#receiving = { snapshot, buffer: this.#newBuffer() }
     const receiving = this.#receiving
     const isNext = receiving !== undefined && Log.isSameSnapshot(receiving.snapshot, snapshot)
-      && receiving.draft.taken.size === offset
-    if (!isNext) throw new Error(`a chunk at ${offset} does not follow what was received`)
-    return receiving.draft.push(bytes)
+      && receiving.buffer.taken.size === offset
+    if (!isNext) throw new Error(`the chunk at offset ${offset} is out of order`)
+    return receiving.buffer.push(bytes)
   }
 
   /**
-   * Finds a snapshot that a write names, and the statements for its last block. Undefined if it is missing or
-   * incomplete.
+   * Returns the snapshot that a write references, with the statements for its last block. Undefined if the snapshot is
+   * missing or incomplete.
    */
   prepareCurrent(snapshot: Log.Snapshot): (Current & { readonly rest: ReadonlyArray<Statement> }) | undefined {
-    const [counting, taken, receiving] = [this.#counting, this.#taken, this.#receiving]
+    const [current, taken, receiving] = [this.#current, this.#taken, this.#receiving]
     if (snapshot.size === 0 && snapshot.checksum === 0) return { snapshot, number: 0, rest: [] }
-    if (taken?.index === snapshot.index && isWhole(taken, snapshot)) {
+    if (taken?.index === snapshot.index && matches(taken, snapshot)) {
       this.#taken = undefined
       this.#reserved.push(taken.number)
       return { snapshot, number: taken.number, rest: [] }
     }
     if (receiving !== undefined && Log.isSameSnapshot(receiving.snapshot, snapshot)) {
       this.#receiving = undefined
-      if (!isWhole(receiving.draft.taken, snapshot)) return undefined
-      this.#reserved.push(receiving.draft.number)
-      return { snapshot, number: receiving.draft.number, rest: receiving.draft.takeLastBlock() }
+      if (!matches(receiving.buffer.taken, snapshot)) return undefined
+      this.#reserved.push(receiving.buffer.number)
+      return { snapshot, number: receiving.buffer.number, rest: receiving.buffer.takeLastBlock() }
     }
-    return counting !== undefined && Log.isSameSnapshot(counting.snapshot, snapshot)
-      ? { ...counting, rest: [] }
+    return current !== undefined && Log.isSameSnapshot(current.snapshot, snapshot)
+      ? { ...current, rest: [] }
       : undefined
   }
 
-  /** Makes the snapshot current. Other snapshots of the same or an earlier entry can no longer become current. */
-  makeCurrent(counting: Current): void {
-    const { index } = counting.snapshot
-    this.#counting = counting
+  /** Makes the snapshot current, and discards other candidates with the same or a lower index. */
+  makeCurrent(current: Current): void {
+    const { index } = current.snapshot
+    this.#current = current
     this.#reserved = []
     if (this.#taken !== undefined && this.#taken.index <= index) this.#taken = undefined
     if (this.#receiving !== undefined && this.#receiving.snapshot.index <= index) this.#receiving = undefined
@@ -178,25 +175,25 @@ export class SnapshotBlocks {
 
   read(snapshot: Log.Snapshot, offset: number, length: number): Effect.Effect<Uint8Array, StorageError> {
     return Effect.gen({ self: this }, function*() {
-      const counting = this.#counting
+      const current = this.#current
       if (
-        counting === undefined || !Log.isSameSnapshot(counting.snapshot, snapshot) || offset + length > snapshot.size
+        current === undefined || !Log.isSameSnapshot(current.snapshot, snapshot) || offset + length > snapshot.size
       ) {
-        const detail = `bytes ${offset} to ${offset + length} of the snapshot at ${snapshot.index} are not there`
+        const detail = `bytes ${offset} to ${offset + length} of the snapshot at ${snapshot.index} are unavailable`
         return yield* failed("read", this.#database.path, new Error(detail))
       }
       const result = new Uint8Array(length)
       if (length === 0) return result
       const first = Math.floor(offset / Tables.blockSize)
       const last = Math.floor((offset + length - 1) / Tables.blockSize)
-      const [rows = []] = yield* this.#database.run("read", [Tables.findBlocks(counting.number, first, last)])
-      for (let place = first; place <= last; place++) {
-        const row = rows[place - first]
-        const block = Tables.blockIn(row, counting.number, place)
-        const start = place * Tables.blockSize
+      const [rows = []] = yield* this.#database.run("read", [Tables.findBlocks(current.number, first, last)])
+      for (let blockIndex = first; blockIndex <= last; blockIndex++) {
+        const row = rows[blockIndex - first]
+        const block = Tables.blockIn(row, current.number, blockIndex)
+        const start = blockIndex * Tables.blockSize
         const isComplete = block?.length === Math.min(Tables.blockSize, snapshot.size - start)
         if (block === undefined || !isComplete) {
-          return yield* corruptRow(this.#database, "blocks", row, "a block of the snapshot is damaged")
+          return yield* corruptRow(this.#database, "blocks", row, "a snapshot block is corrupt")
         }
         const part = block.subarray(Math.max(0, offset - start), offset + length - start)
         result.set(part, Math.max(0, start - offset))

@@ -1,8 +1,8 @@
-/** Statements, rows and errors in forms that can be sent from one thread to another. */
+/** Statements, rows and errors in a form that can be passed between threads. */
 import * as Text from "effect-raft/shared/Text"
 import type { DatabaseSync, StatementSync } from "node:sqlite"
 import { sqliteCodeOf } from "../errorCodes.ts"
-import { type Fault, faultsOfPages } from "./databaseFiles.ts"
+import { type Corruption, findCorruptPages } from "./databaseFiles.ts"
 
 export type Value = null | number | string | Uint8Array
 
@@ -13,40 +13,40 @@ export type Rows = ReadonlyArray<Row>
 export interface Statement {
   readonly sql: string
   readonly values: ReadonlyArray<Value>
-  /** Stops after the row with which the `bytes` of all rows but the first exceed this size. */
+  /** Stops reading once the `bytes` of all rows except the first exceed this size. */
   readonly maxBytes?: number | undefined
 }
 
 /** The reason why a statement failed. */
-export interface Refusal extends Fault {
+export interface Failure extends Corruption {
   readonly _tag: "Locked" | "Corrupt" | "Failed"
 }
 
-export class Refused extends Error {
-  readonly refusal: Refusal
-  constructor(refusal: Refusal) {
-    super(refusal.detail)
-    this.refusal = refusal
+export class FailureError extends Error {
+  readonly failure: Failure
+  constructor(failure: Failure) {
+    super(failure.detail)
+    this.failure = failure
   }
 }
 
-/** Two of SQLite's error codes. */
+/** SQLITE_CORRUPT and SQLITE_NOTADB. */
 const [malformed, noDatabase] = [11, 26]
 
-/** Describes an error of the database at `path`. */
-export const refusalOf = (path: string, cause: unknown): Refusal => {
-  if (cause instanceof Refused) return cause.refusal
+/** Converts an error from the database at `path` to a `Failure`. */
+export const failureOf = (path: string, cause: unknown): Failure => {
+  if (cause instanceof FailureError) return cause.failure
   const isCorrupt = [malformed, noDatabase].includes(sqliteCodeOf(cause))
   const detail = cause instanceof Error ? cause.message : String(cause)
   return { _tag: isCorrupt ? "Corrupt" : "Failed", path, offset: 0, detail }
 }
 
-/** Runs statements. Each one is prepared once. */
+/** Runs statements, with a cache of prepared statements. */
 export class Statements {
   readonly #path: string
   readonly #database: DatabaseSync
   readonly #prepared = new Map<string, StatementSync>()
-  #firstFault: Fault | undefined
+  #firstCorruption: Corruption | undefined
 
   constructor(path: string, database: DatabaseSync) {
     this.#path = path
@@ -61,16 +61,18 @@ export class Statements {
     return statements.map((statement) => this.#rowsOf(statement))
   }
 
-  /** Adds the position of the damage to an error of a malformed database. Finding it reads the whole database, once. */
+  /**
+   * Adds the offset of the corruption to a SQLITE_CORRUPT error. The first call reads the whole database to find it.
+   */
   located(cause: unknown): unknown {
     if (sqliteCodeOf(cause) !== malformed) return cause
-    this.#firstFault ??= faultsOfPages(this.#database, this.#path, 1)[0]
-    return this.#firstFault === undefined ? cause : new Refused({ _tag: "Corrupt", ...this.#firstFault })
+    this.#firstCorruption ??= findCorruptPages(this.#database, this.#path, 1)[0]
+    return this.#firstCorruption === undefined ? cause : new FailureError({ _tag: "Corrupt", ...this.#firstCorruption })
   }
 
   #prepare(sql: string): StatementSync {
-    const there = this.#prepared.get(sql)
-    if (there !== undefined) return there
+    const cached = this.#prepared.get(sql)
+    if (cached !== undefined) return cached
     const statement = this.#database.prepare(sql)
     this.#prepared.set(sql, statement)
     return statement

@@ -1,10 +1,9 @@
 /**
- * The tables of a database and the format of their rows. SQLite has no checksums, so each row has one. It includes the
- * row's key.
+ * The database schema and row formats. SQLite has no checksums, so each row stores one, which also covers its key.
  *
- * - `facts`: the metadata as JSON, so that people can read it.
- * - `entries`: the log in slabs, as it was written. The entries of a slab end where the next slab begins.
- * - `blocks`: the snapshots, each with its own number. The metadata tells which one is current.
+ * - `facts`: the metadata, as human-readable JSON.
+ * - `entries`: the log, in slabs as it was written. A slab's entries end where the next slab starts.
+ * - `blocks`: the snapshots, each under its own ID. The metadata identifies the current one.
  */
 import * as Entries from "effect-raft/Entries"
 import * as Text from "effect-raft/shared/Text"
@@ -13,15 +12,15 @@ import { Reader, Writer } from "../disk/bytes.ts"
 import type { Statement } from "./database.ts"
 import type { Row } from "./statements.ts"
 
-/** The application id in the file's header: "Raft". */
-export const mark = 0x52616674
+/** The SQLite application ID in the file header: "Raft". */
+export const applicationId = 0x52616674
 /**
- * The versions of the format. A database has version 2 if it may contain memberships with a format, which the
- * programs that know only version 1 cannot read. Everything else is the same.
+ * The format versions. Version 2 may contain memberships with a `format`, which readers of version 1 cannot decode.
+ * They are otherwise identical.
  */
 export const versions = { plain: 1, withFormat: 2 } as const
-/** The positions of both numbers in the header. */
-export const [versionOffset, markOffset] = [60, 68]
+/** The offsets of the format version and the application ID in the file header. */
+export const [versionOffset, applicationIdOffset] = [60, 68]
 
 export type Table = "facts" | "entries" | "blocks"
 
@@ -30,7 +29,7 @@ const statement = (sql: string, ...values: Statement["values"]): Statement => ({
 export const putVersion = (version: number): Statement => statement(`PRAGMA user_version = ${version}`)
 
 export const create: ReadonlyArray<Statement> = [
-  statement(`PRAGMA application_id = ${mark}`),
+  statement(`PRAGMA application_id = ${applicationId}`),
   putVersion(versions.plain),
   statement("CREATE TABLE facts (name TEXT PRIMARY KEY, value TEXT NOT NULL, checksum INTEGER NOT NULL) STRICT"),
   statement("CREATE TABLE entries (first INTEGER PRIMARY KEY, bytes BLOB NOT NULL, checksum INTEGER NOT NULL) STRICT"),
@@ -40,10 +39,10 @@ export const create: ReadonlyArray<Statement> = [
 ]
 
 export const findVersion = statement("PRAGMA user_version")
-export const findMark = statement("PRAGMA application_id")
+export const findApplicationId = statement("PRAGMA application_id")
 
-const checksum = (place: string, ...pieces: ReadonlyArray<string | Uint8Array>): number =>
-  pieces.reduce<number>((sum, piece) => crc32(piece, sum), crc32(place))
+const checksum = (key: string, ...parts: ReadonlyArray<string | Uint8Array>): number =>
+  parts.reduce<number>((sum, part) => crc32(part, sum), crc32(key))
 
 // ---- facts ----
 
@@ -52,7 +51,7 @@ export const findFacts = statement("SELECT rowid AS row, name, value, checksum F
 export const putFact = (name: string, value: string): Statement =>
   statement("INSERT OR REPLACE INTO facts VALUES (?, ?, ?)", name, value, checksum(`facts ${name}`, value))
 
-/** Returns the value of a row, or undefined if the row is damaged. */
+/** Returns the value of a row, or undefined if the row is corrupt. */
 export const valueIn = ({ checksum: sum, name, value }: Row): string | undefined =>
   typeof name === "string" && typeof value === "string" && sum === checksum(`facts ${name}`, value) ? value : undefined
 
@@ -68,16 +67,16 @@ export const addEntries = (entries: Entries.Entries): ReadonlyArray<Statement> =
   const last = Entries.last(entries)
   for (let next = entries.first; next <= last;) {
     const slab = Entries.within(Entries.slice(entries, next, last), slabBytes)
-    const head = headOf(slab)
-    const sum = checksum(`entries ${next}`, head, slab.bytes)
-    statements.push(statement("INSERT INTO entries VALUES (?, ?, ?)", next, [head, slab.bytes], sum))
+    const header = headerOf(slab)
+    const sum = checksum(`entries ${next}`, header, slab.bytes)
+    statements.push(statement("INSERT INTO entries VALUES (?, ?, ?)", next, [header, slab.bytes], sum))
     next = Entries.last(slab) + 1
   }
   return statements
 }
 
-/** Encodes runs and sizes. The bytes of the entries follow. */
-const headOf = ({ ends, runs }: Entries.Entries): Uint8Array => {
+/** Encodes the slab header: term runs and entry sizes. The payloads follow it. */
+const headerOf = ({ ends, runs }: Entries.Entries): Uint8Array => {
   const writer = new Writer(4 + runs.length * 16 + 4 + ends.length * 4)
   writer.uint32(runs.length)
   for (const { start, term } of runs) {
@@ -85,13 +84,11 @@ const headOf = ({ ends, runs }: Entries.Entries): Uint8Array => {
     writer.integer(term)
   }
   writer.uint32(ends.length)
-  ends.forEach((end, place) => writer.uint32(end - (ends[place - 1] ?? 0)))
+  ends.forEach((end, index) => writer.uint32(end - (ends[index - 1] ?? 0)))
   return writer.bytes
 }
 
-/**
- * Finds the slabs with the entries from `from` to `to`. It stops when the slabs after the first one have `maxBytes`.
- */
+/** Selects the slabs that contain entries `from` to `to`. Stops once the slabs after the first exceed `maxBytes`. */
 export const findEntries = (from: number, to: number, maxBytes: number): Statement => ({
   sql: `SELECT rowid AS row, first, bytes, checksum,
       (SELECT min(later.first) FROM entries AS later WHERE later.first > entries.first) AS next
@@ -102,7 +99,7 @@ export const findEntries = (from: number, to: number, maxBytes: number): Stateme
   maxBytes
 })
 
-/** Returns the valid entries of a slab, or undefined if it is damaged. */
+/** Returns the live entries of a slab, or undefined if it is corrupt. */
 export const entriesIn = ({ bytes, checksum: sum, first, next }: Row): Entries.Entries | undefined => {
   if (typeof first !== "number" || !Text.isBytes(bytes)) return undefined
   if (sum !== checksum(`entries ${first}`, bytes)) return undefined
@@ -116,7 +113,7 @@ export const entriesIn = ({ bytes, checksum: sum, first, next }: Row): Entries.E
   return Entries.slice(entries, first, typeof next === "number" ? Math.min(last, next - 1) : last)
 }
 
-/** Deletes some slabs whose entries are all at or before `index`. Returns one row for each of them. */
+/** Deletes a batch of slabs whose entries are all at or before `index`. Returns one row per deleted slab. */
 export const sweepEntries = (index: number): Statement =>
   statement(
     `DELETE FROM entries WHERE first IN (
@@ -129,9 +126,9 @@ export const sweepEntries = (index: number): Statement =>
 
 export const blockSize = 256 * 1024
 
-export const addBlock = (snapshot: number, place: number, bytes: Uint8Array): Statement => {
-  const sum = checksum(`blocks ${snapshot} ${place}`, bytes)
-  return statement("INSERT INTO blocks VALUES (?, ?, ?, ?)", snapshot, place, [bytes], sum)
+export const addBlock = (snapshot: number, blockIndex: number, bytes: Uint8Array): Statement => {
+  const sum = checksum(`blocks ${snapshot} ${blockIndex}`, bytes)
+  return statement("INSERT INTO blocks VALUES (?, ?, ?, ?)", snapshot, blockIndex, [bytes], sum)
 }
 
 export const findBlocks = (snapshot: number, from: number, to: number): Statement =>
@@ -142,15 +139,15 @@ export const findBlocks = (snapshot: number, from: number, to: number): Statemen
     to
   )
 
-/** Returns the bytes of a block, or undefined if it is damaged. */
-export const blockIn = (row: Row | undefined, snapshot: number, place: number): Uint8Array | undefined => {
+/** Returns the bytes of a block, or undefined if it is corrupt. */
+export const blockIn = (row: Row | undefined, snapshot: number, blockIndex: number): Uint8Array | undefined => {
   const bytes = row?.["bytes"]
-  return Text.isBytes(bytes) && row?.["checksum"] === checksum(`blocks ${snapshot} ${place}`, bytes)
+  return Text.isBytes(bytes) && row?.["checksum"] === checksum(`blocks ${snapshot} ${blockIndex}`, bytes)
     ? bytes
     : undefined
 }
 
-/** Returns the size of a snapshot in bytes, and the largest number of any snapshot. */
+/** Selects the size of a snapshot in bytes, and the highest snapshot ID. */
 export const measureBlocks = (snapshot: number): Statement =>
   statement(
     `SELECT (SELECT coalesce(sum(length(bytes)), 0) FROM blocks WHERE snapshot = ?) AS size,
@@ -158,7 +155,7 @@ export const measureBlocks = (snapshot: number): Statement =>
     snapshot
   )
 
-/** Deletes some blocks of all other snapshots. Returns one row for each of them. */
+/** Deletes a batch of blocks that belong to other snapshots. Returns one row per deleted block. */
 export const sweepBlocks = (snapshots: ReadonlyArray<number>): Statement =>
   statement(
     `DELETE FROM blocks WHERE rowid IN (
@@ -167,9 +164,9 @@ export const sweepBlocks = (snapshots: ReadonlyArray<number>): Statement =>
     JSON.stringify(snapshots)
   )
 
-// ---- damage ----
+// ---- corruption ----
 
-/** Finds the position of the page that contains a row. */
+/** Selects the file offset of the page that contains a row. */
 export const findPage = (table: Table, row: number): Statement =>
   statement(
     `SELECT pgoffset AS offset FROM (

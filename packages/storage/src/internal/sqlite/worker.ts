@@ -1,45 +1,46 @@
 /**
- * The thread of a database, so that SQLite never blocks the event loop.
+ * The worker thread that runs SQLite, so that it never blocks the event loop.
  *
- * It answers the messages in order. After a transaction has failed it refuses all later ones, also those that were
- * already sent, because it is unknown what SQLite would do on a disk that has failed. A database that is open for
- * reading continues after an error.
+ * Requests are handled in order. After a transaction fails, all later ones are rejected, including those already sent,
+ * because SQLite's behaviour on a failed disk is unknown. A read-only database remains usable after an error.
  */
 import { parentPort } from "node:worker_threads"
 import { Connection } from "./connection.ts"
 import { ReadOnlyView } from "./readOnlyView.ts"
-import { type Refusal, refusalOf, type Rows, type Statement } from "./statements.ts"
+import { type Failure, failureOf, type Rows, type Statement } from "./statements.ts"
 
-export type Ask =
-  | { readonly _tag: "Open"; readonly path: string; readonly mark: number }
-  | { readonly _tag: "Look"; readonly path: string }
+export type WorkerRequest =
+  | { readonly _tag: "Open"; readonly path: string; readonly applicationId: number }
+  | { readonly _tag: "OpenReadOnly"; readonly path: string }
   | { readonly _tag: "Run"; readonly statements: ReadonlyArray<Statement> }
-  | { readonly _tag: "Examine"; readonly most: number }
-  | { readonly _tag: "MakeDurable"; readonly isUnchanged: boolean }
+  | { readonly _tag: "Examine"; readonly limit: number }
+  | { readonly _tag: "MakeDurable"; readonly preserveFiles: boolean }
   | { readonly _tag: "Close" }
 
-export type Answer =
+export type WorkerResponse =
   | { readonly _tag: "Done"; readonly rows: ReadonlyArray<Rows> }
-  | { readonly _tag: "Refused"; readonly refusal: Refusal }
+  | { readonly _tag: "Error"; readonly failure: Failure }
 
 let path = ""
 let database: Connection | ReadOnlyView | undefined
-let refusal: Refusal | undefined
+let failure: Failure | undefined
 
-const carryOut = (ask: Ask): ReadonlyArray<Rows> => {
-  switch (ask._tag) {
+const execute = (request: WorkerRequest): ReadonlyArray<Rows> => {
+  switch (request._tag) {
     case "Open":
-    case "Look":
-      refusal = undefined
-      path = ask.path
-      database = ask._tag === "Open" ? Connection.open(path, ask.mark) : new ReadOnlyView(path)
+    case "OpenReadOnly":
+      failure = undefined
+      path = request.path
+      database = request._tag === "Open" ? Connection.open(path, request.applicationId) : new ReadOnlyView(path)
       return []
     case "Run":
-      return database?.run(ask.statements) ?? []
+      return database?.run(request.statements) ?? []
     case "Examine":
-      return database instanceof ReadOnlyView ? [database.examine(ask.most).map((fault) => ({ ...fault }))] : []
+      return database instanceof ReadOnlyView
+        ? [database.examine(request.limit).map((corruption) => ({ ...corruption }))]
+        : []
     case "MakeDurable":
-      if (database instanceof Connection) database.makeDurable(ask.isUnchanged)
+      if (database instanceof Connection) database.makeDurable(request.preserveFiles)
       return []
     case "Close":
       database?.close()
@@ -48,28 +49,28 @@ const carryOut = (ask: Ask): ReadonlyArray<Rows> => {
   }
 }
 
-const answer = (ask: Ask): Answer => {
-  if (refusal !== undefined && ask._tag === "Run") return { _tag: "Refused", refusal }
+const respond = (request: WorkerRequest): WorkerResponse => {
+  if (failure !== undefined && request._tag === "Run") return { _tag: "Error", failure }
   try {
-    return { _tag: "Done", rows: carryOut(ask) }
+    return { _tag: "Done", rows: execute(request) }
   } catch (cause) {
-    const found = refusalOf(path, cause)
-    if (!(database instanceof ReadOnlyView)) refusal = found
-    return { _tag: "Refused", refusal: found }
+    const found = failureOf(path, cause)
+    if (!(database instanceof ReadOnlyView)) failure = found
+    return { _tag: "Error", failure: found }
   }
 }
 
-/** The buffers in an answer are transferred, not copied. */
-const buffersIn = (said: Answer): Array<ArrayBuffer> =>
-  said._tag === "Refused" ?
+/** The buffers in a response, which are transferred rather than copied. */
+const buffersIn = (response: WorkerResponse): Array<ArrayBuffer> =>
+  response._tag === "Error" ?
     [] :
-    said.rows.flat().flatMap((row) =>
+    response.rows.flat().flatMap((row) =>
       Object.values(row).flatMap((value) =>
         value instanceof Uint8Array && value.buffer instanceof ArrayBuffer ? [value.buffer] : []
       )
     )
 
-parentPort?.on("message", (ask: Ask) => {
-  const said = answer(ask)
-  parentPort?.postMessage(said, buffersIn(said))
+parentPort?.on("message", (request: WorkerRequest) => {
+  const response = respond(request)
+  parentPort?.postMessage(response, buffersIn(response))
 })

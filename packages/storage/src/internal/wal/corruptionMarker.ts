@@ -1,16 +1,16 @@
 /**
- * A note of damage to the log, in a file of its own. It says how far the node had come.
+ * The corruption marker: a file that records corruption of the log, and the node's last term and log position.
  *
- *     magic 8 │ size of the rest 4 │ term 8 │ last 8 │ its term 8 │ path │ offset 8 │ detail │ checksum of all 4
+ *     magic 8 │ size of the rest 4 │ term 8 │ last index 8 │ last term 8 │ path │ offset 8 │ detail │ checksum 4
  *
- * The note is durable before any damaged part of the log is removed. It is deleted when a write declares the damage
+ * The marker is durable before any corrupt part of the log is removed. It is deleted when a write marks the log as
  * repaired.
  */
 import { Corrupt, type Damaged } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { join } from "node:path"
 import { crc32 } from "node:zlib"
-import { Reader, textSize, Writer } from "../disk/bytes.ts"
+import { Reader, stringSize, Writer } from "../disk/bytes.ts"
 import { Disk } from "../disk/disk.ts"
 import * as SmallFile from "../disk/smallFile.ts"
 import { corrupt } from "./logScan.ts"
@@ -18,22 +18,22 @@ import { corrupt } from "./logScan.ts"
 const magic = Buffer.from([0x89, 0x44, 0x6d, 0x67, 0x65, 0x0d, 0x0a, 0x1a])
 const name = "damage"
 
-/** Reads the note in the directory. Undefined if there is none. A damaged note is refused. */
+/** Reads the marker. Returns undefined if there is none, and fails if it is corrupt. */
 export const read = Effect.fnUntraced(function*(directory: string, seed: number) {
   const path = join(directory, name)
   const bytes = yield* SmallFile.read(path)
   if (bytes === undefined) return undefined
-  return decode(seed, bytes) ?? (yield* corrupt(path, 0, "the note about damage to the log is damaged itself"))
+  return decode(seed, bytes) ?? (yield* corrupt(path, 0, "the corruption marker is itself corrupt"))
 })
 
 /**
- * Writes the note, in place of an older one. It is durable when this succeeds. After a crash the log is still damaged,
- * so the next session writes the note again, and replaces an incomplete draft.
+ * Durably writes or replaces the marker. After a crash midway the log is still corrupt, so the next session writes the
+ * marker again and overwrites any temporary file.
  */
 export const write = (directory: string, seed: number, damaged: Damaged) =>
   SmallFile.replace(directory, name, encode(seed, damaged))
 
-/** Deletes the note. If a crash brings it back, the node is repaired once more, which does no harm. */
+/** Deletes the marker. If a crash undoes the deletion, the node is repaired again, which is harmless. */
 export const remove = Effect.fnUntraced(function*(directory: string) {
   const disk = yield* Disk
   yield* disk.remove(join(directory, name))
@@ -41,14 +41,14 @@ export const remove = Effect.fnUntraced(function*(directory: string) {
 })
 
 const encode = (seed: number, { found, last, lastTerm, term }: Damaged): Uint8Array => {
-  const size = 24 + textSize(found.path) + 8 + textSize(found.detail)
+  const size = 24 + stringSize(found.path) + 8 + stringSize(found.detail)
   const writer = new Writer(magic.length + 4 + size + 4)
   writer.raw(magic)
   writer.uint32(size)
   for (const each of [term, last, lastTerm]) writer.integer(each)
-  writer.text(found.path)
+  writer.string(found.path)
   writer.integer(found.offset)
-  writer.text(found.detail)
+  writer.string(found.detail)
   writer.uint32(crc32(writer.bytes.subarray(0, -4), seed))
   return writer.bytes
 }
@@ -60,8 +60,8 @@ const decode = (seed: number, bytes: Buffer): Damaged | undefined => {
   if (crc32(bytes.subarray(0, -4), seed) !== bytes.readUInt32LE(bytes.length - 4)) return undefined
   const reader = new Reader(bytes.subarray(start, -4))
   const [term, last, lastTerm] = [reader.integer(), reader.integer(), reader.integer()]
-  const path = reader.text()
+  const path = reader.string()
   const offset = reader.integer()
-  const detail = reader.text()
+  const detail = reader.string()
   return reader.damaged ? undefined : { term, last, lastTerm, found: new Corrupt({ path, offset, detail }) }
 }

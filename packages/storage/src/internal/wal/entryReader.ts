@@ -1,4 +1,6 @@
-/** Reads entries from the log files. Each record is checked again, because the disk may have damaged it since. */
+/**
+ * Reads entries from WAL segments. Every record is verified again, because it may have been corrupted since startup.
+ */
 import type { LogPosition } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as Effect from "effect/Effect"
@@ -15,7 +17,7 @@ export interface Source {
   readonly segments: ReadonlyArray<Segment.Segment>
 }
 
-/** Returns the entries from `from` to `to`, which must exist, or as many of the first ones as fit into `maxBytes`. */
+/** Returns the entries `from` to `to`, which must exist, or the longest prefix that fits in `maxBytes`. */
 export const read = Effect.fnUntraced(function*(
   { index, segments }: Source,
   directory: string,
@@ -23,27 +25,27 @@ export const read = Effect.fnUntraced(function*(
   to: Index,
   maxBytes: number
 ) {
-  // The files are looked up before the first wait, and stay open until the last read.
-  const found = neighbours(index.between(from, to, maxBytes))
+  // Look up the segments before the first asynchronous step, and keep them open until the last read completes.
+  const found = groupAdjacent(index.between(from, to, maxBytes))
   const groups = found.flatMap((rows) => {
     const segment = segments.find(({ sequence }) => sequence === rows[0]?.segment)
     return segment === undefined ? [] : [{ rows, segment }]
   })
-  const pieces = yield* Segment.keepOpenWhile(
+  const slabs = yield* Segment.keepOpenWhile(
     groups.map(({ segment }) => segment),
     Effect.forEach(groups, ({ rows, segment }) => readRows(segment, rows))
   )
-  const [head, ...rest] = pieces.flat().map((piece) =>
-    Entries.slice(piece, Math.max(from, piece.first), Math.min(to, Entries.last(piece)))
+  const [head, ...rest] = slabs.flat().map((slab) =>
+    Entries.slice(slab, Math.max(from, slab.first), Math.min(to, Entries.last(slab)))
   )
   if (head === undefined || groups.length < found.length) {
-    return yield* failed("read", directory, new Error(`some of the entries from ${from} on are not in the index`))
+    return yield* failed("read", directory, new Error(`some entries starting at ${from} are not in the index`))
   }
   return Entries.within(Entries.concat([head, ...rest]), maxBytes)
 })
 
-/** Groups records that follow each other in one file, so that one call reads them. */
-const neighbours = (rows: ReadonlyArray<Row>): ReadonlyArray<ReadonlyArray<Row>> => {
+/** Groups adjacent records of a segment, so that each group takes one read call. */
+const groupAdjacent = (rows: ReadonlyArray<Row>): ReadonlyArray<ReadonlyArray<Row>> => {
   const groups: Array<Array<Row>> = []
   let end = -1
   let segment = -1
@@ -60,24 +62,24 @@ const readRows = Effect.fnUntraced(function*(segment: Segment.Segment, rows: Rea
   const { file } = segment
   const start = rows[0]?.offset ?? 0
   const bytes = Buffer.allocUnsafe(rows.reduce((sum, row) => sum + row.size, 0))
-  const there = bytes.subarray(0, yield* readAll(file, bytes, start))
-  const pieces: Array<Entries.Entries> = []
+  const filled = bytes.subarray(0, yield* readAll(file, bytes, start))
+  const slabs: Array<Entries.Entries> = []
   for (const row of rows) {
-    const record = there.subarray(row.offset - start, row.offset - start + row.size)
+    const record = filled.subarray(row.offset - start, row.offset - start + row.size)
     const entries = entriesIn(segment, row, record)
     if (entries === undefined) {
-      const detail = `entries ${row.first} to ${row.last} are damaged`
+      const detail = `entries ${row.first} to ${row.last} are corrupt`
       return yield* LogScan.corrupt(file.path, row.offset, detail)
     }
-    pieces.push(entries)
+    slabs.push(entries)
   }
-  return pieces
+  return slabs
 })
 
-/** Decodes a record and returns those of its entries that belong to the log. */
+/** Decodes a record and returns its entries that are still in the log. */
 const entriesIn = ({ header: { seed } }: Segment.Segment, row: Row, bytes: Buffer) => {
-  const head = WalRecord.decodeHead(seed, bytes)
-  const body = bytes.subarray(WalRecord.headSize)
+  const head = WalRecord.decodeHeader(seed, bytes)
+  const body = bytes.subarray(WalRecord.headerSize)
   if (head === undefined || !WalRecord.isIntact(seed, head, body)) return undefined
   const decoded = WalRecord.decodeBody(body)
   const entries = decoded?._tag === "Write" ? decoded.write.entries : undefined

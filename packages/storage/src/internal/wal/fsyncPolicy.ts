@@ -1,61 +1,58 @@
 /**
- * Decides how a batch is made durable: by blocking calls on the event loop, or in the thread pool.
+ * The fsync policy: chooses between blocking calls on the event loop and the thread pool.
  *
- * Handing a call to the pool and waiting for its answer takes half as long as a sync of a fast disk. So batches are
- * written and synced by blocking calls while the disk is fast, and in the pool while it is slow. Recent calls tell
- * which: only the first slow one blocks the loop. If hardly anyone waits for a batch, the pool syncs it. It is still
- * written by a blocking call, because that only copies it to the page cache. A direct write (`DirectWriting`) includes
- * the sync.
+ * A round trip to the pool takes half as long as an fsync on a fast disk. Batches are therefore written and fsynced
+ * with blocking calls while recent calls were fast, and in the pool otherwise, so only the first slow call blocks the
+ * loop. A background batch (one off the critical path) is fsynced in the pool, but still written with a blocking call,
+ * which only copies it to the page cache. A direct write (`DirectIo`) includes the fsync.
  */
 import { nowOf } from "effect-raft/shared/Monotonic"
 import type { StorageError } from "effect-raft/Storage"
 import type { Clock } from "effect/Clock"
 import * as Effect from "effect/Effect"
-import type { Addition } from "../disk/directIo.ts"
+import type { Append } from "../disk/directIo.ts"
 import { type File, writeAll, writeAllNow } from "../disk/file.ts"
 
 export type SyncOn = "adaptive" | "event-loop" | "thread-pool"
 
 export interface Options {
   readonly syncOn: SyncOn
-  /** Whether to use direct writes where they are possible. */
+  /** Whether to use direct I/O where it is supported. */
   readonly isDirect: boolean
 }
 
-/** The disk is fast while calls take less than this on average, in milliseconds. */
-const quick = 1
-/** The weight of the newest call in the average. One late call changes little, one stall has an effect for a while. */
+/** The average latency in milliseconds below which the disk is considered fast. */
+const fastMillis = 1
+/** The weight of the latest sample in the average. One slow call changes little; a stall has a lasting effect. */
 const weight = 1 / 8
-/**
- * Waiting for a thread and for the event loop never takes this long, in milliseconds. A longer call was slow itself.
- */
-const stall = 10
-/** Larger batches always go to the pool, because copying them takes long. */
-const largest = 512 * 1024
+/** An upper bound in milliseconds on scheduling delay. A pool call that takes longer was itself slow. */
+const stallMillis = 10
+/** Larger batches always go to the pool, because copying them is slow. */
+const maxBlockingBytes = 512 * 1024
 
-/** Batches in the background up to this size use blocking calls too, because the pool would take as long. */
-const largestAside = 4096
+/** Background batches up to this size also use blocking calls, because handing them to the pool costs as much. */
+const maxBlockingBackgroundBytes = 4096
 
-/** The average duration of calls of one kind. */
-class Usual {
-  /** In milliseconds. The initial value is slow, so that the first calls go to the pool. */
-  #milliseconds = 2 * quick
+/** An exponential moving average of the latency of one kind of call. */
+class LatencyAverage {
+  /** Starts above the threshold, so that the first calls go to the pool. */
+  #milliseconds = 2 * fastMillis
 
-  get isQuick(): boolean {
-    return this.#milliseconds < quick
+  get isFast(): boolean {
+    return this.#milliseconds < fastMillis
   }
 
   /** Records the duration of a blocking call. */
-  note(milliseconds: number): void {
+  record(milliseconds: number): void {
     this.#milliseconds += (milliseconds - this.#milliseconds) * weight
   }
 
   /**
-   * Records the duration of a call in the pool. The call itself may have been much shorter, because threads may have
+   * Records the duration of a pool call. This is only an upper bound on disk latency, because the thread may have
    * waited for a core.
    */
-  noteAtMost(milliseconds: number): void {
-    if (milliseconds < this.#milliseconds || milliseconds > stall) this.note(milliseconds)
+  recordUpperBound(milliseconds: number): void {
+    if (milliseconds < this.#milliseconds || milliseconds > stallMillis) this.record(milliseconds)
   }
 }
 
@@ -63,8 +60,8 @@ export class FsyncPolicy {
   readonly #clock: Clock
   readonly #syncOn: SyncOn
   readonly #isDirect: boolean
-  readonly #writes = new Usual()
-  readonly #syncs = new Usual()
+  readonly #writes = new LatencyAverage()
+  readonly #syncs = new LatencyAverage()
 
   constructor(clock: Clock, { isDirect, syncOn }: Options) {
     this.#clock = clock
@@ -73,69 +70,75 @@ export class FsyncPolicy {
   }
 
   /**
-   * Writes the pieces at `position` and makes them durable. It begins at once and returns the rest of the work, which
-   * the caller must run. Undefined means that they are durable.
+   * Writes the buffers at `position` and makes them durable. Starts synchronously and returns the remaining work, which
+   * the caller must run, or undefined if the data is already durable.
    */
   append(
     file: File,
-    addition: Addition,
+    batch: Append,
     position: number,
     inBackground = false
   ): Effect.Effect<void, StorageError> | undefined {
     const direct = this.#isDirect ? file.onEventLoop?.direct : undefined
-    if (direct?.prepare(addition, position) !== true) return this.#append(file, addition, position, inBackground)
-    const left = this.#sync(() => direct.writeNow(), direct.write, inBackground && addition.size > largestAside)
-    return left && Effect.catchIf(
-      left,
+    if (direct?.prepare(batch, position) !== true) return this.#append(file, batch, position, inBackground)
+    const remaining = this.#sync(
+      () => direct.writeNow(),
+      direct.write,
+      inBackground && batch.size > maxBlockingBackgroundBytes
+    )
+    return remaining && Effect.catchIf(
+      remaining,
       () => !direct.isPossible,
-      () => this.#append(file, addition, position, inBackground) ?? Effect.void
+      () => this.#append(file, batch, position, inBackground) ?? Effect.void
     )
   }
 
-  /** Appends without direct writes. */
+  /** Appends with buffered I/O. */
   #append(
     file: File,
-    { needed, pieces, size }: Addition,
+    { needed, buffers, size }: Append,
     position: number,
     inBackground: boolean
   ): Effect.Effect<void, StorageError> | undefined {
-    const inPlace = size <= largest && this.#mayBlock(this.#writes) ? file.onEventLoop : undefined
-    if (inPlace === undefined) {
-      const writing = this.#byPool(this.#writes, writeAll(file, pieces, position, needed))
-      return Effect.flatMap(writing, () => this.#byPool(this.#syncs, file.syncData))
+    const blocking = size <= maxBlockingBytes && this.#mayBlock(this.#writes) ? file.onEventLoop : undefined
+    if (blocking === undefined) {
+      const writing = this.#inPool(this.#writes, writeAll(file, buffers, position, needed))
+      return Effect.flatMap(writing, () => this.#inPool(this.#syncs, file.syncData))
     }
     const start = this.#now()
-    const unwritten = writeAllNow(file, inPlace, pieces, position, needed)
-    if (unwritten !== undefined) return Effect.fail(unwritten)
-    this.#writes.note(this.#now() - start)
-    return this.#sync(inPlace.syncData, file.syncData, inBackground)
+    const error = writeAllNow(file, blocking, buffers, position, needed)
+    if (error !== undefined) return Effect.fail(error)
+    this.#writes.record(this.#now() - start)
+    return this.#sync(blocking.syncData, file.syncData, inBackground)
   }
 
-  /** Runs a sync: blocking if the disk is fast and someone waits for it, and otherwise in the pool. */
+  /**
+   * Fsyncs with a blocking call if the disk is fast and the batch is on the critical path, and otherwise in the pool.
+   */
   #sync(
-    inPlace: () => StorageError | undefined,
-    byPool: Effect.Effect<void, StorageError>,
+    blocking: () => StorageError | undefined,
+    inPool: Effect.Effect<void, StorageError>,
     inBackground: boolean
   ): Effect.Effect<void, StorageError> | undefined {
-    const goesOn = inBackground && this.#syncOn === "adaptive"
-    if (goesOn || !this.#mayBlock(this.#syncs)) return this.#byPool(this.#syncs, byPool)
+    const prefersPool = inBackground && this.#syncOn === "adaptive"
+    if (prefersPool || !this.#mayBlock(this.#syncs)) return this.#inPool(this.#syncs, inPool)
     const start = this.#now()
-    const error = inPlace()
+    const error = blocking()
     if (error !== undefined) return Effect.fail(error)
-    this.#syncs.note(this.#now() - start)
+    this.#syncs.record(this.#now() - start)
     return undefined
   }
 
-  #mayBlock(usual: Usual): boolean {
-    return this.#syncOn === "event-loop" || (this.#syncOn === "adaptive" && usual.isQuick)
+  #mayBlock(latency: LatencyAverage): boolean {
+    return this.#syncOn === "event-loop" || (this.#syncOn === "adaptive" && latency.isFast)
   }
 
-  #byPool(usual: Usual, call: Effect.Effect<void, StorageError>): Effect.Effect<void, StorageError> {
+  #inPool(latency: LatencyAverage, call: Effect.Effect<void, StorageError>): Effect.Effect<void, StorageError> {
     const start = this.#now()
-    return Effect.map(call, () => usual.noteAtMost(this.#now() - start))
+    return Effect.map(call, () => latency.recordUpperBound(this.#now() - start))
   }
 
-  /** In milliseconds. */
+  /** The current time in milliseconds. */
   #now(): number {
     return nowOf(this.#clock)
   }

@@ -1,8 +1,8 @@
 /**
- * The position of each entry of the log on the disk: one row for each record with entries, in columns of numbers.
+ * The in-memory index from log entries to WAL records: one 36-byte row per record with entries, in typed arrays.
  *
- * If a later record truncates the entries of an earlier one, the row stays, and its entries end where the next row
- * begins. So rows are only removed at the end (truncation) or at the beginning (new boundary). A row takes 36 bytes.
+ * If a later record truncates some entries of an earlier one, the earlier row stays and ends where the next row starts.
+ * Rows are therefore removed only from the end (truncation) or the start (compaction).
  */
 import type { LogPosition } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
@@ -10,9 +10,9 @@ import type { StorageWrite } from "effect-raft/Storage"
 
 type Index = LogPosition.Index
 
-/** A record, and those of its entries that belong to the log. */
+/** The location of a record, and the range of its entries that are still in the log. */
 export interface Row {
-  /** The sequence of the file. */
+  /** The segment's sequence number. */
   readonly segment: number
   readonly offset: number
   readonly size: number
@@ -20,17 +20,17 @@ export interface Row {
   readonly last: Index
 }
 
-/** The initial number of rows. It doubles when they are full. Many logs never have any. */
-const firstRows = 8
+/** The initial capacity, which doubles when full. It is allocated lazily, because many logs never have a row. */
+const initialCapacity = 8
 const noNumbers = new Float64Array(0)
 
 export class LogIndex {
   #firsts = noNumbers
   #offsets = noNumbers
-  /** The sequence of a file may exceed 32 bits. */
+  /** A segment's sequence number may exceed 32 bits. */
   #segments = noNumbers
   #sizes = new Uint32Array(0)
-  /** The size of the record's entries in bytes. 0 after a truncation, because it is unknown then. */
+  /** The payload size of each record in bytes. 0 after a truncation, which makes it unknown. */
   #payloads = noNumbers
   #count = 0
   #last: Index = 0
@@ -66,23 +66,20 @@ export class LogIndex {
 
   /** Removes the records whose entries are all at or before `index`. */
   dropThrough(index: Index): void {
-    let gone = 0
-    while (gone < this.#count && this.#lastAt(gone) <= index) gone++
-    if (gone === 0) return
+    let dropped = 0
+    while (dropped < this.#count && this.#lastAt(dropped) <= index) dropped++
+    if (dropped === 0) return
     for (const column of [this.#firsts, this.#offsets, this.#segments, this.#sizes, this.#payloads]) {
-      column.copyWithin(0, gone, this.#count)
+      column.copyWithin(0, dropped, this.#count)
     }
-    this.#count -= gone
+    this.#count -= dropped
   }
 
-  /**
-   * Returns the records with the entries from `from` to `to`, or as many of the first ones as are needed for
-   * `maxBytes`. The result is a copy.
-   */
+  /** Returns copies of the rows for entries `from` to `to`, stopping once they cover `maxBytes`. */
   between(from: Index, to: Index, maxBytes: number): ReadonlyArray<Row> {
     const rows: Array<Row> = []
     const start = this.#rowOf(from)
-    // The first record may contain entries before `from`, so its size does not count.
+    // The first record may contain entries before `from`, so its size is not counted.
     for (let at = start, bytes = 0; at < this.#count && this.#firstAt(at) <= to && bytes <= maxBytes; at++) {
       rows.push({
         segment: this.#segments[at] ?? 0,
@@ -96,12 +93,12 @@ export class LogIndex {
     return rows
   }
 
-  /** The sequence of the oldest file with entries of the log. */
+  /** The sequence number of the oldest segment that still has log entries. */
   get oldestSegment(): number | undefined {
     return this.#count === 0 ? undefined : this.#segments[0]
   }
 
-  /** The first entry with a row. Infinity if there is none. */
+  /** The first indexed entry. Infinity if there is none. */
   get first(): Index {
     return this.#count === 0 ? Number.POSITIVE_INFINITY : this.#firstAt(0)
   }
@@ -127,7 +124,7 @@ export class LogIndex {
 
   #grow(): void {
     const grown = (column: Float64Array): Float64Array<ArrayBuffer> => {
-      const wider = new Float64Array(Math.max(firstRows, column.length * 2))
+      const wider = new Float64Array(Math.max(initialCapacity, column.length * 2))
       wider.set(column)
       return wider
     }
@@ -135,7 +132,7 @@ export class LogIndex {
     this.#offsets = grown(this.#offsets)
     this.#payloads = grown(this.#payloads)
     this.#segments = grown(this.#segments)
-    const sizes = new Uint32Array(Math.max(firstRows, this.#sizes.length * 2))
+    const sizes = new Uint32Array(Math.max(initialCapacity, this.#sizes.length * 2))
     sizes.set(this.#sizes)
     this.#sizes = sizes
   }

@@ -1,4 +1,4 @@
-/** Recovers the log from its files, up to the end or to the first damage. Changes nothing. */
+/** WAL recovery: replays the segments up to the end of the log or the first corruption. Changes nothing. */
 import { Log, type State } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
 import { Corrupt, type Damaged } from "effect-raft/Storage"
@@ -19,53 +19,55 @@ export interface Options {
 export interface RecoveredLog {
   readonly index: LogIndex
   readonly recovered: State.Recovered
-  /** The last file that was read, and its sound part. */
+  /** The last segment that was read, and its intact part. */
   readonly segment: Segment.Segment
-  readonly sound: LogScan.Scanned
-  /** The files behind the damaged one, oldest first. */
-  readonly behind: ReadonlyArray<Segment.Segment>
+  readonly intact: LogScan.Scanned
+  /** The segments after the corrupt one, oldest first. */
+  readonly laterSegments: ReadonlyArray<Segment.Segment>
 }
 
-/** The state after the records that were read so far. */
-interface Reading {
+/** The state after the records replayed so far. */
+interface Replay {
   readonly index: LogIndex
   recovered: State.Recovered
 }
 
-/** Reads all files of the log. `segments` are in order, oldest first. */
+/** Replays all segments. `segments` must be sorted oldest first. */
 export const recover = Effect.fnUntraced(function*(options: Options, segments: ReadonlyArray<Segment.Segment>) {
   yield* assertOneDisk(segments)
-  const reading: Reading = { index: new LogIndex(), recovered: Recovery.fresh }
+  const replay: Replay = { index: new LogIndex(), recovered: Recovery.fresh }
   let scanned: LogScan.Scanned | undefined
   let last = 0
-  for (const [place, segment] of segments.entries()) {
+  for (const [position, segment] of segments.entries()) {
     const { file, sequence } = segment
     if (scanned !== undefined && scanned.nextSequence !== sequence) {
       const detail =
-        `the file begins with record ${sequence} instead of record ${scanned.nextSequence}: a file is missing`
+        `the segment starts at record ${sequence} instead of record ${scanned.nextSequence}: a segment is missing`
       return yield* LogScan.corrupt(file.path, 0, detail)
     }
-    last = place
+    last = position
     scanned = yield* LogScan.scan({
       ...(yield* scanOptions(segment, options)),
-      isLast: place === segments.length - 1,
-      visit: (body, offset, size) => visit(reading, segment, place === 0, body, offset, size)
+      isLast: position === segments.length - 1,
+      visit: (body, offset, size) => visit(replay, segment, position === 0, body, offset, size)
     })
     if (scanned.damage !== undefined) break
   }
-  const { index, recovered: { log } } = reading
+  const { index, recovered: { log } } = replay
   const path = segments[0]?.file.path ?? ""
   if (log.last > log.boundary.index && index.first > log.boundary.index + 1) {
-    const gone = `entries ${log.boundary.index + 1} to ${Math.min(index.first - 1, log.last)}`
-    return yield* LogScan.corrupt(path, 0, `${gone} are in no file: an earlier file is missing`)
+    const missing = `entries ${log.boundary.index + 1} to ${Math.min(index.first - 1, log.last)}`
+    return yield* LogScan.corrupt(path, 0, `${missing} are not in any segment: an earlier segment is missing`)
   }
   const segment = segments[last]
-  if (segment === undefined || scanned === undefined) return yield* failed("open", path, new Error("there is no log"))
-  const found: RecoveredLog = { ...reading, segment, sound: scanned, behind: segments.slice(last + 1) }
+  if (segment === undefined || scanned === undefined) {
+    return yield* failed("open", path, new Error("the log has no segments"))
+  }
+  const found: RecoveredLog = { ...replay, segment, intact: scanned, laterSegments: segments.slice(last + 1) }
   return found
 })
 
-/** The options for reading one file. */
+/** The options for scanning one segment. */
 const scanOptions = Effect.fnUntraced(function*(
   { file, header, sequence }: Segment.Segment,
   { maxRecordBytes, scanBytes }: Options
@@ -83,20 +85,20 @@ const scanOptions = Effect.fnUntraced(function*(
   return options
 })
 
-/** Refuses a file of the same node that comes from another disk. */
+/** Rejects a segment of the same node that has a different disk ID (`incarnation`). */
 const assertOneDisk = Effect.fnUntraced(function*([oldest, ...others]: ReadonlyArray<Segment.Segment>) {
   const incarnation = oldest?.header.identity.incarnation
   for (const { file, header } of others) {
     const found = header.identity.incarnation
     if (found === incarnation) continue
-    const detail = `the file belongs to incarnation ${found} of the node, and the files before it to ${incarnation}`
+    const detail = `the segment has disk ID (incarnation) ${found}, but earlier segments have ${incarnation}`
     return yield* LogScan.corrupt(file.path, 0, detail)
   }
 })
 
-/** Applies a record. Returns why it does not fit, if it does not. */
+/** Applies a record. Returns an error message if it is inconsistent with the log. */
 const visit = (
-  reading: Reading,
+  replay: Replay,
   segment: Segment.Segment,
   isOldest: boolean,
   body: WalRecord.Body,
@@ -105,18 +107,18 @@ const visit = (
 ): string | undefined => {
   const isFirst = offset === segment.header.size
   if (body._tag === "Checkpoint") {
-    if (!isFirst) return "a checkpoint stands where none belongs"
-    if (!isOldest && !isSame(reading.recovered, body.recovered)) {
-      return "its checkpoint contradicts what stands before it"
+    if (!isFirst) return "it is a checkpoint in the middle of a segment"
+    if (!isOldest && !isSame(replay.recovered, body.recovered)) {
+      return "its checkpoint contradicts the preceding records"
     }
-    if (isOldest) reading.recovered = body.recovered
+    if (isOldest) replay.recovered = body.recovered
     return undefined
   }
-  if (isFirst && Segment.checkpointsAt(segment.sequence) > 0) return "the file does not begin with a checkpoint"
-  const misfit = Recovery.misfit(reading.recovered, body.write)
-  if (misfit !== undefined) return misfit
-  reading.recovered = Recovery.after(reading.recovered, body.write)
-  reading.index.apply(body.write, segment.sequence, offset, size)
+  if (isFirst && Segment.checkpointsAt(segment.sequence) > 0) return "the segment does not start with a checkpoint"
+  const inconsistency = Recovery.misfit(replay.recovered, body.write)
+  if (inconsistency !== undefined) return inconsistency
+  replay.recovered = Recovery.after(replay.recovered, body.write)
+  replay.index.apply(body.write, segment.sequence, offset, size)
   return undefined
 }
 
@@ -126,22 +128,22 @@ const isSame = (left: State.Recovered, right: State.Recovered): boolean =>
   && left.log.boundary.index === right.log.boundary.index && left.snapshot?.index === right.snapshot?.index
 
 /**
- * Returns how far the node had come, from the records behind the damage and from an earlier note. Refuses the log if
- * neither tells.
+ * Determines the extent of the loss from the records after the corruption and from an earlier corruption marker. Fails
+ * if the extent is unknown.
  */
 export const damageIn = Effect.fnUntraced(function*(
-  { behind, recovered, segment, sound: { damage, end } }: RecoveredLog,
-  noted: Damaged | undefined,
+  { laterSegments, recovered, segment, intact: { damage, end } }: RecoveredLog,
+  marker: Damaged | undefined,
   options: Options
 ) {
-  if (damage === undefined) return noted
+  if (damage === undefined) return marker
   let { reach } = damage
-  for (const each of behind) reach = (yield* LogScan.lastReach(yield* scanOptions(each, options))) ?? reach
-  // It is unknown how much is missing, or the records behind the damage come from an earlier time.
+  for (const each of laterSegments) reach = (yield* LogScan.lastReach(yield* scanOptions(each, options))) ?? reach
+  // The extent of the loss is unknown, or the records after the corruption are stale.
   if (reach === undefined || reach.term < recovered.hardState.term) {
     return yield* LogScan.corrupt(segment.file.path, end, damage.detail)
   }
   const found = new Corrupt({ path: segment.file.path, offset: end, detail: damage.detail })
-  const damaged: Damaged = { ...Recovery.farther(noted, reach), found }
+  const damaged: Damaged = { ...Recovery.farther(marker, reach), found }
   return damaged
 })

@@ -1,26 +1,26 @@
 /**
- * Reads a log file record by record, and decides where an incomplete write ends it.
+ * Scans a WAL segment record by record, and distinguishes a torn write from corruption.
  *
- * Only the last file can end with an incomplete write, and not within its checkpoint: a file is complete before the
- * next one begins, and a checkpoint is complete before its file gets its name.
+ * Only the last segment can end in a torn write, and never within its checkpoint: a segment is complete before the next
+ * one starts, and its checkpoint is complete before the segment gets its final name.
  *
- * Behind the last record there may be preallocated zeros. A crash can leave two other kinds of ends: a record that
- * breaks off, or a damaged record followed by intact ones of the same batch, because a disk may write the parts of a
- * batch in any order. Nobody was told that these records are durable, so they are removed.
+ * Preallocated zeros may follow the last record. A crash can leave two other kinds of tail: a partial record, or an
+ * invalid record followed by intact records of the same batch, because a disk may write a batch's sectors in any order.
+ * These records were never acknowledged, so they are removed.
  *
- * Everything else is damage to durable data, because a batch begins only after the one before it is durable. Examples
- * are a damaged record before one of a later batch, a record with a wrong sequence, and contradictions under a right
- * checksum. Removing such records could remove committed entries.
+ * Anything else is corruption of durable data, because a batch starts only after the previous one is durable. Examples
+ * are an invalid record before a record of a later batch, a wrong sequence number, and inconsistent contents with a
+ * valid checksum. Removing such records could remove committed entries.
  *
- * If an intact record behind the damage tells how far the node had come, the sound part and the extent of the loss are
- * returned, and the node can be repaired. All other damage is refused.
+ * If an intact record after the corruption gives the node's last term and log position (`reach`), the scan returns the
+ * intact part and the extent of the loss, and the node can be repaired. Any other corruption is an error.
  *
- * An inspection reads the log beside its node. It may see a place before the node has written a record there, and the
- * records behind it afterwards. A record is durable before the next batch begins. So what looks like damage is read
- * once more, after the records behind it.
+ * An inspection reads the log while the node writes it, so it may read an offset before a record is written there and
+ * then see later records. Since a record is durable before the next batch starts, a suspect record is read again after
+ * the records that follow it.
  *
- * `TornWrite` distinguishes damage to the last batch from a crash during it where this is possible. Otherwise it is
- * taken for a crash.
+ * Where possible, `TornWrite` distinguishes corruption of the last batch from a crash while writing it. Ambiguous cases
+ * are treated as a crash.
  */
 import * as Recovery from "effect-raft/Recovery"
 import { Corrupt, StorageError } from "effect-raft/Storage"
@@ -29,11 +29,11 @@ import type { BufferedReader } from "../disk/bufferedReader.ts"
 import * as TornWrite from "./tornWrite.ts"
 import * as WalRecord from "./walRecord.ts"
 
-/** An intact record and its position. */
+/** An intact record and its offset. */
 export interface IntactRecord {
-  readonly head: WalRecord.Head
+  readonly header: WalRecord.Header
   readonly offset: number
-  /** Including its head. */
+  /** The size in bytes, including the header. */
   readonly size: number
   readonly body: Buffer
 }
@@ -41,36 +41,36 @@ export interface IntactRecord {
 export interface Options {
   readonly window: BufferedReader
   readonly seed: number
-  /** The sequence of the first record. */
+  /** The sequence number of the first record. */
   readonly sequence: number
-  /** Whether this is the last file, which may end with an incomplete write. */
+  /** Whether this is the last segment, which may end in a torn write. */
   readonly isLast: boolean
   /** Whether the first record is a checkpoint. */
   readonly hasCheckpoint: boolean
-  /** The position of the first record. */
+  /** The offset of the first record. */
   readonly start: number
   readonly maxRecordBytes: number
-  /** Called with each body in order. Returns why the record does not fit, if it does not. Must not keep payloads. */
+  /** Called with each body in order. Returns an error message for an inconsistent record. Must not retain payloads. */
   readonly visit: (body: WalRecord.Body, offset: number, size: number) => string | undefined
 }
 
 export interface Scanned {
-  /** The position of the next record. */
+  /** The offset of the next record. */
   readonly end: number
   readonly nextSequence: number
-  /** The position of the last batch. Everything before it was durable when the batch was written. */
+  /** The offset of the last batch. Everything before it was durable when that batch was written. */
   readonly lastBatch: number
-  /** Whether there are bytes behind `end` that must be removed. */
+  /** Whether there are bytes after `end` that must be truncated. */
   readonly torn: boolean
-  /** Whether those bytes are an incomplete write, and not only preallocated zeros. */
+  /** Whether those bytes are a torn write rather than only preallocated zeros. */
   readonly isUnfinished: boolean
-  /** The damage at `end`, if durable data was lost. */
+  /** The corruption at `end`, if durable data was lost. */
   readonly damage?: Damage
 }
 
 export interface Damage {
   readonly detail: string
-  /** How far the node had come at the last intact record of the file. Undefined if there is none. */
+  /** The term and log position at the segment's last intact record. Undefined if there is none. */
   readonly reach: Recovery.Reach | undefined
 }
 
@@ -79,48 +79,50 @@ export const corrupt = (path: string, offset: number, detail: string): StorageEr
 
 export const scan = Effect.fnUntraced(function*(options: Options) {
   const { hasCheckpoint, start, visit, window } = options
-  const refuse = (detail: string) => corrupt(window.file.path, end, detail)
+  const corruptHere = (detail: string) => corrupt(window.file.path, end, detail)
   let end = start
   let { sequence } = options
-  let place = 0
+  let position = 0
   let lastBatch = start
-  if (hasCheckpoint && window.size <= start) return yield* refuse("the file ends before its checkpoint")
+  if (hasCheckpoint && window.size <= start) return yield* corruptHere("the segment ends before its checkpoint")
   while (end < window.size) {
-    const found = recordInSight(options, end) ?? (yield* recordAt(options, end))
+    const found = bufferedRecordAt(options, end) ?? (yield* recordAt(options, end))
     if (typeof found === "string") {
-      if (isCheckpoint(options, end)) return yield* refuse(`${found}, and it is a checkpoint`)
+      if (isCheckpoint(options, end)) return yield* corruptHere(`${found}, and the record is a checkpoint`)
       const written = yield* TornWrite.lastWritten(window, end)
-      const isSpace = options.isLast && written === end
-      const damage = isSpace ? undefined : yield* damageAt(options, end, sequence, found, written)
+      const isPreallocated = options.isLast && written === end
+      const damage = isPreallocated ? undefined : yield* damageAt(options, end, sequence, found, written)
       if (damage !== undefined && (yield* isWrittenSince(options, end))) continue
       return {
         end,
         nextSequence: sequence,
         lastBatch,
         torn: damage === undefined,
-        isUnfinished: !isSpace && damage === undefined,
+        isUnfinished: !isPreallocated && damage === undefined,
         ...(damage && { damage })
       } satisfies Scanned
     }
-    const { head } = found
-    if (head.sequence !== sequence) {
-      return yield* refuse(`record ${head.sequence} is at the place of record ${sequence}`)
+    const { header } = found
+    if (header.sequence !== sequence) {
+      return yield* corruptHere(`found record ${header.sequence} where record ${sequence} was expected`)
     }
-    if (head.place !== 0 && head.place !== place) {
-      return yield* refuse(`record ${sequence} has a wrong place in its batch`)
+    if (header.batchPosition !== 0 && header.batchPosition !== position) {
+      return yield* corruptHere(`record ${sequence} has the wrong position in its batch`)
     }
     const body = WalRecord.decodeBody(found.body)
-    const misfit = body === undefined ? "its body is invalid" : visit(body, end, found.size)
-    if (misfit !== undefined) return yield* refuse(`record ${sequence} has a right checksum, but ${misfit}`)
-    if (head.place === 0) lastBatch = end
-    place = head.place + 1
+    const inconsistency = body === undefined ? "its body is invalid" : visit(body, end, found.size)
+    if (inconsistency !== undefined) {
+      return yield* corruptHere(`record ${sequence} has a valid checksum, but ${inconsistency}`)
+    }
+    if (header.batchPosition === 0) lastBatch = end
+    position = header.batchPosition + 1
     sequence++
     end += found.size
   }
   return { end, nextSequence: sequence, lastBatch, torn: false, isUnfinished: false } satisfies Scanned
 })
 
-/** Returns the damage at `offset`, where record `sequence` should be. Undefined if a crash can explain it. */
+/** Returns the corruption at `offset`, where record `sequence` was expected. Undefined if a crash can explain it. */
 const damageAt = Effect.fnUntraced(function*(
   options: Options,
   offset: number,
@@ -129,75 +131,76 @@ const damageAt = Effect.fnUntraced(function*(
   last: number
 ) {
   const { isLast, seed, window } = options
-  const { earlier, later, reach } = yield* lookBehind(options, offset + 1, sequence)
+  const { earlier, later, reach } = yield* scanAhead(options, offset + 1, sequence)
   const damage = (why: string, reach: Recovery.Reach | undefined): Damage => ({ detail: `${found}, and ${why}`, reach })
-  if (!isLast) return damage("the log continues in another file", reach)
-  const follower = later ?? ((yield* TornWrite.isBegun(window, offset)) ? undefined : earlier)
-  if (follower !== undefined) {
-    return damage(`record ${follower.head.sequence} follows it, at byte ${follower.offset}`, reach)
+  if (!isLast) return damage("the log continues in a later segment", reach)
+  const successor = later ?? ((yield* TornWrite.isPlausibleStart(window, offset)) ? undefined : earlier)
+  if (successor !== undefined) {
+    return damage(`record ${successor.header.sequence} follows it, at byte ${successor.offset}`, reach)
   }
-  const whole = yield* TornWrite.reachOfWhole(window, seed, offset, sequence, last)
-  return whole === undefined ? undefined : damage("the whole batch had been written", whole)
+  const completeReach = yield* TornWrite.reachIfComplete(window, seed, offset, sequence, last)
+  return completeReach === undefined ? undefined : damage("the whole batch had been written", completeReach)
 })
 
-/** Whether the record at `offset` is intact in the meantime. */
+/** Whether a concurrent writer has completed the record at `offset` since it was last read. */
 const isWrittenSince = (options: Options, offset: number) =>
   Effect.suspend(() => {
-    options.window.forget()
+    options.window.invalidate()
     return Effect.map(recordAt(options, offset), (found) => typeof found !== "string")
   })
 
 const isCheckpoint = ({ hasCheckpoint, start }: Options, offset: number): boolean => hasCheckpoint && offset === start
 
-/** The largest record that is accepted. The size of a checkpoint depends on no option. */
-const largestAt = (options: Options, offset: number): number =>
+/** The maximum record size at `offset`. Checkpoints are exempt from `maxRecordBytes`. */
+const maxSizeAt = (options: Options, offset: number): number =>
   isCheckpoint(options, offset) ? Number.POSITIVE_INFINITY : options.maxRecordBytes
 
-/** Returns the intact record at `offset` if the window contains all of it. Otherwise `recordAt` must read it. */
-const recordInSight = (options: Options, offset: number): IntactRecord | undefined => {
+/** Returns the intact record at `offset` if it is fully buffered. Otherwise `recordAt` must read it. */
+const bufferedRecordAt = (options: Options, offset: number): IntactRecord | undefined => {
   const { seed, window } = options
-  const start = window.peek(offset, WalRecord.headSize)
-  const head = start === undefined ? undefined : WalRecord.decodeHead(seed, start)
-  if (head === undefined || WalRecord.headSize + head.size > largestAt(options, offset)) return undefined
-  const body = window.peek(offset + WalRecord.headSize, head.size)
-  if (body === undefined || !WalRecord.isIntact(seed, head, body)) return undefined
-  return { head, offset, size: WalRecord.headSize + head.size, body }
+  const start = window.peek(offset, WalRecord.headerSize)
+  const header = start === undefined ? undefined : WalRecord.decodeHeader(seed, start)
+  if (header === undefined || WalRecord.headerSize + header.size > maxSizeAt(options, offset)) return undefined
+  const body = window.peek(offset + WalRecord.headerSize, header.size)
+  if (body === undefined || !WalRecord.isIntact(seed, header, body)) return undefined
+  return { header, offset, size: WalRecord.headerSize + header.size, body }
 }
 
-/** Returns the record at `offset`, or what is wrong with it. */
+/** Returns the record at `offset`, or an error message. */
 const recordAt = Effect.fnUntraced(function*(options: Options, offset: number) {
   const { seed, window } = options
-  const start = yield* window.at(offset, WalRecord.headSize)
-  if (start.length < WalRecord.headSize) return "the file ends within a record's head"
-  const head = WalRecord.decodeHead(seed, start)
-  if (head === undefined) return "the checksum of a record's head is wrong"
-  const size = WalRecord.headSize + head.size
-  if (offset + size > window.size) return "the file ends within a record"
-  if (size > largestAt(options, offset)) {
-    // The size has a right checksum, so the record is neither damaged nor incomplete.
-    return yield* corrupt(window.file.path, offset, `a record of ${size} bytes, more than maxRecordBytes allows`)
+  const start = yield* window.at(offset, WalRecord.headerSize)
+  if (start.length < WalRecord.headerSize) return "the segment ends within a record header"
+  const header = WalRecord.decodeHeader(seed, start)
+  if (header === undefined) return "a record header has a checksum mismatch"
+  const size = WalRecord.headerSize + header.size
+  if (offset + size > window.size) return "the segment ends within a record"
+  if (size > maxSizeAt(options, offset)) {
+    // The header's checksum is valid, so the size is real and not the result of corruption or a torn write.
+    return yield* corrupt(window.file.path, offset, `a record of ${size} bytes exceeds maxRecordBytes`)
   }
-  const body = yield* window.at(offset + WalRecord.headSize, head.size)
-  if (!WalRecord.isIntact(seed, head, body)) return "a record's checksum is wrong"
-  return { head, offset, size, body } satisfies IntactRecord
+  const body = yield* window.at(offset + WalRecord.headerSize, header.size)
+  if (!WalRecord.isIntact(seed, header, body)) return "a record has a checksum mismatch"
+  return { header, offset, size, body } satisfies IntactRecord
 })
 
 /**
- * Looks for intact records behind a damaged place where record `sequence` should be. Returns the first one of a later
- * batch, and the first earlier one, which may be part of a payload that contains a copy of the log.
+ * Searches for intact records after the invalid bytes where record `sequence` was expected. Returns the first record of
+ * a later batch, and the first with a lower sequence number, which may be part of a payload that contains a copy of the
+ * log.
  */
-const lookBehind = Effect.fnUntraced(function*(options: Options, offset: number, sequence: number) {
+const scanAhead = Effect.fnUntraced(function*(options: Options, offset: number, sequence: number) {
   let later: IntactRecord | undefined
   let earlier: IntactRecord | undefined
   let reach: Recovery.Reach | undefined
   let next = yield* intactRecord(options, offset)
   while (next !== undefined) {
-    const { head } = next
-    const isOfSameBatch = head.sequence > sequence && head.sequence - head.place <= sequence
-    if (head.sequence < sequence) earlier ??= { ...next, body: noBody }
+    const { header } = next
+    const isOfSameBatch = header.sequence > sequence && header.sequence - header.batchPosition <= sequence
+    if (header.sequence < sequence) earlier ??= { ...next, body: noBody }
     else if (!isOfSameBatch) later ??= { ...next, body: noBody }
-    // If the last record is an earlier one, it is unknown how far the node had come.
-    reach = head.sequence < sequence ? undefined : reachIn(next) ?? reach
+    // If the last record found has a lower sequence number, the end of the log is unknown.
+    reach = header.sequence < sequence ? undefined : reachIn(next) ?? reach
     next = yield* intactRecord(options, next.offset + next.size)
   }
   return { earlier, later, reach }
@@ -205,9 +208,9 @@ const lookBehind = Effect.fnUntraced(function*(options: Options, offset: number,
 
 const noBody = Buffer.alloc(0)
 
-/** Returns how far the node had come at the last intact record of a file that follows a damaged one. */
+/** Returns the term and log position at the last intact record of a segment that follows a corrupt one. */
 export const lastReach = Effect.fnUntraced(function*(options: Options) {
-  return (yield* lookBehind(options, options.start, options.sequence)).reach
+  return (yield* scanAhead(options, options.start, options.sequence)).reach
 })
 
 const reachIn = ({ body }: IntactRecord): Recovery.Reach | undefined => {
@@ -215,22 +218,22 @@ const reachIn = ({ body }: IntactRecord): Recovery.Reach | undefined => {
   return decoded?._tag === "Checkpoint" ? Recovery.reachOf(decoded.recovered) : decoded?.reach
 }
 
-/** Returns the first intact record at or behind `offset`. */
+/** Returns the first intact record at or after `offset`. */
 const intactRecord = Effect.fnUntraced(function*(options: Options, offset: number) {
   const { window } = options
   let from = offset
-  while (from + WalRecord.headSize <= window.size) {
-    const bytes = yield* window.from(from, WalRecord.headSize)
-    if (bytes.length < WalRecord.headSize) return undefined
-    const place = bytes.indexOf(WalRecord.magic)
-    // The magic number may begin in the last three bytes of the window.
-    if (place < 0) {
+  while (from + WalRecord.headerSize <= window.size) {
+    const bytes = yield* window.from(from, WalRecord.headerSize)
+    if (bytes.length < WalRecord.headerSize) return undefined
+    const position = bytes.indexOf(WalRecord.magic)
+    // The magic number may start in the last three bytes of the window.
+    if (position < 0) {
       from += bytes.length - (WalRecord.magic.length - 1)
       continue
     }
-    const found = yield* recordAt(options, from + place)
+    const found = yield* recordAt(options, from + position)
     if (typeof found !== "string") return found
-    from += place + 1
+    from += position + 1
   }
   return undefined
 })

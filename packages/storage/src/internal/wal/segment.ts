@@ -1,13 +1,13 @@
 /**
- * A file of the log. A log consists of several files, each named by the sequence of its first record. Records are
- * appended to the last one. When it is full, the next file begins with a checkpoint, which contains the whole state
- * except the payloads. So the oldest files can be deleted when a snapshot covers their entries.
+ * A WAL segment: one file of the log, named after the sequence number of its first record. Records are appended to the
+ * last segment. When it is full, the next one starts with a checkpoint, which contains the whole state except payloads,
+ * so that older segments can be deleted once a snapshot covers their entries.
  *
- * A file appears completely or not at all, because it gets its name last.
+ * A segment is created atomically, by renaming a temporary file.
  *
- * After a failed sync a system may show data that it never wrote, and report the next sync as successful. So
- * `makeDurable` writes the last batch once more when the log is opened, and syncs it. Everything before that batch was
- * durable when it was written. This assumes that rewriting a part of a sector leaves the rest of it intact.
+ * After a failed fsync, the operating system may return data that it never wrote and report the next fsync as
+ * successful. `makeDurable` therefore rewrites and fsyncs the last batch when the log is opened. Everything before that
+ * batch was durable when the batch was written. This assumes that rewriting part of a sector leaves the rest intact.
  */
 import type { State } from "effect-raft/engine"
 import { Foreign, type Identity, StorageError, UnsupportedFormat } from "effect-raft/Storage"
@@ -22,23 +22,23 @@ import * as SegmentHeader from "./segmentHeader.ts"
 import * as WalRecord from "./walRecord.ts"
 
 export interface Segment {
-  /** The sequence of its first record. It determines the name. */
+  /** The sequence number of the first record, which determines the file name. */
   readonly sequence: number
   readonly file: File
   readonly header: SegmentHeader.SegmentHeader
   readonly scope: Scope.Closeable
-  /** The number of running reads. */
+  /** The number of reads in flight. */
   readers: number
-  /** Whether the file is no longer part of the log. It is closed after the last read. */
+  /** Whether the segment is no longer part of the log. It is closed after the last read. */
   isRetired: boolean
 }
 
 const pattern = /^\d{16}\.wal$/
-const draftPattern = /^\d{16}\.wal\.draft$/
+const tempPattern = /^\d{16}\.wal\.draft$/
 
 const nameOf = (sequence: number): string => `${String(sequence).padStart(16, "0")}.wal`
 
-/** Returns the sequences of the files in a directory, oldest first. */
+/** Returns the sequence numbers of the segments in a directory, oldest first. */
 export const sequences = Effect.fnUntraced(function*(directory: string) {
   const names = yield* (yield* Disk).list(directory)
   return names.filter((name) => pattern.test(name)).map((name) => Number(name.slice(0, 16))).sort((a, b) => a - b)
@@ -46,12 +46,12 @@ export const sequences = Effect.fnUntraced(function*(directory: string) {
 
 const pathOf = (directory: string, sequence: number): string => join(directory, nameOf(sequence))
 
-/** The number of checkpoints in a file: one, except in the first file. */
+/** The number of checkpoints in a segment: none in the first, and otherwise one. */
 export const checkpointsAt = (sequence: number): number => (sequence > 1 ? 1 : 0)
 
 /**
- * Creates a file whose first record will be `sequence`. It gets its final name after its header and its checkpoint are
- * durable.
+ * Creates a segment whose first record will be `sequence`. The file gets its final name once its header and checkpoint
+ * are durable.
  */
 export const create = Effect.fnUntraced(function*(
   directory: string,
@@ -64,32 +64,32 @@ export const create = Effect.fnUntraced(function*(
   const path = pathOf(directory, sequence)
   const header = SegmentHeader.encode(identity, version)
   if (header === undefined) {
-    return yield* failed("create", path, new Error("the cluster's or the node's name is too long"))
+    return yield* failed("create", path, new Error("the cluster name or node ID is too long"))
   }
   const record = checkpointsAt(sequence) > 0
     ? WalRecord.encodeCheckpoint(SegmentHeader.seedOf(header), sequence, recovered)
     : undefined
-  const draft = `${path}.draft`
+  const tempPath = `${path}.draft`
   yield* Effect.scoped(
     Effect.flatMap(
-      disk.open(draft, "empty"),
+      disk.open(tempPath, "empty"),
       (file) => Effect.andThen(writeAll(file, record === undefined ? [header] : [header, record], 0), file.sync)
     )
   )
-  yield* disk.rename(draft, path)
+  yield* disk.rename(tempPath, path)
   yield* disk.syncDirectory(directory)
   return header.length + (record?.length ?? 0)
 })
 
-/** Deletes incomplete files that a crash left behind. If that fails, the next `open` tries again. */
-export const removeDrafts = Effect.fnUntraced(function*(directory: string) {
+/** Deletes temporary files left by a crash. If that fails, the next `open` retries. */
+export const removeTempFiles = Effect.fnUntraced(function*(directory: string) {
   const disk = yield* Disk
   for (const name of yield* disk.list(directory)) {
-    if (draftPattern.test(name)) yield* Effect.ignore(disk.remove(join(directory, name)))
+    if (tempPattern.test(name)) yield* Effect.ignore(disk.remove(join(directory, name)))
   }
 })
 
-/** Opens a file of the log and checks that it belongs to `expected`, if that is given. */
+/** Opens a segment and, if `expected` is given, checks that it belongs to that node. */
 export const open = Effect.fnUntraced(function*(directory: string, sequence: number, expected: Identity | undefined) {
   const disk = yield* Disk
   const scope = yield* Scope.fork(yield* Effect.scope)
@@ -111,30 +111,35 @@ const readHeader = Effect.fnUntraced(function*(file: File, expected: Identity | 
   const found = decoded.header.identity
   if (found.cluster !== expected.cluster || found.node !== expected.node) {
     const offset = SegmentHeader.identityOffset
-    const reason = new Foreign({ path: file.path, offset, expected: whose(expected), found: whose(found) })
+    const reason = new Foreign({
+      path: file.path,
+      offset,
+      expected: describeOwner(expected),
+      found: describeOwner(found)
+    })
     return yield* new StorageError({ reason })
   }
   return decoded.header
 })
 
-const whose = ({ cluster, node }: Identity) => `node ${node} of cluster ${cluster}`
+const describeOwner = ({ cluster, node }: Identity) => `node ${node} of cluster ${cluster}`
 
-/** Makes durable what was read from the last file, and removes an incomplete write. */
+/** Makes the recovered part of the last segment durable, and truncates any torn write. */
 export const makeDurable = Effect.fnUntraced(function*({ file }: Segment, scanned: LogScan.Scanned, scanBytes: number) {
   if (scanned.torn) yield* file.truncate(scanned.end)
   const buffer = Buffer.alloc(Math.min(scanBytes, scanned.end - scanned.lastBatch))
   for (let at = scanned.lastBatch; at < scanned.end; at += buffer.length) {
     const part = buffer.subarray(0, Math.min(buffer.length, scanned.end - at))
-    const there = yield* readAll(file, part, at)
-    if (there < part.length) {
-      return yield* failed("read", file.path, new Error("the file was truncated meanwhile"), at + there)
+    const bytesRead = yield* readAll(file, part, at)
+    if (bytesRead < part.length) {
+      return yield* failed("read", file.path, new Error("the file was truncated concurrently"), at + bytesRead)
     }
     yield* writeAll(file, [part], at)
   }
   yield* file.sync
 })
 
-/** Keeps the files open while `reading` runs. */
+/** Keeps the segments open while `reading` runs. */
 export const keepOpenWhile = <A>(
   segments: ReadonlyArray<Segment>,
   reading: Effect.Effect<A, StorageError>
@@ -145,16 +150,16 @@ export const keepOpenWhile = <A>(
       reading,
       Effect.suspend(() => {
         for (const segment of segments) segment.readers--
-        return Effect.forEach(segments, closeUnread, { discard: true })
+        return Effect.forEach(segments, closeIfUnused, { discard: true })
       })
     )
   })
 
 export const close = (segment: Segment): Effect.Effect<void> => Scope.close(segment.scope, Exit.void)
 
-const closeUnread = (segment: Segment) => segment.isRetired && segment.readers === 0 ? close(segment) : Effect.void
+const closeIfUnused = (segment: Segment) => segment.isRetired && segment.readers === 0 ? close(segment) : Effect.void
 
-/** Deletes a file whose entries are all in a snapshot. Returns whether the deletion is durable. */
+/** Deletes a segment whose entries are all in a snapshot. Returns whether the deletion is durable. */
 export const remove = Effect.fnUntraced(function*(segment: Segment) {
   const { path } = segment.file
   const disk = yield* Disk
@@ -162,10 +167,10 @@ export const remove = Effect.fnUntraced(function*(segment: Segment) {
     if (yield* disk.exists(path)) yield* disk.remove(path)
     yield* disk.syncDirectory(dirname(path))
   })
-  const isGone = yield* Effect.match(removing, { onFailure: () => false, onSuccess: () => true })
-  if (isGone) {
+  const isRemoved = yield* Effect.match(removing, { onFailure: () => false, onSuccess: () => true })
+  if (isRemoved) {
     segment.isRetired = true
-    yield* closeUnread(segment)
+    yield* closeIfUnused(segment)
   }
-  return isGone
+  return isRemoved
 })

@@ -1,27 +1,27 @@
 /**
- * The header of each log file: the node that it belongs to, and the version of the format.
+ * The header of a WAL segment, which identifies the owning node and the format version.
  *
- *     magic 8 │ version 4 │ checksum of these 4 │ size of the rest 4 │ incarnation 8 │ cluster │ node │ checksum 4
+ *     magic 8 │ version 4 │ preamble checksum 4 │ size of the rest 4 │ incarnation 8 │ cluster │ node │ checksum 4
  *
- * The first 16 bytes have the same meaning in every version, so that an old program recognises a newer file. The header
- * fills whole blocks, so that later records never share a sector with it.
+ * The first 16 bytes (the preamble) have the same layout in every version, so that an older reader recognises a newer
+ * file. The header is padded to whole blocks, so that records never share a sector with it.
  */
 import type { Identity } from "effect-raft/Storage"
 import { crc32 } from "node:zlib"
-import { Reader, textSize, Writer } from "../disk/bytes.ts"
+import { Reader, stringSize, Writer } from "../disk/bytes.ts"
 
-/** A byte with a high bit, a name, and line ends that a transfer in text mode would change. */
+/** A byte with the high bit set, a name, and line endings that a text-mode transfer would change. */
 const magic = Buffer.from([0x89, 0x52, 0x61, 0x66, 0x74, 0x0d, 0x0a, 0x1a])
 
 /**
- * The versions of the format. A file has version 5 if it may contain memberships with a format, which the programs
- * that know only version 4 cannot read. Everything else is the same.
+ * The format versions. Version 5 may contain memberships with a `format`, which readers of version 4 cannot decode.
+ * They are otherwise identical.
  */
 export const versions = { plain: 4, withFormat: 5 } as const
 const block = 4096
 const preambleSize = 16
 
-/** The position of the identity. */
+/** The offset of the identity. */
 export const identityOffset = preambleSize + 4
 
 /** The maximum size of a header. */
@@ -31,11 +31,11 @@ export interface SegmentHeader {
   readonly version: number
   readonly identity: Identity
   /**
-   * The initial value of all checksums in the file. It differs between nodes, so that records of another node are not
-   * accepted.
+   * The initial value of all checksums in the file. It differs between nodes, so that another node's records are
+   * rejected.
    */
   readonly seed: number
-  /** The size of the header. The records begin there. */
+  /** The size of the header, which is also the offset of the first record. */
   readonly size: number
 }
 
@@ -46,7 +46,7 @@ export type Decoded =
 
 /** Encodes the header of a new file. Returns undefined if the names in `identity` are too long. */
 export const encode = (identity: Identity, version: number = versions.plain): Uint8Array | undefined => {
-  const size = 8 + textSize(identity.cluster) + textSize(identity.node)
+  const size = 8 + stringSize(identity.cluster) + stringSize(identity.node)
   const padded = Math.ceil((preambleSize + 4 + size + 4) / block) * block
   if (padded > maxSize) return undefined
   const writer = new Writer(padded)
@@ -56,15 +56,15 @@ export const encode = (identity: Identity, version: number = versions.plain): Ui
   writer.uint32(crc32(writer.bytes.subarray(0, preambleSize - 4)))
   writer.uint32(size)
   writer.integer(identity.incarnation)
-  writer.text(identity.cluster)
-  writer.text(identity.node)
+  writer.string(identity.cluster)
+  writer.string(identity.node)
   writer.uint32(checksum(writer.bytes, size))
   return writer.bytes
 }
 
 /**
- * Returns the seed of a file with this header. It depends only on the identity: the version and its checksum together
- * have the same CRC-32 for every version. So snapshots stay valid when the version changes.
+ * Returns the checksum seed of a segment with this header. It depends only on the identity, because the version
+ * followed by its checksum has the same CRC-32 for every version. Snapshots therefore stay valid across versions.
  */
 export const seedOf = (header: Uint8Array): number => {
   const bytes = Buffer.from(header.buffer, header.byteOffset, header.length)
@@ -75,10 +75,10 @@ const checksum = (bytes: Buffer, size: number): number => crc32(bytes.subarray(0
 
 /** Decodes a header. `bytes` are the first `maxSize` bytes of the file, or all of it. */
 export const decode = (bytes: Buffer): Decoded => {
-  if (bytes.length < preambleSize + 4) return damaged(bytes.length, "the file ends within its header")
-  if (!bytes.subarray(0, magic.length).equals(magic)) return damaged(0, "this is no log of effect-raft")
+  if (bytes.length < preambleSize + 4) return damaged(bytes.length, "the segment ends within its header")
+  if (!bytes.subarray(0, magic.length).equals(magic)) return damaged(0, "not an effect-raft WAL segment")
   if (crc32(bytes.subarray(0, preambleSize - 4)) !== bytes.readUInt32LE(preambleSize - 4)) {
-    return damaged(0, "the checksum of the format's version is wrong")
+    return damaged(0, "the format version has a checksum mismatch")
   }
   const found = bytes.readUInt32LE(magic.length)
   if (found !== versions.plain && found !== versions.withFormat) {
@@ -91,14 +91,14 @@ const decodeIdentity = (bytes: Buffer, version: number): Decoded => {
   const start = identityOffset
   const size = bytes.readUInt32LE(preambleSize)
   const padded = Math.ceil((start + size + 4) / block) * block
-  if (padded > bytes.length) return damaged(preambleSize, "the file ends within its header")
+  if (padded > bytes.length) return damaged(preambleSize, "the segment ends within its header")
   const seed = bytes.readUInt32LE(start + size)
-  if (checksum(bytes, size) !== seed) return damaged(preambleSize, "the header's checksum is wrong")
+  if (checksum(bytes, size) !== seed) return damaged(preambleSize, "the segment header has a checksum mismatch")
   const reader = new Reader(bytes.subarray(start, start + size))
   const incarnation = reader.integer()
-  const cluster = reader.text()
-  const node = reader.text()
-  if (reader.damaged) return damaged(start, "the header's parts do not fit together")
+  const cluster = reader.string()
+  const node = reader.string()
+  if (reader.damaged) return damaged(start, "the segment header is malformed")
   return { _tag: "Header", header: { version, identity: { cluster, node, incarnation }, seed, size: padded } }
 }
 

@@ -1,23 +1,23 @@
 /**
- * Examines the bytes behind the last intact record of the log.
+ * Torn write detection: classifies the bytes after the last intact record of the log.
  *
- * If they are all zeros, they are preallocated space, and the log ends there. Otherwise they are an incomplete write or
- * a damaged one. The last seal tells which: a crash leaves each sector either written or full of zeros. So if the last
- * seal of a batch exists and no sector before it is empty, the whole batch had reached the disk. A record of it with a
- * wrong checksum was then damaged later.
+ * If they are all zeros, they are preallocated space and the log ends there. Otherwise they are a torn write or
+ * corruption, and the last record trailer distinguishes the two. A crash leaves each sector either written or all
+ * zeros. If the batch's last trailer is present and no sector before it is empty, the whole batch reached the disk, and
+ * a record with a bad checksum was corrupted afterwards.
  *
- * A sector that was written as zeros looks like a missing one. Then a damaged batch is taken for an incomplete one. The
- * same happens if the last seal itself is damaged.
+ * A corrupt batch is mistaken for a torn write if one of its sectors was written as all zeros, or if the last trailer
+ * is itself corrupt.
  */
 import type { Reach } from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
 import type { BufferedReader } from "../disk/bufferedReader.ts"
 import * as WalRecord from "./walRecord.ts"
 
-/** The smallest unit that a disk writes completely or not at all. */
+/** The smallest unit that a disk writes atomically. */
 const sector = 512
 
-/** Returns the position behind the last byte that is not zero, or `offset` if there is none. */
+/** Returns the offset just past the last non-zero byte, or `offset` if there is none. */
 export const lastWritten = Effect.fnUntraced(function*(window: BufferedReader, offset: number) {
   for (let end = window.size; end > offset;) {
     const start = Math.max(offset, end - step)
@@ -37,7 +37,7 @@ const lastByte = (bytes: Buffer): number => {
   return at
 }
 
-/** Whether one of the sectors of `bytes`, which begin at `offset`, contains only zeros. */
+/** Whether any sector of `bytes`, which start at file offset `offset`, contains only zeros. */
 const hasEmptySector = (bytes: Buffer, offset: number): boolean => {
   for (let at = 0; at < bytes.length;) {
     const end = Math.min(bytes.length, at + sector - (offset + at) % sector)
@@ -48,37 +48,37 @@ const hasEmptySector = (bytes: Buffer, offset: number): boolean => {
 }
 
 /**
- * Whether a crash during a write at `offset` can have left its first sector as it is: empty, or with the beginning of a
- * record.
+ * Whether the sector at `offset` is consistent with a crash during a write there: it is empty or starts with a record's
+ * magic number.
  */
-export const isBegun = Effect.fnUntraced(function*(window: BufferedReader, offset: number) {
+export const isPlausibleStart = Effect.fnUntraced(function*(window: BufferedReader, offset: number) {
   const bytes = yield* window.at(offset, sector - offset % sector)
   const start = bytes.subarray(0, WalRecord.magic.length)
   return start.equals(WalRecord.magic.subarray(0, start.length)) || lastByte(bytes) < 0
 })
 
 /**
- * Returns how far the node had come with the last batch, if the whole batch had reached the disk. The batch lies
- * between `offset`, where record `sequence` should be, and `end`, behind which there are only zeros.
+ * Returns the term and log position after the last batch, if the whole batch reached the disk. The batch spans from
+ * `offset`, where record `sequence` was expected, to `end`, after which there are only zeros.
  */
-export const reachOfWhole = Effect.fnUntraced(function*(
+export const reachIfComplete = Effect.fnUntraced(function*(
   window: BufferedReader,
   seed: number,
   offset: number,
   sequence: number,
   end: number
 ) {
-  const start = end - WalRecord.sealSize
+  const start = end - WalRecord.trailerSize
   if (start < offset) return undefined
-  const seal = WalRecord.decodeSeal(seed, yield* window.at(start, WalRecord.sealSize))
-  if (seal === undefined || seal.sequence < sequence) return undefined
-  // The bytes in the seal's own sector were written together with it.
+  const trailer = WalRecord.decodeTrailer(seed, yield* window.at(start, WalRecord.trailerSize))
+  if (trailer === undefined || trailer.sequence < sequence) return undefined
+  // The bytes in the trailer's sector were written atomically with it.
   const shared = Math.floor(start / sector) * sector
   for (let from = offset; from < shared;) {
     const next = Math.min(shared, (Math.floor(from / step) + 1) * step)
     if (hasEmptySector(yield* window.at(from, next - from), from)) return undefined
     from = next
   }
-  const reach: Reach = seal.reach
+  const reach: Reach = trailer.reach
   return reach
 })

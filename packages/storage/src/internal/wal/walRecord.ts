@@ -1,22 +1,21 @@
 /**
- * A record of the log file. It contains one `StorageWrite`. The first record of every file but the first is a
- * checkpoint instead, which contains the whole state except the payloads, so that the files before it can be deleted.
+ * The WAL record format. A record contains one `StorageWrite`. Every segment except the first starts with a checkpoint
+ * record instead, which contains the whole state except payloads, so that earlier segments can be deleted.
  *
- *     head   magic 4 │ checksum of the rest of the head 4 │ sequence 8 │ place in its batch 4
- *            │ body's size 4 │ body's checksum 4
- *     body   which parts 1 │ hard state │ truncation │ boundary │ snapshot │ entries: first, runs, sizes, bytes │ seal
- *     or     checkpoint 1 │ hard state │ boundary │ snapshot │ runs │ memberships │ last │ seal
- *     seal   sequence 8 │ reach 24 │ checksum of these 4 │ mark 1
+ *     header   magic 4 │ checksum of the rest of the header 4 │ sequence 8 │ position in batch 4
+ *              │ body size 4 │ body checksum 4
+ *     body     flags 1 │ hard state │ truncation │ boundary │ snapshot │ entries: first, runs, sizes, bytes │ trailer
+ *     or       checkpoint 1 │ hard state │ boundary │ snapshot │ runs │ memberships │ last │ trailer
+ *     trailer  sequence 8 │ reach 24 │ trailer checksum 4 │ end marker 1
  *
- * The head has its own checksum, so that memory is allocated only for a size that was really written. The checksums
- * begin with the file's seed, so neither zeros nor a record of another node are valid. The sequence reveals missing and
- * old records. The place in the batch tells which records were synced together: everything before a batch was durable
- * when it was written.
+ * The header has its own checksum, so that a corrupt size never causes an allocation. Checksums start from the
+ * segment's seed, so neither zeros nor another node's records are valid. The sequence number reveals missing and stale
+ * records. The position in the batch shows which records were fsynced together: everything before a batch was durable
+ * when the batch was written.
  *
- * The reach says how far the node had come with this record: its term and the last entry of its log. If an earlier
- * record is damaged, the reach tells how much is lost. It stands in a seal with its own checksum, because it is needed
- * even if the rest of the record is damaged. The last byte of a seal is never zero, so that the last seal in a file is
- * easy to find.
+ * `reach` is the node's term and last log position after this record. If an earlier record is corrupt, it gives the
+ * extent of the loss. It is in a separately checksummed trailer because it is needed even if the rest of its record is
+ * corrupt. The end marker is non-zero, so that the last trailer in a segment is easy to find.
  */
 import { Log, Membership, type State } from "effect-raft/engine"
 import type { Entries } from "effect-raft/Entries"
@@ -25,108 +24,113 @@ import { type Reach, reachOf } from "effect-raft/Recovery"
 import * as Checksum from "effect-raft/shared/Checksum"
 import type { StorageWrite } from "effect-raft/Storage"
 import { crc32 } from "node:zlib"
-import { Reader, textSize, Writer } from "../disk/bytes.ts"
+import { Reader, stringSize, Writer } from "../disk/bytes.ts"
 
 export const magic = Buffer.from([0xef, 0x52, 0x45, 0x43])
 const magicNumber = magic.readUInt32LE(0)
-export const headSize = 28
+export const headerSize = 28
 
-export interface Head {
-  /** 1 for the first record of the log, and one more for each following record, across all files. */
+export interface Header {
+  /** The sequence number: 1 for the first record of the log, incremented for each record across all segments. */
   readonly sequence: number
   /** The number of records before it in the same batch. */
-  readonly place: number
+  readonly batchPosition: number
   /** The size of the body in bytes. */
   readonly size: number
   readonly checksum: number
 }
 
 export interface Encoded {
-  /** The record in pieces, because large payloads are not copied. */
-  readonly pieces: ReadonlyArray<Uint8Array>
+  /** The record as a list of buffers, so that large payloads are not copied. */
+  readonly buffers: ReadonlyArray<Uint8Array>
   readonly size: number
 }
 
 const parts = { hardState: 1, vote: 2, truncation: 4, boundary: 8, entries: 16, snapshot: 32 } as const
 const allParts = 63
 
-/** Replaces the byte that tells which parts follow. */
-const checkpointMark = 128
+/** The value of the flags byte that identifies a checkpoint. */
+const checkpointFlag = 128
 
-/** The content of a body. */
+/** A decoded record body. */
 export type Body =
   | { readonly _tag: "Write"; readonly write: StorageWrite; readonly reach: Reach }
   | { readonly _tag: "Checkpoint"; readonly recovered: State.Recovered }
 
-/** Payloads up to this size are copied into the record, because another piece for the system call would cost more. */
+/** Payloads up to this size are copied into the record, because an extra buffer in the system call would cost more. */
 const smallPayload = 4096
 
-/** Encodes a write. `reach` says how far the node has come after it. */
+/** Encodes a write. `reach` is the term and last log position after it. */
 export const encode = (
   seed: number,
   sequence: number,
-  place: number,
+  batchPosition: number,
   write: StorageWrite,
   reach: Reach
 ): Encoded => {
   const payload = write.entries?.bytes ?? noBytes
   const isSmall = payload.length <= smallPayload
-  const parts = described(write)
-  // A large payload goes between the two halves of these bytes, without being copied.
-  const start = headSize + describedSize(parts)
-  const writer = new Writer(start + (isSmall ? payload.length : 0) + sealSize, headSize)
-  describe(writer, parts)
+  const parts = prepare(write)
+  // A large payload is inserted at this offset as a separate buffer, without being copied.
+  const start = headerSize + fieldsSize(parts)
+  const writer = new Writer(start + (isSmall ? payload.length : 0) + trailerSize, headerSize)
+  writeFields(writer, parts)
   if (isSmall) writer.raw(payload)
-  writeSeal(writer, seed, { sequence, reach })
+  writeTrailer(writer, seed, { sequence, reach })
   const { bytes } = writer
   const checksum = isSmall
-    ? checksumOf(bytes, headSize, bytes.length, seed)
-    : crc32(bytes.subarray(start), crc32(payload, checksumOf(bytes, headSize, start, seed)))
+    ? checksumOf(bytes, headerSize, bytes.length, seed)
+    : crc32(bytes.subarray(start), crc32(payload, checksumOf(bytes, headerSize, start, seed)))
   const size = bytes.length + (isSmall ? 0 : payload.length)
-  writeHead(writer, seed, { sequence, place, size: size - headSize, checksum })
-  return { pieces: isSmall ? [bytes] : [bytes.subarray(0, start), payload, bytes.subarray(start)], size }
+  writeHeader(writer, seed, { sequence, batchPosition, size: size - headerSize, checksum })
+  return { buffers: isSmall ? [bytes] : [bytes.subarray(0, start), payload, bytes.subarray(start)], size }
 }
 
-/** For fewer bytes than these, the checksum in JavaScript is faster than zlib. */
-const fewBytes = 128
+/** Below this size, computing the checksum in JavaScript is faster than calling zlib. */
+const zlibThreshold = 128
 
-const checksumOf = (bytes: Buffer, start: number, end: number, before: number): number =>
-  end - start < fewBytes ? Checksum.crc32(bytes, before, start, end) : crc32(bytes.subarray(start, end), before)
+const checksumOf = (bytes: Buffer, start: number, end: number, previous: number): number =>
+  end - start < zlibThreshold
+    ? Checksum.crc32(bytes, previous, start, end)
+    : crc32(bytes.subarray(start, end), previous)
 
-/** The end of a record. It says how far the node had come. */
-export interface Seal {
+/** The trailer of a record, with the term and last log position after it. */
+export interface Trailer {
   readonly sequence: number
   readonly reach: Reach
 }
 
 const reachSize = 24
-export const sealSize = 8 + reachSize + 4 + 1
-const sealMark = 0xed
+export const trailerSize = 8 + reachSize + 4 + 1
+const endMarker = 0xed
 
-/** Writes the seal at the end of the bytes. */
-const writeSeal = (writer: Writer, seed: number, { reach, sequence }: Seal): void => {
+/** Writes the trailer at the end of the buffer. */
+const writeTrailer = (writer: Writer, seed: number, { reach, sequence }: Trailer): void => {
   const end = writer.bytes.length
   writer.integer(sequence)
   writer.integer(reach.term)
   writer.integer(reach.last)
   writer.integer(reach.lastTerm)
-  writer.uint32(checksumOf(writer.bytes, end - sealSize, end - 5, seed))
-  writer.uint8(sealMark)
+  writer.uint32(checksumOf(writer.bytes, end - trailerSize, end - 5, seed))
+  writer.uint8(endMarker)
 }
 
-/** Decodes a seal. Undefined if `bytes` are none. */
-export const decodeSeal = (seed: number, bytes: Buffer): Seal | undefined => {
-  if (bytes.length !== sealSize || crc32(bytes.subarray(0, sealSize - 5), seed) !== bytes.readUInt32LE(sealSize - 5)) {
+/** Decodes a trailer. Undefined if `bytes` are not a valid trailer. */
+export const decodeTrailer = (seed: number, bytes: Buffer): Trailer | undefined => {
+  if (
+    bytes.length !== trailerSize ||
+    crc32(bytes.subarray(0, trailerSize - 5), seed) !== bytes.readUInt32LE(trailerSize - 5)
+  ) {
     return undefined
   }
-  return readSeal(bytes, 0)
+  return readTrailer(bytes, 0)
 }
 
-const readSeal = (bytes: Buffer, start: number): Seal | undefined => {
+const readTrailer = (bytes: Buffer, start: number): Trailer | undefined => {
   const reader = new Reader(bytes, start)
-  const seal = { sequence: reader.integer(), reach: readReach(reader) }
+  const trailer = { sequence: reader.integer(), reach: readReach(reader) }
   reader.uint32()
-  return reader.uint8() !== sealMark || reader.damaged ? undefined : seal
+  return reader.uint8() !== endMarker || reader.damaged ? undefined : trailer
 }
 
 const readReach = (reader: Reader): Reach => ({
@@ -137,54 +141,54 @@ const readReach = (reader: Reader): Reach => ({
 
 const noBytes = new Uint8Array(0)
 
-/** Writes the head, after the body is complete. */
-const writeHead = (writer: Writer, seed: number, { checksum, place, sequence, size }: Head): void => {
+/** Writes the header. The body must already be complete. */
+const writeHeader = (writer: Writer, seed: number, { checksum, batchPosition, sequence, size }: Header): void => {
   writer.moveTo(8)
   writer.integer(sequence)
-  writer.uint32(place)
+  writer.uint32(batchPosition)
   writer.uint32(size)
   writer.uint32(checksum)
   writer.moveTo(0)
   writer.uint32(magicNumber)
-  writer.uint32(checksumOf(writer.bytes, 8, headSize, seed))
+  writer.uint32(checksumOf(writer.bytes, 8, headerSize, seed))
 }
 
-/** Decodes the head at the beginning of `bytes`. Undefined if there is none. */
-export const decodeHead = (seed: number, bytes: Buffer): Head | undefined => {
-  if (bytes.length < headSize || bytes.readUInt32LE(0) !== magicNumber) return undefined
-  if (crc32(bytes.subarray(8, headSize), seed) !== bytes.readUInt32LE(4)) return undefined
+/** Decodes the header at the start of `bytes`. Undefined if it is invalid. */
+export const decodeHeader = (seed: number, bytes: Buffer): Header | undefined => {
+  if (bytes.length < headerSize || bytes.readUInt32LE(0) !== magicNumber) return undefined
+  if (crc32(bytes.subarray(8, headerSize), seed) !== bytes.readUInt32LE(4)) return undefined
   return {
     sequence: bytes.readUInt32LE(8) + bytes.readUInt32LE(12) * 2 ** 32,
-    place: bytes.readUInt32LE(16),
+    batchPosition: bytes.readUInt32LE(16),
     size: bytes.readUInt32LE(20),
     checksum: bytes.readUInt32LE(24)
   }
 }
 
-/** Whether `body` is the body that was written with `head`. */
-export const isIntact = (seed: number, head: Head, body: Uint8Array): boolean =>
-  body.length === head.size && crc32(body, seed) === head.checksum
+/** Whether `body` matches the size and checksum in its header. */
+export const isIntact = (seed: number, header: Header, body: Uint8Array): boolean =>
+  body.length === header.size && crc32(body, seed) === header.checksum
 
-// ---- the body ----
+// ---- body ----
 
 /** A write with its encoded memberships, which are needed to compute the size of the record. */
-interface Described {
+interface PreparedWrite {
   readonly write: StorageWrite
   readonly boundary: Uint8Array
   readonly snapshot: Uint8Array
 }
 
-const described = (write: StorageWrite): Described => ({
+const prepare = (write: StorageWrite): PreparedWrite => ({
   write,
   boundary: write.boundary === undefined ? noBytes : MembershipCodec.encode(write.boundary.membership),
   snapshot: write.snapshot === undefined ? noBytes : MembershipCodec.encode(write.snapshot.membership)
 })
 
-const describedSize = ({ boundary, snapshot, write }: Described): number => {
+const fieldsSize = ({ boundary, snapshot, write }: PreparedWrite): number => {
   const { entries, hardState, truncateAfter } = write
   let size = 1
   if (hardState !== undefined) size += 8
-  if (hardState?.votedFor !== undefined) size += textSize(hardState.votedFor)
+  if (hardState?.votedFor !== undefined) size += stringSize(hardState.votedFor)
   if (truncateAfter !== undefined) size += 8
   if (write.boundary !== undefined) size += 16 + 4 + boundary.length
   if (write.snapshot !== undefined) size += 16 + 4 + snapshot.length + 8 + 4
@@ -192,7 +196,7 @@ const describedSize = ({ boundary, snapshot, write }: Described): number => {
   return size
 }
 
-const describe = (writer: Writer, { boundary, snapshot, write }: Described): void => {
+const writeFields = (writer: Writer, { boundary, snapshot, write }: PreparedWrite): void => {
   const { entries, hardState, truncateAfter } = write
   const vote = hardState?.votedFor
   writer.uint8(
@@ -201,28 +205,28 @@ const describe = (writer: Writer, { boundary, snapshot, write }: Described): voi
       | (entries === undefined ? 0 : parts.entries) | (write.snapshot === undefined ? 0 : parts.snapshot)
   )
   if (hardState !== undefined) writer.integer(hardState.term)
-  if (vote !== undefined) writer.text(vote)
+  if (vote !== undefined) writer.string(vote)
   if (truncateAfter !== undefined) writer.integer(truncateAfter)
-  if (write.boundary !== undefined) describeBoundary(writer, write.boundary, boundary)
-  if (write.snapshot !== undefined) describeSnapshot(writer, write.snapshot, snapshot)
-  if (entries !== undefined) describeEntries(writer, entries)
+  if (write.boundary !== undefined) writeBoundary(writer, write.boundary, boundary)
+  if (write.snapshot !== undefined) writeSnapshot(writer, write.snapshot, snapshot)
+  if (entries !== undefined) writeEntries(writer, entries)
 }
 
-const describeBoundary = (writer: Writer, { index, term }: Log.Boundary, membership: Uint8Array): void => {
+const writeBoundary = (writer: Writer, { index, term }: Log.Boundary, membership: Uint8Array): void => {
   writer.integer(index)
   writer.integer(term)
   writer.uint32(membership.length)
   writer.raw(membership)
 }
 
-const describeSnapshot = (writer: Writer, snapshot: Log.Snapshot, membership: Uint8Array): void => {
-  describeBoundary(writer, snapshot, membership)
+const writeSnapshot = (writer: Writer, snapshot: Log.Snapshot, membership: Uint8Array): void => {
+  writeBoundary(writer, snapshot, membership)
   writer.integer(snapshot.size)
   writer.uint32(snapshot.checksum)
 }
 
-/** Writes everything except the payloads, which come last. */
-const describeEntries = (writer: Writer, { ends, first, runs }: Entries): void => {
+/** Writes all fields of the entries except the payloads, which come last. */
+const writeEntries = (writer: Writer, { ends, first, runs }: Entries): void => {
   writer.integer(first)
   writer.uint32(runs.length)
   for (const { start, term } of runs) {
@@ -230,61 +234,61 @@ const describeEntries = (writer: Writer, { ends, first, runs }: Entries): void =
     writer.integer(term)
   }
   writer.uint32(ends.length)
-  let before = 0
+  let previous = 0
   for (const end of ends) {
-    writer.uint32(end - before)
-    before = end
+    writer.uint32(end - previous)
+    previous = end
   }
 }
 
-/** Encodes a checkpoint as the record `sequence`. It is a batch of its own. */
+/** Encodes a checkpoint as record `sequence`. It forms its own batch. */
 export const encodeCheckpoint = (seed: number, sequence: number, recovered: State.Recovered): Uint8Array => {
   const { hardState, log } = recovered
   const snapshot = recovered.snapshot ?? Log.noSnapshot()
-  const places = [
+  const boundaries = [
     log.boundary,
     snapshot,
     ...log.memberships.map(({ index, membership }) => ({ index, term: 0, membership }))
   ]
-  const memberships = places.map(({ membership }) => MembershipCodec.encode(membership))
-  const fixed = 1 + 8 + 1 + textSize(hardState.votedFor ?? "") + 12 + 4 + log.runs.length * 16 + 4 + 8 + sealSize
+  const memberships = boundaries.map(({ membership }) => MembershipCodec.encode(membership))
+  const fixed = 1 + 8 + 1 + stringSize(hardState.votedFor ?? "") + 12 + 4 + log.runs.length * 16 + 4 + 8 + trailerSize
   const size = memberships.reduce((sum, bytes) => sum + 16 + 4 + bytes.length, fixed)
-  const writer = new Writer(headSize + size, headSize)
-  writer.uint8(checkpointMark)
+  const writer = new Writer(headerSize + size, headerSize)
+  writer.uint8(checkpointFlag)
   writer.integer(hardState.term)
   writer.uint8(hardState.votedFor === undefined ? 0 : 1)
-  writer.text(hardState.votedFor ?? "")
-  describeBoundary(writer, log.boundary, memberships[0] ?? noBytes)
-  describeSnapshot(writer, snapshot, memberships[1] ?? noBytes)
+  writer.string(hardState.votedFor ?? "")
+  writeBoundary(writer, log.boundary, memberships[0] ?? noBytes)
+  writeSnapshot(writer, snapshot, memberships[1] ?? noBytes)
   writer.uint32(log.runs.length)
   for (const { start, term } of log.runs) {
     writer.integer(start)
     writer.integer(term)
   }
   writer.uint32(log.memberships.length)
-  places.slice(2).forEach((place, at) => describeBoundary(writer, place, memberships[at + 2] ?? noBytes))
+  boundaries.slice(2).forEach((boundary, at) => writeBoundary(writer, boundary, memberships[at + 2] ?? noBytes))
   writer.integer(log.last)
-  writeSeal(writer, seed, { sequence, reach: reachOf(recovered) })
-  const checksum = crc32(writer.bytes.subarray(headSize), seed)
-  writeHead(writer, seed, { sequence, place: 0, size, checksum })
+  writeTrailer(writer, seed, { sequence, reach: reachOf(recovered) })
+  const checksum = crc32(writer.bytes.subarray(headerSize), seed)
+  writeHeader(writer, seed, { sequence, batchPosition: 0, size, checksum })
   return writer.bytes
 }
 
 /**
- * Decodes a body. Undefined if it is invalid. Payloads are views of `body`. `Recovery.misfit` checks whether the write
- * fits the log.
+ * Decodes a body. Undefined if it is invalid. Payloads are views of `body`. `Recovery.misfit` checks that the write is
+ * consistent with the log.
  */
 export const decodeBody = (body: Buffer): Body | undefined => {
-  const end = Math.max(0, body.length - sealSize)
-  const seal = readSeal(body, end)
-  if (seal === undefined) return undefined
+  const end = Math.max(0, body.length - trailerSize)
+  const trailer = readTrailer(body, end)
+  if (trailer === undefined) return undefined
   const reader = new Reader(body, 0, end)
   const present = reader.uint8()
-  if (present === checkpointMark) return readCheckpoint(reader)
+  if (present === checkpointFlag) return readCheckpoint(reader)
   const has = (part: number) => (present & part) !== 0
   if (present > allParts || (has(parts.vote) && !has(parts.hardState))) return undefined
   const hardState = has(parts.hardState)
-    ? { term: reader.integer(), votedFor: has(parts.vote) ? reader.text() : undefined }
+    ? { term: reader.integer(), votedFor: has(parts.vote) ? reader.string() : undefined }
     : undefined
   const truncateAfter = has(parts.truncation) ? reader.integer() : undefined
   const boundary = has(parts.boundary) ? readBoundary(reader) : undefined
@@ -292,13 +296,13 @@ export const decodeBody = (body: Buffer): Body | undefined => {
   const entries = has(parts.entries) ? readEntries(reader) : undefined
   if (reader.damaged || reader.left > 0) return undefined
   const write = { hardState, truncateAfter, entries, boundary, ...(snapshot && { snapshot }) }
-  return { _tag: "Write", write, reach: seal.reach }
+  return { _tag: "Write", write, reach: trailer.reach }
 }
 
 const readCheckpoint = (reader: Reader): Body | undefined => {
   const term = reader.integer()
   const hasVoted = reader.uint8() === 1
-  const vote = reader.text()
+  const vote = reader.string()
   const boundary = readBoundary(reader)
   const snapshot = readSnapshot(reader)
   const runs = reader.list(() => ({ start: reader.integer(), term: reader.integer() }))
@@ -314,7 +318,7 @@ const readBoundary = (reader: Reader): Log.Boundary => {
   const index = reader.integer()
   const term = reader.integer()
   const membership = MembershipCodec.decode(reader.raw(reader.uint32()))
-  if (membership === undefined) reader.refuse()
+  if (membership === undefined) reader.markDamaged()
   return { index, term, membership: membership ?? Membership.none }
 }
 

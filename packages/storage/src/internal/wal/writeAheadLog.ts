@@ -1,8 +1,8 @@
 /**
- * An open log: what is durable in it, and how it grows.
+ * An open write-ahead log (WAL): startup, appends, segment rotation and compaction.
  *
- * The session's state changes only after a write is durable. Until then readers see the old state. Bytes in a log file
- * are never overwritten, so entries that are being read stay where they are.
+ * The in-memory state changes only after a write is durable; until then, readers see the old state. Records are never
+ * overwritten, so concurrent reads are safe.
  */
 import type { LogPosition, State } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
@@ -38,11 +38,11 @@ export interface WriteAheadLog extends WriteBatch.Tail {
   readonly snapshots: SnapshotStore.SnapshotStore
   /** The scope of all open files. */
   readonly scope: Scope.Scope
-  /** The log files, oldest first. Records are appended to the last one. */
+  /** The segments, oldest first. Records are appended to the last one. */
   readonly segments: Array<Segment.Segment>
-  /** Lost data that no write has declared repaired yet. */
+  /** Lost data that no write has marked as repaired yet. */
   damaged: Damaged | undefined
-  /** Set while the damaged part of the log is still on the disk. The first write removes it. */
+  /** Set while the corrupt part of the log is still on disk. The first write removes it. */
   damagedLog: LogRecovery.RecoveredLog | undefined
 }
 
@@ -65,11 +65,11 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
   for (const sequence of found.length === 0 ? [1] : found) {
     segments.push(yield* Segment.open(directory, sequence, identity))
   }
-  const there = yield* LogRecovery.recover(options, segments)
-  const { behind, index, segment, sound } = there
+  const recovery = yield* LogRecovery.recover(options, segments)
+  const { laterSegments, index, segment, intact } = recovery
   const { header: { identity: owner, seed } } = segment
-  const damaged = yield* LogRecovery.damageIn(there, yield* CorruptionMarker.read(directory, seed), options)
-  const recovered = damaged === undefined ? there.recovered : Recovery.damaged(there.recovered, damaged)
+  const damaged = yield* LogRecovery.damageIn(recovery, yield* CorruptionMarker.read(directory, seed), options)
+  const recovered = damaged === undefined ? recovery.recovered : Recovery.damaged(recovery.recovered, damaged)
   const snapshots = yield* SnapshotStore.open(options, seed, recovered.snapshot)
   const session: WriteAheadLog = {
     options,
@@ -79,23 +79,23 @@ export const open = Effect.fnUntraced(function*(options: Options, identity: Iden
     syncPolicy: new FsyncPolicy.FsyncPolicy(yield* Clock, options),
     snapshots,
     scope: yield* Scope.Scope,
-    segments: segments.filter((each) => !behind.includes(each)),
+    segments: segments.filter((each) => !laterSegments.includes(each)),
     recovered,
     damaged,
-    damagedLog: sound.damage === undefined ? undefined : there,
-    end: sound.end,
-    reserved: sound.end,
-    nextSequence: sound.nextSequence
+    damagedLog: intact.damage === undefined ? undefined : recovery,
+    end: intact.end,
+    reserved: intact.end,
+    nextSequence: intact.nextSequence
   }
-  // All checks are done. Only from here on does anything change on the disk. A damaged log stays as it is.
+  // All checks have passed, and only now is existing data modified. A corrupt log stays unchanged.
   if (session.damagedLog !== undefined) return session
-  yield* Segment.makeDurable(segment, sound, options.scanBytes)
-  // A crash may have happened after the file was created and before its name was durable.
+  yield* Segment.makeDurable(segment, intact, options.scanBytes)
+  // A crash may have occurred after a segment was created but before its directory entry was durable.
   yield* disk.syncDirectory(directory)
   yield* snapshots.removeLeftovers
-  yield* retireCovered(session)
-  yield* Segment.removeDrafts(directory)
-  yield* prepareForWrites(session, there.recovered)
+  yield* removeCompactedSegments(session)
+  yield* Segment.removeTempFiles(directory)
+  yield* prepareForWrites(session, recovery.recovered)
   return session
 })
 
@@ -105,55 +105,53 @@ export const loaded = ({ damaged, identity: { incarnation }, recovered }: WriteA
   ...(damaged && { damaged })
 })
 
-/** Writes the term that follows from damage, if the log has an earlier one. */
-const prepareForWrites = Effect.fnUntraced(function*(session: WriteAheadLog, known: State.Recovered) {
+/** Persists the term inferred from corruption, if it is higher than the term in the intact log. */
+const prepareForWrites = Effect.fnUntraced(function*(session: WriteAheadLog, stored: State.Recovered) {
   const { hardState } = session.recovered
-  if (known.hardState.term >= hardState.term) return
+  if (stored.hardState.term >= hardState.term) return
   yield* appendBatch(session, [{ hardState, truncateAfter: undefined, entries: undefined, boundary: undefined }])
 })
 
 /**
- * Removes the damaged part of the log and everything behind it. Before that it writes a note of the damage, so that a
- * crash at any point loses no information about it.
+ * Truncates the log at the corruption. Writes the corruption marker first, so that a crash at any point cannot lose the
+ * extent of the loss.
  */
-const cutDamage = Effect.fnUntraced(function*(session: WriteAheadLog, lost: LogRecovery.RecoveredLog) {
-  const { behind, recovered: known, segment, sound } = lost
+const truncateCorruption = Effect.fnUntraced(function*(session: WriteAheadLog, lost: LogRecovery.RecoveredLog) {
+  const { laterSegments, recovered: stored, segment, intact } = lost
   const { damaged, options: { directory, scanBytes } } = session
   const disk = yield* Disk
   if (damaged !== undefined) yield* CorruptionMarker.write(directory, segment.header.seed, damaged)
-  for (const each of behind) {
+  for (const each of laterSegments) {
     yield* disk.remove(each.file.path)
     yield* disk.syncDirectory(directory)
     yield* Segment.close(each)
   }
-  yield* Segment.makeDurable(segment, { ...sound, torn: true }, scanBytes)
+  yield* Segment.makeDurable(segment, { ...intact, torn: true }, scanBytes)
   session.damagedLog = undefined
-  yield* prepareForWrites(session, known)
+  yield* prepareForWrites(session, stored)
 })
 
-/** Whether to begin the next file. A file that contains only its header and checkpoint is never full. */
+/** Whether to start a new segment. A segment that contains only its header and checkpoint is never full. */
 const isFull = ({ end, nextSequence, options, segments }: WriteAheadLog): boolean => {
   if (end < options.segmentBytes) return false
   const sequence = segments.at(-1)?.sequence ?? 0
   return nextSequence > sequence + Segment.checkpointsAt(sequence)
 }
 
-/**
- * A complete file ends with its last record: this removes the zeros behind it. Direct writes leave some in any case.
- */
-const truncateLastFile = ({ end, reserved, segments }: WriteAheadLog): Effect.Effect<void, StorageError> => {
+/** Truncates trailing zeros, because a finished segment must end at its last record. Direct I/O always leaves some. */
+const trimLastSegment = ({ end, reserved, segments }: WriteAheadLog): Effect.Effect<void, StorageError> => {
   const file = segments.at(-1)?.file
   return file === undefined || (reserved === end && file.onEventLoop?.direct === undefined)
     ? Effect.void
     : Effect.andThen(file.truncate(end), file.sync)
 }
 
-/** Begins the next log file. Everything in the files before it is durable. Its version is never lower than theirs. */
-const beginNextFile = Effect.fnUntraced(function*(session: WriteAheadLog, recovered: State.Recovered, version = 0) {
+/** Starts a new segment. All earlier segments are durable, and the format version never decreases. */
+const rotateSegment = Effect.fnUntraced(function*(session: WriteAheadLog, recovered: State.Recovered, version = 0) {
   const { identity, nextSequence, options, segments } = session
-  yield* truncateLastFile(session)
+  yield* trimLastSegment(session)
   const current = segments.at(-1)?.header.version ?? 0
-  // An empty file has the same name as the new one, which replaces it.
+  // An empty segment has the same name as the new one, which replaces it.
   const replaced = segments.at(-1)?.sequence === nextSequence ? segments.pop() : undefined
   const end = yield* Segment.create(options.directory, identity, nextSequence, recovered, Math.max(current, version))
   segments.push(yield* Scope.provide(Segment.open(options.directory, nextSequence, identity), session.scope))
@@ -164,11 +162,10 @@ const beginNextFile = Effect.fnUntraced(function*(session: WriteAheadLog, recove
 })
 
 /**
- * Deletes the oldest files as long as a snapshot covers all their entries. The last file stays. Each deletion is
- * durable before the next one, because a crash must not leave a gap. If a deletion fails, the session tries it again
- * later.
+ * Deletes the oldest segments whose entries are all covered by a snapshot, but never the last segment. Each deletion is
+ * durable before the next, so that a crash cannot leave a gap. A failed deletion is retried later.
  */
-const retireCovered = Effect.fnUntraced(function*({ index, segments }: WriteAheadLog) {
+const removeCompactedSegments = Effect.fnUntraced(function*({ index, segments }: WriteAheadLog) {
   const oldest = index.oldestSegment ?? Number.POSITIVE_INFINITY
   for (let first = segments[0]; first !== undefined && segments.length > 1; first = segments[0]) {
     if (first.sequence >= oldest || !(yield* Segment.remove(first))) return
@@ -181,8 +178,8 @@ const isPlain = ({ boundary, chunk, isRepaired, snapshot }: StorageWrite): boole
   boundary === undefined && chunk === undefined && snapshot === undefined && isRepaired !== true
 
 /**
- * Appends the writes as one batch: one record each, one sync, and usually one system call. It begins at once and
- * returns the rest of the work. `Effect.void` means that the writes are durable.
+ * Appends the writes as one batch (group commit): one record each, one fsync, and usually one system call. Starts
+ * synchronously and returns the remaining work. `Effect.void` means that the writes are already durable.
  */
 export const append = (
   session: WriteAheadLog,
@@ -191,9 +188,9 @@ export const append = (
 ): Effect.Effect<void, StorageError> =>
   session.damagedLog === undefined && !isFull(session) && writes.every(isPlain)
     ? appendBatch(session, writes, inBackground)
-    : Effect.provideService(appendAny(session, writes), Disk, session.disk)
+    : Effect.provideService(appendSlow(session, writes), Disk, session.disk)
 
-/** A snapshot must be complete and durable before a record names it. */
+/** A snapshot must be complete and durable before a record references it. */
 const prepareSnapshots = Effect.fnUntraced(function*(
   snapshots: SnapshotStore.SnapshotStore,
   writes: ReadonlyArray<StorageWrite>
@@ -204,22 +201,24 @@ const prepareSnapshots = Effect.fnUntraced(function*(
   }
 })
 
-/** Appends any writes to any log. It first removes damage and begins the next file if necessary. */
-const appendAny = Effect.fnUntraced(function*(session: WriteAheadLog, writes: ReadonlyArray<StorageWrite>) {
+/**
+ * The slow path of `append`, for any kind of write. First truncates corruption and rotates the segment if necessary.
+ */
+const appendSlow = Effect.fnUntraced(function*(session: WriteAheadLog, writes: ReadonlyArray<StorageWrite>) {
   const { options: { directory }, snapshots } = session
-  if (session.damagedLog !== undefined) yield* cutDamage(session, session.damagedLog)
-  if (isFull(session)) yield* beginNextFile(session, session.recovered)
+  if (session.damagedLog !== undefined) yield* truncateCorruption(session, session.damagedLog)
+  if (isFull(session)) yield* rotateSegment(session, session.recovered)
   yield* appendBatch(session, writes, false, prepareSnapshots(snapshots, writes))
   if (writes.some(({ boundary, snapshot }) => boundary !== undefined || snapshot !== undefined)) {
     if (session.recovered.snapshot !== undefined) yield* snapshots.makeCurrent(session.recovered.snapshot)
-    yield* retireCovered(session)
+    yield* removeCompactedSegments(session)
   }
   if (session.damaged === undefined || !writes.some(({ isRepaired }) => isRepaired === true)) return
   yield* CorruptionMarker.remove(directory)
   session.damaged = undefined
 })
 
-/** Runs `preparing` after it has checked that the writes fit the log. */
+/** Appends one batch. Runs `preparing` after checking that the writes are consistent with the log. */
 const appendBatch = (
   session: WriteAheadLog,
   writes: ReadonlyArray<StorageWrite>,
@@ -227,21 +226,25 @@ const appendBatch = (
   preparing?: Effect.Effect<void, StorageError>
 ): Effect.Effect<void, StorageError> => {
   const segment = session.segments[session.segments.length - 1]
-  if (segment === undefined) return Effect.fail(failed("use", session.options.directory, new Error("there is no log")))
+  if (segment === undefined) {
+    return Effect.fail(failed("use", session.options.directory, new Error("the log has no segments")))
+  }
   const batch = WriteBatch.encode(session, segment, writes)
   if (batch instanceof StorageError) return Effect.fail(batch)
   if (batch.version > segment.header.version) {
-    // Programs that cannot read a membership with a format refuse the new file, and so change nothing.
-    const beginning = Effect.provideService(
-      beginNextFile(session, session.recovered, batch.version),
+    // Older versions that cannot decode a membership with a `format` reject the new segment, and so change nothing.
+    const rotate = Effect.provideService(
+      rotateSegment(session, session.recovered, batch.version),
       Disk,
       session.disk
     )
-    return Effect.flatMap(beginning, () => appendBatch(session, writes, inBackground, preparing))
+    return Effect.flatMap(rotate, () => appendBatch(session, writes, inBackground, preparing))
   }
   const appending = () => {
-    const left = session.syncPolicy.append(segment.file, batch, session.end, inBackground)
-    if (left !== undefined) return Effect.map(left, () => WriteBatch.recordDurable(session, segment, writes, batch))
+    const remaining = session.syncPolicy.append(segment.file, batch, session.end, inBackground)
+    if (remaining !== undefined) {
+      return Effect.map(remaining, () => WriteBatch.recordDurable(session, segment, writes, batch))
+    }
     WriteBatch.recordDurable(session, segment, writes, batch)
     return Effect.void
   }
@@ -254,6 +257,6 @@ export const read = (session: WriteAheadLog, from: Index, to: Index, maxBytes: n
   if (from > boundary.index && from <= to && to <= last) {
     return EntryReader.read(session, directory, from, to, maxBytes)
   }
-  const there = `${boundary.index + 1} to ${last} are`
-  return Effect.fail(failed("read", directory, new Error(`entries ${from} to ${to} are not there: ${there}`)))
+  const detail = `entries ${from} to ${to} are unavailable: the log has ${boundary.index + 1} to ${last}`
+  return Effect.fail(failed("read", directory, new Error(detail)))
 }

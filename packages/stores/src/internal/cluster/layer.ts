@@ -1,4 +1,4 @@
-/** Effect's `MessageStorage` and `RunnerStorage` over the mailboxes of a node or a client. */
+/** Effect's `MessageStorage` and `RunnerStorage`, backed by the `Mailboxes` service of a node or client. */
 import { MessageStorage } from "effect/cluster/MessageStorage"
 import { RunnerStorage } from "effect/cluster/RunnerStorage"
 import * as Snowflake from "effect/cluster/Snowflake"
@@ -10,18 +10,18 @@ import { LocalRunner } from "./runners/localRunner.ts"
 import * as Runners from "./runners/runnerStorage.ts"
 import type { Mailboxes } from "./service/mailboxesService.ts"
 
-/** An election must fit in, or runners would lose their shards whenever a leader dies. In milliseconds. */
-const shortestExpiration = 6000
+/** In milliseconds. A lock must outlast an election, or runners would lose their shards on every leader failure. */
+const minLockExpiration = 6000
 
-/** `isOutside` tells whether this process is no member of the cluster. */
+/** `isRemote` is true if this process is not a cluster member. */
 export const layer = (
   { lockExpiration = "35 seconds", maxRequests = 200_000, workflowRetention = "30 days" }: Options,
-  isOutside: boolean
+  isRemote: boolean
 ): Layer.Layer<MessageStorage | RunnerStorage, never, Mailboxes> => {
-  const millis = expirationOf("lockExpiration", lockExpiration, shortestExpiration)
+  const millis = expirationOf("lockExpiration", lockExpiration, minLockExpiration)
   if (!(maxRequests >= 0)) throw new RangeError(`maxRequests is ${maxRequests}, and must be 0 or more`)
-  const messages = Messages.make({ maxRequests, workflowRetention: millisOf(workflowRetention), isOutside })
+  const messages = Messages.make({ maxRequests, workflowRetention: millisOf(workflowRetention), isRemote })
   return Layer.merge(Layer.effect(MessageStorage, messages), Layer.effect(RunnerStorage, Runners.make)).pipe(
-    Layer.provide([LocalRunner.layer(millis, !isOutside), Snowflake.layerGenerator])
+    Layer.provide([LocalRunner.layer(millis, !isRemote), Snowflake.layerGenerator])
   )
 }

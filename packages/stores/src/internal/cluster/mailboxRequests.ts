@@ -1,56 +1,58 @@
-/** How the stores ask the mailboxes: an outage is a pause, as long as a silent runner keeps its locks. */
+/** Retry policy for `Mailboxes` requests. An outage shorter than the lock expiration only delays them. */
 import { PersistenceError } from "effect/cluster/ClusterError"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import { untilKnown } from "../retry.ts"
+import { withRetries } from "../retry.ts"
 
-/** The cluster can never store this, for instance because it is too large. */
+/** The cluster can never store this value, for example because it is too large. */
 export class Unstorable extends Data.TaggedError("Unstorable")<{ readonly cause: unknown }> {
   override get message() {
     return this.cause instanceof Error ? this.cause.message : String(this.cause)
   }
 }
 
-/** The runner ends, and the cluster has not answered in time. */
+/** A request timed out during runner shutdown. */
 class TooLate extends Data.TaggedError("TooLate") {
-  override readonly message = "the runner ends, and the cluster does not answer"
+  override readonly message = "the cluster did not respond during runner shutdown"
 }
 
-/** The leader answers by its lease, and writes nothing. */
-export const fresh = { consistency: "lease" } as const
+/** A lease read, which the leader serves without writing. */
+export const leaseRead = { consistency: "lease" } as const
 
-/** The own node answers by what it has applied. That contains all that this process has stored. */
-export const near = { consistency: "stale" } as const
+/** A stale read from the local node's applied state, which includes all writes by this process. */
+export const staleRead = { consistency: "stale" } as const
 
 /**
- * How long a runner that ends waits for the first answer, and for others once there was none, in milliseconds. Docker
- * kills a process after ten seconds. If all members end together, the last ones have no majority. What they do not give
- * back expires.
+ * Request timeouts during runner shutdown, in milliseconds: `first` applies until a request times out, then `next`.
+ * Docker kills a process after ten seconds, and if all members stop together the last ones have no quorum. Locks that
+ * they fail to release expire.
  */
-const farewell = { first: 2000, next: 200 }
+const shutdownTimeouts = { first: 2000, next: 200 }
 
 export interface MailboxRequests {
-  /** Repeats a request that may be made twice, and fails as Effect expects. */
-  readonly ask: <A, E>(request: Effect.Effect<A, E>) => Effect.Effect<A, PersistenceError>
-  /** Makes a request that a runner which ends can do without. */
-  readonly tryWhenEnding: (request: Effect.Effect<void, PersistenceError>) => Effect.Effect<void, PersistenceError>
-  /** Tells that the runner of this process ends, or that it begins again. */
-  readonly setEnding: (ends: boolean) => void
+  /** Retries an idempotent request, and maps failures to Effect's `PersistenceError`. */
+  readonly call: <A, E>(request: Effect.Effect<A, E>) => Effect.Effect<A, PersistenceError>
+  /** Runs a request, ignoring its failure if the runner is shutting down. */
+  readonly bestEffortOnShutdown: (
+    request: Effect.Effect<void, PersistenceError>
+  ) => Effect.Effect<void, PersistenceError>
+  /** Marks the local runner as shutting down, or as running again. */
+  readonly setShuttingDown: (isShuttingDown: boolean) => void
 }
 
-/** `patience` says for how many milliseconds a request is repeated. */
-export const make = (patience: number): MailboxRequests => {
-  /** How long the runner waits if it ends; undefined while it runs. */
-  let last: number | undefined
+/** `retryTimeout` is how long a request is retried, in milliseconds. */
+export const make = (retryTimeout: number): MailboxRequests => {
+  /** The current shutdown timeout; undefined while the runner is running. */
+  let shutdownTimeout: number | undefined
   return {
-    ask: (request) =>
+    call: (request) =>
       Effect.suspend(() => {
-        const repeated = untilKnown(request, () => last ?? patience)
-        if (last === undefined) return repeated
-        return Effect.timeoutOrElse(repeated, {
-          duration: last,
+        const retried = withRetries(request, () => shutdownTimeout ?? retryTimeout)
+        if (shutdownTimeout === undefined) return retried
+        return Effect.timeoutOrElse(retried, {
+          duration: shutdownTimeout,
           orElse: () => {
-            last &&= farewell.next
+            shutdownTimeout &&= shutdownTimeouts.next
             return Effect.fail(new TooLate())
           }
         })
@@ -58,10 +60,14 @@ export const make = (patience: number): MailboxRequests => {
         Effect.catchDefect((cause) => Effect.fail(new Unstorable({ cause }))),
         PersistenceError.refail
       ),
-    tryWhenEnding: (request) =>
-      Effect.catchTag(request, "PersistenceError", (error) => last === undefined ? Effect.fail(error) : Effect.void),
-    setEnding: (ends) => {
-      last = ends ? farewell.first : undefined
+    bestEffortOnShutdown: (request) =>
+      Effect.catchTag(
+        request,
+        "PersistenceError",
+        (error) => shutdownTimeout === undefined ? Effect.fail(error) : Effect.void
+      ),
+    setShuttingDown: (isShuttingDown) => {
+      shutdownTimeout = isShuttingDown ? shutdownTimeouts.first : undefined
     }
   }
 }

@@ -1,75 +1,75 @@
-/** Puts answers of the mailboxes together that come in parts, because each part must fit into a message. */
+/** Reassembles paginated `Mailboxes` query results. Each page must fit in a transport message. */
 import type { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Reply from "effect/cluster/Reply"
 import * as Effect from "effect/Effect"
-import type { fresh, near } from "./mailboxRequests.ts"
+import type { leaseRead, staleRead } from "./mailboxRequests.ts"
 import type { LocalRunner } from "./runners/localRunner.ts"
 import type { Payload } from "./service/mailboxesApi.ts"
 import type { Mailboxes } from "./service/mailboxesService.ts"
-import type { Letter } from "./service/readHandlers.ts"
+import type { StoredMessage } from "./service/readHandlers.ts"
 import { readReply } from "./service/storedJson.ts"
 
-type Freshness = typeof fresh | typeof near
+type Consistency = typeof leaseRead | typeof staleRead
 
 /**
- * How many characters of messages a runner reads in one go. Effect asks for 1,024 messages at a time, and each may have
- * 4 MiB.
+ * The maximum number of characters that a runner reads per poll. Effect requests 1,024 messages at a time, and each may
+ * be 4 MiB.
  */
-const mostCharacters = 64 * 1024 * 1024
+const maxCharacters = 64 * 1024 * 1024
 
 /**
- * For so many messages, or replies, one question asks. An answer may have few of them, and the others are asked for
- * again. Most requests have no reply yet, so there a question may name more.
+ * The maximum number of IDs per query. A response may cover only a few, and the rest are sent again. The limit for
+ * replies is higher because most requests have none yet.
  */
-const most = { messages: 1000, replies: 10_000 }
+const maxIds = { messages: 1000, replies: 10_000 }
 
-export const make = (mailboxes: Mailboxes["Service"], { asking: { ask } }: LocalRunner["Service"]) => {
-  const lettersOf = Effect.fnUntraced(function*(
+export const make = (mailboxes: Mailboxes["Service"], { requests: { call } }: LocalRunner["Service"]) => {
+  const fetchMessages = Effect.fnUntraced(function*(
     names: Payload<"Letters">["names"],
     now: number,
-    freshness: Freshness,
+    consistency: Consistency,
     characters = Number.POSITIVE_INFINITY
-  ): Effect.fn.Return<ReadonlyArray<Letter>, PersistenceError> {
-    const letters: Array<Letter> = []
+  ): Effect.fn.Return<ReadonlyArray<StoredMessage>, PersistenceError> {
+    const messages: Array<StoredMessage> = []
     let size = 0
     for (let rest = names; rest.length > 0 && size < characters;) {
-      const part = yield* ask(mailboxes.Letters({ names: rest.slice(0, most.messages), now }, freshness))
-      for (const letter of part) {
-        if (letter === null) continue
-        letters.push(letter)
-        size += letter.text.length
+      const page = yield* call(mailboxes.Letters({ names: rest.slice(0, maxIds.messages), now }, consistency))
+      for (const message of page) {
+        if (message === null) continue
+        messages.push(message)
+        size += message.text.length
       }
-      rest = rest.slice(part.length)
+      rest = rest.slice(page.length)
     }
-    return letters
+    return messages
   })
   return {
-    letters: lettersOf,
-    /** `isCut` says that there are more messages, which need another read. */
-    unread: Effect.fnUntraced(function*(request: Payload<"Unread">, freshness: Freshness) {
-      const { letters, rest } = yield* ask(mailboxes.Unread(request, freshness))
-      if (rest.length === 0) return { letters, isCut: false }
-      const others = yield* lettersOf(rest, request.now, freshness, mostCharacters)
-      return { letters: [...letters, ...others], isCut: others.length < rest.length }
+    messages: fetchMessages,
+    /** `isTruncated` is true if more messages remain for another read. */
+    unread: Effect.fnUntraced(function*(request: Payload<"Unread">, consistency: Consistency) {
+      const { letters, rest } = yield* call(mailboxes.Unread(request, consistency))
+      if (rest.length === 0) return { letters, isTruncated: false }
+      const others = yield* fetchMessages(rest, request.now, consistency, maxCharacters)
+      return { letters: [...letters, ...others], isTruncated: others.length < rest.length }
     }),
-    replies: Effect.fnUntraced(function*(ids: ReadonlyArray<string>, isAll: boolean, freshness: Freshness) {
+    replies: Effect.fnUntraced(function*(ids: ReadonlyArray<string>, isAll: boolean, consistency: Consistency) {
       const replies: Array<Reply.Encoded> = []
       for (let rest = ids, skip = 0; rest.length > 0;) {
-        const part = yield* ask(mailboxes.Answers({ ids: rest.slice(0, most.replies), isAll, skip }, freshness))
-        for (const text of part.texts) replies.push(readReply(text))
-        rest = rest.slice(part.done)
-        skip = part.skip
+        const page = yield* call(mailboxes.Answers({ ids: rest.slice(0, maxIds.replies), isAll, skip }, consistency))
+        for (const text of page.texts) replies.push(readReply(text))
+        rest = rest.slice(page.done)
+        skip = page.skip
       }
       return replies
     }),
-    requests: Effect.fnUntraced(function*(request: Omit<Payload<"Requests">, "after">, freshness: Freshness) {
+    requests: Effect.fnUntraced(function*(request: Omit<Payload<"Requests">, "after">, consistency: Consistency) {
       const texts: Array<string> = []
       for (let after: string | null = ""; after !== null;) {
-        const part: { readonly texts: ReadonlyArray<string>; readonly last: string | null } = yield* ask(
-          mailboxes.Requests({ ...request, after }, freshness)
+        const page: { readonly texts: ReadonlyArray<string>; readonly last: string | null } = yield* call(
+          mailboxes.Requests({ ...request, after }, consistency)
         )
-        for (const text of part.texts) texts.push(text)
-        after = part.last
+        for (const text of page.texts) texts.push(text)
+        after = page.last
       }
       return texts
     })

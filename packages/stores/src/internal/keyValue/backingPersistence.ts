@@ -1,7 +1,8 @@
 /**
- * Effect's `BackingPersistence` over the replicated keys: what `Persistence` and `PersistedCache` keep, until it ends.
+ * Effect's `BackingPersistence`, backed by the `Keys` service. Holds the entries of `Persistence` and `PersistedCache`
+ * until they expire.
  *
- * The entries are those of Effect's own `layerBackingKvs`. So a program can change from one to the other.
+ * The entry format matches Effect's `layerBackingKvs`, so an application can switch between the two.
  */
 import { map, type NonEmptyArray } from "effect/Array"
 import * as Clock from "effect/Clock"
@@ -9,53 +10,51 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Persistence from "effect/persistence/Persistence"
-import { orEarlier } from "../retry.ts"
+import { orFallback } from "../retry.ts"
 import * as Expiration from "./expiration.ts"
 import { Keys } from "./keysService.ts"
 import * as Pagination from "./pagination.ts"
 
 type Store = Persistence.BackingPersistenceStore
 
-/** About so many characters one command has, unless a single entry has more. */
-const longest = 200_000
+/** The approximate size limit of a command, in characters. A single entry may exceed it. */
+const maxCharacters = 200_000
 
-/** For so many keys one query asks. */
-const most = 1000
+/** The maximum number of keys per query. */
+const maxKeys = 1000
 
-const during = (method: string) => <A, E>(request: Effect.Effect<A, E>) =>
+const mapErrors = (method: string) => <A, E>(request: Effect.Effect<A, E>) =>
   request.pipe(
     Effect.catchDefect(Effect.fail),
-    Effect.mapError((cause) =>
-      new Persistence.PersistenceError({ message: `effect-raft could not do ${method}`, cause })
-    )
+    Effect.mapError((cause) => new Persistence.PersistenceError({ message: `effect-raft: ${method} failed`, cause }))
   )
 
-/** A name without colons, so that no key of one store begins with the name of another. */
+/** Escapes colons so that one store's prefix never matches another store's keys. */
 const prefixOf = (storeId: string): string => `${storeId.replaceAll("%", "%25").replaceAll(":", "%3A")}:`
 
-/** Reads an entry: a value and when it ends, or null. */
+/** Parses an entry: a value and its expiry time, which may be null. */
 const read = (text: string | undefined, now: number): object | undefined => {
   if (text === undefined) return undefined
   const entry: unknown = JSON.parse(text)
   if (!Array.isArray(entry)) return undefined
-  const [value, end]: ReadonlyArray<unknown> = entry
-  const isOver = typeof end === "number" && end <= now
-  return isOver || typeof value !== "object" || value === null ? undefined : value
+  const [value, expiresAt]: ReadonlyArray<unknown> = entry
+  const isExpired = typeof expiresAt === "number" && expiresAt <= now
+  return isExpired || typeof value !== "object" || value === null ? undefined : value
 }
 
-/** Cuts entries into parts that make one command each. */
-const partsOf = <A extends { readonly text: string }>(entries: ReadonlyArray<A>): ReadonlyArray<ReadonlyArray<A>> => {
-  const parts: Array<Array<A>> = []
+/** Splits entries into batches of one command each. */
+const batchesOf = <A extends { readonly text: string }>(entries: ReadonlyArray<A>): ReadonlyArray<ReadonlyArray<A>> => {
+  const batches: Array<Array<A>> = []
   let length = Number.POSITIVE_INFINITY
   for (const entry of entries) {
     length += entry.text.length
-    if (length > longest) {
-      parts.push([])
+    if (length > maxCharacters) {
+      batches.push([])
       length = entry.text.length
     }
-    parts.at(-1)?.push(entry)
+    batches.at(-1)?.push(entry)
   }
-  return parts
+  return batches
 }
 
 const make = (keys: Keys["Service"], clock: Clock.Clock, prefix: string): Store => {
@@ -73,30 +72,30 @@ const make = (keys: Keys["Service"], clock: Clock.Clock, prefix: string): Store 
 
   const getMany = Effect.fnUntraced(function*(wanted: NonEmptyArray<string>) {
     const names = map(wanted, (key) => prefix + key)
-    const texts: Array<string | undefined> = []
-    while (texts.length < names.length) {
-      texts.push(...yield* keys.GetMany({ keys: names.slice(texts.length, texts.length + most) }))
+    const values: Array<string | undefined> = []
+    while (values.length < names.length) {
+      values.push(...yield* keys.GetMany({ keys: names.slice(values.length, values.length + maxKeys) }))
     }
-    return map(names, (_, place) => read(texts[place], now()))
+    return map(names, (_, index) => read(values[index], now()))
   })
 
   return {
-    get: (key) => during("get")(get(key)),
-    getMany: (wanted) => during("getMany")(orEarlier(getMany(wanted), Effect.forEach(wanted, get))),
-    set: (...entry) => during("set")(Effect.suspend(() => set(entryOf(...entry)))),
+    get: (key) => mapErrors("get")(get(key)),
+    getMany: (wanted) => mapErrors("getMany")(orFallback(getMany(wanted), Effect.forEach(wanted, get))),
+    set: (...entry) => mapErrors("set")(Effect.suspend(() => set(entryOf(...entry)))),
     setMany: (entries) =>
-      during("setMany")(Effect.suspend(() => {
-        const parts = partsOf(entries.map((entry) => entryOf(...entry)))
-        const setPart = (part: ReadonlyArray<Entry>) =>
-          orEarlier(keys.SetMany({ entries: part }), Effect.forEach(part, set, { discard: true }))
-        return Effect.forEach(parts, setPart, { discard: true })
+      mapErrors("setMany")(Effect.suspend(() => {
+        const batches = batchesOf(entries.map((entry) => entryOf(...entry)))
+        const setBatch = (batch: ReadonlyArray<Entry>) =>
+          orFallback(keys.SetMany({ entries: batch }), Effect.forEach(batch, set, { discard: true }))
+        return Effect.forEach(batches, setBatch, { discard: true })
       })),
-    remove: (key) => during("remove")(keys.Remove({ key: prefix + key })),
-    clear: during("clear")(Pagination.clear(keys, prefix))
+    remove: (key) => mapErrors("remove")(keys.Remove({ key: prefix + key })),
+    clear: mapErrors("clear")(Pagination.clear(keys, prefix))
   }
 }
 
-/** The store over the service of a node, or of a client outside of the cluster. */
+/** Provides the store on top of the `Keys` service of a node or remote client. */
 export const layer: Layer.Layer<Persistence.BackingPersistence, never, Keys> = Layer.effect(
   Persistence.BackingPersistence,
   Effect.gen(function*() {

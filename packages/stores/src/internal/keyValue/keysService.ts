@@ -1,7 +1,7 @@
 /**
- * A replicated map of texts and bytes, under `KeyValueStore` and `BackingPersistence`.
+ * A replicated map of strings and bytes that backs `KeyValueStore` and `BackingPersistence`.
  *
- * Everything that can be long comes in parts: clients outside of the cluster cannot receive a large answer.
+ * Large results are paginated because remote clients have a response size limit.
  */
 import * as Replicated from "effect-raft/Replicated"
 import * as Schema from "effect/Schema"
@@ -10,51 +10,51 @@ import * as States from "./keysState.ts"
 const { Array: List, Boolean: Flag, Finite, Int, optionalKey, String: Text, Struct, UndefinedOr, Void } = Schema
 const { Value } = States
 
-/** After `millis` milliseconds the value is removed. Without it the value stays. */
+/** The TTL in milliseconds. Without it the value never expires. */
 const millis = optionalKey(Finite)
 
-/** About so many characters an answer has, unless a single value has more. */
-const longest = 500_000
+/** The approximate size limit of a response, in characters. A single value may exceed it. */
+const maxCharacters = 500_000
 
-/** Returns the first items that fit into one answer. There is at least one, if there is any. */
-const fitting = <A>(items: Iterable<A>, lengthOf: (item: A) => number): ReadonlyArray<A> => {
+/** Returns the leading items that fit in one response: at least one, unless there are none. */
+const takeFitting = <A>(items: Iterable<A>, lengthOf: (item: A) => number): ReadonlyArray<A> => {
   const found: Array<A> = []
   let length = 0
   for (const item of items) {
-    // Each item has some characters around it.
+    // Allow for the encoding overhead of each item.
     length += lengthOf(item) + 20
-    if (found.length > 0 && length > longest) break
+    if (found.length > 0 && length > maxCharacters) break
     found.push(item)
   }
   return found
 }
 
-/** So many values are removed by one `ClearSome`. */
-const bite = 2000
+/** The maximum number of values that one `ClearSome` removes. */
+const clearBatchSize = 2000
 
 export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", {
   state: States.KeysState,
   commands: {
     Set: Replicated.command({ payload: { key: Text, value: Value, millis }, success: Void }),
     SetMany: Replicated.command({ payload: { entries: List(Struct({ key: Text, text: Text, millis })) } }),
-    /** Replaces the value if it still is `before`. Otherwise it returns the newer value as `found`. */
+    /** Compare-and-swap: replaces the value if it equals `before`. Otherwise returns the current value as `found`. */
     Replace: Replicated.command({
       payload: { key: Text, before: Value, after: Value },
       success: Struct({ isReplaced: Flag, found: UndefinedOr(Value) })
     }),
     Remove: Replicated.command({ payload: { key: Text }, success: Void }),
-    /** Removes all keys that begin with `prefix`. */
+    /** Removes all keys that start with `prefix`. */
     Clear: Replicated.command({ payload: { prefix: Text }, success: Void }),
-    /** Removes some of the keys that begin with `prefix`. Returns whether there were more. */
+    /** Removes one batch of the keys that start with `prefix`. Returns whether more may remain. */
     ClearSome: Replicated.command({ payload: { prefix: Text }, success: Flag })
   },
   queries: {
     Get: Replicated.query({ payload: { key: Text }, success: UndefinedOr(Value) }),
-    /** The texts of the first keys, as many as fit into the answer. */
+    /** The values of the leading keys, as many as fit in the response. */
     GetMany: Replicated.query({ payload: { keys: List(Text) }, success: List(UndefinedOr(Text)) }),
     Size: Replicated.query({ success: Int }),
     List: Replicated.query({ success: List(Text) }),
-    /** The first keys in order that come after `after`, as many as fit into the answer. */
+    /** The keys after `after` in sorted order, as many as fit in the response. */
     ListAfter: Replicated.query({ payload: { after: UndefinedOr(Text) }, success: List(Text) })
   }
 }) {
@@ -80,21 +80,21 @@ export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", 
       Remove: (state, { key }) => [States.remove(state, key), undefined],
       Clear: (state, { prefix }) => [States.clear(state, prefix), undefined],
       ClearSome: (state, { prefix }) => {
-        const left = States.clear(state, prefix, bite)
-        return [left, States.size(state) - States.size(left) === bite]
+        const left = States.clear(state, prefix, clearBatchSize)
+        return [left, States.size(state) - States.size(left) === clearBatchSize]
       },
       Get: (state, { key }) => States.find(state, key),
-      GetMany: (state, { keys }) => fitting(textsOf(state, keys), (text) => text?.length ?? 0),
+      GetMany: (state, { keys }) => takeFitting(valuesOf(state, keys), (text) => text?.length ?? 0),
       Size: States.size,
       List: (state) => [...States.names(state)],
       ListAfter: (state, { after }) =>
-        // No text comes between these two.
-        fitting(States.names(state, after === undefined ? "" : `${after}\u0000`), ({ length }) => length)
+        // Appending U+0000 gives the next string in sort order.
+        takeFitting(States.names(state, after === undefined ? "" : `${after}\u0000`), ({ length }) => length)
     },
     { due: States.due, onDue: States.onDue }
   )
 }
 
-function* textsOf(state: States.KeysState, keys: ReadonlyArray<string>): Generator<string | undefined, void> {
+function* valuesOf(state: States.KeysState, keys: ReadonlyArray<string>): Generator<string | undefined, void> {
   for (const key of keys) yield States.find(state, key)?.text
 }

@@ -1,8 +1,8 @@
 /**
- * The values, by their keys, and when some of them end.
+ * The state of the `Keys` service: values by key, and an expiry index.
  *
- * Beside a value that ends stands an entry whose key is the time and the name of the value. These entries come behind
- * all others. So the state is what earlier releases have, as long as no value ends.
+ * Each expiring value has an extra `[time, key]` entry in the same map, which sorts after all string keys. Without
+ * expiring values, the state therefore has the same format as in older versions.
  */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Option from "effect/Option"
@@ -21,38 +21,40 @@ export type KeysState = typeof KeysState.Type
 
 export const initial: KeysState = SortedMap.empty()
 
-/** The first key that is no name. */
-const behindNames: ReadonlyArray<never> = []
+/** The lower bound of the expiry entries, which sorts after every string key. */
+const expiryIndexStart: ReadonlyArray<never> = []
 
-const end: Value = { text: "", isBinary: false }
+const expiryMarker: Value = { text: "", isBinary: false }
 
 export const find = (state: KeysState, key: string): Value | undefined => {
   const stored = Option.getOrUndefined(SortedMap.get(state, key))
   return stored && { text: stored.text, isBinary: stored.isBinary }
 }
 
-const withoutEnd = (state: KeysState, key: string): KeysState => {
+const withoutExpiry = (state: KeysState, key: string): KeysState => {
   const until = Option.getOrUndefined(SortedMap.get(state, key))?.until
   return until === undefined ? state : SortedMap.remove(state, [until, key])
 }
 
-export const remove = (state: KeysState, key: string): KeysState => SortedMap.remove(withoutEnd(state, key), key)
+export const remove = (state: KeysState, key: string): KeysState => SortedMap.remove(withoutExpiry(state, key), key)
 
 export const set = (state: KeysState, key: string, value: Value): KeysState =>
-  SortedMap.set(withoutEnd(state, key), key, value)
+  SortedMap.set(withoutExpiry(state, key), key, value)
 
-/** Sets a value that is removed at the time `until`. */
+/** Sets a value that expires at time `until`. */
 export const setUntil = (state: KeysState, key: string, value: Value, until: number): KeysState =>
-  SortedMap.set(SortedMap.set(withoutEnd(state, key), key, { ...value, until }), [until, key], end)
+  SortedMap.set(SortedMap.set(withoutExpiry(state, key), key, { ...value, until }), [until, key], expiryMarker)
 
-export const size = (state: KeysState): number => SortedMap.countBefore(state, behindNames)
+export const size = (state: KeysState): number => SortedMap.countBefore(state, expiryIndexStart)
 
-/** The names from `first` on, in order. */
+/** The keys from `first` onward, in order. */
 export function* names(state: KeysState, first = ""): Generator<string, void> {
-  for (const [key] of SortedMap.range(state, { from: first, to: behindNames })) if (typeof key === "string") yield key
+  for (const [key] of SortedMap.range(state, { from: first, to: expiryIndexStart })) {
+    if (typeof key === "string") yield key
+  }
 }
 
-/** Removes the values whose keys begin with `prefix`, `limit` at most. */
+/** Removes up to `limit` values whose keys start with `prefix`. */
 export const clear = (state: KeysState, prefix: string, limit = Number.POSITIVE_INFINITY): KeysState => {
   if (prefix === "" && limit >= size(state)) return initial
   let next = state
@@ -65,17 +67,17 @@ export const clear = (state: KeysState, prefix: string, limit = Number.POSITIVE_
 }
 
 export const due = (state: KeysState): number => {
-  for (const [[until]] of SortedMap.range(state, { from: behindNames })) return Number(until)
+  for (const [[until]] of SortedMap.range(state, { from: expiryIndexStart })) return Number(until)
   return Number.POSITIVE_INFINITY
 }
 
-/** So many values end in one go. The others do a second later, or with the next command. */
-const bite = 1000
+/** The maximum number of values expired per sweep. The rest expire a second later, or with the next command. */
+const sweepSize = 1000
 
 export const onDue = (state: KeysState, now: number): KeysState => {
   let next = state
-  let left = bite
-  for (const [key] of SortedMap.range(state, { from: behindNames, to: [now + 1] })) {
+  let left = sweepSize
+  for (const [key] of SortedMap.range(state, { from: expiryIndexStart, to: [now + 1] })) {
     if (typeof key === "string" || left-- === 0) break
     next = remove(next, key[1])
   }

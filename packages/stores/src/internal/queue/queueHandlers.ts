@@ -1,4 +1,4 @@
-/** How elements go through a queue. */
+/** Handlers for the lifecycle of a queue element. */
 import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Option from "effect/Option"
@@ -8,23 +8,23 @@ import { digestOf } from "../digest.ts"
 import { type Payload, TicketTaken } from "./queuesApi.ts"
 import {
   byTicket,
-  callWorkers,
   countReady,
   type Element,
+  enqueue,
   find,
+  notifyWorkers,
   put,
   type QueuesState,
-  queueUp,
   remove
 } from "./queuesState.ts"
 
 const hasEnded = ({ status }: Element): boolean => status === "done" || status === "failed"
 
-/** Lets an element rest, or puts it into the line at once. */
+/** Enqueues an element after `delay`, or immediately if there is no delay. */
 const after = (state: QueuesState, element: Element, delay: number, now: number): QueuesState =>
-  delay > 0 ? put(state, { ...element, status: "resting", time: now + delay }) : queueUp(state, element, now)
+  delay > 0 ? put(state, { ...element, status: "resting", time: now + delay }) : enqueue(state, element, now)
 
-const made = ({ id, queue, text }: Payload<"Add">, now: number): Element => (
+const newElement = ({ id, queue, text }: Payload<"Add">, now: number): Element => (
   { queue, id, text, attempts: 0, maxAttempts: 0, status: "resting", place: 0, time: now, ticket: "" }
 )
 
@@ -34,22 +34,22 @@ export const offer = (state: QueuesState, request: Payload<"Offer">, now: number
   if (offer !== undefined && (before?.offer === offer || Deduplication.has(state, offer))) return state
   const isFree = before === undefined || before.status === "over" || (isRenewable && hasEnded(before))
   if (!isFree) return state
-  if (offer === undefined) return after(state, made(request, now), delay, now)
-  const next = spend(Deduplication.refresh(state, now, memory), before)
-  return after(next, { ...made(request, now), offer }, delay, now)
+  if (offer === undefined) return after(state, newElement(request, now), delay, now)
+  const next = recordOffer(Deduplication.refresh(state, now, deduplicationWindow), before)
+  return after(next, { ...newElement(request, now), offer }, delay, now)
 }
 
 /**
- * So long, in milliseconds, an offer is recognized whose element is over, replaced or forgotten. No offer is repeated
- * for longer than that: see `retry.ts`.
+ * How long an offer is still recognized after its element is done, replaced or deleted, in milliseconds. No offer is
+ * retried for longer: see `retry.ts`.
  */
-const memory = 60_000
+const deduplicationWindow = 60_000
 
-/** The element goes, and its offer must not bring it back. */
-const spend = (state: QueuesState, element: Element | undefined): QueuesState =>
+/** Records the offer of an element that is being removed, so that a retry cannot add it again. */
+const recordOffer = (state: QueuesState, element: Element | undefined): QueuesState =>
   element?.offer === undefined ? state : Deduplication.add(state, element.offer)
 
-/** An offer is repeated if its answer was lost. The second one finds the element, or that it is over. */
+/** Adds an element idempotently. A retry after a lost response finds the element or its tombstone (`over`). */
 export const add = (
   state: QueuesState,
   request: Payload<"Add">,
@@ -57,7 +57,7 @@ export const add = (
 ): readonly [QueuesState, isIn: boolean] => {
   const before = find(state, request.queue, request.id)
   if (before === undefined) {
-    return [after(state, { ...made(request, now), isSingle: true }, request.delay, now), true]
+    return [after(state, { ...newElement(request, now), isSingle: true }, request.delay, now), true]
   }
   const text = before.status === "over" ? digestOf(request.text) : request.text
   return [state, before.isSingle === true && before.text === text]
@@ -95,28 +95,28 @@ export const take = (
   request: Payload<"Take">,
   now: number
 ): readonly [QueuesState, Element | null] => {
-  const again = byTicket(state, request.ticket)
-  if (again !== undefined) return [state, again]
+  const alreadyTaken = byTicket(state, request.ticket)
+  if (alreadyTaken !== undefined) return [state, alreadyTaken]
   const first = firstOf(state, request.queue)
   return first === undefined ? [state, null] : takeFirst(state, first, request, now)
 }
 
 export const next = (state: QueuesState, request: Payload<"Next">, now: number) => {
   const { lease, queue, ticket } = request
-  const again = byTicket(state, ticket)
-  if (again !== undefined) {
-    return again.queue === queue
-      ? [put(state, { ...again, time: now + lease }), again] as const
+  const alreadyTaken = byTicket(state, ticket)
+  if (alreadyTaken !== undefined) {
+    return alreadyTaken.queue === queue
+      ? [put(state, { ...alreadyTaken, time: now + lease }), alreadyTaken] as const
       : Result.fail(new TicketTaken({ ticket }))
   }
   const { turns = Turns.empty } = state
   const first = firstOf(state, queue)
   if (first === undefined || !Turns.isTurn(turns, queue, ticket, countReady(state, queue))) {
-    return [callWorkers({ ...state, turns: Turns.join(turns, queue, ticket, now) }, queue, now), null] as const
+    return [notifyWorkers({ ...state, turns: Turns.join(turns, queue, ticket, now) }, queue, now), null] as const
   }
   const left = Turns.serve(turns, queue, ticket)
   const [after, taken] = takeFirst(left === turns ? state : { ...state, turns: left }, first, request, now)
-  return [callWorkers(after, queue, now), taken] as const
+  return [notifyWorkers(after, queue, now), taken] as const
 }
 
 export const leave = (state: QueuesState, { queue, ticket }: Payload<"Leave">, now: number): QueuesState => {
@@ -125,7 +125,7 @@ export const leave = (state: QueuesState, { queue, ticket }: Payload<"Leave">, n
     : state
   return left.turns === undefined
     ? left
-    : callWorkers({ ...left, turns: Turns.leave(left.turns, queue, ticket) }, queue, now)
+    : notifyWorkers({ ...left, turns: Turns.leave(left.turns, queue, ticket) }, queue, now)
 }
 
 export const renew = (state: QueuesState, { lease, ticket }: Payload<"Renew">, now: number): QueuesState => {
@@ -133,22 +133,22 @@ export const renew = (state: QueuesState, { lease, ticket }: Payload<"Renew">, n
   return element === undefined ? state : put(state, { ...element, time: now + lease })
 }
 
-/** What is done is kept for its id alone. */
+/** Drops a finished element's payload. It is kept only for deduplication. */
 const finished = (taken: Element, now: number): Element => {
   const { failure: _failure, ...element } = taken
   return element.isSingle === true
-    ? { ...element, status: "over", time: now + memory, text: digestOf(element.text) }
+    ? { ...element, status: "over", time: now + deduplicationWindow, text: digestOf(element.text) }
     : { ...element, status: "done", time: now, text: "" }
 }
 
-/** A worker whose lease is over has no say any more. */
+/** Records a worker's result. The result is ignored if the worker's lease has expired. */
 export const settle = (state: QueuesState, request: Payload<"Settle">, now: number): QueuesState => {
   const { delay, failure, result, ticket } = request
   const taken = byTicket(state, ticket)
   if (taken === undefined) return state
   if (result === "done") return put(state, finished(taken, now))
   const element = failure === undefined ? taken : { ...taken, failure }
-  if (result === "returned") return queueUp(state, { ...element, attempts: element.attempts - 1 }, now)
+  if (result === "returned") return enqueue(state, { ...element, attempts: element.attempts - 1 }, now)
   return result === "retry" ? after(state, element, delay, now) : put(state, { ...element, status: result, time: now })
 }
 
@@ -158,7 +158,7 @@ export const retry = (
   now: number
 ): readonly [QueuesState, isFound: boolean] => {
   const element = find(state, queue, id)
-  return element?.status === "failed" ? [queueUp(state, { ...element, attempts: 0 }, now), true] : [state, false]
+  return element?.status === "failed" ? [enqueue(state, { ...element, attempts: 0 }, now), true] : [state, false]
 }
 
 export const forget = (state: QueuesState, { age, limit, status }: Payload<"Forget">, now: number) => {
@@ -167,7 +167,7 @@ export const forget = (state: QueuesState, { age, limit, status }: Payload<"Forg
   for (const [[, , queue, id]] of SortedMap.range(state.ended, { from: [status], to: [status, now - age + 1] })) {
     if (count >= limit) break
     const element = find(next, queue, id)
-    if (element !== undefined) next = remove(spend(next, element), element)
+    if (element !== undefined) next = remove(recordOffer(next, element), element)
     count++
   }
   return [next, count] as const
@@ -179,28 +179,28 @@ export const due = ({ timed, turns = Turns.empty }: QueuesState): number =>
     Option.match(SortedMap.first(timed), { onNone: () => Number.POSITIVE_INFINITY, onSome: ([[time]]) => time })
   )
 
-/** So many elements become ready in one go. The others do a second later, or with the next command. */
-const bite = 1000
+/** The maximum number of elements handled per sweep. The rest follow a second later, or with the next command. */
+const sweepSize = 1000
 
-/** An element has rested, its worker was silent for too long, or it is forgotten. */
-const wake = (state: QueuesState, element: Element, now: number): QueuesState => {
+/** Handles an element's timer: its delay elapsed, its worker's lease expired, or its tombstone expired. */
+const onTimer = (state: QueuesState, element: Element, now: number): QueuesState => {
   if (element.status === "over") return remove(state, element)
   const hasFailed = element.status === "taken" && element.attempts >= element.maxAttempts
-  return hasFailed ? put(state, { ...element, status: "failed", time: now }) : queueUp(state, element, now)
+  return hasFailed ? put(state, { ...element, status: "failed", time: now }) : enqueue(state, element, now)
 }
 
 export const onDue = (state: QueuesState, now: number): QueuesState => {
   let next = state
-  let left = bite
+  let left = sweepSize
   for (const [[, queue, id]] of SortedMap.range(state.timed, { to: [now + 1] })) {
     const element = find(next, queue, id)
     if (element === undefined) continue
     if (left-- === 0) break
-    next = wake(next, element, now)
+    next = onTimer(next, element, now)
   }
   if (next.turns === undefined || Turns.due(next.turns) > now) return next
   const [turns, names] = Turns.expire(next.turns, now)
   next = { ...next, turns }
-  for (const name of names) next = callWorkers(next, name, now)
+  for (const name of names) next = notifyWorkers(next, name, now)
   return next
 }

@@ -1,13 +1,11 @@
-/** How the queue store asks the queues, and fails as Effect expects. */
+/** Retries `Queues` requests and maps failures to Effect's `PersistedQueueError`. */
 import * as Effect from "effect/Effect"
 import { PersistedQueueError } from "effect/persistence/PersistedQueue"
-import { untilKnown } from "../retry.ts"
+import { withRetries } from "../retry.ts"
 
-/** Repeats the request for `patience` milliseconds. */
-export const ask = <A, E, R>(request: Effect.Effect<A, E, R>, patience?: number) =>
-  untilKnown(request, patience).pipe(
+/** Retries the request for up to `timeout` milliseconds. */
+export const call = <A, E, R>(request: Effect.Effect<A, E, R>, timeout?: number) =>
+  withRetries(request, timeout).pipe(
     Effect.catchDefect(Effect.fail),
-    Effect.mapError((cause) =>
-      new PersistedQueueError({ message: "effect-raft could not do this with the queue", cause })
-    )
+    Effect.mapError((cause) => new PersistedQueueError({ message: "effect-raft: the queue request failed", cause }))
   )

@@ -1,7 +1,7 @@
 /**
- * The commands and queries of the queues. All times are in milliseconds.
+ * The commands and queries of the `Queues` service. All times are in milliseconds.
  *
- * `Offer` and `Take` are those of clients of earlier releases, and of all clients while some member has an earlier one.
+ * Older clients use `Offer` and `Take`, and so do current clients while any member runs an older version.
  */
 import * as Replicated from "effect-raft/Replicated"
 import * as Schema from "effect/Schema"
@@ -10,43 +10,43 @@ import { Status } from "./queuesState.ts"
 const { Array: List, Boolean: Flag, Finite, Int, Literals, NullOr, optionalKey, String: Text, Struct, Tuple, Void } =
   Schema
 
-/** The ticket belongs to another worker, who has an element of another queue. */
+/** The ticket belongs to another worker, which holds an element of a different queue. */
 export class TicketTaken extends Schema.TaggedError<TicketTaken>()("TicketTaken", { ticket: Text }) {}
 
 const Taken = NullOr(Struct({ id: Text, text: Text, attempts: Int }))
 const Work = { queue: Text, ticket: Text, maxAttempts: Int, lease: Finite }
 
-/** Where a list goes on. */
-const Place = Tuple([Text, Text])
+/** A pagination cursor. */
+const Cursor = Tuple([Text, Text])
 
 export const commands = {
   /**
-   * Adds an element, unless its id is taken. With `isRenewable`, the id of one that has ended is free. An offer with a
-   * `ticket` adds its element once, also if it is repeated after the element is gone.
+   * Adds an element unless its ID exists. With `isRenewable`, the ID of a finished element may be reused. An offer with
+   * a `ticket` is applied exactly once, even if it is retried after the element is deleted.
    */
   Offer: Replicated.command({
     payload: { queue: Text, id: Text, text: Text, delay: Finite, isRenewable: Flag, ticket: optionalKey(Text) },
     success: Void
   }),
   /**
-   * Adds an element whose id was drawn for it alone. So nothing is left of it soon after it is done. Returns false if
-   * the id stands for something else.
+   * Adds an element with a generated ID, which is deleted shortly after it is done. Returns false if a different
+   * element has the ID.
    */
   Add: Replicated.command({ payload: { queue: Text, id: Text, text: Text, delay: Finite }, success: Flag }),
-  /** Takes the first element of the line. The same ticket gets the same element again. */
+  /** Takes the first ready element. A retry with the same ticket returns the same element. */
   Take: Replicated.command({ payload: Work, success: Taken }),
   /**
-   * Takes an element if it is the turn of the worker. Otherwise the worker waits in line, and gets null. The same
-   * ticket gets the same element again, for another `lease`.
+   * Takes an element if this worker is next. Otherwise the worker joins the wait queue and receives null. A retry with
+   * the same ticket returns the same element and renews the `lease`.
    */
   Next: Replicated.command({ payload: Work, success: Taken, error: TicketTaken }),
-  /** The worker no longer waits. It gives back what it may have got meanwhile. */
+  /** Removes the worker from the wait queue, and requeues any element that it was assigned. */
   Leave: Replicated.command({ payload: { queue: Text, ticket: Text } }),
-  /** Tells that the worker is alive. */
+  /** Renews the worker's lease. */
   Renew: Replicated.command({ payload: { ticket: Text, lease: Finite }, success: Void }),
   /**
-   * Says how the work has ended. After `retry` the element rests for `delay`; `returned` does not count as an attempt.
-   * `failure` says why the work has failed.
+   * Records the result of an attempt. `retry` delays the element by `delay`; `returned` does not count as an attempt.
+   * `failure` is the failure reason.
    */
   Settle: Replicated.command({
     payload: {
@@ -57,32 +57,29 @@ export const commands = {
     },
     success: Void
   }),
-  /** Forgets elements that have ended so long ago, `limit` at most. Returns how many it has forgotten. */
+  /** Deletes up to `limit` elements that finished at least `age` ago. Returns the number deleted. */
   Forget: Replicated.command({
     payload: { status: Literals(["done", "failed"]), age: Finite, limit: Int },
     success: Int
   }),
-  /** Gives an element that has failed to workers again, as if it were new. Returns whether there is one. */
+  /** Requeues a failed element with its attempts reset. Returns whether it was found. */
   Retry: Replicated.command({ payload: { queue: Text, id: Text }, success: Flag })
 }
 
 export const queries = {
   /** Whether an element is ready. */
   IsReady: Replicated.query({ payload: { queue: Text }, success: Flag }),
-  /** Whether a worker that waits in line must ask again. */
+  /** Whether a waiting worker must send `Next` again. */
   MustAsk: Replicated.query({ payload: { queue: Text, ticket: Text }, success: Flag }),
-  /**
-   * How many elements each queue has in each status. An answer counts a part of them. `next` says where the next part
-   * begins.
-   */
+  /** One page of element counts by queue and status. `next` is the cursor. */
   Count: Replicated.query({
-    payload: { after: NullOr(Place) },
+    payload: { after: NullOr(Cursor) },
     success: Struct({
       counts: List(Struct({ queue: Text, status: Status, count: Int })),
-      next: NullOr(Place)
+      next: NullOr(Cursor)
     })
   }),
-  /** Elements that have failed, those of one queue or of all, the earliest first. `age` says how long ago. */
+  /** The failed elements of one queue or all queues, oldest first. `age` is the time since the failure. */
   Failures: Replicated.query({
     payload: { queue: NullOr(Text), after: NullOr(Tuple([Finite, Text, Text])) },
     success: Struct({

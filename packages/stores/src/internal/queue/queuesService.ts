@@ -1,4 +1,4 @@
-/** The replicated service under `PersistedQueueStore`. */
+/** The replicated service that backs `PersistedQueueStore`. */
 import * as Replicated from "effect-raft/Replicated"
 import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
@@ -6,20 +6,20 @@ import * as QueueHandlers from "./queueHandlers.ts"
 import { commands, queries } from "./queuesApi.ts"
 import { type Element, find, initial, QueuesState } from "./queuesState.ts"
 
-// What operators see of the queues. Each answer is a part that is quickly made, and small enough for every client.
+// Operator queries. Each returns one page that is cheap to compute and small enough for any client.
 
 type Query<T extends keyof typeof queries> = (typeof queries)[T]["payload"]["Type"]
-type Answer<T extends keyof typeof queries> = (typeof queries)[T]["success"]["Type"]
+type Response<T extends keyof typeof queries> = (typeof queries)[T]["success"]["Type"]
 
-/** So many elements are looked at for one answer. */
-const bite = 1000
+/** The maximum number of elements scanned per page. */
+const scanLimit = 1000
 
-/** So many failures are in one answer, each with so many characters of its element. */
-const most = { failures: 100, text: 1000 }
+/** The maximum number of failures per page, and of characters per element. */
+const pageLimits = { failures: 100, text: 1000 }
 
-const count = ({ elements }: QueuesState, { after }: Query<"Count">): Answer<"Count"> => {
-  const counts = new Map<string, Answer<"Count">["counts"][number]>()
-  let left = bite
+const count = ({ elements }: QueuesState, { after }: Query<"Count">): Response<"Count"> => {
+  const counts = new Map<string, Response<"Count">["counts"][number]>()
+  let left = scanLimit
   for (const [[queue, id], { status }] of SortedMap.range(elements, after === null ? {} : { from: after })) {
     if (left-- === 0) return { counts: [...counts.values()], next: [queue, id] }
     const name = JSON.stringify([queue, status])
@@ -28,20 +28,20 @@ const count = ({ elements }: QueuesState, { after }: Query<"Count">): Answer<"Co
   return { counts: [...counts.values()], next: null }
 }
 
-/** A worker that has died says nothing. */
-const silent = "nothing was heard of its worker"
+/** The default failure reason, since a crashed worker reports none. */
+const leaseExpired = "its worker's lease expired"
 
-const describe = ({ attempts, failure = silent, id, queue, text, time }: Element, now: number) => (
-  { queue, id, attempts, age: now - time, failure, text: text.slice(0, most.text) }
+const describe = ({ attempts, failure = leaseExpired, id, queue, text, time }: Element, now: number) => (
+  { queue, id, attempts, age: now - time, failure, text: text.slice(0, pageLimits.text) }
 )
 
-const failures = (state: QueuesState, query: Query<"Failures">, now: number): Answer<"Failures"> => {
+const failures = (state: QueuesState, query: Query<"Failures">, now: number): Response<"Failures"> => {
   const { after, queue: wanted } = query
-  const found: Array<Answer<"Failures">["failures"][number]> = []
-  let left = bite
+  const found: Array<Response<"Failures">["failures"][number]> = []
+  let left = scanLimit
   const from = after === null ? ["failed"] : ["failed", ...after]
   for (const [[, time, queue, id]] of SortedMap.range(state.ended, { from, to: ["failed\u0000"] })) {
-    if (left-- === 0 || found.length === most.failures) return { failures: found, next: [time, queue, id] }
+    if (left-- === 0 || found.length === pageLimits.failures) return { failures: found, next: [time, queue, id] }
     const element = wanted === null || wanted === queue ? find(state, queue, id) : undefined
     if (element !== undefined) found.push(describe(element, now))
   }

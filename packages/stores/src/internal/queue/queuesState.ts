@@ -1,4 +1,4 @@
-/** The elements of all queues, and in which order they are taken. */
+/** The state of the `Queues` service: all elements and their delivery order. */
 import * as Turns from "effect-raft/shared/Turns"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as HashMap from "effect/HashMap"
@@ -9,10 +9,12 @@ import * as Deduplication from "../deduplication.ts"
 const { Boolean: Flag, Finite, Int, Literals, Null, optionalKey, String: Text, Tuple } = Schema
 
 /**
- * - `ready`, `resting`, `taken`: it will be worked on, and `taken` is.
- * - `done`: its id stays, so that the element is recognized if it is offered again.
- * - `over`: it is done, and nobody offers it again. It stays for a moment, in case the first offer was repeated.
- * - `failed`: it was given up.
+ * The status of an element.
+ *
+ * - `ready`, `resting`, `taken`: available, delayed, or held by a worker.
+ * - `done`: finished. Its ID is kept to deduplicate later offers.
+ * - `over`: finished, with a generated ID. It is kept briefly in case the original offer is retried.
+ * - `failed`: failed permanently.
  */
 export const Status = Literals(["ready", "resting", "taken", "done", "over", "failed"])
 
@@ -23,36 +25,36 @@ const Element = Schema.Struct({
   attempts: Int,
   maxAttempts: Int,
   status: Status,
-  /** Its place in the line while it is ready. */
+  /** Its position in the queue while it is ready. */
   place: Int,
   /**
-   * When it has rested, when the lease of its worker ends, or when it is forgotten. For others, since when they are
-   * done or failed.
+   * When its delay ends (`resting`), its lease expires (`taken`) or it is deleted (`over`). For `done` and `failed`,
+   * when it finished.
    */
   time: Finite,
-  /** What its worker has taken it by. */
+  /** The ticket of the worker that took it. */
   ticket: Text,
-  /** Its id was drawn for it alone. */
+  /** Whether its ID was generated. */
   isSingle: optionalKey(Flag),
-  /** By which offer it has come, if its id was not drawn for it. */
+  /** The ticket of the offer that added it, if it has a custom ID. */
   offer: optionalKey(Text),
-  /** Why it has failed last. */
+  /** The reason for its last failure. */
   failure: optionalKey(Text)
 })
 export type Element = typeof Element.Type
 
 export const QueuesState = Schema.Struct({
   elements: SortedMap.schema(Tuple([Text, Text]), Element),
-  /** These four follow from the elements: see `put`. */
+  /** These four indexes are derived from `elements`: see `put`. */
   line: SortedMap.schema(Tuple([Text, Int]), Text),
   timed: SortedMap.schema(Tuple([Finite, Text, Text]), Null),
   ended: SortedMap.schema(Tuple([Literals(["done", "failed"]), Finite, Text, Text]), Null),
   tickets: Schema.HashMap(Text, Tuple([Text, Text])),
-  /** The place for the next element that becomes ready. */
+  /** The position for the next element that becomes ready. */
   nextPlace: Int,
-  /** The workers that wait for each queue. It is missing until one has waited. */
+  /** The wait queue of workers for each queue. Absent until a worker has waited. */
   turns: optionalKey(Turns.Turns),
-  /** The offers of elements that were forgotten or replaced. */
+  /** The offer tickets of deleted or replaced elements. */
   ...Deduplication.field
 })
 export type QueuesState = typeof QueuesState.Type
@@ -74,7 +76,7 @@ export const byTicket = (state: QueuesState, ticket: string): Element | undefine
   return key === undefined ? undefined : find(state, ...key)
 }
 
-const takeOut = (state: QueuesState, { id, place, queue, status, ticket, time }: Element): QueuesState => {
+const unindex = (state: QueuesState, { id, place, queue, status, ticket, time }: Element): QueuesState => {
   if (status === "ready") return { ...state, line: SortedMap.remove(state.line, [queue, place]) }
   if (status === "done" || status === "failed") {
     return { ...state, ended: SortedMap.remove(state.ended, [status, time, queue, id]) }
@@ -83,7 +85,7 @@ const takeOut = (state: QueuesState, { id, place, queue, status, ticket, time }:
   return { ...state, timed, tickets: status === "taken" ? HashMap.remove(state.tickets, ticket) : state.tickets }
 }
 
-const putIn = (state: QueuesState, { id, place, queue, status, ticket, time }: Element): QueuesState => {
+const index = (state: QueuesState, { id, place, queue, status, ticket, time }: Element): QueuesState => {
   if (status === "ready") return { ...state, line: SortedMap.set(state.line, [queue, place], id) }
   if (status === "done" || status === "failed") {
     return { ...state, ended: SortedMap.set(state.ended, [status, time, queue, id], null) }
@@ -97,29 +99,29 @@ const putIn = (state: QueuesState, { id, place, queue, status, ticket, time }: E
 }
 
 export const remove = (state: QueuesState, element: Element): QueuesState => {
-  const next = takeOut(state, element)
+  const next = unindex(state, element)
   return { ...next, elements: SortedMap.remove(next.elements, [element.queue, element.id]) }
 }
 
-/** Adds an element, or replaces it. */
+/** Inserts or replaces an element. */
 export const put = (state: QueuesState, element: Element): QueuesState => {
   const before = find(state, element.queue, element.id)
-  const next = putIn(before === undefined ? state : takeOut(state, before), element)
+  const next = index(before === undefined ? state : unindex(state, before), element)
   return { ...next, elements: SortedMap.set(next.elements, [element.queue, element.id], element) }
 }
 
-/** How many elements of a queue are ready. */
+/** The number of ready elements in a queue. */
 export const countReady = ({ line }: QueuesState, queue: string): number =>
   SortedMap.countBefore(line, [`${queue}\u0000`]) - SortedMap.countBefore(line, [queue])
 
-/** Calls as many of the workers that wait as there are elements for them. */
-export const callWorkers = (state: QueuesState, queue: string, now: number): QueuesState =>
+/** Notifies one waiting worker per ready element. */
+export const notifyWorkers = (state: QueuesState, queue: string, now: number): QueuesState =>
   state.turns === undefined
     ? state
     : { ...state, turns: Turns.call(state.turns, queue, countReady(state, queue), now) }
 
-/** Puts an element at the end of the line. */
-export const queueUp = (state: QueuesState, element: Element, now: number): QueuesState => {
+/** Appends an element to its queue. */
+export const enqueue = (state: QueuesState, element: Element, now: number): QueuesState => {
   const ready = put(state, { ...element, status: "ready", place: state.nextPlace })
-  return callWorkers({ ...ready, nextPlace: state.nextPlace + 1 }, element.queue, now)
+  return notifyWorkers({ ...ready, nextPlace: state.nextPlace + 1 }, element.queue, now)
 }

@@ -1,13 +1,14 @@
 /**
- * Limits that a server tells by refusing: first callers wait as long as it says. Then they count what it allows until
- * it refuses again. From then on they keep to that.
+ * Adaptive rate limits, learned from a server's rejections. Callers first wait for the server's retry delay
+ * (`cooldown`), then count the tokens allowed until the next rejection (`learning`), and then keep to that rate
+ * (`learned`).
  */
 import type { Payload } from "./limitsApi.ts"
-import { type EntryOf, find, keep, type LimitsState } from "./limitsState.ts"
+import { type EntryOf, find, type LimitsState, put } from "./limitsState.ts"
 
 type Adaptive = EntryOf<"Adaptive">
 
-/** How long an entry is kept when it is no longer needed, in milliseconds. */
+/** How long an entry is retained after it is last needed, in milliseconds. */
 const grace = 60_000
 
 const cooldown = (epoch: number, busyUntil: number): Adaptive => ({
@@ -22,7 +23,7 @@ const cooldown = (epoch: number, busyUntil: number): Adaptive => ({
   until: busyUntil + grace
 })
 
-/** Spreads the tokens over the windows that the server has shown. Returns how long this caller waits. */
+/** Spreads tokens over the learned windows. Returns this caller's delay. */
 const takeAsLearned = (before: Adaptive, tokens: number, now: number): readonly [Adaptive, number] => {
   const refill = before.window / before.limit
   const isIdle = before.busyUntil <= now
@@ -49,7 +50,7 @@ export const take = (state: LimitsState, request: Payload<"TakeAdaptively">, now
   const before = find(state, "Adaptive", request.key, now)
   if (before === undefined) return [state, { delay: 0, epoch: 0, phase: "inactive" }] as const
   const [after, delay] = takeAfter(before, request, now)
-  return [after === before ? state : keep(state, request.key, after), {
+  return [after === before ? state : put(state, request.key, after), {
     delay,
     epoch: after.epoch,
     phase: after.phase
@@ -67,8 +68,8 @@ const learn = (before: Adaptive, limit: number, window: number, now: number): Ad
   until: now + window + grace
 })
 
-/** The server has refused, and says when it will allow more. */
-export const refuse = (
+/** Handles a rejection by the server, which allows more requests after `retryAfter`. */
+export const onRejected = (
   state: LimitsState,
   { epoch, key, retryAfter, tokens }: Payload<"Refused">,
   now: number
@@ -76,12 +77,12 @@ export const refuse = (
   const before = find(state, "Adaptive", key, now)
   const busyUntil = now + retryAfter
   if (epoch !== (before?.epoch ?? 0)) return state
-  if (before === undefined) return keep(state, key, cooldown(0, busyUntil))
-  if (before.phase === "cooldown") return keep(state, key, cooldown(epoch, Math.max(busyUntil, before.busyUntil)))
+  if (before === undefined) return put(state, key, cooldown(0, busyUntil))
+  if (before.phase === "cooldown") return put(state, key, cooldown(epoch, Math.max(busyUntil, before.busyUntil)))
   const allowed = before.taken - tokens
-  if (before.phase === "learned" || allowed <= 0) return keep(state, key, cooldown(epoch, busyUntil))
-  return keep(state, key, learn(before, allowed, clampWindow(busyUntil - before.startedAt), now))
+  if (before.phase === "learned" || allowed <= 0) return put(state, key, cooldown(epoch, busyUntil))
+  return put(state, key, learn(before, allowed, clampWindow(busyUntil - before.startedAt), now))
 }
 
-/** Returns a time in milliseconds as Effect's own stores use it: positive, and an hour at most. */
+/** Clamps a duration in milliseconds as Effect's own stores do: positive, and at most one hour. */
 export const clampWindow = (millis: number): number => millis > 0 ? Math.min(millis, 3_600_000) : 1

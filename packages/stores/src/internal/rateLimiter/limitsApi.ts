@@ -1,4 +1,4 @@
-/** The commands of the rate limits. All times are in milliseconds. */
+/** The commands of the `Limits` service. All times are in milliseconds. */
 import * as Replicated from "effect-raft/Replicated"
 import * as Schema from "effect/Schema"
 

@@ -1,4 +1,4 @@
-/** The replicated service under `RateLimiterStore`. Its time is that of the cluster. */
+/** The replicated service that backs `RateLimiterStore`. It uses cluster time. */
 import * as Replicated from "effect-raft/Replicated"
 import * as HashMap from "effect/HashMap"
 import * as Schema from "effect/Schema"
@@ -15,10 +15,10 @@ export class Limits extends Replicated.Service<Limits>()("effect-raft/stores/Lim
   static readonly layer = Limits.toLayer(
     initial,
     {
-      TakeOfWindow: (state, request, _, now) => WindowAndBucket.takeOfWindow(state, request, now),
-      TakeOfBucket: (state, request, _, now) => WindowAndBucket.takeOfBucket(state, request, now),
+      TakeOfWindow: (state, request, _, now) => WindowAndBucket.takeFromWindow(state, request, now),
+      TakeOfBucket: (state, request, _, now) => WindowAndBucket.takeFromBucket(state, request, now),
       TakeAdaptively: (state, request, _, now) => Adaptive.take(state, request, now),
-      Refused: (state, request, _, now) => [Adaptive.refuse(state, request, now), undefined],
+      Refused: (state, request, _, now) => [Adaptive.onRejected(state, request, now), undefined],
       Size: ({ entries }) => HashMap.size(entries)
     },
     { due, onDue: sweep }

@@ -1,4 +1,4 @@
-/** What the cluster knows of rate limits. An entry that is over is the same as none. */
+/** The state of the `Limits` service. An expired entry is treated as absent. */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
@@ -7,16 +7,16 @@ import * as Schema from "effect/Schema"
 const { Finite, Int, Literals, TaggedStruct } = Schema
 
 const Entry = Schema.Union([
-  /** So many tokens were taken since the window opened. */
+  /** A fixed window, with the number of tokens taken since it opened. */
   TaggedStruct("Window", { count: Finite, until: Finite }),
-  /** A bucket that refills. After `until` it is full again. */
+  /** A token bucket, which is full again at `until`. */
   TaggedStruct("Bucket", { tokens: Finite, refilledAt: Finite, until: Finite }),
-  /** What the answers of a server have taught of its limit: see `adaptive.ts`. */
+  /** A limit learned from a server's responses: see `adaptive.ts`. */
   TaggedStruct("Adaptive", {
     phase: Literals(["cooldown", "learning", "learned"]),
-    /** Grows from phase to phase, so that late answers of the server are recognized. */
+    /** Increases between phases, so that late server responses can be detected. */
     epoch: Int,
-    /** Until when callers wait in `cooldown`. In `learned`, until when the tokens taken so far last. */
+    /** In `cooldown`, when callers may resume. In `learned`, when the tokens taken so far are replenished. */
     busyUntil: Finite,
     startedAt: Finite,
     taken: Finite,
@@ -31,16 +31,16 @@ export type EntryOf<T extends Tag> = Extract<Entry, { readonly _tag: T }>
 
 export const LimitsState = Schema.Struct({
   entries: Schema.HashMap(Schema.String, Entry),
-  /** When each entry is over. */
+  /** The entries, indexed by expiry time. */
   ends: SortedMap.schema(Schema.Tuple([Finite, Schema.String]), Schema.Null),
-  /** When entries that are over are next removed, at the earliest. */
+  /** The earliest time of the next sweep of expired entries. */
   sweepsFrom: Finite
 })
 export type LimitsState = typeof LimitsState.Type
 
 export const initial: LimitsState = { entries: HashMap.empty(), ends: SortedMap.empty(), sweepsFrom: 0 }
 
-/** The same key may have an entry of each kind. */
+/** A key may have one entry of each kind. */
 const nameOf = (tag: Tag, key: string): string => `${tag}/${key}`
 
 export const find = <T extends Tag>(
@@ -53,12 +53,12 @@ export const find = <T extends Tag>(
   return Option.getOrUndefined(Option.filter(HashMap.get(entries, nameOf(tag, key)), isAlive))
 }
 
-const withoutEnd = (ends: LimitsState["ends"], entry: Entry | undefined, name: string): LimitsState["ends"] =>
+const withoutExpiry = (ends: LimitsState["ends"], entry: Entry | undefined, name: string): LimitsState["ends"] =>
   entry === undefined ? ends : SortedMap.remove(ends, [entry.until, name])
 
-export const keep = (state: LimitsState, key: string, entry: Entry): LimitsState => {
+export const put = (state: LimitsState, key: string, entry: Entry): LimitsState => {
   const name = nameOf(entry._tag, key)
-  const ends = withoutEnd(state.ends, Option.getOrUndefined(HashMap.get(state.entries, name)), name)
+  const ends = withoutExpiry(state.ends, Option.getOrUndefined(HashMap.get(state.entries, name)), name)
   return {
     ...state,
     entries: HashMap.set(state.entries, name, entry),
@@ -66,11 +66,11 @@ export const keep = (state: LimitsState, key: string, entry: Entry): LimitsState
   }
 }
 
-/** So many entries are removed in one go. */
-const bite = 1000
+/** The maximum number of entries removed per sweep. */
+const sweepSize = 1000
 
-/** Entries that are over do no harm, so they are removed together. In milliseconds. */
-const pause = { between: 60_000, whileMoreAreOver: 100 }
+/** Delays between sweeps, in milliseconds. Expired entries are harmless, so they are removed in batches. */
+const sweepDelay = { normal: 60_000, withBacklog: 100 }
 
 export const due = ({ ends, sweepsFrom }: LimitsState): number =>
   Option.match(SortedMap.first(ends), {
@@ -80,11 +80,11 @@ export const due = ({ ends, sweepsFrom }: LimitsState): number =>
 
 export const sweep = (state: LimitsState, now: number): LimitsState => {
   let { ends, entries } = state
-  let left = bite
+  let left = sweepSize
   for (const [[until, name]] of SortedMap.range(state.ends, { to: [now + 1] })) {
     if (left-- === 0) break
     entries = HashMap.remove(entries, name)
     ends = SortedMap.remove(ends, [until, name])
   }
-  return { entries, ends, sweepsFrom: now + (left < 0 ? pause.whileMoreAreOver : pause.between) }
+  return { entries, ends, sweepsFrom: now + (left < 0 ? sweepDelay.withBacklog : sweepDelay.normal) }
 }

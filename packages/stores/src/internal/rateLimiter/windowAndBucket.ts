@@ -1,9 +1,9 @@
-/** Limits that are known: so many tokens in a window, or a bucket that refills. */
+/** Fixed window and token bucket rate limits. */
 import type { Payload } from "./limitsApi.ts"
-import { type EntryOf, find, keep, type LimitsState } from "./limitsState.ts"
+import { type EntryOf, find, type LimitsState, put } from "./limitsState.ts"
 
-/** Returns the count with these tokens, and how long the window still lasts. */
-export const takeOfWindow = (
+/** Returns the count including these tokens, and the time remaining in the window. */
+export const takeFromWindow = (
   state: LimitsState,
   { key, limit, refill, tokens }: Payload<"TakeOfWindow">,
   now: number
@@ -11,13 +11,13 @@ export const takeOfWindow = (
   const { count, until } = find(state, "Window", key, now) ?? { count: 0, until: now }
   const after = count + tokens
   if (limit !== null && after > limit) return [state, [after, until - now]] as const
-  // Without a limit each token makes the window longer. With one, the first token opens all of it.
+  // Without a limit, each token extends the window. With a limit, the first token opens a full window.
   const isOpening = until === now && tokens > 0
   const ends = limit === null ? until + refill * tokens : isOpening ? now + refill * limit : until
-  return [keep(state, key, { _tag: "Window", count: after, until: ends }), [after, ends - now]] as const
+  return [put(state, key, { _tag: "Window", count: after, until: ends }), [after, ends - now]] as const
 }
 
-/** A bucket as it is now. Tokens come one by one, each after the time `refill`. */
+/** The bucket's state at `now`. One token is added every `refill` milliseconds. */
 const refilled = (
   bucket: EntryOf<"Bucket"> | undefined,
   { limit, refill }: Payload<"TakeOfBucket">,
@@ -29,13 +29,13 @@ const refilled = (
   return full >= limit ? { tokens: full, refilledAt: now } : { tokens: full, refilledAt: refilledAt + added * refill }
 }
 
-/** Returns the tokens that are left, less than none if there were too few, and the time since the last one came. */
-export const takeOfBucket = (state: LimitsState, request: Payload<"TakeOfBucket">, now: number) => {
+/** Returns the remaining tokens, negative if there were too few, and the time since the last refill. */
+export const takeFromBucket = (state: LimitsState, request: Payload<"TakeOfBucket">, now: number) => {
   const { allowOverflow, key, limit, refill, tokens } = request
   const before = refilled(find(state, "Bucket", key, now), request, now)
   const left = before.tokens - tokens
   const kept = allowOverflow || left >= 0 ? left : before.tokens
   const until = before.refilledAt + Math.ceil(limit - kept) * refill
-  const after = keep(state, key, { _tag: "Bucket", tokens: kept, refilledAt: before.refilledAt, until })
+  const after = put(state, key, { _tag: "Bucket", tokens: kept, refilledAt: before.refilledAt, until })
   return [after, [left, Math.max(0, now - before.refilledAt)]] as const
 }

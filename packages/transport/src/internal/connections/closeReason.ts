@@ -1,4 +1,4 @@
-/** Why a connection ended, or never began. */
+/** Close reasons: why a connection closed or could not be established. */
 import * as Schema from "effect/Schema"
 import type { Buffer } from "node:buffer"
 import { getSystemErrorMap } from "node:util"
@@ -6,7 +6,7 @@ import { type Refusal, refuse } from "../wire/rejection.ts"
 import type { WireError } from "../wire/wireError.ts"
 
 /**
- * The connection is lost: the network, the system or the process of the peer ended it.
+ * The connection was lost: the network, the operating system or the peer's process closed it.
  *
  * @category errors
  * @since 0.1.0
@@ -18,55 +18,55 @@ export class Lost extends Schema.TaggedError<Lost>()("Lost", { detail: Schema.St
 }
 
 /**
- * Why a connection ended: a frame was malformed, one node refused the other, or the connection was lost.
+ * A connection's close reason: a malformed frame, a rejection by either node, or a lost connection.
  *
  * @category models
  * @since 0.1.0
  */
 export type Ending = WireError | Refusal | Lost
 
-/** What Node says of a socket that failed. */
-export type Trouble = Pick<NodeJS.ErrnoException, "code" | "message">
+/** A Node socket error. */
+export type SocketError = Pick<NodeJS.ErrnoException, "code" | "message">
 
 const systemErrors: ReadonlySet<string> = new Set([
   ...[...getSystemErrorMap().values()].map(([name]) => name),
-  // Node's name for a host that the DNS does not know.
+  // Node's code for a failed DNS lookup.
   "ENOTFOUND"
 ])
 
-const isOfSystem = (code: string): boolean => systemErrors.has(code) || /^ERR_(?!SSL_|TLS_)/.test(code)
+const isSystemError = (code: string): boolean => systemErrors.has(code) || /^ERR_(?!SSL_|TLS_)/.test(code)
 
 /**
- * Why a socket failed. An error that comes neither from the system nor from Node comes from TLS: the nodes do not trust
- * each other.
+ * Converts a socket error to a close reason. An error from neither the operating system nor Node is a TLS error, which
+ * means that the nodes do not trust each other.
  *
  * @category conversions
  * @since 0.1.0
  */
-export const endingOf = (trouble: Trouble): Lost | Refusal => {
-  const { code = "" } = trouble
-  if (code === "ERR_SSL_WRONG_VERSION_NUMBER") return onlyOneUsesTls("dialled")
-  const detail = sentenceOf(trouble)
-  return code === "" || isOfSystem(code) ? new Lost({ detail }) : refuse("Certificate", detail)
+export const endingOf = (error: SocketError): Lost | Refusal => {
+  const { code = "" } = error
+  if (code === "ERR_SSL_WRONG_VERSION_NUMBER") return tlsMismatch("dialled")
+  const detail = messageOf(error)
+  return code === "" || isSystemError(code) ? new Lost({ detail }) : refuse("Certificate", detail)
 }
 
-/** A host with several addresses fails with one error for each of them, and without a message of its own. */
-const sentenceOf = (trouble: Trouble): string => {
-  const { code, message } = trouble
+/** A host with several addresses fails with an `AggregateError`, which has no message of its own. */
+const messageOf = (error: SocketError): string => {
+  const { code, message } = error
   if (message !== "") return message
-  const inner = "errors" in trouble && Array.isArray(trouble.errors) ? trouble.errors : []
-  const sentences = inner.map((each) => each instanceof Error ? each.message : String(each))
-  return sentences.length === 0 ? code ?? "no reason was given" : sentences.join("; ")
+  const inner = "errors" in error && Array.isArray(error.errors) ? error.errors : []
+  const messages = inner.map((each) => each instanceof Error ? each.message : String(each))
+  return messages.length === 0 ? code ?? "no reason was given" : messages.join("; ")
 }
 
-/** The sentence is for the logs of both nodes. */
-export const onlyOneUsesTls = (who: "dialled" | "was dialled"): Refusal => {
+/** The rejection for a TLS mismatch. Both nodes log its message, so it is worded neutrally. */
+export const tlsMismatch = (who: "dialled" | "was dialled"): Refusal => {
   const other = who === "dialled" ? "was dialled" : "dialled"
   return refuse("Certificate", `the node that ${who} uses TLS, and the node that ${other} does not: set tls on both`)
 }
 
 /**
- * Whether a connection begins with TLS. A frame cannot begin so: its size would be far beyond the limit of the
- * handshake.
+ * Whether a connection's first chunk is a TLS record. A frame cannot start with these bytes, because its size would far
+ * exceed the handshake limit.
  */
-export const beginsWithTls = (chunk: Buffer): boolean => chunk[0] === 0x16 && (chunk[1] ?? 3) === 3
+export const startsWithTls = (chunk: Buffer): boolean => chunk[0] === 0x16 && (chunk[1] ?? 3) === 3

@@ -1,11 +1,11 @@
 /**
- * The connections of one node: at most one for each peer, and the peers that it has met.
+ * A node's connection pool: at most one connection per peer, plus the metadata of previously connected peers.
  *
- * Each node dials the members that it lists. So two nodes may dial each other at the same time, and a node that lists
- * nobody is still found. Of two connections between the same nodes, the one that the node with the lesser name dialled
- * stays. Both nodes see the same two connections, so they keep the same one. If the same node dialled both, the later
- * one stays: a node only dials again after it has lost the first one. A connection of a restarted peer, which has
- * another session, always replaces that of its former process, which may look alive for a while.
+ * Each node dials the members that it lists, so a node that lists none is still reached, and two nodes may dial each
+ * other simultaneously. Of two connections between the same nodes, the one dialled by the node with the lower ID is
+ * kept. Both nodes see the same pair, so they keep the same connection. If one node dialled both, the newer is kept,
+ * because a node redials only after losing its connection. A connection from a restarted peer has a new session and
+ * always replaces the old one, which may still appear alive.
  *
  * @since 0.1.0
  */
@@ -17,28 +17,28 @@ import { type Conversation, peerOf } from "./conversation.ts"
 type NodeId = LogPosition.NodeId
 
 /**
- * How many peers are remembered. A cluster is far smaller. The bound keeps forged names from exhausting memory. Those
- * that left the longest time ago are forgotten first.
+ * The maximum number of peers remembered, far more than a cluster has. The bound keeps forged IDs from exhausting
+ * memory. The peer that disconnected longest ago is evicted first.
  */
-const maxMet = 1024
+const maxKnownPeers = 1024
 
-/** Names of nodes have 255 bytes at most, so no node has the name of a client. */
-const clientMark = " ".repeat(256)
+/** Node IDs have at most 255 bytes, so a prefixed client name never collides with one. */
+const clientPrefix = " ".repeat(256)
 
-/** How this node names a client. */
-export const clientName = (name: NodeId): NodeId => clientMark + name
+/** The local name for a client, which is distinct from every node ID. */
+export const clientName = (name: NodeId): NodeId => clientPrefix + name
 
-/** `Operator` gives its connections names that begin so. */
-const operatorMark = clientName("operator-")
+/** The prefix of the connection names that `Operator` uses. */
+const operatorPrefix = clientName("operator-")
 
 /**
- * How many places operators have beyond `maxClients`. A cluster whose clients have taken all places needs an operator
- * most.
+ * The number of connection slots reserved for operators beyond `maxClients`, so that an operator can still reach a
+ * cluster whose client slots are exhausted.
  */
 export const operatorPlaces = 8
 
 /**
- * The connections of one node, by the names of the peers.
+ * A node's connections, keyed by peer ID.
  *
  * @category models
  * @since 0.1.0
@@ -46,9 +46,9 @@ export const operatorPlaces = 8
 export class Connections {
   readonly #self: NodeId
   readonly #current = new Map<NodeId, Conversation>()
-  /** What each peer told on its last connection. The one that came or left last is the last one. */
+  /** Each peer's metadata from its last connection, ordered by most recent connect or disconnect. */
   readonly #met = new Map<NodeId, Peer>()
-  /** Clients outside of the cluster. They have names of their own, so no client is taken for a node. */
+  /** Remote clients. They have a separate namespace, so a client is never mistaken for a node. */
   readonly #clients = new Map<NodeId, Conversation>()
   readonly #maxClients: number
 
@@ -57,7 +57,7 @@ export class Connections {
     this.#maxClients = maxClients
   }
 
-  /** The peers that have introduced themselves, whether they are connected now or not. */
+  /** The peers that have completed a handshake, whether or not they are still connected. */
   get met(): ReadonlyArray<Peer> {
     return [...this.#met.values()].map((last) => {
       const peer = this.#current.get(last.id)?.peer
@@ -73,39 +73,39 @@ export class Connections {
     return this.#current.get(id)
   }
 
-  /** The connection of a client, by the name that `clientName` gives it. */
+  /** Looks up a client's connection by its `clientName`. */
   client(name: NodeId): Conversation | undefined {
     return this.#clients.get(name)
   }
 
-  /** Adds a connection whose peer is known, in the place of an earlier one, or says why not. */
-  admit(newcomer: Conversation): Refusal | undefined {
-    const { peer } = newcomer
-    if (peer === undefined) return refuse("Name", "the peer has not introduced itself")
+  /** Adds a connection after its handshake, replacing any previous one, or returns the rejection. */
+  admit(candidate: Conversation): Refusal | undefined {
+    const { peer } = candidate
+    if (peer === undefined) return refuse("Name", "the peer has not completed the handshake")
     const { node: id } = peer
-    if (peer.isClient === true) return this.#admitClient(newcomer, clientName(id))
+    if (peer.isClient === true) return this.#admitClient(candidate, clientName(id))
     const current = this.#current.get(id)
-    if (current === undefined && this.#current.size >= maxMet) {
-      return refuse("Full", `${this.#self} is connected to ${maxMet} nodes, and accepts no more`)
+    if (current === undefined && this.#current.size >= maxKnownPeers) {
+      return refuse("Full", `${this.#self} has reached its limit of ${maxKnownPeers} connected nodes`)
     }
-    if (current !== undefined && !this.#replaces(newcomer, current)) {
-      return refuse("Duplicate", `${id} and ${this.#self} are connected already`)
+    if (current !== undefined && !this.#replaces(candidate, current)) {
+      return refuse("Duplicate", `${id} and ${this.#self} are already connected`)
     }
-    this.#current.set(id, newcomer)
+    this.#current.set(id, candidate)
     this.#remember(peerOf(peer))
     current?.leave()
     return undefined
   }
 
-  /** The connection is closed. */
-  dismiss(conversation: Conversation): void {
-    const { peer } = conversation
+  /** Removes a closed connection. */
+  dismiss(connection: Conversation): void {
+    const { peer } = connection
     if (peer?.isClient === true) {
       const name = clientName(peer.node)
-      if (this.#clients.get(name) === conversation) this.#clients.delete(name)
+      if (this.#clients.get(name) === connection) this.#clients.delete(name)
       return
     }
-    if (peer === undefined || this.#current.get(peer.node) !== conversation) return
+    if (peer === undefined || this.#current.get(peer.node) !== connection) return
     this.#current.delete(peer.node)
     this.#remember(peerOf(peer))
   }
@@ -113,32 +113,32 @@ export class Connections {
   #remember(peer: Peer): void {
     this.#met.delete(peer.id)
     this.#met.set(peer.id, peer)
-    if (this.#met.size <= maxMet) return
+    if (this.#met.size <= maxKnownPeers) return
     for (const id of this.#met.keys()) {
       if (!this.#current.has(id)) return void this.#met.delete(id)
     }
   }
 
-  #admitClient(newcomer: Conversation, name: NodeId): Refusal | undefined {
+  #admitClient(candidate: Conversation, name: NodeId): Refusal | undefined {
     const current = this.#clients.get(name)
     if (current === undefined && !this.#hasPlaceFor(name)) {
-      return refuse("Full", `${this.#self} has ${this.#maxClients} clients, and accepts no more`)
+      return refuse("Full", `${this.#self} has reached its limit of ${this.#maxClients} clients`)
     }
-    this.#clients.set(name, newcomer)
+    this.#clients.set(name, candidate)
     current?.leave()
     return undefined
   }
 
   #hasPlaceFor(name: NodeId): boolean {
-    // A node that accepts no clients accepts no operators, either.
+    // A node that accepts no clients also accepts no operators.
     if (this.#maxClients === 0) return false
-    if (name.startsWith(operatorMark)) return this.#clients.size < this.#maxClients + operatorPlaces
-    const operators = [...this.#clients.keys()].filter((each) => each.startsWith(operatorMark)).length
+    if (name.startsWith(operatorPrefix)) return this.#clients.size < this.#maxClients + operatorPlaces
+    const operators = [...this.#clients.keys()].filter((each) => each.startsWith(operatorPrefix)).length
     return this.#clients.size - Math.min(operators, operatorPlaces) < this.#maxClients
   }
 
-  #replaces(newcomer: Conversation, current: Conversation): boolean {
-    return newcomer.peer?.session !== current.peer?.session || this.#diallerOf(newcomer) <= this.#diallerOf(current)
+  #replaces(candidate: Conversation, current: Conversation): boolean {
+    return candidate.peer?.session !== current.peer?.session || this.#diallerOf(candidate) <= this.#diallerOf(current)
   }
 
   #diallerOf({ dialled, peer }: Conversation): NodeId {

@@ -1,11 +1,10 @@
 /**
- * Keeps a node connected to one member.
+ * The dialer, which keeps a node connected to one member.
  *
- * The node never gives up: a member may be down for a week, and the DNS may learn its name only tomorrow. The waits
- * between attempts grow up to a limit. They have a random part, so that the nodes of a cluster that restarts do not all
- * dial at once.
+ * It retries forever, because a member may be down for a week or its DNS name may not exist yet. It uses capped
+ * exponential backoff, with jitter so that the nodes of a restarting cluster do not all dial simultaneously.
  *
- * A client that asks for a node dials it once, and is told why it gets no connection.
+ * A client dials only once, and receives the reason if the connection fails.
  *
  * @since 0.1.0
  */
@@ -25,7 +24,7 @@ import { Conversation, type Ending, endingOf, Lost, type NodeContext } from "./c
 import type { TransportLog } from "./transportLog.ts"
 
 /**
- * Why other nodes could not connect to such a member, in a sentence; undefined if they may.
+ * Validates a member's ID and address. Returns a message if other nodes cannot dial it, and undefined otherwise.
  *
  * @category guards
  * @since 0.1.0
@@ -34,8 +33,8 @@ export const faultOf = ({ address, id }: Membership.Member): string | undefined 
   faultOfName("a node", id) ?? faultOfMember(address)
 
 /**
- * Dials the member whenever there is no connection to it, until it is interrupted. Then it closes the connection that
- * it made. If the member has other addresses too, they take turns.
+ * Dials the member whenever there is no connection to it, rotating through its addresses. Runs until interrupted, and
+ * then closes the connection that it opened.
  *
  * @category combinators
  * @since 0.1.0
@@ -48,20 +47,20 @@ export const dial = (
   otherAddresses: ReadonlyArray<string> = []
 ): Effect.Effect<void> => {
   const addresses = [member.address, ...otherAddresses]
-  let turn = 0
+  let attempts = 0
   const next = Effect.suspend(() => {
-    const address = addresses[turn++ % addresses.length] ?? member.address
-    return talk(context, log, { ...member, address })
+    const address = addresses[attempts++ % addresses.length] ?? member.address
+    return runConnection(context, log, { ...member, address })
   })
-  const attempt = Effect.andThen(absence(connections, member.id), next).pipe(
-    Effect.tapError((ending) => Effect.sync(() => log.failed(member, ending)))
+  const attempt = Effect.andThen(awaitDisconnected(connections, member.id), next).pipe(
+    Effect.tapError((closeReason) => Effect.sync(() => log.failed(member, closeReason)))
   )
-  // After a connection the waits are short again, but there always is one.
-  const pause = Schedule.jittered(Schedule.spaced(context.options.backoffMin))
-  return attempt.pipe(Effect.retry(backoff(context.options)), Effect.repeat(pause), Effect.ignore)
+  // A successful connection resets the backoff, but a redial is always delayed.
+  const redialDelay = Schedule.jittered(Schedule.spaced(context.options.backoffMin))
+  return attempt.pipe(Effect.retry(backoff(context.options)), Effect.repeat(redialDelay), Effect.ignore)
 }
 
-/** What the refusals of a transport mean to a client that wants to ask a node. */
+/** Maps rejection codes to the `Unreachable` reasons that clients see. */
 const reasons = {
   Other: "Refused",
   Protocol: "Version",
@@ -75,25 +74,33 @@ const reasons = {
   Origin: "Refused"
 } as const satisfies Record<Refusal["code"], Unreachable["reason"]>
 
-const unreachable = ({ address, id }: Contact, ending: Ending): Unreachable => {
-  const reason = ending._tag === "Refusal" ? reasons[ending.code] : ending._tag === "Lost" ? "Absent" : "Refused"
-  const detail = ending._tag === "WireError" ? `no node answers at ${address}: ${ending.detail}` : ending.detail
+const unreachable = ({ address, id }: Contact, closeReason: Ending): Unreachable => {
+  const reason = closeReason._tag === "Refusal"
+    ? reasons[closeReason.code]
+    : closeReason._tag === "Lost"
+    ? "Absent"
+    : "Refused"
+  const detail = closeReason._tag === "WireError"
+    ? `the service at ${address} is not a node: ${closeReason.detail}`
+    : closeReason.detail
   return new Unreachable({ node: id ?? address, reason, detail })
 }
 
 /**
- * A node that refuses the certificate of this one just closes the connection, or sends a code of TLS. So this says what
- * is wrong with the certificate.
+ * Adds the validation error of the local certificate, if any. A peer that rejects the certificate only closes the
+ * connection or sends a TLS alert code.
  */
-const withOwnFault = ({ credentials }: NodeContext, ending: Ending): Ending => {
-  if (credentials === undefined || (ending._tag === "Refusal" && ending.code !== "Certificate")) return ending
-  const fault = credentials.judge(credentials.current)
-  return fault === undefined ? ending : refuse("Certificate", `${ending.message}: ${fault}`)
+const withCertificateError = ({ credentials }: NodeContext, closeReason: Ending): Ending => {
+  if (credentials === undefined || (closeReason._tag === "Refusal" && closeReason.code !== "Certificate")) {
+    return closeReason
+  }
+  const problem = credentials.judge(credentials.current)
+  return problem === undefined ? closeReason : refuse("Certificate", `${closeReason.message}: ${problem}`)
 }
 
 /**
- * Connects a client to a node once, and succeeds with the id of the node. `run` runs what watches the connection, until
- * it is closed.
+ * Makes one attempt to connect a client to a node, and returns the node's ID. `run` forks the effect that supervises
+ * the connection until it closes.
  *
  * @category combinators
  * @since 0.1.0
@@ -105,20 +112,20 @@ export const dialOnce = (
 ): Effect.Effect<LogPosition.NodeId, Unreachable> =>
   Effect.uninterruptibleMask((restore) =>
     restore(connect(context, { id: contact.id ?? anyNode, address: contact.address })).pipe(
-      // From here on the connection is watched, so it is closed even if the caller is interrupted.
-      Effect.tap((conversation) => Effect.sync(() => void run(Effect.asVoid(conversation.attend)))),
-      Effect.flatMap((conversation) =>
+      // From here on the connection is supervised, so it is closed even if the caller is interrupted.
+      Effect.tap((connection) => Effect.sync(() => void run(Effect.asVoid(connection.attend)))),
+      Effect.flatMap((connection) =>
         restore(Effect.raceFirst(
-          Effect.map(conversation.opened, () => conversation.peer?.node ?? contact.address),
-          Effect.flatMap(conversation.closed, (ending) => Effect.fail(withOwnFault(context, ending)))
+          Effect.map(connection.opened, () => connection.peer?.node ?? contact.address),
+          Effect.flatMap(connection.closed, (closeReason) => Effect.fail(withCertificateError(context, closeReason)))
         ))
       ),
-      Effect.mapError((ending) => unreachable(contact, ending))
+      Effect.mapError((closeReason) => unreachable(contact, closeReason))
     )
   )
 
 /**
- * The waits after attempts that failed.
+ * The redial schedule: capped exponential backoff with jitter.
  *
  * @category scheduling
  * @since 0.1.0
@@ -126,38 +133,46 @@ export const dialOnce = (
 export const backoff = ({ backoffMax, backoffMin }: Pick<TcpOptions, "backoffMax" | "backoffMin">) =>
   Schedule.jittered(Schedule.min([Schedule.exponential(backoffMin), Schedule.spaced(backoffMax)]))
 
-/** Waits until there is no connection to the node, whichever of the two has dialled. */
-const absence = Effect.fnUntraced(function*(connections: Pick<Connections, "get">, id: LogPosition.NodeId) {
-  let conversation = connections.get(id)
-  while (conversation !== undefined) {
-    yield* conversation.closed
-    conversation = connections.get(id)
+/** Waits until there is no connection to the node, inbound or outbound. */
+const awaitDisconnected = Effect.fnUntraced(function*(connections: Pick<Connections, "get">, id: LogPosition.NodeId) {
+  let connection = connections.get(id)
+  while (connection !== undefined) {
+    yield* connection.closed
+    connection = connections.get(id)
   }
 })
 
-/** One attempt. Fails if the nodes do not connect. Otherwise it succeeds once the connection is closed. */
-const talk = (context: NodeContext, log: TransportLog, member: Membership.Member): Effect.Effect<void, Ending> =>
+/** One connection attempt. Fails if the handshake does not complete; otherwise succeeds when the connection closes. */
+const runConnection = (
+  context: NodeContext,
+  log: TransportLog,
+  member: Membership.Member
+): Effect.Effect<void, Ending> =>
   Effect.uninterruptibleMask((restore) =>
     Effect.flatMap(
       restore(connect(context, member)),
-      (conversation) =>
-        Effect.flatMap(restore(conversation.attend), (ending) => {
-          if (!conversation.wasOpen) return Effect.fail(ending)
-          return Effect.sync(() => log.ended(conversation, ending))
+      (connection) =>
+        Effect.flatMap(restore(connection.attend), (closeReason) => {
+          if (!connection.wasOpen) return Effect.fail(closeReason)
+          return Effect.sync(() => log.ended(connection, closeReason))
         }).pipe(
-          Effect.ensuring(Effect.sync(() => conversation.hangUp(new Lost({ detail: "the member has left or moved" }))))
+          Effect.ensuring(
+            Effect.sync(() => connection.hangUp(new Lost({ detail: "the member was removed or changed its address" })))
+          )
         )
     )
   )
 
 const connect = (context: NodeContext, member: Membership.Member): Effect.Effect<Conversation, Ending> => {
   const { handshakeTimeout } = context.options
-  const place = locate(member.address)
+  const location = locate(member.address)
   const isNamed = context.card.isClient !== true || member.id !== anyNode
-  const fault = isNamed ? faultOf(member) : faultOfMember(member.address)
-  if (place === undefined || fault !== undefined) return Effect.fail(new Lost({ detail: fault ?? "it has no address" }))
+  const problem = isNamed ? faultOf(member) : faultOfMember(member.address)
+  if (location === undefined || problem !== undefined) {
+    return Effect.fail(new Lost({ detail: problem ?? "it has no address" }))
+  }
   return Effect.callback<Conversation, Ending>((resume) => {
-    const [socket, ready] = open(place, context.credentials)
+    const [socket, ready] = open(location, context.credentials)
     const fail = (error: Error) => resume(Effect.fail(endingOf(error)))
     socket.once("error", fail)
     socket.once(ready, () => {
@@ -173,21 +188,21 @@ const connect = (context: NodeContext, member: Membership.Member): Effect.Effect
   )
 }
 
-/** A socket, and the event that it emits once it can be used. */
+/** Opens a socket, and returns it with the name of the event that signals readiness. */
 const open = (
-  place: Address | SocketFile,
+  location: Address | SocketFile,
   credentials: Credentials | undefined
 ): readonly [socket: Net.Socket, ready: string] => {
-  if (credentials === undefined) return [Net.connect({ ...place, noDelay: true }), "connect"]
+  if (credentials === undefined) return [Net.connect({ ...location, noDelay: true }), "connect"]
   const secureContext = credentials.current.context
   const options = {
-    ...place,
+    ...location,
     secureContext,
-    // The default depends on an environment variable, NODE_TLS_REJECT_UNAUTHORIZED.
+    // The default depends on the NODE_TLS_REJECT_UNAUTHORIZED environment variable.
     rejectUnauthorized: true,
-    // The certificate names the node and not its host. `Introduction` compares it.
+    // The certificate identifies the node, not its host. `Introduction` verifies it.
     checkServerIdentity: () => undefined,
-    // Any name makes the other node use its latest certificates, also those of an intermediate authority.
+    // Any SNI name makes the peer use its latest certificates, including those of an intermediate CA.
     servername: "effect-raft"
   }
   return [Tls.connect(options), "secureConnect"]

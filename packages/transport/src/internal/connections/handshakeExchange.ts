@@ -1,5 +1,5 @@
 /**
- * The first frames of a connection, until both nodes know each other.
+ * The handshake state machine: the frames exchanged until both nodes are identified and authenticated.
  *
  *     without a secret                       with a secret
  *     dialler                answerer        dialler                answerer
@@ -8,10 +8,10 @@
  *       │                   │                  │ proof ──────────► │ accepts
  *       │                   │                  │ ◄────────── proof │
  *
- * The last frame of the answerer says that it has accepted the dialler. A proof is an HMAC of both hellos, with the
- * secret and the role of the sender. So it is valid only for this connection, and the receiver cannot use it as its own
- * proof. The dialler proves the secret first. So a stranger who dials gets nothing to guess the secret from. A node for
- * which the secret is optional still proves it to peers that have one.
+ * The answerer's last frame signals that it has accepted the dialler. A proof is an HMAC of the sender's role and both
+ * hellos, keyed with the secret, so it cannot be replayed on another connection or reflected by its receiver. The
+ * dialler sends its proof first, so an attacker who dials obtains nothing to guess the secret from. A node whose secret
+ * is optional still sends a proof to peers that have a secret.
  *
  * @since 0.1.0
  */
@@ -27,8 +27,8 @@ import { isFor, namesIn } from "../tls/certificateValidation.ts"
 import { WireError } from "../wire/wireError.ts"
 
 /**
- * The certificate of the peer, which has proven that it has the key. `missing` if it had to show one and did not;
- * undefined if it need not show one.
+ * The peer's certificate, whose key the peer has proven to hold. `missing` if one was required but not presented;
+ * undefined if none is required.
  *
  * @category models
  * @since 0.1.0
@@ -36,41 +36,41 @@ import { WireError } from "../wire/wireError.ts"
 export type Certificate = X509Certificate | "missing" | undefined
 
 /**
- * What a node tells its peers of itself, and the secrets by which the nodes of a cluster know each other.
+ * The local node's identity for the handshake, and the secrets used for authentication.
  *
  * @category models
  * @since 0.1.0
  */
 export interface LocalIdentity extends Self {
   readonly protocols: Handshake.Protocols
-  /** Identifies the process of the node. */
+  /** Identifies the node's process. */
   readonly session: number
-  /** The node proves the first secret, and accepts each of them. Without secrets it asks for no proof. */
+  /** The node authenticates with the first secret and accepts any of them. If empty, it requires no proof. */
   readonly secrets: ReadonlyArray<Redacted.Redacted<string>>
-  /** Clients may prove one of these as well. */
+  /** Additional secrets accepted from clients. */
   readonly clientSecrets?: ReadonlyArray<Redacted.Redacted<string>>
   /** Whether the node also accepts peers without a secret. */
   readonly isSecretOptional: boolean
 }
 
 /**
- * What a handshake has found out.
+ * The result of a successful handshake.
  *
  * @category models
  * @since 0.1.0
  */
 export interface HandshakeResult {
   readonly hello: Handshake.Hello
-  /** The protocol of all later frames. */
+  /** The negotiated protocol version. */
   readonly protocol: number
-  /** The frame that tells the peer that it is accepted, if there is one. */
+  /** The frame to send to the peer once it is accepted, if any. */
   readonly welcome: ReadonlyArray<Uint8Array> | undefined
 }
 
 type Role = "dialler" | "answerer"
 
 /**
- * The handshake as one of the two nodes sees it.
+ * One side of a handshake.
  *
  * @category models
  * @since 0.1.0
@@ -79,43 +79,41 @@ export class Introduction {
   readonly #identity: LocalIdentity
   readonly #dialled: LogPosition.NodeId | undefined
   readonly #certificate: Certificate
-  readonly #say: (frame: ReadonlyArray<Uint8Array>) => void
-  /** What this node's hello has told of its past. */
-  #told: Past | undefined
-  /** The payloads of both hellos, first the dialler's. */
+  readonly #send: (frame: ReadonlyArray<Uint8Array>) => void
+  /** The cluster ID (`past`) sent in this node's hello. */
+  #clusterId: Past | undefined
+  /** The payloads of both hellos, the dialler's first. */
   #hellos: ReadonlyArray<Buffer> = []
   #hello: Handshake.Hello | undefined
-  /** The secrets that count for this peer. The node proves the first one. */
+  /** The secrets accepted from this peer. The node authenticates with the first. */
   #secrets: ReadonlyArray<Redacted.Redacted<string>>
 
-  /** Says hello at once if this node has dialled. The certificate has to name the peer. */
+  /** Sends the hello immediately if this node dialled. The certificate must match the peer's ID. */
   constructor(
-    card: LocalIdentity,
+    identity: LocalIdentity,
     dialled: LogPosition.NodeId | undefined,
     certificate: Certificate,
-    say: (frame: ReadonlyArray<Uint8Array>) => void
+    send: (frame: ReadonlyArray<Uint8Array>) => void
   ) {
-    this.#identity = card
-    this.#secrets = card.secrets
+    this.#identity = identity
+    this.#secrets = identity.secrets
     this.#dialled = dialled
     this.#certificate = certificate
-    this.#say = say
-    if (dialled !== undefined) say([this.#greet(dialled, this.#own.hasSecret)])
+    this.#send = send
+    if (dialled !== undefined) send([this.#greet(dialled, this.#own.hasSecret)])
   }
 
-  /**
-   * Handles the next frame. The answer is the result, why the peer is refused, or undefined if more frames must come.
-   */
+  /** Handles the next frame. Returns the result, a rejection, an error, or undefined if more frames are needed. */
   take(kind: number, payload: Buffer): HandshakeResult | Handshake.Refusal | WireError | undefined {
     if (kind === Kind.hello && this.#hello === undefined) return this.#onHello(payload)
     if (kind === Kind.proof && this.#hello !== undefined) return this.#onProof(payload, this.#hello)
-    return new WireError({ reason: "Kind", detail: `a frame of kind ${kind} in the middle of the handshake` })
+    return new WireError({ reason: "Kind", detail: `unexpected frame of kind ${kind} during the handshake` })
   }
 
-  /** What the peer must still be told: the past of this node, if it has changed since its hello. */
+  /** This node's cluster ID (`past`) if it has changed since the hello, and so must still be sent to the peer. */
   get news(): Past | undefined {
     const past = this.#identity.past?.()
-    return past?.origin === this.#told?.origin && past?.founders === this.#told?.founders ? undefined : past
+    return past?.origin === this.#clusterId?.origin && past?.founders === this.#clusterId?.founders ? undefined : past
   }
 
   #onHello(payload: Buffer): HandshakeResult | Handshake.Refusal | WireError | undefined {
@@ -123,26 +121,26 @@ export class Introduction {
     if (Result.isFailure(decoded)) return decoded.failure
     const hello = decoded.success
     if (hello.isClient === true) this.#secrets = [...this.#identity.clientSecrets ?? [], ...this.#secrets]
-    const refusal = Handshake.judge(this.#own, this.#dialled, hello) ?? misnamed(hello, this.#certificate)
-    if (refusal !== undefined) return refusal
+    const rejection = Handshake.judge(this.#own, this.#dialled, hello) ?? checkCertificate(hello, this.#certificate)
+    if (rejection !== undefined) return rejection
     this.#hello = hello
-    // The payload is a view of memory that is freed after this turn.
+    // Copy the payload, because its memory is freed after this callback.
     this.#hellos = [...this.#hellos, Buffer.from(payload)]
-    const isProven = this.#own.canProve && hello.canProve
-    // The answerer knows already whether the nodes will prove a secret, and tells it.
-    const greeting = this.#dialled === undefined ? [this.#greet(hello.node, isProven)] : undefined
-    if (!isProven) return this.#know(hello, greeting)
-    this.#say(greeting ?? this.#prove("dialler"))
+    const usesProofs = this.#own.canProve && hello.canProve
+    // The answerer can already determine whether proofs will be exchanged, and reports that in its hello.
+    const reply = this.#dialled === undefined ? [this.#greet(hello.node, usesProofs)] : undefined
+    if (!usesProofs) return this.#know(hello, reply)
+    this.#send(reply ?? this.#prove("dialler"))
     return undefined
   }
 
   #onProof(payload: Buffer, hello: Handshake.Hello): HandshakeResult | Handshake.Refusal {
     const role = this.#dialled === undefined ? "dialler" : "answerer"
-    // Compares with all of them, so that the time tells nothing.
+    // Compare against every secret so that timing reveals nothing.
     const isKnown = (secret: string) => isSame(payload, proof(secret, role, this.#hellos))
-    const known = this.#secrets.filter((secret) => asSavedInFiles(secret).filter(isKnown).length > 0)
+    const known = this.#secrets.filter((secret) => fileVariants(secret).filter(isKnown).length > 0)
     if (known.length === 0) return Handshake.refuse("Secret", `${hello.node} does not know the secret`)
-    // A client knows one of several secrets, so the node proves the same one.
+    // A client has only one of the secrets, so the node authenticates with the same one.
     if (hello.isClient === true) this.#secrets = known
     return this.#know(hello, this.#dialled === undefined ? this.#prove("answerer") : undefined)
   }
@@ -160,14 +158,14 @@ export class Introduction {
   #greet(expected: LogPosition.NodeId, hasSecret: boolean): Buffer {
     const nonce = randomBytes(Handshake.nonceBytes)
     const { past, ...own } = this.#own
-    const told = past?.()
-    this.#told = told
+    const clusterId = past?.()
+    this.#clusterId = clusterId
     const frame = Handshake.encodeHello({
       ...own,
       hasSecret,
       expected,
       nonce,
-      ...(told !== undefined && { past: told })
+      ...(clusterId !== undefined && { past: clusterId })
     })
     this.#hellos = [...this.#hellos, frame.subarray(headerBytes)]
     return frame
@@ -181,16 +179,16 @@ export class Introduction {
 }
 
 /**
- * Editors and `echo` end a file with a line end, and some editors begin it with a byte-order mark. A node whose secret
- * comes from such a file proves it as it is, and its peers accept it.
+ * The variants of a secret with and without a trailing newline or a byte order mark, which editors and `echo` add to
+ * files. A node authenticates with its secret unmodified, and its peers accept any variant.
  */
-const asSavedInFiles = (secret: Redacted.Redacted<string>): ReadonlyArray<string> => {
+const fileVariants = (secret: Redacted.Redacted<string>): ReadonlyArray<string> => {
   const text = Redacted.value(secret).replace(/^\ufeff/, "").replace(/[\r\n]+$/, "")
   const variants = ["", "\ufeff"].flatMap((mark) => ["", "\n", "\r\n"].map((end) => `${mark}${text}${end}`))
   return [...new Set([Redacted.value(secret), ...variants])]
 }
 
-/** Proves that the sender of these hellos knows the secret, in its role. */
+/** The HMAC that proves knowledge of the secret for this role and these hellos. */
 const proof = (secret: string, role: Role, hellos: ReadonlyArray<Buffer>): Buffer => {
   const hmac = createHmac("sha256", secret).update(`effect-raft ${role}\n`)
   for (const hello of hellos) hmac.update(`${hello.length}\n`).update(hello)
@@ -199,9 +197,12 @@ const proof = (secret: string, role: Role, hellos: ReadonlyArray<Buffer>): Buffe
 
 const isSame = (one: Buffer, other: Buffer): boolean => one.length === other.length && timingSafeEqual(one, other)
 
-const misnamed = ({ isClient, node }: Handshake.Hello, certificate: Certificate): Handshake.Refusal | undefined => {
-  if (certificate === "missing") return Handshake.refuse("Certificate", `${node} has shown no certificate`)
-  // A client draws its name, and any certificate of the authority will do.
+const checkCertificate = (
+  { isClient, node }: Handshake.Hello,
+  certificate: Certificate
+): Handshake.Refusal | undefined => {
+  if (certificate === "missing") return Handshake.refuse("Certificate", `${node} presented no certificate`)
+  // A client's name is random, so any certificate from the CA is accepted.
   if (isClient === true || certificate === undefined || isFor(certificate, node)) return undefined
   return Handshake.refuse("Certificate", `the certificate of ${node} is for ${namesIn(certificate)}`)
 }

@@ -15,12 +15,12 @@ import { type Address, faultOfPath, locate } from "../../Address.ts"
 import { encodeRefusal } from "../../Handshake.ts"
 import type { TcpOptions } from "../../TcpOptions.ts"
 import type { Credentials, Current } from "../tls/credentials.ts"
-import { beginsWithTls, onlyOneUsesTls } from "./closeReason.ts"
+import { startsWithTls, tlsMismatch } from "./closeReason.ts"
 import { operatorPlaces } from "./connectionPool.ts"
 import * as SocketFile from "./socketFile.ts"
 
 /**
- * What Node says of a socket that failed.
+ * A Node socket error.
  *
  * @category models
  * @since 0.1.0
@@ -28,21 +28,20 @@ import * as SocketFile from "./socketFile.ts"
 export type Trouble = Pick<NodeJS.ErrnoException, "code" | "message">
 
 /**
- * Called when a process connects.
+ * The callbacks for inbound connections.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Handlers {
-  /** The process is connected; with TLS, its handshake has succeeded. */
+  /** Called for each connection; with TLS, after the TLS handshake succeeds. */
   readonly onSocket: (socket: Net.Socket) => void
-  /** The TLS handshake has failed. */
+  /** Called when a TLS handshake fails. */
   readonly onFailure: (remote: string | undefined, error: Trouble) => void
 }
 
 /**
- * Makes a server that does not listen yet. When its scope closes, the server closes all connections and frees its
- * address.
+ * Creates a server that is not yet listening. Closing the scope closes all its connections and frees its address.
  *
  * @category constructors
  * @since 0.1.0
@@ -54,9 +53,9 @@ export const makeServer = (
   const acquire = Effect.sync(() => {
     const server = Net.createServer({ noDelay: true })
     if (credentials === undefined) server.on("connection", (socket) => server.emit(arrived, socket))
-    else demandTls(server, credentials, handshakeTimeout)
+    else requireTls(server, credentials, handshakeTimeout)
     server.maxConnections = maxConnections + maxClients + operatorPlaces
-    // Later errors, such as too many open files, pass. Without a listener they would end the process.
+    // Later errors, such as too many open files, are transient. Without a listener they would crash the process.
     server.on("error", () => {})
     const accepted = new Set<Net.Socket>()
     server.on("connection", (socket) => {
@@ -73,62 +72,62 @@ export const makeServer = (
   return Effect.map(Effect.acquireRelease(acquire, release), ({ server }) => server)
 }
 
-/** What a server emits beside Node's own events. */
+/** Custom server events. */
 const arrived = "arrived"
 const withoutTls = "withoutTls"
 const untrusted = "untrusted"
 
 /**
- * Lets the server look at the first bytes of a connection, and then give it to one that makes TLS handshakes and does
- * not listen itself. There is a new one of these for new certificates.
+ * Inspects the first bytes of each connection, then passes it to a TLS server that does not itself listen. That server
+ * is recreated when the certificates change.
  */
-const demandTls = (server: Net.Server, credentials: Credentials, handshakeTimeout: number): void => {
-  const handshakesWith = (material: Current["material"]): Tls.Server => {
-    const handshakes = Tls.createServer({
+const requireTls = (server: Net.Server, credentials: Credentials, handshakeTimeout: number): void => {
+  const createTlsServer = (material: Current["material"]): Tls.Server => {
+    const tlsServer = Tls.createServer({
       ...material,
       requestCert: credentials.isMutual,
       rejectUnauthorized: credentials.isMutual,
-      // Only such a context can accept certificates of an intermediate authority. Peers of this version ask for it.
+      // Only this context accepts certificates from an intermediate CA. Peers on this version send SNI to select it.
       SNICallback: (_, done) => done(null, credentials.current.context),
       minVersion: "TLSv1.3",
       handshakeTimeout
     })
-    handshakes.on("secureConnection", (socket) => server.emit(arrived, socket))
-    handshakes.on("tlsClientError", (error, socket) => server.emit(untrusted, error, socket))
-    return handshakes
+    tlsServer.on("secureConnection", (socket) => server.emit(arrived, socket))
+    tlsServer.on("tlsClientError", (error, socket) => server.emit(untrusted, error, socket))
+    return tlsServer
   }
   let { material } = credentials.current
-  let handshakes = handshakesWith(material)
+  let tlsServer = createTlsServer(material)
   server.on("connection", (socket) => {
     const current = credentials.current.material
-    if (current !== material) handshakes = handshakesWith(current)
+    if (current !== material) tlsServer = createTlsServer(current)
     material = current
-    const begin = () => void handshakes.emit("connection", socket)
-    awaitTls(socket, handshakeTimeout, begin, () => server.emit(withoutTls, socket.remoteAddress))
+    const startTls = () => void tlsServer.emit("connection", socket)
+    awaitTls(socket, handshakeTimeout, startTls, () => server.emit(withoutTls, socket.remoteAddress))
   })
 }
 
-/** Waits for the first bytes. A peer that does not begin with TLS is told so, in the form that it can read. */
-const awaitTls = (socket: Net.Socket, timeout: number, begin: () => void, onRefused: () => void): void => {
-  const hangUp = () => void socket.destroy()
-  socket.on("error", hangUp)
-  socket.setTimeout(timeout, hangUp)
+/** Waits for the first bytes. A peer that does not start with TLS receives a plaintext rejection frame. */
+const awaitTls = (socket: Net.Socket, timeout: number, startTls: () => void, onRejected: () => void): void => {
+  const close = () => void socket.destroy()
+  socket.on("error", close)
+  socket.setTimeout(timeout, close)
   socket.once("data", (chunk: Buffer) => {
     socket.pause()
-    if (beginsWithTls(chunk)) {
+    if (startsWithTls(chunk)) {
       socket.setTimeout(0)
       socket.unshift(chunk)
-      return begin()
+      return startTls()
     }
-    onRefused()
-    const [refusal = chunk] = encodeRefusal(onlyOneUsesTls("was dialled"))
+    onRejected()
+    const [rejection = chunk] = encodeRefusal(tlsMismatch("was dialled"))
     socket.resume()
-    socket.end(refusal)
+    socket.end(rejection)
   })
 }
 
 /**
- * Sets the handlers of a server.
+ * Registers the connection handlers on a server.
  *
  * @category combinators
  * @since 0.1.0
@@ -137,26 +136,25 @@ export const receive = (server: Net.Server, { onFailure, onSocket }: Handlers): 
   server.on(arrived, onSocket)
   server.on(
     withoutTls,
-    (remote) => onFailure(remote, { code: "ERR_TLS_MISSING", message: onlyOneUsesTls("was dialled").detail })
+    (remote) => onFailure(remote, { code: "ERR_TLS_MISSING", message: tlsMismatch("was dialled").detail })
   )
-  // If the certificate of the peer is not accepted, the error says nothing of it.
+  // If the peer's certificate is rejected, the reason is in `authorizationError` rather than in the error.
   server.on(untrusted, (error: Trouble, socket: Tls.TLSSocket) => {
     const { authorizationError, remoteAddress } = socket
     // Node leaves such a connection open.
     if (error.code === "ERR_TLS_HANDSHAKE_TIMEOUT") socket.destroy()
-    // The types say that this is an error. It is the name of one.
+    // Typed as an `Error`, but actually an error code string.
     const code: unknown = authorizationError
     onFailure(remoteAddress, typeof code === "string" ? { code, message: code } : error)
   })
 }
 
-/** How long a node waits until it can listen, and how often it tries, in milliseconds. */
-const patience = { duration: 60_000, interval: 250 }
+/** The timeout and retry interval for binding the address, in milliseconds. */
+const bindRetry = { duration: 60_000, interval: 250 }
 
 /**
- * Listens until the scope closes; from then on nothing is accepted. While the name of the address is unknown, or leads
- * to another machine, it tries again for a minute, and calls `onWait` once: in clusters of containers the DNS learns a
- * name only after the node has started.
+ * Listens until the scope closes. If the host name does not resolve, or resolves to another machine, it retries for one
+ * minute and calls `onWait` once: container platforms publish a DNS name only after the node has started.
  *
  * @category constructors
  * @since 0.1.0
@@ -166,32 +164,32 @@ export const listen = (
   address: string,
   onWait: (detail: string) => void = () => {}
 ): Effect.Effect<void, TransportError, Scope.Scope> => {
-  const place = locate(address)
-  if (place === undefined) return Effect.fail(invalid(address, "write host:port or unix:/path"))
-  const fault = "path" in place ? faultOfPath(place.path) : undefined
-  if (fault !== undefined) return Effect.fail(invalid(address, fault))
-  const dead = "path" in place ? SocketFile.find(place.path) : Effect.undefined
+  const location = locate(address)
+  if (location === undefined) return Effect.fail(invalid(address, "use host:port or unix:/path"))
+  const pathError = "path" in location ? faultOfPath(location.path) : undefined
+  if (pathError !== undefined) return Effect.fail(invalid(address, pathError))
+  const staleSocket = "path" in location ? SocketFile.find(location.path) : Effect.undefined
   let isWaiting = false
-  const attempt = Effect.flatMap(dead, (dead) => start(server, place, dead)).pipe(
-    Effect.tapError((trouble) =>
+  const attempt = Effect.flatMap(staleSocket, (staleSocket) => start(server, location, staleSocket)).pipe(
+    Effect.tapError((error) =>
       Effect.sync(() => {
-        if (!isWaiting && mayPass(place, trouble)) onWait(trouble.message)
+        if (!isWaiting && isTransient(location, error)) onWait(error.message)
         isWaiting = true
       })
     ),
     Effect.retry({
-      while: (trouble) => mayPass(place, trouble),
-      schedule: Schedule.upTo(Schedule.spaced(patience.interval), { duration: patience.duration })
+      while: (error) => isTransient(location, error),
+      schedule: Schedule.upTo(Schedule.spaced(bindRetry.interval), { duration: bindRetry.duration })
     }),
-    Effect.mapError((trouble) => reasonOf(address, place, trouble))
+    Effect.mapError((error) => toTransportError(address, location, error))
   )
   return Effect.andThen(Effect.addFinalizer(() => Effect.sync(() => void server.close())), attempt)
 }
 
 const start = (
   server: Net.Server,
-  place: Address | { readonly path: string },
-  dead: SocketFile.Dead | undefined
+  location: Address | { readonly path: string },
+  staleSocket: SocketFile.Dead | undefined
 ): Effect.Effect<void, Trouble> =>
   Effect.callback((resume) => {
     const settle = (exit: Exit.Exit<void, Trouble>) => {
@@ -207,36 +205,38 @@ const start = (
     }
     server.once("error", fail)
     server.once("listening", succeed)
-    if (dead !== undefined) SocketFile.remove(dead)
-    server.listen({ ...place, exclusive: true })
+    if (staleSocket !== undefined) SocketFile.remove(staleSocket)
+    server.listen({ ...location, exclusive: true })
   })
 
-/** The servers of all nodes in this process. Only error messages depend on it. */
+/** The servers of all nodes in this process. Used only for error messages. */
 const listening = new Set<Net.Server>()
 
-const isEverywhere = (host: string | undefined): boolean => host === "0.0.0.0" || host === "::"
+const isWildcardHost = (host: string | undefined): boolean => host === "0.0.0.0" || host === "::"
 
-/** Whether a node of this process listens there. A name is not resolved, so its port alone counts. */
-const isOwn = (place: Address | { readonly path: string }): boolean =>
+/**
+ * Whether a node in this process listens on the address. Host names are not resolved, so only their port is compared.
+ */
+const isOwn = (location: Address | { readonly path: string }): boolean =>
   [...listening].some((server) => {
     const taken = server.address()
-    if (taken === null || typeof taken === "string") return "path" in place && place.path === taken
-    if (!("port" in place) || place.port !== taken.port) return false
-    return isEverywhere(place.host) || isEverywhere(taken.address) || Net.isIP(place.host) === 0
-      || place.host === taken.address
+    if (taken === null || typeof taken === "string") return "path" in location && location.path === taken
+    if (!("port" in location) || location.port !== taken.port) return false
+    return isWildcardHost(location.host) || isWildcardHost(taken.address) || Net.isIP(location.host) === 0
+      || location.host === taken.address
   })
 
-/** The DNS does not know the name yet, or still knows the address of the machine where the node was before. */
-const mayPass = (place: Address | { readonly path: string }, { code = "" }: Trouble): boolean =>
-  "host" in place && Net.isIP(place.host) === 0 && ["ENOTFOUND", "EAI_AGAIN", "EADDRNOTAVAIL"].includes(code)
+/** Whether the error may be transient: DNS does not have the name yet, or still has the node's previous address. */
+const isTransient = (location: Address | { readonly path: string }, { code = "" }: Trouble): boolean =>
+  "host" in location && Net.isIP(location.host) === 0 && ["ENOTFOUND", "EAI_AGAIN", "EADDRNOTAVAIL"].includes(code)
 
-const reasonOf = (
+const toTransportError = (
   address: string,
-  place: Address | { readonly path: string },
+  location: Address | { readonly path: string },
   { code, message }: Trouble
 ): TransportError => {
   if (code !== "EADDRINUSE") return invalid(address, message)
-  return new TransportError({ reason: new AddressInUse({ address, ...(isOwn(place) && { isOwn: true }) }) })
+  return new TransportError({ reason: new AddressInUse({ address, ...(isOwn(location) && { isOwn: true }) }) })
 }
 
 const invalid = (address: string, detail: string): TransportError =>

@@ -1,19 +1,19 @@
 /**
- * The send window of one connection: how many bytes may be on their way to the peer. Enough to keep the link busy, and
- * so few that an urgent message does not wait long behind them.
+ * Flow control for one connection. The send window limits the bytes in flight: enough to keep the link busy, but few
+ * enough that an urgent message is not delayed for long.
  *
- * A socket accepts much more than a slow link can carry, and nothing can overtake what the socket has. So this node
- * sends a ping behind its data, one at a time. The pong says that all data before the ping has arrived. The time that
- * it took is compared with the time that a ping takes on an idle link.
+ * A socket accepts far more than a slow link can carry, and data in the socket cannot be overtaken. The sender
+ * therefore follows its data with a ping, one at a time. The pong acknowledges all data before the ping, and its
+ * round-trip time is compared with that of an idle link.
  *
  * @since 0.1.0
  */
 
-/** The smallest window, in bytes: at first, and wherever a larger one takes too long. */
-const least = 16 * 1024
+/** The initial and minimum window size, in bytes. */
+const minWindow = 16 * 1024
 
-/** How much longer than over an idle link a ping may take, in milliseconds. */
-const patience = 50
+/** The target queueing delay: how far a ping may exceed the idle round-trip time, in milliseconds. */
+const targetDelay = 50
 
 /**
  * The send window of one connection.
@@ -23,71 +23,73 @@ const patience = 50
  */
 export class SendWindow {
   readonly #now: () => number
-  #window = least
-  /** How many bytes the socket was given, and how many of them have arrived for certain. */
+  #window = minWindow
+  /** The total bytes written to the socket, and the total acknowledged by pongs. */
   #given = 0
   #arrived = 0
-  /** The ping without a pong: how many bytes were given before it, how many of them were on their way, and its time. */
+  /** The outstanding ping: the bytes written before it, how many of those were in flight, and when it was sent. */
   #ping: { readonly given: number; readonly before: number; readonly at: number } | undefined
-  /** The time of the ping before. What was on its way at the open ping was given since then. */
+  /** When the previous ping was sent. The bytes in flight at the outstanding ping were all written since then. */
   #asked = 0
-  /** Whether a message had to wait since the last ping. */
+  /** Whether the window has blocked a message since the last ping. */
   #wasFull = false
-  /** How long a ping takes with nearly nothing on its way: the delay of the link and of a busy peer. */
+  /** The baseline round-trip time with almost nothing in flight: link latency plus the delay of a busy peer. */
   #alone = 0
 
-  /** `now` is in milliseconds, from any beginning. */
+  /** `now` is a monotonic clock, in milliseconds. */
   constructor(now: () => number) {
     this.#now = now
   }
 
-  /** Whether messages that can wait have to wait. */
+  /** Whether the window is full, so that non-urgent messages must wait. */
   get isFull(): boolean {
     const isFull = this.#given - this.#arrived >= this.#window
     this.#wasFull ||= isFull
     return isFull
   }
 
-  /** Whether so many more bytes fit into the window. */
+  /** Whether `bytes` more bytes fit in the window. */
   carries(bytes: number): boolean {
     return this.#given - this.#arrived + bytes <= this.#window
   }
 
-  /** The socket was given so many more bytes. */
+  /** Records that `bytes` bytes were written to the socket. */
   give(bytes: number): void {
     this.#given += bytes
   }
 
   /**
-   * Whether to send a ping now: at half of the window, so that nothing has to wait for the pong. If so, the caller
-   * sends it.
+   * Whether a ping is due, in which case the caller must send it. It is due when the window is half full, so that
+   * sending need not stall for the pong.
    */
   get isQuestionDue(): boolean {
     return this.#given - this.#arrived >= this.#window / 2 && this.ask()
   }
 
-  /** Whether the caller may send a ping. If so, it does, and gets no other until the pong. */
+  /** Starts a ping unless one is outstanding. If it returns true, the caller must send the ping. */
   ask(): boolean {
     if (this.#ping !== undefined) return false
     this.#ping = { given: this.#given, before: this.#given - this.#arrived, at: this.#now() }
     return true
   }
 
-  /** The pong has arrived: adapts the window. */
+  /** Handles a pong and adjusts the window. */
   answered(): void {
     if (this.#ping === undefined) return
     const { at, before, given } = this.#ping
     const now = this.#now()
-    const took = now - at
+    const roundTrip = now - at
     this.#arrived = given
     this.#ping = undefined
-    // A busy peer sometimes answers late. The longest such delay counts, so that it is not taken for a slow link.
-    if (before <= least) this.#alone = Math.max(took, 0.9 * this.#alone)
-    const goal = this.#alone + patience
-    if (took > goal) this.#window = Math.max(least, this.#window * goal / took)
-    else if (this.#wasFull && took < this.#alone + patience / 2) this.#window *= 1.5
-    // All of `before` has arrived since the ping before, so the link carries that much in that time.
-    if (took <= goal) this.#window = Math.max(this.#window, patience * before / Math.max(1, now - this.#asked))
+    // A busy peer sometimes responds late. Use a decaying maximum so that this is not mistaken for a slow link.
+    if (before <= minWindow) this.#alone = Math.max(roundTrip, 0.9 * this.#alone)
+    const target = this.#alone + targetDelay
+    if (roundTrip > target) this.#window = Math.max(minWindow, this.#window * target / roundTrip)
+    else if (this.#wasFull && roundTrip < this.#alone + targetDelay / 2) this.#window *= 1.5
+    // All `before` bytes arrived since the previous ping, which gives a lower bound on the link's throughput.
+    if (roundTrip <= target) {
+      this.#window = Math.max(this.#window, targetDelay * before / Math.max(1, now - this.#asked))
+    }
     this.#asked = at
     this.#wasFull = false
   }

@@ -1,10 +1,10 @@
 /**
- * The file of a Unix socket outlives a process that was killed, and is in the way of the next one.
+ * Removes stale Unix socket files. A killed process leaves its socket file behind, which blocks the next listener.
  *
- * Whether anybody still listens there is found out by knocking, and that takes time. So what was found dead is removed
- * only right before somebody listens in its place, and only if it is still the same file: of two processes that start
- * at once, the later one finds the socket of the earlier, and leaves it alone. Between that look and the removal lie
- * microseconds in which another process could do all of it; nothing in Node would close them.
+ * Staleness is detected with a connection attempt, which takes time. A stale file is therefore removed only immediately
+ * before listening, and only if it is still the same file: if two processes start together, the later one leaves the
+ * earlier one's new socket alone. A race of microseconds remains between that check and the removal, and Node has no
+ * API to close it.
  *
  * @since 0.1.0
  */
@@ -13,7 +13,7 @@ import { type BigIntStats, lstatSync, unlinkSync } from "node:fs"
 import * as Net from "node:net"
 
 /**
- * A socket that nobody listens on.
+ * A stale socket file, which has no listener.
  *
  * @category models
  * @since 0.1.0
@@ -24,48 +24,48 @@ export interface Dead {
 }
 
 /**
- * Looks whether the socket at `path` is dead. Whatever else is there is in use.
+ * Returns the socket file at `path` if it is stale. Any other file there is treated as in use.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const find = (path: string): Effect.Effect<Dead | undefined> =>
   Effect.suspend(() => {
-    const file = look(path)
+    const file = stat(path)
     if (file?.isSocket() !== true) return Effect.undefined
     return Effect.map(isAlive(path), (alive) => alive ? undefined : { path, file })
   })
 
 /**
- * Removes it, unless another file has taken its place. Where that cannot be done, listening will say why.
+ * Removes a stale socket file unless it has been replaced. Errors are ignored, since listening then reports the cause.
  *
  * @category combinators
  * @since 0.1.0
  */
 export const remove = ({ file, path }: Dead): void => {
-  const now = look(path)
-  // The number of a file may be used again; when it was made is another time then.
-  if (now?.ino !== file.ino || now.ctimeNs !== file.ctimeNs) return
+  const current = stat(path)
+  // Inode numbers can be reused, so compare the change time too.
+  if (current?.ino !== file.ino || current.ctimeNs !== file.ctimeNs) return
   attempt(() => unlinkSync(path))
 }
 
-const look = (path: string): BigIntStats | undefined => attempt(() => lstatSync(path, { bigint: true }))
+const stat = (path: string): BigIntStats | undefined => attempt(() => lstatSync(path, { bigint: true }))
 
-const attempt = <A>(ask: () => A): A | undefined => {
+const attempt = <A>(run: () => A): A | undefined => {
   try {
-    return ask()
+    return run()
   } catch {
     return undefined
   }
 }
 
-/** Only a refusal says that nobody is there. */
+/** Only `ECONNREFUSED` proves that there is no listener. */
 const isAlive = (path: string): Effect.Effect<boolean> =>
   Effect.callback((resume) => {
     const socket = Net.connect({ path })
-    const end = (answer: boolean) => {
+    const end = (alive: boolean) => {
       socket.destroy()
-      resume(Effect.succeed(answer))
+      resume(Effect.succeed(alive))
     }
     socket.once("connect", () => end(true))
     socket.once("error", ({ code }: NodeJS.ErrnoException) => end(code !== "ECONNREFUSED"))

@@ -1,10 +1,10 @@
-/** Why other nodes would refuse the certificate of a node. */
+/** Checks a node's certificate for problems that would make other nodes reject it. */
 import type { X509Certificate } from "node:crypto"
 
 /**
- * Whether a certificate names a node: by a DNS name among its alternative names or, if it has no alternative names, by
- * its common name. The name must be the same in every letter. OpenSSL ignores case and accepts subdomains, so this
- * compares the name that it finds.
+ * Whether a certificate identifies a node: by a DNS subject alternative name or, if it has no alternative names, by its
+ * common name. The match must be exact. OpenSSL ignores case and accepts subdomains, so the name that it returns is
+ * compared again.
  */
 export const isFor = (certificate: X509Certificate, node: string): boolean => {
   if (node.includes("\0")) return false
@@ -14,47 +14,51 @@ export const isFor = (certificate: X509Certificate, node: string): boolean => {
   return name === node
 }
 
-export const namesIn = ({ subject, subjectAltName }: X509Certificate): string => subjectAltName ?? subject ?? "nobody"
+export const namesIn = ({ subject, subjectAltName }: X509Certificate): string => subjectAltName ?? subject ?? "no name"
 
 const isIssuedBy = (certificate: X509Certificate, issuer: X509Certificate): boolean =>
   certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
 
-/** Whether one of the authorities has certified it, perhaps by way of others in the same file. */
+/** Whether the certificate chains to one of the authorities, possibly through intermediates. */
 const isCertified = (
   certificate: X509Certificate,
-  between: ReadonlyArray<X509Certificate>,
+  intermediates: ReadonlyArray<X509Certificate>,
   authorities: ReadonlyArray<X509Certificate>
 ): boolean => {
   if (authorities.some((authority) => isIssuedBy(certificate, authority))) return true
-  const next = between.find((each) => isIssuedBy(certificate, each))
-  return next !== undefined && isCertified(next, between.filter((each) => each !== next), authorities)
+  const next = intermediates.find((each) => isIssuedBy(certificate, each))
+  return next !== undefined && isCertified(next, intermediates.filter((each) => each !== next), authorities)
 }
 
-/** The names of `serverAuth` and `clientAuth` in certificates that limit their usages. */
+/** The OIDs of the `serverAuth` and `clientAuth` extended key usages. */
 const usages = { servers: "1.3.6.1.5.5.7.3.1", clients: "1.3.6.1.5.5.7.3.2" }
 
 export interface Chain {
-  /** The certificate of the node, and then those between it and the authority. */
+  /** The node's certificate, followed by its intermediates. */
   readonly certificates: ReadonlyArray<X509Certificate>
   readonly authorities: ReadonlyArray<X509Certificate>
-  /** Whether a node that dials shows a certificate, too. */
+  /** Whether the dialling node also presents a certificate (mutual TLS). */
   readonly isMutual: boolean
 }
 
-/** Says why other nodes would refuse it at the time `now`; undefined if they would not. A client has no name. */
-export const faultOf = (
-  { authorities, certificates: [own, ...between], isMutual }: Chain,
+/**
+ * Returns why other nodes would reject the chain at time `now`, or undefined if it is valid. A client has no `node`.
+ */
+export const validate = (
+  { authorities, certificates: [own, ...intermediates], isMutual }: Chain,
   node: string | undefined,
   now: number
 ): string | undefined => {
-  if (own === undefined) return "there is none"
-  for (const { subject, validFrom, validTo } of [own, ...between]) {
-    const [begin, end] = [Date.parse(validFrom), Date.parse(validTo)]
-    if (begin > now) return `the certificate of ${subject} is valid only from ${new Date(begin).toISOString()} on`
-    if (end < now) return `the certificate of ${subject} has expired on ${new Date(end).toISOString()}`
+  if (own === undefined) return "there is no certificate"
+  for (const { subject, validFrom, validTo } of [own, ...intermediates]) {
+    const [notBefore, notAfter] = [Date.parse(validFrom), Date.parse(validTo)]
+    if (notBefore > now) return `the certificate of ${subject} is not valid until ${new Date(notBefore).toISOString()}`
+    if (notAfter < now) return `the certificate of ${subject} expired on ${new Date(notAfter).toISOString()}`
   }
   if (node !== undefined && !isFor(own, node)) return `the certificate is for ${namesIn(own)}, and this node is ${node}`
-  if (!isCertified(own, between, authorities)) return "the authority of this node has not certified it"
+  if (!isCertified(own, intermediates, authorities)) {
+    return "the certificate is not signed by this node's certificate authority"
+  }
   const allowed = own.keyUsage ?? Object.values(usages)
   if (node !== undefined && !allowed.includes(usages.servers)) return "the certificate is not for servers (serverAuth)"
   return isMutual && !allowed.includes(usages.clients) ? "the certificate is not for clients (clientAuth)" : undefined

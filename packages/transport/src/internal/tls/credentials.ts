@@ -1,9 +1,9 @@
 /**
- * The certificates and the key of a node, from files or given as bytes.
+ * A node's TLS certificates and private key, from files or from bytes.
  *
- * The files are read again for each new connection, which is rare and costs less than the handshake. So they can be
- * replaced at any time, on any file system, and without a signal. If new files are invalid, or if the other nodes would
- * refuse them now, that is logged once, and the previous ones stay in use.
+ * The files are reread for each new connection, which is rare and costs less than the TLS handshake. They can therefore
+ * be rotated at any time, on any file system, without a signal. If the new files are invalid or other nodes would
+ * reject them, the error is logged once and the previous credentials stay in use.
  *
  * @since 0.1.0
  */
@@ -16,31 +16,30 @@ import * as CertificateValidation from "./certificateValidation.ts"
 import { certificatesIn, keyIn } from "./pem.ts"
 
 /**
- * Each as PEM or DER: the path of a file, or its content.
+ * TLS credentials. Each is PEM or DER, given as a file path or as content.
  *
- * The certificate of a node names the node: one of the DNS names among its subject alternative names is the id of the
- * node. If the certificate has no alternative names, the common name of its subject counts. The name must be the same
- * in every letter: there are no wildcards, and `N1` is not `n1`. The name of the host does not matter. If the
- * certificate limits its usages, it needs both, for servers and for clients, because nodes dial each other.
+ * A node's certificate must have the node ID as a DNS subject alternative name or, if it has no alternative names, as
+ * its common name. The match is exact: there are no wildcards, and `N1` is not `n1`. The host name is irrelevant. If
+ * the certificate restricts its key usage, it needs both `serverAuth` and `clientAuth`, because nodes dial each other.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Options {
-  /** The certificate that this node shows, and those between it and the authority. */
+  /** This node's certificate and its intermediates. */
   readonly certificate: string | Uint8Array
   readonly key: string | Redacted.Redacted<Uint8Array>
-  /** The authority, or several, whose certificates this node accepts. Better one that certifies this cluster alone. */
+  /** The certificate authorities that this node trusts. Prefer a CA dedicated to this cluster. */
   readonly authority: string | Uint8Array
   /**
-   * Whether a node that dials has to show a certificate too. Default: true. With `false`, set a `secret` as well:
-   * otherwise everybody who reaches the port can act as a node.
+   * Whether the dialling node must also present a certificate (mutual TLS). With `false`, also set a `secret`, or
+   * anyone who can reach the port can act as a node. Default: `true`.
    */
   readonly isMutual?: boolean
 }
 
 /**
- * What new connections use.
+ * The loaded credentials that new connections use.
  *
  * @category models
  * @since 0.1.0
@@ -48,7 +47,7 @@ export interface Options {
 export interface Current {
   readonly material: { readonly cert: Buffer; readonly key: Buffer; readonly ca: Buffer }
   readonly context: SecureContext
-  /** The bytes that `material` was made of. */
+  /** The raw bytes from which `material` was built. */
   readonly sources?: Sources
 }
 
@@ -59,20 +58,20 @@ interface Sources {
 }
 
 /**
- * The certificates and the key of one node, as they are now.
+ * A node's TLS credentials, reloaded on use.
  *
  * @category models
  * @since 0.1.0
  */
 export class Credentials {
   readonly isMutual: boolean
-  /** Is called with what is wrong with new files, once for each fault, and whether they are in use all the same. */
+  /** Called once per distinct error in reloaded files. `isUsed` is true if the files are used anyway. */
   onFault: (detail: string, isUsed?: boolean) => void = () => {}
-  /** Says why the other nodes would refuse what was read; undefined if they would not. */
+  /** Returns why other nodes would reject the credentials, or undefined if they are valid. */
   judge: (found: Current) => string | undefined = () => undefined
   readonly #options: Options
   #current: Current
-  /** The fault that was reported last. */
+  /** The most recently reported error. */
   #reported: string | undefined
 
   constructor(options: Options, current: Current) {
@@ -81,22 +80,22 @@ export class Credentials {
     this.#current = current
   }
 
-  /** Reads the files, and uses them if they are valid. Returns the same object until they change. */
+  /** Rereads the files and switches to them if they are valid. Returns the same object until they change. */
   get current(): Current {
     const found = load(this.#options, this.#current)
     const isNew = Result.isSuccess(found) && found.success !== this.#current
-    const fault = Result.isFailure(found) ? found.failure : isNew ? this.judge(found.success) : undefined
-    // Where the previous ones are refused as well, the new ones can only be better.
-    const isBetter = isNew && (fault === undefined || this.judge(this.#current) !== undefined)
+    const error = Result.isFailure(found) ? found.failure : isNew ? this.judge(found.success) : undefined
+    // If the previous credentials are rejected too, the new ones cannot be worse.
+    const isBetter = isNew && (error === undefined || this.judge(this.#current) !== undefined)
     if (isBetter) this.#current = found.success
-    if (fault !== undefined && fault !== this.#reported) this.onFault(fault, isBetter)
-    this.#reported = fault
+    if (error !== undefined && error !== this.#reported) this.onFault(error, isBetter)
+    this.#reported = error
     return this.#current
   }
 }
 
 /**
- * Says why other nodes would refuse the certificate at the time `now`; undefined if they would not. A client has no
+ * Returns why other nodes would reject the certificate at time `now`, or undefined if it is valid. A client has no
  * `node`.
  *
  * @category getters
@@ -107,22 +106,25 @@ export const faultOf = (
   { isMutual, node, now }: { readonly isMutual: boolean; readonly node: string | undefined; readonly now: number }
 ): string | undefined => {
   const [certificates, authorities] = [certificatesIn(material.cert), certificatesIn(material.ca)]
-  return CertificateValidation.faultOf({ certificates, authorities, isMutual }, node, now)
+  return CertificateValidation.validate({ certificates, authorities, isMutual }, node, now)
 }
 
 /**
- * The certificate of the node, or one between it and the authority, whichever expires first, and when that is.
+ * The subject and expiry time of the certificate in the node's chain that expires first.
  *
  * @category getters
  * @since 0.1.0
  */
 export const firstToExpire = ({ material }: Current): { readonly subject: string; readonly until: number } => {
-  const ends = certificatesIn(material.cert).map(({ subject, validTo }) => ({ subject, until: Date.parse(validTo) }))
-  return ends.reduce((first, each) => each.until < first.until ? each : first)
+  const expiries = certificatesIn(material.cert).map(({ subject, validTo }) => ({
+    subject,
+    until: Date.parse(validTo)
+  }))
+  return expiries.reduce((first, each) => each.until < first.until ? each : first)
 }
 
 /**
- * Reads and checks everything, or says what is wrong. Returns `before` if nothing has changed since.
+ * Reads and validates the credentials, or fails with a message. Returns `before` if nothing has changed.
  *
  * @category constructors
  * @since 0.1.0
@@ -143,15 +145,15 @@ export const load = (options: Options, before?: Current): Result.Result<Current,
   }
 }
 
-/** Brings everything into the form and the order that OpenSSL needs. */
+/** Converts the credentials to the format and order that OpenSSL requires. */
 const prepare = (sources: Sources): Current["material"] => {
   const key = attempt("key", () => keyIn(sources.key))
   const chain = attempt("certificate", () => certificatesIn(sources.certificate))
   const own = chain.find((certificate) => certificate.checkPrivateKey(key))
   if (own === undefined) throw new Error("the key belongs to another certificate")
-  // With a partial chain, OpenSSL trusts whatever is in this list.
+  // With partial chains allowed, OpenSSL trusts every certificate in this list.
   const authorities = attempt("authority", () => certificatesIn(sources.authority)).filter(({ ca }) => ca)
-  if (authorities.length === 0) throw new Error("authority: its certificate is that of no authority")
+  if (authorities.length === 0) throw new Error("authority: it contains no CA certificate")
   return {
     cert: Buffer.from([own, ...chain.filter((certificate) => certificate !== own)].join("")),
     key: Buffer.from(key.export({ type: "pkcs8", format: "pem" })),
@@ -159,7 +161,7 @@ const prepare = (sources: Sources): Current["material"] => {
   }
 }
 
-/** Names the option in the error. */
+/** Prefixes any error with the option's name. */
 const attempt = <A>(option: string, run: () => A): A => {
   try {
     return run()
@@ -169,15 +171,15 @@ const attempt = <A>(option: string, run: () => A): A => {
 }
 
 /** `-----BEGIN` in Base64. */
-const encodedBeginning = "LS0tLS1CRUdJTi"
+const base64PemPrefix = "LS0tLS1CRUdJTi"
 
 /**
- * The content that somebody has given in the place of a path, as platforms without files need it: PEM, or Base64 of it.
- * Taken for a path, a private key would be printed by the error.
+ * Detects PEM or Base64-encoded PEM passed instead of a path, as on platforms without a file system. If a private key
+ * were treated as a path, the error message would leak it.
  */
 const contentIn = (text: string): Buffer | undefined => {
   if (text.includes("-----BEGIN ")) return Buffer.from(text)
-  return text.startsWith(encodedBeginning) ? Buffer.from(text, "base64") : undefined
+  return text.startsWith(base64PemPrefix) ? Buffer.from(text, "base64") : undefined
 }
 
 const read = (source: Options["certificate"] | Options["key"]): Buffer => {

@@ -1,17 +1,17 @@
 /**
- * Reads certificates and private keys in the forms in which tools, editors and people save them: PEM or DER; with a
- * byte-order mark, in UTF-16, with any line ends or `\n` in their place, indented, or with other text around.
+ * A tolerant parser for certificates and private keys in PEM or DER. It accepts a byte order mark, UTF-16, any line
+ * ending or a literal `\n`, indentation and surrounding text.
  */
 import type { Buffer } from "node:buffer"
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto"
 
-/** Only in UTF-16 a text can begin with one of these two bytes. */
+/** Decodes bytes to a string. Only UTF-16 text can start with 0xff or 0xfe. */
 const textOf = (bytes: Buffer): string => {
   const encoding = bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8"
   return new TextDecoder(encoding).decode(bytes)
 }
 
-/** The PEM blocks whose label matches, in lines of 64 characters. Throws if one of them has no end. */
+/** The PEM blocks with a matching label, rewrapped to 64 columns. Throws if a block is unterminated. */
 const blocksIn = (text: string, label: string): ReadonlyArray<string> =>
   [...text.matchAll(new RegExp(`-----BEGIN (${label})-----`, "g"))].map(({ 1: name = "", index }) => {
     const mark = `-----END ${name}-----`
@@ -19,17 +19,17 @@ const blocksIn = (text: string, label: string): ReadonlyArray<string> =>
     const end = text.indexOf(mark, index)
     if (end < 0 || (next >= 0 && next < end)) {
       const line = text.slice(0, index).split(/\r\n|\r|\n/).length
-      throw new Error(`the ${name} that begins in line ${line} has no end: the file was cut off or damaged there`)
+      throw new Error(`the ${name} that starts on line ${line} has no END line: the file is truncated or corrupt`)
     }
     const first = `-----BEGIN ${name}-----`
     const body = text.slice(index + first.length, end).replaceAll(/\s|\\n/g, "")
     return [first, ...body.match(/.{1,64}/g) ?? [], mark, ""].join("\n")
   })
 
-/** ASN.1, in which DER files are written, begins with this byte here. */
+/** DER certificates and keys start with the ASN.1 SEQUENCE tag. */
 const isBinary = (bytes: Buffer): boolean => bytes[0] === 0x30
 
-/** All certificates of a file, in their order. Throws if there are none. */
+/** Parses all certificates in a file, in order. Throws if there are none. */
 export const certificatesIn = (bytes: Buffer): ReadonlyArray<X509Certificate> => {
   const text = textOf(bytes)
   const blocks = blocksIn(text, "(?:X509 |TRUSTED )?CERTIFICATE")
@@ -38,7 +38,7 @@ export const certificatesIn = (bytes: Buffer): ReadonlyArray<X509Certificate> =>
     try {
       return [new X509Certificate(bytes)]
     } catch {
-      throw new Error("it is no certificate: a .p12, .pfx or .p7b file has to be converted to PEM with openssl")
+      throw new Error("it is not a certificate: convert a .p12, .pfx or .p7b file to PEM with openssl")
     }
   }
   throw new Error(bytes.length === 0 ? "it is empty" : `it has ${foundIn(text)} and no certificate`)
@@ -49,13 +49,13 @@ const foundIn = (text: string): string => {
   return label === undefined ? "other text" : `a ${label}`
 }
 
-/** The first private key of a file. Throws if there is none. */
+/** Parses the first private key in a file. Throws if there is none. */
 export const keyIn = (bytes: Buffer): KeyObject => {
   const text = textOf(bytes)
   const [block] = blocksIn(text, "(?:[A-Z0-9]+ )?PRIVATE KEY")
   if (block !== undefined) {
     if (/BEGIN ENCRYPTED|Proc-Type/.test(block)) {
-      throw new Error("it is encrypted with a passphrase: save it without one, with openssl pkey")
+      throw new Error("it is encrypted with a passphrase: remove the passphrase with openssl pkey")
     }
     return createPrivateKey(block)
   }
@@ -66,8 +66,8 @@ export const keyIn = (bytes: Buffer): KeyObject => {
     try {
       return createPrivateKey({ key: bytes, format: "der", type })
     } catch {
-      // One of the other types, perhaps.
+      // Try the next type.
     }
   }
-  throw new Error("it is no private key that can be used without a passphrase")
+  throw new Error("it is not an unencrypted private key")
 }

@@ -1,9 +1,8 @@
 /**
- * Reads from bytes what `ByteWriter` wrote, and believes nothing.
+ * Decodes the values that `ByteWriter` encodes, treating all input as untrusted.
  *
- * A value that is not all there, a number past 2⁵³, a name that is not UTF-8: each throws a `WireError`, which
- * `decodeWith` turns into a result at the end of the one place that reads. No length that was read decides how much
- * memory is taken before it has been held against the bytes that are there.
+ * A truncated value, an integer of 2⁵³ or more, or invalid UTF-8 throws a `WireError`, which `decodeWith` converts to a
+ * `Result`. Every decoded length is checked against the available bytes before any memory is allocated for it.
  *
  * @since 0.1.0
  */
@@ -14,21 +13,21 @@ import { content, WireError } from "./wireError.ts"
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
 
 /**
- * The number in the four bytes from `place` on, which are there. Plain arithmetic: `Buffer` looks at its arguments anew
- * for each number, and a `DataView` costs as much as twenty of them.
+ * Reads a big-endian u32 at `offset`, without a bounds check. Uses plain arithmetic because `Buffer` validates its
+ * arguments on every call, and creating a `DataView` costs as much as twenty reads.
  *
  * @category getters
  * @since 0.1.0
  */
-export const u32At = (bytes: Uint8Array, place: number): number =>
-  (bytes[place] ?? 0) * 0x100_0000
-  + (((bytes[place + 1] ?? 0) << 16) | ((bytes[place + 2] ?? 0) << 8) | (bytes[place + 3] ?? 0))
+export const u32At = (bytes: Uint8Array, offset: number): number =>
+  (bytes[offset] ?? 0) * 0x100_0000
+  + (((bytes[offset + 1] ?? 0) << 16) | ((bytes[offset + 2] ?? 0) << 8) | (bytes[offset + 3] ?? 0))
 
-/** So many numbers are worth a `DataView`. */
-const many = 100
+/** The count from which a `DataView` is faster. */
+const dataViewThreshold = 100
 
 /**
- * Bytes and the place where the next value is read.
+ * A read cursor over a buffer.
  *
  * @category models
  * @since 0.1.0
@@ -41,7 +40,7 @@ export class ByteReader {
     this.bytes = bytes
   }
 
-  /** How many bytes have not been read. */
+  /** The number of unread bytes. */
   get remaining(): number {
     return this.bytes.length - this.#offset
   }
@@ -58,35 +57,35 @@ export class ByteReader {
     return u32At(this.bytes, this.#take(4))
   }
 
-  /** So many of them, for one who reads them by the thousand. */
+  /** Reads `count` u32 values. Optimized for thousands of values. */
   u32s(count: number): Array<number> {
     const start = this.#take(4 * count)
     const values: Array<number> = []
-    if (count < many) {
-      for (let place = 0; place < count; place++) values.push(u32At(this.bytes, start + 4 * place))
+    if (count < dataViewThreshold) {
+      for (let index = 0; index < count; index++) values.push(u32At(this.bytes, start + 4 * index))
       return values
     }
     const view = new DataView(this.bytes.buffer, this.bytes.byteOffset + start, 4 * count)
-    values.length = count // Room for all of them at once takes a quarter of the time.
-    for (let place = 0; place < count; place++) values[place] = view.getUint32(4 * place)
+    values.length = count // Preallocating takes a quarter of the time.
+    for (let index = 0; index < count; index++) values[index] = view.getUint32(4 * index)
     return values
   }
 
-  /** A whole number from 0 to 2⁵³ - 1. */
+  /** Reads an integer from 0 to 2⁵³ - 1. */
   u53(): number {
     const start = this.#take(8)
     const high = u32At(this.bytes, start)
-    if (high > 0x1f_ffff) throw content("a number is past 2⁵³")
+    if (high > 0x1f_ffff) throw content("an integer exceeds 2⁵³ - 1")
     return high * 0x1_0000_0000 + u32At(this.bytes, start + 4)
   }
 
   bool(): boolean {
     const value = this.u8()
-    if (value > 1) throw content(`${value} stands for neither yes nor no`)
+    if (value > 1) throw content(`${value} is not a valid boolean`)
     return value === 1
   }
 
-  /** `likely` is what it is most of the time: then it need not be decoded. */
+  /** Reads a name. If it equals `likely`, UTF-8 decoding is skipped. */
   name(likely = ""): string {
     const length = this.u8()
     if (length !== likely.length || !this.#isNext(likely)) return this.#utf8(length)
@@ -96,7 +95,7 @@ export class ByteReader {
 
   text(maxBytes: number): string {
     const length = this.u16()
-    if (length > maxBytes) throw content(`a text of ${length} bytes, and at most ${maxBytes} are allowed`)
+    if (length > maxBytes) throw content(`a string has ${length} bytes; the limit is ${maxBytes}`)
     return this.#utf8(length)
   }
 
@@ -106,23 +105,23 @@ export class ByteReader {
     return this.bytes.subarray(start, start + length)
   }
 
-  /** All that has not been read: a view, not a copy. */
+  /** All unread bytes: a view, not a copy. */
   rest(): Uint8Array {
     const { buffer, byteOffset } = this.bytes
     const { remaining } = this
     return new Uint8Array(buffer, byteOffset + this.#take(remaining), remaining)
   }
 
-  /** Throws unless everything has been read. */
+  /** Throws if any bytes are unread. */
   end(): void {
     if (this.remaining > 0) throw content(`${this.remaining} bytes too many`)
   }
 
-  /** Whether these letters come next, for text that is all ASCII. */
+  /** Whether the next bytes equal `text`. Always false if `text` is not ASCII. */
   #isNext(text: string): boolean {
-    for (let place = 0; place < text.length; place++) {
-      const letter = text.charCodeAt(place)
-      if (letter > 0x7f || letter !== this.bytes[this.#offset + place]) return false
+    for (let index = 0; index < text.length; index++) {
+      const code = text.charCodeAt(index)
+      if (code > 0x7f || code !== this.bytes[this.#offset + index]) return false
     }
     return true
   }
@@ -146,7 +145,7 @@ export class ByteReader {
 }
 
 /**
- * Reads all of `bytes`, or says what is wrong with them.
+ * Decodes all of `bytes` with `read`, or fails with a `WireError`.
  *
  * @category decoding
  * @since 0.1.0

@@ -1,15 +1,15 @@
 /**
- * Writes numbers and names into a buffer of known size, big-endian.
+ * Encodes big-endian integers and strings into a buffer of known size.
  *
- * What it is given comes from this process, so a value that does not fit is a mistake in the program and throws.
- * Numbers go up to 2⁵³ - 1, in eight bytes; names are UTF-8 with their length before them.
+ * Its input comes from this process, so a value that does not fit is a bug and throws. Integers up to 2⁵³ - 1 take
+ * eight bytes, and strings are length-prefixed UTF-8.
  *
  * @since 0.1.0
  */
 import { Buffer } from "node:buffer"
 
 /**
- * The largest name, in bytes of UTF-8.
+ * The maximum length of a name, in UTF-8 bytes.
  *
  * @category limits
  * @since 0.1.0
@@ -17,7 +17,7 @@ import { Buffer } from "node:buffer"
 export const maxNameBytes = 255
 
 /**
- * How many bytes `name` takes.
+ * The encoded size of `name`, in bytes.
  *
  * @category sizes
  * @since 0.1.0
@@ -25,7 +25,7 @@ export const maxNameBytes = 255
 export const nameSize = (name: string): number => 1 + Buffer.byteLength(name)
 
 /**
- * How many bytes `text` takes.
+ * The encoded size of `text`, in bytes.
  *
  * @category sizes
  * @since 0.1.0
@@ -33,20 +33,20 @@ export const nameSize = (name: string): number => 1 + Buffer.byteLength(name)
 export const textSize = (text: string): number => 2 + Buffer.byteLength(text)
 
 /**
- * Puts a number from 0 to 2³² - 1 into the four bytes from `place` on, which are there. Neither is checked.
+ * Writes a big-endian u32 at `offset`. Neither the value nor the bounds are checked.
  *
  * @category encoding
  * @since 0.1.0
  */
-export const putU32 = (bytes: Uint8Array, place: number, value: number): void => {
-  bytes[place] = value >>> 24
-  bytes[place + 1] = value >>> 16
-  bytes[place + 2] = value >>> 8
-  bytes[place + 3] = value
+export const putU32 = (bytes: Uint8Array, offset: number, value: number): void => {
+  bytes[offset] = value >>> 24
+  bytes[offset + 1] = value >>> 16
+  bytes[offset + 2] = value >>> 8
+  bytes[offset + 3] = value
 }
 
 /**
- * A buffer and the place where the next value goes.
+ * A write cursor over a buffer.
  *
  * @category models
  * @since 0.1.0
@@ -55,7 +55,7 @@ export class ByteWriter {
   readonly buffer: Buffer
   #offset: number
 
-  /** Room for `size` bytes, the first `skip` of which are left for somebody else. */
+  /** Allocates `size` bytes, and leaves the first `skip` for the caller to fill. */
   constructor(size: number, skip = 0) {
     this.buffer = Buffer.allocUnsafe(size)
     this.#offset = skip
@@ -75,13 +75,13 @@ export class ByteWriter {
     putU32(this.buffer, this.#take(4, value, 0xffff_ffff), value)
   }
 
-  /** Many at once, for one who writes them by the thousand: each from 0 to 2³² - 1, which is not checked. */
+  /** Writes u32 values without range checks. Optimized for thousands of values. */
   u32s(values: ReadonlyArray<number>): void {
     const start = this.#take(4 * values.length)
-    for (let place = 0; place < values.length; place++) putU32(this.buffer, start + 4 * place, values[place] ?? 0)
+    for (let index = 0; index < values.length; index++) putU32(this.buffer, start + 4 * index, values[index] ?? 0)
   }
 
-  /** A whole number from 0 to 2⁵³ - 1. */
+  /** Writes an integer from 0 to 2⁵³ - 1. */
   u53(value: number): void {
     const start = this.#take(8, value, Number.MAX_SAFE_INTEGER)
     putU32(this.buffer, start, Math.floor(value / 0x1_0000_0000))
@@ -92,10 +92,10 @@ export class ByteWriter {
     this.u8(value ? 1 : 0)
   }
 
-  /** At most `maxNameBytes`. */
+  /** Writes a name of at most `maxNameBytes`. */
   name(value: string): void {
     const written = this.buffer.write(value, this.#offset + 1)
-    if (written > maxNameBytes) throw new RangeError(`a name of ${written} bytes, and at most ${maxNameBytes} are sent`)
+    if (written > maxNameBytes) throw new RangeError(`a name has ${written} bytes; the limit is ${maxNameBytes}`)
     this.u8(written)
     this.#offset += written
   }
@@ -105,20 +105,20 @@ export class ByteWriter {
     this.#offset += value.length
   }
 
-  /** At most 65,535 bytes. */
+  /** Writes a string of at most 65,535 bytes. */
   text(value: string): void {
     const written = this.buffer.write(value, this.#offset + 2)
     this.u16(written)
     this.#offset += written
   }
 
-  /** Where the next `count` bytes are, which are there; `value` is a whole number, and not past `greatest`. */
-  #take(count: number, value = 0, greatest = 0): number {
+  /** Reserves `count` bytes and returns their offset. Throws unless they fit and `value` is an integer up to `max`. */
+  #take(count: number, value = 0, max = 0): number {
     const start = this.#offset
     const end = start + count
-    if (end > this.buffer.length) throw new RangeError(`${end} bytes in room for ${this.buffer.length}`)
-    if (value < 0 || value > greatest || !Number.isInteger(value)) {
-      throw new RangeError(`${value} is no whole number from 0 to ${greatest}`)
+    if (end > this.buffer.length) throw new RangeError(`${end} bytes do not fit in a buffer of ${this.buffer.length}`)
+    if (value < 0 || value > max || !Number.isInteger(value)) {
+      throw new RangeError(`${value} is not an integer from 0 to ${max}`)
     }
     this.#offset = end
     return start

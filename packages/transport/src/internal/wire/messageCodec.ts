@@ -1,16 +1,16 @@
 /**
- * Encodes messages as frames, and decodes them.
+ * Encodes Raft messages as frames, and decodes them.
  *
- *     AppendEntries     sender, term, …, runs, where each entry ends, the bytes of the entries
- *     InstallSnapshot   sender, term, …, the size of the membership, the membership, the bytes of the chunk
+ *     AppendEntries     sender, term, …, runs, entry end offsets, entry bytes
+ *     InstallSnapshot   sender, term, …, membership size, membership, chunk bytes
  *
- * Entries and chunks come last and are not copied, except for entries of a few bytes. What follows from something else
- * is not sent: the first index of the entries and their terms are those of the message, and memberships are read from
- * the entries. The membership of a snapshot has no entry of its own, so it is sent in the form that it has in an entry.
+ * Entries and chunks come last and are not copied, except for very small entries. Derivable data is not sent: the
+ * entries' first index and terms come from the message, and memberships are decoded from the entries. A snapshot's
+ * membership has no entry, so it is sent in the encoding of a membership entry.
  *
- * The receiver checks every message before it believes it: no position is of a later term than the message, runs rise,
- * the entries fill their bytes, a chunk lies within its snapshot, and a membership is sound. Every length is compared
- * with the bytes that are there, and the size of a frame has a limit.
+ * The receiver validates every message: no position has a later term than the message, runs increase, the entries fill
+ * their bytes, a chunk lies within its snapshot, and memberships are well formed. Every length is checked against the
+ * available bytes, and frame size is limited.
  *
  * @since 0.1.0
  */
@@ -26,31 +26,30 @@ import { formats, type MessageOf, type Tag } from "./messageFormats.ts"
 import { WireError } from "./wireError.ts"
 
 /**
- * How many runs a message may name.
+ * The maximum number of runs in a message.
  *
  * @category limits
  * @since 0.1.0
  */
 export const maxRuns = Fields.maxRuns
 
-/** Entries of up to this many bytes are copied: the checksum and the write of one piece cost less than those of two. */
+/** Entries up to this size are copied, because checksumming and writing one buffer is cheaper than two. */
 const maxCopiedBytes = 512
 
-const nothing: { readonly bytes: Uint8Array; readonly ends: ReadonlyArray<number> } = {
+const noEntries: { readonly bytes: Uint8Array; readonly ends: ReadonlyArray<number> } = {
   bytes: new Uint8Array(0),
   ends: []
 }
 
 /**
- * Encodes a message as one frame, in pieces for one write. The last piece may be the bytes of the entries or of the
- * chunk themselves, so they must not change afterwards. Throws if the entries or the chunk are not those that the
- * message names.
+ * Encodes a message as one frame, split into buffers for a single write. The last buffer may alias the entries or the
+ * chunk, so they must not be modified afterwards. Throws if the entries or chunk do not match the message.
  *
  * @category encoding
  * @since 0.1.0
  */
 export const encode = (envelope: Envelope): ReadonlyArray<Uint8Array> => {
-  assertOwn(envelope)
+  assertConsistent(envelope)
   return encodeAs(envelope.message._tag, envelope.message, envelope)
 }
 
@@ -60,8 +59,8 @@ const encodeAs = <T extends Tag>(
   { chunk, entries }: Envelope
 ): ReadonlyArray<Uint8Array> => {
   const format = formats[tag]
-  const { bytes, ends } = entries ?? nothing
-  const copied = bytes.length > maxCopiedBytes ? nothing.bytes : bytes
+  const { bytes, ends } = entries ?? noEntries
+  const copied = bytes.length > maxCopiedBytes ? noEntries.bytes : bytes
   const size = nameSize(message.from) + 8 + format.size(message) + 4 * ends.length + copied.length
   const writer = new ByteWriter(headerBytes + size, headerBytes)
   writer.name(message.from)
@@ -73,19 +72,23 @@ const encodeAs = <T extends Tag>(
   return seal(format.kind, writer.buffer, payload?.length === 0 ? undefined : payload)
 }
 
-/** Throws if a message names other entries or another chunk than it comes with: its receivers could not read it. */
-const assertOwn = ({ chunk, entries, message }: Envelope): void => {
+/** Throws if the attached entries or chunk do not match the message, since the receiver could not decode it. */
+const assertConsistent = ({ chunk, entries, message }: Envelope): void => {
   const count = entries?.ends.length ?? 0
-  const named = message._tag === "AppendEntries" ? message.last - message.previous.index : 0
-  if (count !== named) throw new RangeError(`${count} entries with a message of ${named}`)
+  const declaredCount = message._tag === "AppendEntries" ? message.last - message.previous.index : 0
+  if (count !== declaredCount) {
+    throw new RangeError(`the envelope has ${count} entries, but its message declares ${declaredCount}`)
+  }
   const length = chunk?.length ?? 0
-  const told = message._tag === "InstallSnapshot" ? message.length : 0
-  if (length !== told) throw new RangeError(`a chunk of ${length} bytes with a message of ${told}`)
+  const declaredLength = message._tag === "InstallSnapshot" ? message.length : 0
+  if (length !== declaredLength) {
+    throw new RangeError(`the chunk has ${length} bytes, but its message declares ${declaredLength}`)
+  }
 }
 
 /**
- * Encodes for several receivers. A leader sends the same entries to all followers that have the same log, one after the
- * other, and they are encoded once.
+ * An encoder that caches its last frame. A leader sends the same entries in turn to all followers with the same log, so
+ * they are encoded only once.
  *
  * @category encoding
  * @since 0.1.0
@@ -94,7 +97,7 @@ export class Encoder {
   #last: Envelope | undefined
   #frame: ReadonlyArray<Uint8Array> = []
 
-  /** Does the same as the function `encode`. */
+  /** Equivalent to the `encode` function. */
   encode(envelope: Envelope): ReadonlyArray<Uint8Array> {
     if (this.#last === undefined || !isSame(this.#last, envelope)) {
       this.#frame = encode(envelope)
@@ -104,14 +107,14 @@ export class Encoder {
   }
 }
 
-/** Whether both say the same of the same entries. */
+/** Whether both envelopes are identical `AppendEntries` messages with the same entries. */
 const isSame = ({ entries, message: one }: Envelope, { entries: others, message: other }: Envelope): boolean =>
   entries !== undefined && entries === others && one._tag === "AppendEntries" && other._tag === "AppendEntries"
   && one.from === other.from && one.term === other.term && one.previous.term === other.previous.term
   && one.commit === other.commit && one.sequence === other.sequence
 
 /**
- * How a message waits in the queue of a connection.
+ * The queueing priority of a message.
  *
  * @category getters
  * @since 0.1.0
@@ -128,14 +131,14 @@ type Read = (reader: ByteReader, header: Fields.Header) => Envelope
 const readers: ReadonlyMap<number, Read> = new Map(Object.values(formats).map(({ kind, read }) => [kind, read]))
 
 /**
- * Decodes the payload of a frame of that kind, or says what is wrong with it. The bytes of entries, or of a chunk, are
- * a view of `payload`. `sender` is the expected sender: if it is right, the name need not be decoded.
+ * Decodes a frame's payload, or fails with a `WireError`. Entry and chunk bytes are views of `payload`. `sender` is the
+ * expected sender, whose ID then needs no decoding.
  *
  * @category decoding
  * @since 0.1.0
  */
 export const decode = (kind: number, payload: Buffer, sender?: string): Result.Result<Envelope, WireError> => {
   const read = readers.get(kind)
-  if (read === undefined) return Result.fail(new WireError({ reason: "Kind", detail: `no message has kind ${kind}` }))
+  if (read === undefined) return Result.fail(new WireError({ reason: "Kind", detail: `unknown message kind ${kind}` }))
   return decodeWith(payload, (reader) => read(reader, { from: reader.name(sender), term: reader.u53() }))
 }

@@ -1,19 +1,18 @@
-/** Parts that several messages have in common: positions in the log, runs of entries, and the entries themselves. */
+/** Codecs for fields that several messages share: log positions, runs and entries. */
 import type { Log, LogPosition } from "effect-raft/engine"
 import { type Entries, isWellFormed } from "effect-raft/Entries"
 import type { ByteReader } from "./byteReader.ts"
 import type { ByteWriter } from "./byteWriter.ts"
 import { content } from "./wireError.ts"
 
-/** What each message begins with. */
+/** The fields at the start of every message. */
 export interface Header {
   readonly from: string
   readonly term: number
 }
 
 /**
- * How many runs a message may name. A log has one run for each term that left entries in it, so no sound log has more
- * than this.
+ * The maximum number of runs in a message. A log has one run per term that has entries, so no valid log exceeds this.
  */
 export const maxRuns = 65_536
 
@@ -24,7 +23,7 @@ export const writePosition = (writer: ByteWriter, position: LogPosition.LogPosit
   writer.u53(position.index)
 }
 
-/** No entry is of a later term than the message that names it. */
+/** Reads a log position, whose term must not exceed the message's term. */
 export const readPosition = (reader: ByteReader, { term }: Header): LogPosition.LogPosition => {
   const position = { term: reader.u53(), index: reader.u53() }
   if (position.term > term) throw content(`an entry of term ${position.term} in a message of term ${term}`)
@@ -41,35 +40,37 @@ export const writeRuns = (writer: ByteWriter, runs: ReadonlyArray<Log.Run>): voi
   }
 }
 
-/** Runs rise in start and in term, and none is of a later term than the message. */
+/** Reads runs, which must increase in start index and in term, and must not exceed the message's term. */
 export const readRuns = (reader: ByteReader, { term }: Header): ReadonlyArray<Log.Run> => {
   const count = reader.u32()
-  if (count > maxRuns || 16 * count > reader.remaining) throw content(`${count} runs in ${reader.remaining} bytes`)
+  if (count > maxRuns || 16 * count > reader.remaining) {
+    throw content(`invalid count of ${count} runs in ${reader.remaining} bytes`)
+  }
   const runs: Array<Log.Run> = []
-  let before: Log.Run | undefined
-  for (let place = 0; place < count; place++) {
+  let previous: Log.Run | undefined
+  for (let index = 0; index < count; index++) {
     const run = { start: reader.u53(), term: reader.u53() }
     if (run.term > term) throw content(`an entry of term ${run.term} in a message of term ${term}`)
-    if (before !== undefined && (run.start <= before.start || run.term <= before.term)) {
-      throw content("runs do not rise")
+    if (previous !== undefined && (run.start <= previous.start || run.term <= previous.term)) {
+      throw content("the runs are not in increasing order")
     }
     runs.push(run)
-    before = run
+    previous = run
   }
   return runs
 }
 
-/** Reads the rest of the message as `count` entries from index `first` on. Their bytes are a view. */
+/** Reads the rest of the message as `count` entries starting at index `first`. Their bytes are a view. */
 export const readEntries = (
   reader: ByteReader,
   first: LogPosition.Index,
   count: number,
   runs: ReadonlyArray<Log.Run>
 ): Entries | undefined => {
-  // An entry takes one byte at least, and four more for where it ends.
-  if (5 * count > reader.remaining) throw content(`${count} entries in ${reader.remaining} bytes`)
+  // An entry takes at least one byte, plus four for its end offset.
+  if (5 * count > reader.remaining) throw content(`${count} entries do not fit in ${reader.remaining} bytes`)
   const ends = reader.u32s(count)
   const entries = { first, runs, bytes: reader.rest(), ends }
-  if (!isWellFormed(entries)) throw content("the entries do not fit their message")
+  if (!isWellFormed(entries)) throw content("the entries do not match their message")
   return count === 0 ? undefined : entries
 }

@@ -1,7 +1,7 @@
 /**
- * The format of each message: one record for each type, so that a new message cannot be added without all of its parts.
+ * The wire format of each message type. One record per type ensures that a new type defines every operation.
  *
- * Receivers check what they read. A message that contradicts itself throws a `WireError`.
+ * Readers validate their input, and throw a `WireError` for an inconsistent message.
  */
 import type { Log, Membership, Message } from "effect-raft/engine"
 import { type Entries, memberships } from "effect-raft/Entries"
@@ -26,25 +26,25 @@ export type Tag = Message.Message["_tag"]
 
 export type MessageOf<T extends Tag> = Extract<Message.Message, { readonly _tag: T }>
 
-/** One type of message on the wire. Its name and term, which all messages have, are written elsewhere. */
+/** The wire format of one message type, excluding the sender and term that all messages share. */
 interface Format<M extends Message.Message> {
-  /** The kind of its frames. */
+  /** The frame kind. */
   readonly kind: number
-  /** Whether it may arrive before entries that were sent earlier. Asked only of messages without entries or a chunk. */
+  /** Whether the message may overtake entries sent earlier. Called only for messages without entries or a chunk. */
   readonly mayOvertake: (message: M) => boolean
-  /** How many bytes `write` writes. */
+  /** The number of bytes that `write` produces. */
   readonly size: (message: M) => number
   readonly write: (writer: ByteWriter, message: M) => void
-  /** Reads what `write` wrote, and the entries or the chunk behind it. */
+  /** Reads the output of `write`, and any entries or chunk that follow it. */
   readonly read: (reader: ByteReader, header: Header) => Envelope & { readonly message: M }
 }
 
 const always = () => true
 const never = () => false
 
-const alone = <M extends Message.Message>(message: M) => ({ message, entries: undefined })
+const withoutEntries = <M extends Message.Message>(message: M) => ({ message, entries: undefined })
 
-/** The reasons of a `Disowned`. The place of a reason is its number on the wire. */
+/** The reasons of a `Disowned` message. A reason's index is its wire code. */
 const reasons: ReadonlyArray<Message.Disowned["reason"]> = ["Incarnation", "Epoch"]
 
 export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
@@ -57,7 +57,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
       writer.u53(message.round)
     },
     read: (reader, header) =>
-      alone({ _tag: "RequestPreVote", ...header, last: readPosition(reader, header), round: reader.u53() })
+      withoutEntries({ _tag: "RequestPreVote", ...header, last: readPosition(reader, header), round: reader.u53() })
   },
   PreVoteReply: {
     kind: Kind.message + 1,
@@ -66,10 +66,10 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
     write: (writer, message) => {
       writer.u53(message.round)
       writer.bool(message.granted)
-      // Only sent to nodes that tell the origin of their cluster. Earlier versions do not, and could not read it.
+      // Sent only to nodes that report a cluster ID. Older versions do not, and could not decode it.
       if (message.membership !== undefined) writer.raw(encodeMembership(message.membership))
     },
-    read: (reader, header) => alone(readPreVoteReply(reader, header))
+    read: (reader, header) => withoutEntries(readPreVoteReply(reader, header))
   },
   RequestVote: {
     kind: Kind.message + 2,
@@ -80,18 +80,18 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
       writer.bool(message.isTransfer)
     },
     read: (reader, header) =>
-      alone({ _tag: "RequestVote", ...header, last: readPosition(reader, header), isTransfer: reader.bool() })
+      withoutEntries({ _tag: "RequestVote", ...header, last: readPosition(reader, header), isTransfer: reader.bool() })
   },
   VoteReply: {
     kind: Kind.message + 3,
     mayOvertake: always,
     size: () => 1,
     write: (writer, message) => writer.bool(message.granted),
-    read: (reader, header) => alone({ _tag: "VoteReply", ...header, granted: reader.bool() })
+    read: (reader, header) => withoutEntries({ _tag: "VoteReply", ...header, granted: reader.bool() })
   },
   AppendEntries: {
     kind: Kind.message + 4,
-    // A follower refuses a heartbeat that names an entry which has not arrived. All logs have the position 0.
+    // A follower rejects a heartbeat that refers to an entry it has not received. Every log contains index 0.
     mayOvertake: (message) => message.previous.index === 0,
     size: (message) => positionSize + 3 * 8 + runsSize(message.runs),
     write: (writer, message) => {
@@ -114,15 +114,15 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
       writer.u53(message.last)
       writeRuns(writer, message.runs)
     },
-    read: (reader, header) => alone(readAppendReply(reader, header))
+    read: (reader, header) => withoutEntries(readAppendReply(reader, header))
   },
   TimeoutNow: {
     kind: Kind.message + 6,
-    // The receiver stands for election at once, and needs all entries for that.
+    // The receiver starts an election immediately, and needs all entries first.
     mayOvertake: never,
     size: () => positionSize,
     write: (writer, message) => writePosition(writer, message.last),
-    read: (reader, header) => alone({ _tag: "TimeoutNow", ...header, last: readPosition(reader, header) })
+    read: (reader, header) => withoutEntries({ _tag: "TimeoutNow", ...header, last: readPosition(reader, header) })
   },
   InstallSnapshot: {
     kind: Kind.message + 7,
@@ -145,7 +145,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
     write: (writer, { index, offset, received, sequence, stored }) => {
       for (const number of [sequence, offset, index, received, stored]) writer.u53(number)
     },
-    read: (reader, header) => alone(readSnapshotReply(reader, header))
+    read: (reader, header) => withoutEntries(readSnapshotReply(reader, header))
   },
   RequestRead: {
     kind: Kind.message + 9,
@@ -157,7 +157,13 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
       writer.bool(message.isLease)
     },
     read: (reader, header) =>
-      alone({ _tag: "RequestRead", ...header, read: reader.u53(), round: reader.u53(), isLease: reader.bool() })
+      withoutEntries({
+        _tag: "RequestRead",
+        ...header,
+        read: reader.u53(),
+        round: reader.u53(),
+        isLease: reader.bool()
+      })
   },
   ReadReply: {
     kind: Kind.message + 10,
@@ -169,7 +175,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
       writer.u53(message.index)
     },
     read: (reader, header) =>
-      alone({ _tag: "ReadReply", ...header, read: reader.u53(), round: reader.u53(), index: reader.u53() })
+      withoutEntries({ _tag: "ReadReply", ...header, read: reader.u53(), round: reader.u53(), index: reader.u53() })
   },
   Disowned: {
     kind: Kind.message + 11,
@@ -180,11 +186,11 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
       writer.bool(message.incarnation !== undefined)
       if (message.incarnation !== undefined) writer.u53(message.incarnation)
     },
-    read: (reader, header) => alone(readDisowned(reader, header))
+    read: (reader, header) => withoutEntries(readDisowned(reader, header))
   }
 }
 
-/** All chunks of a snapshot come with the same membership, so it is encoded once. */
+/** All chunks of a snapshot carry the same membership, so its encoding is cached. */
 const encodedMemberships = new WeakMap<Membership.Membership, Uint8Array>()
 
 const encodeMembership = (membership: Membership.Membership): Uint8Array => {
@@ -199,7 +205,7 @@ const readPreVoteReply = (reader: ByteReader, header: Header): Message.PreVoteRe
   const message = { _tag: "PreVoteReply", ...header, round: reader.u53(), granted: reader.bool() } as const
   if (reader.remaining === 0) return message
   const membership = MembershipCodec.decode(reader.rest())
-  if (membership === undefined) throw content("the membership for a removed node is none")
+  if (membership === undefined) throw content("the membership sent to a removed node is invalid")
   return { ...message, membership }
 }
 
@@ -208,12 +214,12 @@ const readAppendEntries = (reader: ByteReader, header: Header) => {
   const [last, commit, sequence] = [reader.u53(), reader.u53(), reader.u53()]
   const runs = readRuns(reader, header)
   const count = last - previous.index
-  if (count < 0) throw content(`entries up to ${last} after ${previous.index}`)
-  if ((runs[0]?.term ?? previous.term) < previous.term) throw content("terms fall along the log")
+  if (count < 0) throw content(`the last index ${last} is before the previous index ${previous.index}`)
+  if ((runs[0]?.term ?? previous.term) < previous.term) throw content("terms decrease along the log")
   const entries = readEntries(reader, previous.index + 1, count, runs)
   const memberships = entries === undefined ? [] : readMemberships(entries)
-  // Named one by one: V8 is slow with `...header` in the middle of an object, and these two messages are the most
-  // frequent.
+  // No spread: V8 is slow with `...header` in the middle of an object, and `AppendEntries` and `AppendReply` are the
+  // most frequent messages.
   const { from, term } = header
   const message = { _tag: "AppendEntries", from, term, previous, last, commit, sequence, runs, memberships } as const
   return { message, entries }
@@ -221,7 +227,7 @@ const readAppendEntries = (reader: ByteReader, header: Header) => {
 
 const readMemberships = (entries: Entries): ReadonlyArray<Log.MembershipEntry> => {
   const found = memberships(entries)
-  if (found === undefined) throw content("an entry says that it is a membership, and is none")
+  if (found === undefined) throw content("a membership entry is invalid")
   return found
 }
 
@@ -240,25 +246,27 @@ const readInstallSnapshot = (reader: ByteReader, header: Header) => {
   const sequence = reader.u53()
   const membership = MembershipCodec.decode(reader.raw(reader.u32()))
   if (position.term === 0 || position.index === 0) throw content("a snapshot of an empty log")
-  if (membership === undefined) throw content("the membership of a snapshot is none")
-  if (checksum > 0xffff_ffff) throw content(`a checksum of ${checksum}`)
-  if (length !== reader.remaining) throw content(`a chunk of ${length} bytes in ${reader.remaining} bytes`)
-  if (offset > size || length > size - offset) throw content(`a chunk at ${offset} of a snapshot of ${size} bytes`)
+  if (membership === undefined) throw content("the snapshot's membership is invalid")
+  if (checksum > 0xffff_ffff) throw content(`the checksum ${checksum} exceeds 32 bits`)
+  if (length !== reader.remaining) throw content(`the chunk declares ${length} bytes, but ${reader.remaining} remain`)
+  if (offset > size || length > size - offset) {
+    throw content(`the chunk at offset ${offset} exceeds the snapshot's ${size} bytes`)
+  }
   const snapshot = { ...position, membership, size, checksum }
   const message = { _tag: "InstallSnapshot", ...header, snapshot, offset, length, sequence } as const
-  return length === 0 ? alone(message) : { message, entries: undefined, chunk: reader.rest() }
+  return length === 0 ? withoutEntries(message) : { message, entries: undefined, chunk: reader.rest() }
 }
 
 const readSnapshotReply = (reader: ByteReader, header: Header): Message.SnapshotReply => {
   const [sequence, offset, index] = [reader.u53(), reader.u53(), reader.u53()]
   const [received, stored] = [reader.u53(), reader.u53()]
-  if (stored > received) throw content(`${stored} bytes on the disk, of ${received} that have come`)
+  if (stored > received) throw content(`${stored} bytes are reported as stored, but only ${received} as received`)
   return { _tag: "SnapshotReply", ...header, sequence, offset, index, received, stored }
 }
 
 const readDisowned = (reader: ByteReader, header: Header): Message.Disowned => {
   const number = reader.u8()
   const reason = reasons[number]
-  if (reason === undefined) throw content(`no reason has number ${number}`)
+  if (reason === undefined) throw content(`unknown reason code ${number}`)
   return { _tag: "Disowned", ...header, reason, incarnation: reader.bool() ? reader.u53() : undefined }
 }

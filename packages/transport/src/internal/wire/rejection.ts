@@ -1,4 +1,4 @@
-/** Refusals on the wire. Nodes of any two versions read them, so what a refusal begins with never changes. */
+/** The wire format of rejections (`Refusal`). All versions must decode it, so existing fields never change. */
 import type * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
 import type { Buffer } from "node:buffer"
@@ -7,22 +7,22 @@ import { decodeWith } from "./byteReader.ts"
 import { ByteWriter, textSize } from "./byteWriter.ts"
 import type { WireError } from "./wireError.ts"
 
-/** Longer sentences are cut. */
-const maxRefusalBytes = 2048
+/** Longer messages are truncated. */
+const maxDetailBytes = 2048
 
 /**
- * Why a node refuses another one. The place of a code is its number on the wire.
+ * The reasons for which a node rejects a peer. A code's index is its wire value.
  *
- * - `Other`: for a reason that came with a later version; the sentence says which
- * - `Protocol`: the two nodes have no protocol in common
- * - `Cluster`: they belong to clusters with different names
- * - `Self`: both have the same name
- * - `Name`: another node answered than the one that was dialled
- * - `Duplicate`: they are connected already
+ * - `Other`: a reason added in a newer version; see `detail`
+ * - `Protocol`: the nodes have no protocol version in common
+ * - `Cluster`: their cluster names differ
+ * - `Self`: they have the same ID
+ * - `Name`: the node that responded is not the one that was dialled
+ * - `Duplicate`: they are already connected
  * - `Full`: there are too many connections
- * - `Secret`: one of them does not know the secret of the other
- * - `Certificate`: a certificate is missing, not trusted, or names another node; or only one of the nodes uses TLS
- * - `Origin`: the log of one node does not belong to the cluster of the other
+ * - `Secret`: one node does not know the other's secret
+ * - `Certificate`: a certificate is missing, untrusted or for another node; or only one node uses TLS
+ * - `Origin`: one node's log belongs to a different cluster (cluster ID mismatch)
  *
  * @category models
  * @since 0.1.0
@@ -41,7 +41,7 @@ export const refusalCodes = [
 ] as const
 
 /**
- * One node refuses another one; `detail` is a sentence for operators.
+ * A node rejected a peer. `detail` is a message for operators.
  *
  * @category errors
  * @since 0.1.0
@@ -56,34 +56,38 @@ export class Refusal extends Schema.TaggedError<Refusal>()("Refusal", {
 }
 
 /**
+ * Creates a `Refusal`.
+ *
  * @category constructors
  * @since 0.1.0
  */
 export const refuse = (code: Refusal["code"], detail: string): Refusal => new Refusal({ code, detail })
 
 /**
+ * Encodes a rejection as a frame, truncating `detail` to 2048 bytes.
+ *
  * @category encoding
  * @since 0.1.0
  */
 export const encodeRefusal = ({ code, detail }: Refusal): ReadonlyArray<Uint8Array> => {
   // `encodeInto` writes whole characters only.
-  const { read } = new TextEncoder().encodeInto(detail, new Uint8Array(maxRefusalBytes))
-  const told = detail.slice(0, read)
-  const writer = new ByteWriter(headerBytes + 1 + textSize(told), headerBytes)
+  const { read } = new TextEncoder().encodeInto(detail, new Uint8Array(maxDetailBytes))
+  const truncated = detail.slice(0, read)
+  const writer = new ByteWriter(headerBytes + 1 + textSize(truncated), headerBytes)
   writer.u8(refusalCodes.indexOf(code))
-  writer.text(told)
+  writer.text(truncated)
   return seal(Kind.refusal, writer.buffer)
 }
 
 /**
- * The refusal in a payload of any version.
+ * Decodes a rejection payload from any version.
  *
  * @category decoding
  * @since 0.1.0
  */
 export const decodeRefusal = (payload: Buffer): Result.Result<Refusal, WireError> =>
   decodeWith(payload, (reader) => {
-    const refusal = refuse(refusalCodes[reader.u8()] ?? "Other", reader.text(maxRefusalBytes))
-    reader.rest() // What later versions add.
-    return refusal
+    const rejection = refuse(refusalCodes[reader.u8()] ?? "Other", reader.text(maxDetailBytes))
+    reader.rest() // Skip fields added by newer versions.
+    return rejection
   })

@@ -1,7 +1,7 @@
 /**
- * The error of bytes that this node cannot read.
+ * The error for bytes that cannot be decoded.
  *
- * The sender is no node, or is broken, or runs another version. It is not known where the next frame begins, so the
+ * The sender is not a node, has a bug, or runs an incompatible version. The start of the next frame is unknown, so the
  * node closes the connection.
  *
  * @since 0.1.0
@@ -9,15 +9,15 @@
 import * as Schema from "effect/Schema"
 
 /**
- * A malformed frame. `detail` is a sentence, and `reason` one of these:
+ * A malformed frame. `detail` is a message, and `reason` is one of:
  *
- * - `Version`: the frame has another layout
- * - `Header`: the checksum of the header does not match, so the size is unknown
- * - `Length`: the frame is larger than allowed
- * - `Checksum`: the checksum of the payload does not match
- * - `Kind`: the kind of the frame does not exist, or is not allowed at this point
- * - `Content`: the payload is too short or too long, or contradicts itself
- * - `Sender`: the message names another sender than the hello
+ * - `Version`: the frame has a different header layout
+ * - `Header`: the header checksum does not match, so the size is unknown
+ * - `Length`: the frame exceeds the size limit
+ * - `Checksum`: the payload checksum does not match
+ * - `Kind`: the frame kind is unknown, or not allowed at this point
+ * - `Content`: the payload is too short, too long or inconsistent
+ * - `Sender`: the message's sender differs from the one in the hello
  *
  * @category errors
  * @since 0.1.0
@@ -32,7 +32,7 @@ export class WireError extends Schema.TaggedError<WireError>()("WireError", {
 }
 
 /**
- * An error with the reason `Content`.
+ * Creates a `WireError` with reason `Content`.
  *
  * @category constructors
  * @since 0.1.0

@@ -1,40 +1,39 @@
 /**
- * One member of a cluster, defined once.
+ * The schema of a cluster member.
  *
- * The type, the form in logs and messages, and the comparison of two members all come from this schema, so an attribute
- * that is added here is kept, sent and compared everywhere. The schema takes whatever an earlier version may have
- * stored.
+ * The type, the stored and wire encodings, and equality all derive from this schema, so a new attribute is persisted,
+ * sent and compared everywhere. The schema accepts anything that an older version may have stored.
  */
 import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 
-/** The form of a member in a log entry, a snapshot, a backup and a message. */
+/** The encoding of a member in log entries, snapshots, backups and messages. */
 export const Member = Schema.Struct({
-  /** The node's name. A name belongs to one disk: a node with a new disk gets a new name. */
+  /** The node ID. It is bound to one disk, so a node with a new disk needs a new ID. */
   id: Schema.NonEmptyString,
-  /** What the transport connects to: `host:port`, or whatever the transport in use understands. */
+  /** The transport address: `host:port`, or any other form that the transport supports. */
   address: Schema.String,
-  /** What the application tells all nodes about this one, for instance its zone. Raft does not read it. */
+  /** Application-defined metadata, such as a zone, replicated to all nodes. Raft does not interpret it. */
   metadata: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
   /**
-   * The node with the highest priority stands for election first. Each step below it waits one election timeout longer.
-   * A node with priority 0 never stands by itself. The default is 1.
+   * The election priority. The highest-priority node starts an election first, and each lower rank waits one more
+   * election timeout. A node with priority 0 never starts an election by itself. Default: 1.
    */
   priority: Schema.optionalKey(Schema.Natural),
-  /** A witness votes and keeps the terms and memberships of the log, but no payloads. So it never leads or answers. */
+  /** A witness votes and stores the log's terms and memberships, but no payloads, so it never leads or serves reads. */
   isWitness: Schema.optionalKey(Schema.Boolean),
   /**
-   * The number of the disk with which the node takes part, written down once a leader has seen it. A node that comes
-   * under the same id with another disk has forgotten its promises, so the others ignore it.
+   * The node's disk ID, recorded once a leader has seen it. A node with the same ID and a different disk has lost its
+   * votes and acknowledged entries, so other nodes ignore it.
    */
   incarnation: Schema.optionalKey(Schema.Int)
 })
 
-/** One node of the cluster and where it can be reached. */
+/** A cluster member and its address. */
 export interface Member extends Schema.Schema.Type<typeof Member> {}
 
-/** The priority that counts in elections: a witness has 0, because it could not send the payloads that others lack. */
+/** The effective election priority. A witness has 0, because it has no payloads to replicate. */
 export const priorityOf = ({ isWitness, priority = 1 }: Member): number => (isWitness === true ? 0 : priority)
 
 export const sortById = (members: ReadonlyArray<Member>): ReadonlyArray<Member> =>
@@ -42,6 +41,6 @@ export const sortById = (members: ReadonlyArray<Member>): ReadonlyArray<Member> 
 
 const described = Struct.keys(Member.fields).filter((key) => key !== "incarnation")
 
-/** Whether an operator would call two members the same: everything agrees but, perhaps, what is known of the disk. */
+/** Whether two members are equal, ignoring the disk ID. */
 export const isSameDescription = (left: Member, right: Member): boolean =>
   described.every((key) => Equal.equals(left[key], right[key]))

@@ -1,17 +1,17 @@
 /**
- * From one membership to the next (chapter 4).
+ * Membership transitions (chapter 4).
  *
- * `begin` returns the membership that a leader puts into its log first. If the voters change, that one is joint, and
- * `leave` gives the one that follows it (§4.3). New nodes learn the log before they vote, whatever the change.
- * `AddVoter` and `Promote` wait for one learner (`promote`). `Replace` waits for all of its new voters, which then take
- * over together (`takeOver`).
+ * `begin` returns the first membership that the leader appends for a change. If the voters change, it is a joint
+ * configuration, and `leave` returns the final one (§4.3). New nodes always catch up before they vote. `AddVoter` and
+ * `Promote` wait for one learner (`promote`). `Replace` waits for all new voters and promotes them together
+ * (`takeOver`).
  */
 import type { NodeId } from "../LogPosition.ts"
 import { isSameDescription, type Member, priorityOf, sortById } from "./Member.ts"
 import { type Change, find, isMember, isSameSet, type Membership, type Replacement } from "./Membership.ts"
 import * as MemberValidation from "./MemberValidation.ts"
 
-/** The members and voters that a change leads to. */
+/** The members and voters after a change. */
 interface Target {
   readonly members: ReadonlyArray<Member>
   readonly voters: ReadonlyArray<NodeId>
@@ -20,16 +20,16 @@ interface Target {
 
 const without = (ids: ReadonlyArray<NodeId>, id: NodeId): ReadonlyArray<NodeId> => ids.filter((other) => other !== id)
 
-/** Adds a member. If it is one already, as after a repeated request, the target is what the cluster has. */
+/** Adds a member. Idempotent, so that a retried request leaves the membership unchanged. */
 const add = ({ members, promoting, voters }: Membership, member: Member, votes: boolean): Target | string => {
   const { id } = member
-  const present = members.find((each) => each.id === id)
-  if (present !== undefined && !isSameDescription(present, member)) {
-    return `${id} is a member already, with another address or other attributes: \`Replace\` changes them`
+  const existing = members.find((each) => each.id === id)
+  if (existing !== undefined && !isSameDescription(existing, member)) {
+    return `${id} is already a member with a different address or attributes: \`Replace\` changes them`
   }
-  if (!votes && voters.includes(id)) return `${id} is a member already, and votes: \`Demote\` makes it a learner`
+  if (!votes && voters.includes(id)) return `${id} is already a voter: \`Demote\` makes it a learner`
   const willVote = votes && !voters.includes(id) ? [...promoting, id] : promoting
-  return { members: present === undefined ? [...members, member] : members, voters, promoting: willVote }
+  return { members: existing === undefined ? [...members, member] : members, voters, promoting: willVote }
 }
 
 const targetOf = (current: Membership, change: Change): Target | string => {
@@ -38,7 +38,11 @@ const targetOf = (current: Membership, change: Change): Target | string => {
     return add(current, change.member, change._tag === "AddVoter")
   }
   if (change._tag === "Replace") {
-    return { members: change.members.map((member) => recalled(current, member)), voters: change.voters, promoting: [] }
+    return {
+      members: change.members.map((member) => withRecordedDisk(current, member)),
+      voters: change.voters,
+      promoting: []
+    }
   }
   const { id } = change
   if (!isMember(current, id)) return `${id} is not a member`
@@ -56,53 +60,54 @@ const targetOf = (current: Membership, change: Change): Target | string => {
   }
 }
 
-/**
- * A member that stays keeps the disk that was written down for it, because an operator names ids and addresses only.
- */
-const recalled = (current: Membership, member: Member): Member => {
+/** Preserves the recorded disk ID of an existing member, because operators supply only IDs and addresses. */
+const withRecordedDisk = (current: Membership, member: Member): Member => {
   const incarnation = member.incarnation ?? find(current, member.id)?.incarnation
   return incarnation === undefined ? member : { ...member, incarnation }
 }
 
-const faultOf = (current: Membership, { members, voters }: Target): string | undefined => {
+const validateTarget = (current: Membership, { members, voters }: Target): string | undefined => {
   const ids = new Set(members.map((member) => member.id))
   if (ids.size !== members.length) return "two members have the same id"
-  if (voters.length === 0) return "nobody would vote"
-  if (new Set(voters).size !== voters.length) return "a voter is named twice"
+  if (voters.length === 0) return "there would be no voters"
+  if (new Set(voters).size !== voters.length) return "a voter is listed twice"
   if (!voters.every((id) => ids.has(id))) return "a voter is not a member"
   const named = members.filter((member) => {
     const before = find(current, member.id)
     return before === undefined || !isSameDescription(before, member)
   })
-  const fault = MemberValidation.ofMembers(named, members)
-  if (fault !== undefined) return fault
+  const error = MemberValidation.ofMembers(named, members)
+  if (error !== undefined) return error
   const leads = members.some((member) => voters.includes(member.id) && priorityOf(member) > 0)
-  return leads ? undefined : "nobody would lead"
+  return leads ? undefined : "no voter could become leader"
 }
 
-/** The membership with which the change begins, or why it is refused. `current` must not be joint. */
+/** Returns the first membership of a change, or the rejection reason. `current` must not be joint. */
 export const begin = (current: Membership, change: Change): Membership | string => {
   const target = targetOf(current, change)
   if (typeof target === "string") return target
-  const fault = faultOf(current, target) ?? faultOfWitness(current, target)
-  if (fault !== undefined) return fault
-  return change._tag === "Replace" ? replace(current, target) : enter(current, target, follow(current, target))
+  const error = validateTarget(current, target) ?? validateWitnesses(current, target)
+  if (error !== undefined) return error
+  return change._tag === "Replace"
+    ? replace(current, target)
+    : enter(current, target, updateReplacement(current, target))
 }
 
 /**
- * A witness has a log without payloads, which cannot become one with payloads. That takes a new disk, and so a new id.
+ * Rejects converting a member to or from a witness. A witness's log has no payloads, so that needs a new disk and a new
+ * ID.
  */
-const faultOfWitness = (current: Membership, { members }: Target): string | undefined => {
-  const turned = members.find((member) => {
+const validateWitnesses = (current: Membership, { members }: Target): string | undefined => {
+  const converted = members.find((member) => {
     const before = find(current, member.id)
     return before !== undefined && (before.isWitness === true) !== (member.isWitness === true)
   })
-  return turned && `${turned.id} cannot become a witness, or cease to be one: remove it and add it under another id`
+  return converted && `${converted.id} cannot be converted to or from a witness: remove it and add it under a new id`
 }
 
 /**
- * A joint membership, or the new one alone if the voters stay the same (§4.3). It keeps the cluster's format and
- * origin.
+ * Enters a joint configuration, or goes directly to the target if the voters are unchanged (§4.3). Preserves the log
+ * format and cluster ID.
  */
 const enter = (
   current: Membership,
@@ -123,21 +128,18 @@ const enter = (
   return { ...next, outgoing: current.voters, departing }
 }
 
-/**
- * Goes to other members and voters. If some of them do not vote yet, they are learners first, and the present voters go
- * on deciding alone.
- */
+/** Starts a `Replace`. Any new voters join as learners first, while the current voters remain the quorum. */
 const replace = (current: Membership, target: Target): Membership => {
-  const newcomers = target.voters.filter((id) => !current.voters.includes(id))
-  if (newcomers.length === 0) return enter(current, target)
+  const newVoters = target.voters.filter((id) => !current.voters.includes(id))
+  if (newVoters.length === 0) return enter(current, target)
   const leaving = current.members.filter(({ id }) => !target.members.some((member) => member.id === id))
   const replacement = { members: target.members.map(({ id }) => id).sort(), voters: [...target.voters].sort() }
   const members = [...target.members, ...leaving]
-  return enter(current, { members, voters: current.voters, promoting: newcomers }, replacement)
+  return enter(current, { members, voters: current.voters, promoting: newVoters }, replacement)
 }
 
-/** A replacement that still waits, after another change: it gains and loses the same members and voters. */
-const follow = ({ replacement, ...current }: Membership, target: Target): Replacement | undefined => {
+/** Updates a pending replacement with the members and voters that a later change adds or removes. */
+const updateReplacement = ({ replacement, ...current }: Membership, target: Target): Replacement | undefined => {
   if (replacement === undefined) return undefined
   const idsOf = (members: ReadonlyArray<Member>) => members.map(({ id }) => id)
   const change = (ids: ReadonlyArray<NodeId>, before: ReadonlyArray<NodeId>, after: ReadonlyArray<NodeId>) => {
@@ -155,7 +157,7 @@ const follow = ({ replacement, ...current }: Membership, target: Target): Replac
   return leads ? { members, voters } : undefined
 }
 
-/** Makes a voter of a learner that has caught up. */
+/** Promotes a learner that has caught up. */
 export const promote = (current: Membership, id: NodeId): Membership =>
   enter(current, {
     members: current.members,
@@ -163,13 +165,13 @@ export const promote = (current: Membership, id: NodeId): Membership =>
     promoting: without(current.promoting, id)
   })
 
-/** Puts the members and voters of a `Replace` in force, once all its new voters have caught up. */
+/** Switches to the members and voters of a `Replace`, once all its new voters have caught up. */
 export const takeOver = (current: Membership, { members, voters }: Replacement): Membership =>
   enter(current, { members: current.members.filter(({ id }) => members.includes(id)), voters, promoting: [] })
 
 /**
- * The membership that a sole survivor leads after a majority was lost for good. The other survivors learn from it and
- * then vote. The survivor must stand for election alone, so a priority of 0 becomes 1.
+ * The forced membership after permanent quorum loss, with `leader` as sole voter. The other survivors catch up as
+ * learners and then vote again. The leader must be able to elect itself, so a priority of 0 becomes 1.
  */
 export const forced = (current: Membership, leader: NodeId, survivors: ReadonlyArray<NodeId>): Membership => {
   const { replacement: _, ...kept } = leave(current)
@@ -183,8 +185,8 @@ export const forced = (current: Membership, leader: NodeId, survivors: ReadonlyA
   }
 }
 
-/** The new voters alone, after a joint membership (§4.3). */
+/** Leaves a joint configuration, keeping only the new voters (§4.3). */
 export const leave = (joint: Membership): Membership => ({ ...joint, outgoing: [], departing: [] })
 
-// `effect-raft/engine` exports one module `Membership` with both.
+// `effect-raft/engine` exports both files as one `Membership` module.
 export * from "./Membership.ts"

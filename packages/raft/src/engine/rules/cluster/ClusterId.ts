@@ -1,13 +1,13 @@
 /**
- * Which cluster a log belongs to, and whose messages are heard.
+ * The cluster ID (`origin`), which identifies the cluster that a log belongs to.
  *
- * A node *confirms* the origin of its cluster once it knows that the entry with it is committed: it writes the boundary
- * of its log again, with the origin. Nodes tell each other only confirmed origins. A founder that lost the first
- * election may hold an entry with an origin that nobody else ever sees, and must still be able to join the others.
+ * A node *confirms* the cluster ID once the entry that contains it is known to be committed, by rewriting the log
+ * boundary with it. Nodes advertise only confirmed IDs: an initial member that lost the first election may hold an
+ * entry with an ID that never commits, and must still be able to join.
  *
- * A node that has confirmed its origin refuses nodes of other clusters (`PeerHandshake`), and hears leaders and
- * candidates only if they tell the same origin (`isHeard`). Without `past` in a message, as from a transport that does
- * not carry it, all of this is left out.
+ * After confirming, a node rejects peers from other clusters (`PeerHandshake`), and accepts messages from leaders and
+ * candidates only if they advertise the same ID (`isAccepted`). All checks are skipped for messages without `past`, as
+ * from a transport that does not carry it.
  */
 import type { Receive } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -18,10 +18,10 @@ import { type Next, next, write } from "../../data/Next.ts"
 import { type Identity, type Past, unidentified } from "../../data/Peer.ts"
 import type { State } from "../../data/State.ts"
 
-/** What a node with entries tells if its log has no origin. */
+/** The value advertised for a non-empty log without a cluster ID. */
 export const unknownOrigin = 1
 
-/** What is known beside the log. */
+/** The node's in-memory identity state. */
 export const identityOf = ({ identity = unidentified }: State): Identity => identity
 
 export const update = (state: State, change: Partial<Identity>): State => ({
@@ -29,13 +29,13 @@ export const update = (state: State, change: Partial<Identity>): State => ({
   identity: { ...identityOf(state), ...change }
 })
 
-/** The origin that this node knows to be committed. */
+/** The cluster ID, if it is known to be committed. */
 export const confirmedOrigin = (log: Log.Log): number | undefined => log.boundary.membership.origin
 
-/** Whether the log has neither entries nor a snapshot. Such a node has never been part of a cluster. */
+/** Whether the node has no entries and no snapshot, and so has never been part of a cluster. */
 export const isEmpty = ({ log, snapshot }: State): boolean => log.last === 0 && snapshot.index === 0
 
-/** What this node tells others of its cluster. */
+/** The cluster identity that this node advertises. */
 export const pastOf = (state: State): Past => {
   const { log } = state
   const isOld = log.last > 0 && Log.membership(log).origin === undefined
@@ -45,15 +45,13 @@ export const pastOf = (state: State): Past => {
   }
 }
 
-// ---- confirming the origin ----
+// ---- confirming the cluster ID ----
 
-/** The entry that gave the cluster its origin, as far as this node holds it. */
+/** The first entry in this log that contains a cluster ID. */
 const entryOfOrigin = (log: Log.Log): Log.MembershipEntry | undefined =>
   log.memberships.find(({ membership }) => membership.origin !== undefined)
 
-/**
- * Whether this node can confirm an origin now: the entry with it is committed, or a peer has confirmed the same one.
- */
+/** Whether the cluster ID can be confirmed now: its entry is committed, or a peer has confirmed the same ID. */
 export const isConfirmationDue = (state: State): boolean => {
   const { commit, identity, log } = state
   if (confirmedOrigin(log) !== undefined || log.memberships.length === 0) return false
@@ -61,7 +59,7 @@ export const isConfirmationDue = (state: State): boolean => {
   return entry !== undefined && (entry.index <= commit || entry.membership.origin === identity?.told)
 }
 
-/** Writes the boundary of the log again, with another membership. */
+/** Rewrites the log boundary with a different membership. */
 export const rewriteBoundary = (state: State, membership: Membership.Membership): Next => {
   const boundary = { ...state.log.boundary, membership }
   const [rewritten, written] = write({ ...state, log: { ...state.log, boundary } }, { boundary })
@@ -71,15 +69,15 @@ export const rewriteBoundary = (state: State, membership: Membership.Membership)
 const writeOrigin = (state: State, origin: number): Next =>
   rewriteBoundary(state, { ...state.log.boundary.membership, format: 1, origin })
 
-/** Confirms the origin as soon as that is possible. */
+/** Confirms the cluster ID as soon as possible. */
 export const confirmOrigin = (state: State): Next | undefined => {
   const origin = isConfirmationDue(state) ? entryOfOrigin(state.log)?.membership.origin : undefined
   return origin === undefined ? undefined : writeOrigin(state, origin)
 }
 
 /**
- * Whether `origin` can be that of this node's cluster: its own log has it, or a member tells it, on the disk it is
- * known by.
+ * Whether `origin` can be this node's cluster ID: it is in the local log, or comes from a member with its recorded disk
+ * ID.
  */
 const isOwnOrigin = (
   { log, ...state }: State,
@@ -93,7 +91,7 @@ const isOwnOrigin = (
   return member !== undefined && (state.incarnation === undefined || member.incarnation === incarnation)
 }
 
-/** Records what a peer tells of its cluster. */
+/** Records the cluster identity that a peer advertises. */
 export const learnPast = (state: State, id: NodeId, incarnation: number | undefined, { origin }: Past): State => {
   const { met, told } = identityOf(state)
   if (isEmpty(state)) return origin === 0 || met !== undefined ? state : update(state, { met: { id, at: state.now } })
@@ -109,19 +107,18 @@ const fromLeadersAndCandidates: ReadonlyArray<Message["_tag"]> = [
 ]
 
 /**
- * Whether a node hears a message at all. Once it has confirmed its origin it hears nothing from other clusters, and
- * leaders and candidates only if they have confirmed the same one. A founder that lost the first election can still
- * answer.
+ * Whether a message passes the cluster ID check. A node with a confirmed ID ignores other clusters, and ignores leaders
+ * and candidates that have not confirmed the same ID. An initial member that lost the first election can still respond.
  */
-export const isHeard = ({ log }: State, { message, past }: Receive): boolean => {
+export const isAccepted = ({ log }: State, { message, past }: Receive): boolean => {
   const origin = confirmedOrigin(log)
   if (origin === undefined || past === undefined || past.origin === origin) return true
   return past.origin <= unknownOrigin && !fromLeadersAndCandidates.includes(message._tag)
 }
 
 /**
- * Records what the sender of a message tells of its cluster. A node with an empty log joins the cluster of the
- * leader that sends it entries or a snapshot, and writes down the origin before anything else.
+ * Records the sender's cluster identity. A node with an empty log joins the cluster of the leader that sends it entries
+ * or a snapshot, and persists the cluster ID first.
  */
 export const learnFrom = (state: State, { incarnation, message, past }: Receive): Next | undefined => {
   if (past === undefined || past.origin === 0) return undefined
@@ -133,10 +130,7 @@ export const learnFrom = (state: State, { incarnation, message, past }: Receive)
   return learnt === state ? undefined : next(learnt)
 }
 
-/**
- * Whether `isHeard` or `learnFrom` may have something to do with a message. They almost never have, once the origin is
- * confirmed.
- */
+/** Whether `isAccepted` or `learnFrom` may affect this message. Almost never true once the cluster ID is confirmed. */
 export const isNews = (state: State, { past }: Receive): boolean => {
   if (past === undefined) return false
   const origin = confirmedOrigin(state.log)

@@ -1,9 +1,9 @@
 /**
- * The gate: the entry behind which the log may hold new kinds of entries.
+ * The log format upgrade: a membership entry after which the log may contain new entry kinds.
  *
- * Versions that know no formats cannot read it, and so get no further. The leader writes it once all members can read
- * format 1. It is the membership in force, written again with the format and the origin of the cluster. In a new
- * cluster it is the first entry.
+ * The entry repeats the current membership with the format and the cluster ID added. Versions that predate log formats
+ * cannot read past it, so the leader appends it only once all members support format 1. In a new cluster it is the
+ * first entry.
  */
 import * as Log from "../../data/Log.ts"
 import type { NodeId } from "../../data/LogPosition.ts"
@@ -13,7 +13,7 @@ import * as Progress from "../../data/Progress.ts"
 import type { State } from "../../data/State.ts"
 import { confirmedOrigin, identityOf, update } from "./ClusterId.ts"
 
-/** The disk of a member, as it was written down, as a leader has seen it, or as the member told it. */
+/** A member's disk ID, from the membership, the leader's progress or the member's handshake. */
 const diskOf = (state: State, member: Membership.Member): number | undefined => {
   const { id, incarnation, role } = state
   if (member.incarnation !== undefined) return member.incarnation
@@ -23,8 +23,8 @@ const diskOf = (state: State, member: Membership.Member): number | undefined => 
 }
 
 /**
- * The members that cannot read format 1 as far as this node knows. One that has never taken part, so that no disk of it
- * is known, is not waited for: otherwise a new cluster with a node missing could write nothing new.
+ * The members not known to support format 1. A member with no known disk ID has never participated and is excluded;
+ * otherwise one missing node would block the upgrade of a new cluster.
  */
 export const cannotReadFormat = (state: State): ReadonlyArray<NodeId> => {
   const { readers } = identityOf(state)
@@ -37,8 +37,8 @@ export const cannotReadFormat = (state: State): ReadonlyArray<NodeId> => {
 }
 
 /**
- * Whether a leader will soon know the disk of a connected member. The gate names the disks of all members with a log:
- * afterwards a log without origin is accepted only on those disks.
+ * Whether the leader expects a connected member's disk ID soon. The upgrade entry records the disk IDs of all members
+ * with a log, because afterwards a log without a cluster ID is accepted only from those disks.
  */
 const isDiskExpected = (state: State): boolean =>
   state.role._tag === "Leader" && state.incarnation !== undefined
@@ -49,8 +49,8 @@ const isDiskExpected = (state: State): boolean =>
   )
 
 /**
- * The shortest election timeout of all members. As long as some have not told theirs, the time that was agreed on
- * before cannot become longer.
+ * The minimum election timeout of all members. The agreed timeout cannot increase until every member has reported its
+ * setting.
  */
 const electionTimeoutOfAll = (state: State): number => {
   const { electionTimeout: agreed, members } = Log.membership(state.log)
@@ -62,9 +62,7 @@ const electionTimeoutOfAll = (state: State): number => {
   return Math.min(...known, ...(agreed !== undefined && told.includes(undefined) ? [agreed] : []))
 }
 
-/**
- * Whether the members must agree on another election timeout. Every step checks this, and it is almost never the case.
- */
+/** Whether the agreed election timeout must change. Checked on every step and almost always false. */
 const isElectionTimeoutNew = (state: State): boolean => {
   const { electionTimeout } = Log.membership(state.log)
   let isSame = state.settings.electionTimeout === electionTimeout
@@ -75,20 +73,20 @@ const isElectionTimeoutNew = (state: State): boolean => {
 }
 
 /**
- * Whether the leader is to write the membership again: with the format and the origin, or later with another election
+ * Whether the leader should append the membership again, to add the format and cluster ID or to change the election
  * timeout.
  */
-export const isGateDue = (state: State): boolean => {
+export const isUpgradeDue = (state: State): boolean => {
   if (Log.membership(state.log).format !== undefined) return isElectionTimeoutNew(state)
   const { drawn, readers } = identityOf(state)
   return drawn > 0 && readers.length > 0 && cannotReadFormat(state).length === 0 && !isDiskExpected(state)
 }
 
 /**
- * The membership in force, with the format, the origin and the disks of the members. The origin is the one that members
- * tell, or else the one that this node has drawn.
+ * The current membership with the format, the cluster ID and the members' disk IDs. Uses the cluster ID that members
+ * report, or else the one that this node generated.
  */
-export const gateOf = (state: State): Membership.Membership => {
+export const upgradedMembership = (state: State): Membership.Membership => {
   const { drawn, told } = identityOf(state)
   const membership = Log.membership(state.log)
   const disks = new Map(membership.members.map((member) => [member.id, diskOf(state, member)]))
@@ -97,7 +95,7 @@ export const gateOf = (state: State): Membership.Membership => {
   return { ...Membership.record(membership, (id) => disks.get(id)), format: 1, origin, electionTimeout }
 }
 
-/** Records what nodes can read, this one included. */
+/** Records the log formats supported by this node and its peers. */
 export const learnFormats = (state: State, readers: ReadonlyArray<Reader>): State => {
   const known = new Map(identityOf(state).readers.map((reader) => [reader.id, reader]))
   const isKnown = ({ electionTimeout, format, id }: Reader) => {

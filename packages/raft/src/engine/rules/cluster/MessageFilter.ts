@@ -1,9 +1,9 @@
 /**
- * Which nodes are heard at all, before any rule looks at what they say.
+ * Filters messages by sender before any rule handles them.
  *
- * A member is known by its id and by its disk. A node that comes under a member's id with another disk has forgotten
- * what that member promised, and must not be counted as it (openraft#2002). A node that was given up when a membership
- * was forced (`LastResort`) may not know it yet, and is told.
+ * A member is identified by its node ID and disk ID. A node that uses a member's ID with a different disk has lost that
+ * member's votes and acknowledged entries, and must not count as it (openraft#2002). A node removed by a forced
+ * membership (`LastResort`) may not have received its removal, so it is notified.
  */
 import type { Receive } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -17,65 +17,65 @@ import * as Roles from "../election/Roles.ts"
 import * as ClusterId from "./ClusterId.ts"
 
 /**
- * What this node does with a message that it does not hear, and undefined for a message that it hears. Ignored are
- * messages in its own name, damaged ones, and those of other clusters.
+ * Returns the result of rejecting a message, or `undefined` if the message is accepted. Messages with this node's own
+ * ID, corrupt messages and messages from other clusters are dropped silently.
  */
-export const refuseMessage = (state: State, receive: Receive): Next | undefined => {
+export const rejectMessage = (state: State, receive: Receive): Next | undefined => {
   const { message } = receive
   if (message.from === state.id || !isConsistent(message)) return next(state)
-  if (isStranger(state, receive)) return refuseStranger(state, receive)
-  if (isGivenUp(state, receive)) return tellGivenUp(state, message.from)
-  return ClusterId.isHeard(state, receive) ? undefined : next(state)
+  if (hasDiskMismatch(state, receive)) return rejectDiskMismatch(state, receive)
+  if (isRemovedByForce(state, receive)) return notifyRemovedByForce(state, message.from)
+  return ClusterId.isAccepted(state, receive) ? undefined : next(state)
 }
 
-/** Whether the sender comes with another disk than the one that it is known by. */
-export const isStranger = (state: State, { incarnation, message: { from } }: Receive): boolean =>
+/** Whether the sender's disk ID differs from the recorded one. */
+export const hasDiskMismatch = (state: State, { incarnation, message: { from } }: Receive): boolean =>
   incarnation !== undefined && hasOtherDisk(state, from, incarnation)
 
-/** Whether a node is known by another disk than `incarnation`. */
+/** Whether `id` is recorded with a disk ID other than `incarnation`. */
 export const hasOtherDisk = (state: State, id: NodeId, incarnation: number): boolean => {
   const known = Membership.find(Log.membership(state.log), id)?.incarnation ?? diskSeen(state, id)
   return known !== undefined && known !== incarnation
 }
 
-/** The disk on which a leader has heard a member, while the membership does not name it yet. */
+/** The disk ID that the leader has seen for a member, before it is recorded in the membership. */
 const diskSeen = (state: State, id: NodeId): number | undefined =>
   isLeader(state) ? Progress.find(state.role.progress, id)?.incarnation : undefined
 
-/** Records a node with another disk. A leader tells it to stop. */
-const refuseStranger = (state: State, { incarnation = 0, message: { from } }: Receive): Next => {
+/** Records a disk ID mismatch. A leader also instructs the sender to stop. */
+const rejectDiskMismatch = (state: State, { incarnation = 0, message: { from } }: Receive): Next => {
   const strangers = [...state.strangers.filter(({ id }) => id !== from), { id: from, incarnation, at: state.now }]
-  const noted = { ...state, strangers }
-  if (state.role._tag !== "Leader") return next(noted)
+  const recorded = { ...state, strangers }
+  if (state.role._tag !== "Leader") return next(recorded)
   const header = { _tag: "Disowned", from: state.id, term: state.term } as const
-  return next(noted, send(state, from, { ...header, reason: "Incarnation", incarnation }))
+  return next(recorded, send(state, from, { ...header, reason: "Incarnation", incarnation }))
 }
 
-/** Whether a leader hears a node of an earlier epoch that the forced membership has no place for. */
-const isGivenUp = (state: State, { message: { from, term } }: Receive): boolean =>
+/** Whether this node is the leader and the sender is from an earlier epoch and not in the forced membership. */
+const isRemovedByForce = (state: State, { message: { from, term } }: Receive): boolean =>
   term < state.term && isLeader(state) && epochOf(term) < epochOf(state.term)
   && Membership.find(Log.membership(state.log), from) === undefined
 
-const tellGivenUp = (state: State, to: NodeId): Next => {
+const notifyRemovedByForce = (state: State, to: NodeId): Next => {
   const header = { _tag: "Disowned", from: state.id, term: state.term } as const
   return next(state, send(state, to, { ...header, reason: "Epoch", incarnation: undefined }))
 }
 
-/** Remembers on which disk a leader has heard a member, so that it can be written down. */
-export const noteDisk = (state: State, { incarnation, message: { from } }: Receive): State => {
+/** Stores the disk ID that the leader sees for a member, to record it in the membership later. */
+export const recordDisk = (state: State, { incarnation, message: { from } }: Receive): State => {
   if (!isLeader(state) || incarnation === undefined) return state
   const isNew = state.role.progress.some((each) => each.id === from && each.incarnation !== incarnation)
   return isNew ? Roles.updateMember(state, from, (progress) => ({ ...progress, incarnation })) : state
 }
 
 /**
- * This node has no place in the cluster any more. If the members know another disk by its id, it stops: that disk had
- * promised things that this node knows nothing of. If it was given up in an earlier epoch, it has learnt the new term
- * from this message, and takes part in nothing (`Roles.isFenced`).
+ * Handles a notice that this node no longer belongs to the cluster. On a disk ID mismatch the node stops, because it
+ * lacks the old disk's votes and acknowledged entries. After a forced removal it has already adopted the message's
+ * term, which fences it (`Roles.isFenced`).
  */
 export const onDisowned = (state: State, { from, incarnation, reason }: Disowned): Next => {
-  const isMeant = reason === "Incarnation" && incarnation !== undefined && incarnation === state.incarnation
-  if (!isMeant) return next(state)
-  const lost = `${from} knows ${state.id} by another disk, which is lost here with all it had promised`
+  const isForThisDisk = reason === "Incarnation" && incarnation !== undefined && incarnation === state.incarnation
+  if (!isForThisDisk) return next(state)
+  const lost = `${from} has a different disk ID for ${state.id}, whose votes and acknowledged entries are lost`
   return halt(`${lost}: use another id`, lasting)
 }

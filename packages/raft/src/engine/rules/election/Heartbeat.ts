@@ -1,63 +1,63 @@
 /**
- * The leader's heartbeats, and the rounds in which it asks whether it still leads (§3.4, §6.2, §6.4).
+ * Heartbeats and check-quorum (§3.4, §6.2, §6.4).
  *
- * Rounds are numbered; messages carry the number in their field `sequence`, and answers repeat it. A leader knows that
- * it still led when a round began once a majority has answered a message of that round or of a later one.
+ * Heartbeat rounds are numbered. Messages carry the number in `sequence`, and responses echo it. Once a quorum
+ * acknowledges a round or a later one, the node is known to have been the leader when that round started.
  */
 import { type Next, next } from "../../data/Next.ts"
 import * as Quorum from "../../data/Quorum.ts"
 import type { Leader, State } from "../../data/State.ts"
 import * as Roles from "./Roles.ts"
 
-/** Begins a new round. All messages of it are sent after this moment. */
+/** Starts a new round. All of its messages are sent after the current time. */
 export const beginRound = (state: State<Leader>): State<Leader> => {
   const sequence = state.role.sequence + 1
   const rounds = [...state.role.rounds, { sequence, at: state.now }]
   return { ...state, role: { ...state.role, sequence, rounds } }
 }
 
-/** The newest round that a majority has answered. */
+/** The latest round acknowledged by a quorum. */
 export const confirmedRound = (state: State<Leader>): number =>
   Quorum.reachedByOthers(state, state.role.sequence, (progress) => progress?.acknowledged ?? 0)
 
-/** When the leader began the oldest round that no majority has answered; now, if all are answered. */
-const askedAt = (state: State<Leader>): number => {
+/** The start of the oldest round not acknowledged by a quorum, or now if all are. */
+const oldestUnconfirmedAt = (state: State<Leader>): number => {
   const confirmed = confirmedRound(state)
   return state.role.rounds.find(({ sequence }) => sequence > confirmed)?.at ?? state.now
 }
 
 /**
- * When the leader steps down if it hears nothing more: an election timeout after it last heard from a majority (§6.2).
+ * The check-quorum deadline: the leader steps down one election timeout after its last contact with a quorum (§6.2).
  *
- * A leader whose process was held up has sent no heartbeats meanwhile, so the members had nothing to answer. The
- * election timeout then begins one heartbeat interval before the first round that no majority has answered.
+ * A paused leader sent no heartbeats for members to acknowledge. In that case the timeout starts one heartbeat interval
+ * before the first unacknowledged round.
  */
 export const quorumDeadline = (state: State<Leader>): number => {
   const { electionTimeout, heartbeatInterval } = state.settings
   const heardAt = Quorum.reachedByOthers(state, state.now, (progress) => progress?.heardAt ?? state.now)
-  return electionTimeout + Math.max(heardAt, askedAt(state) - heartbeatInterval)
+  return electionTimeout + Math.max(heardAt, oldestUnconfirmedAt(state) - heartbeatInterval)
 }
 
 /**
- * When the next heartbeat is due. While all members hold the whole log and know that it is committed, heartbeats only
- * keep them from an election, and fewer are enough.
+ * When the next heartbeat is due. While all members have the whole log and the commit index, heartbeats only suppress
+ * elections, so a longer interval is enough.
  */
 const nextHeartbeat = ({ commit, log, now, role, settings }: State<Leader>): number => {
   const { electionTimeout, heartbeatInterval, quietHeartbeatInterval = heartbeatInterval } = settings
   const isQuiet = role.reads.length === 0
     && role.progress.every(({ match, toldCommit }) => match === log.last && toldCommit === commit)
-  const longest = isQuiet ? Math.min(quietHeartbeatInterval, electionTimeout / 3) : heartbeatInterval
-  return now + Math.max(heartbeatInterval, longest)
+  const interval = isQuiet ? Math.min(quietHeartbeatInterval, electionTimeout / 3) : heartbeatInterval
+  return now + Math.max(heartbeatInterval, interval)
 }
 
 /**
- * A leader without a majority steps down: it cannot commit anything, and another node may lead by now. Otherwise it
- * begins a new round when a heartbeat is due.
+ * Steps down on quorum loss, because the leader cannot commit and may have been replaced. Otherwise starts a new round
+ * if a heartbeat is due.
  */
 export const onTimer = (state: State<Leader>): Next => {
   if (state.now >= quorumDeadline(state)) return Roles.stepDown(state)
   if (state.now < state.role.heartbeatDeadline) return next(state)
   const heartbeatDeadline = nextHeartbeat(state)
-  const asking = beginRound(state)
-  return next({ ...asking, role: { ...asking.role, heartbeatDeadline } })
+  const withRound = beginRound(state)
+  return next({ ...withRound, role: { ...withRound.role, heartbeatDeadline } })
 }

@@ -1,9 +1,9 @@
 /**
- * Handing leadership to another node (§3.10).
+ * Leadership transfer (§3.10).
  *
- * The leader brings its successor up to date, accepts no more commands once that is nearly done, and asks it to stand
- * for election. It cannot know whether the request arrived. Only a leader in a later term shows that the transfer has
- * succeeded. An election timeout after the request, the old leader goes on as before.
+ * The leader catches the target up, stops accepting commands when it is nearly done, and sends `TimeoutNow`. Delivery
+ * is not acknowledged, so only a leader in a later term proves success. If none appears within an election timeout, the
+ * old leader resumes.
  */
 import type { TransferLeadership } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -21,17 +21,17 @@ const transferFailed = (request: number, reason: TransferRefusal): Output => ({
   reason
 })
 
-/** Refuses a transfer on a node that does not lead. */
-export const refuseTransfer = (state: State, { request }: TransferLeadership): Next =>
+/** Rejects a transfer on a non-leader. */
+export const rejectTransfer = (state: State, { request }: TransferLeadership): Next =>
   next(state, transferFailed(request, "NotLeader"))
 
-/** Gives up the transfer. If the successor was asked already, it may still stand. */
+/** Cancels the transfer. If `TimeoutNow` was already sent, the target may still start an election. */
 export const abortTransfer = (state: State): Next =>
   state.transfer === undefined
     ? next(state)
     : next({ ...state, transfer: undefined }, transferFailed(state.transfer.request, "Aborted"))
 
-/** Begins a transfer. It replaces an earlier one whose successor was not asked to stand yet. */
+/** Starts a transfer. It supersedes an earlier one that has not sent `TimeoutNow` yet. */
 export const onTransferLeadership = (state: State<Leader>, { deadline, request, to }: TransferLeadership): Next => {
   if (to === state.id) return next(state, { _tag: "TransferDone", request, leader: to })
   if (!Successor.isCandidate(state, to)) return next(state, transferFailed(request, "NotVoter"))
@@ -41,32 +41,34 @@ export const onTransferLeadership = (state: State<Leader>, { deadline, request, 
   return next({ ...state, transfer }, ...earlier)
 }
 
-/** Hands over by itself if another member should lead. The leader's own entries reach the others without its disk. */
-export const handOver = (state: State): Next | undefined => {
+/**
+ * Starts an automatic transfer if another member should lead. The leader can replicate entries without its own disk.
+ */
+export const startAutomaticTransfer = (state: State): Next | undefined => {
   if (!isLeader(state) || state.transfer !== undefined) return undefined
-  const to = Successor.heirOf(state)
+  const to = Successor.automaticTransferTarget(state)
   if (to === undefined) return undefined
   const deadline = state.now + state.settings.electionTimeout
   const transfer = { request: nobody, term: state.term, to, deadline, isAsked: false }
   return next({ ...state, transfer })
 }
 
-/** Ends the transfer in time, by a new leader or without one. Until then, brings it nearer to its end. */
+/** Advances the transfer, and ends it when there is a new leader or the deadline passes. */
 export const continueTransfer = (state: State): Next | undefined => {
   const { leader, now, term, transfer } = state
   if (transfer === undefined) return undefined
   const { request, to } = transfer
   if (term > transfer.term && leader !== undefined) {
-    const after = leader === to ? Successor.forgetReluctance(state, to) : state
+    const after = leader === to ? Successor.clearCooldown(state, to) : state
     return next({ ...after, transfer: undefined }, { _tag: "TransferDone", request, leader })
   }
   if (now >= transferEnd(state)) {
-    return next({ ...Successor.noteReluctance(state, to), transfer: undefined }, transferFailed(request, "Timeout"))
+    return next({ ...Successor.startCooldown(state, to), transfer: undefined }, transferFailed(request, "Timeout"))
   }
   return isLeader(state) && !transfer.isAsked ? prepare(state, transfer) : undefined
 }
 
-/** Asks the successor to stand once its log is complete and durable, and it has no work to do first. */
+/** Sends `TimeoutNow` once the target has the whole log on disk and is not busy. */
 const prepare = (state: State<Leader>, transfer: Transfer): Next | undefined => {
   const { log, now, role, settings: { electionTimeout }, term } = state
   const { deadline, request, to } = transfer
@@ -75,13 +77,13 @@ const prepare = (state: State<Leader>, transfer: Transfer): Next | undefined => 
   }
   const successor = Progress.find(role.progress, to)
   if (successor?.match !== log.last || Successor.isBusy(successor)) {
-    if (transfer.waitsUntil !== undefined || !Proposing.isNearlyThere(state, to)) return undefined
+    if (transfer.waitsUntil !== undefined || !Proposing.isNearlyCaughtUp(state, to)) return undefined
     return next({ ...state, transfer: { ...transfer, waitsUntil: now + electionTimeout } })
   }
   const last = Log.lastPosition(log)
-  // The message may arrive late. The successor can win with it until an entry is committed that it does not have.
+  // The message may be delayed. The target can win with it until an entry that it lacks is committed.
   const lease = { ...role.lease, index: log.last + 1 }
-  const asked = { ...transfer, leadsUntil: Math.min(deadline, now + electionTimeout), isAsked: true }
-  const asking = { ...state, transfer: asked, role: { ...role, lease } }
-  return next(asking, send(asking, to, { _tag: "TimeoutNow", from: state.id, term, last }))
+  const sent = { ...transfer, leadsUntil: Math.min(deadline, now + electionTimeout), isAsked: true }
+  const transferring = { ...state, transfer: sent, role: { ...role, lease } }
+  return next(transferring, send(transferring, to, { _tag: "TimeoutNow", from: state.id, term, last }))
 }

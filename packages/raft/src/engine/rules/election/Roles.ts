@@ -1,6 +1,4 @@
-/**
- * How a node changes its role, and which nodes may take part in elections (§3.3, §3.4).
- */
+/** Role transitions and election eligibility (§3.3, §3.4). */
 import * as Chance from "../../data/Chance.ts"
 import * as Log from "../../data/Log.ts"
 import { epochOf, type NodeId, type Term } from "../../data/LogPosition.ts"
@@ -14,29 +12,29 @@ import * as LogRepair from "../replication/LogRepair.ts"
 export const follower: Follower = { _tag: "Follower" }
 
 /**
- * Draws a new election deadline. The wait is random, so that one node stands for election before the others (§3.4). It
- * is an election timeout longer for each step in priority below the voter who should lead first.
+ * Resets the election timer. The timeout is randomized, so that one node starts an election before the others (§3.4),
+ * and is one election timeout longer for each priority rank below the highest.
  */
 export const awaitLeader = <R extends Role>(state: State<R>): State<R> => {
-  const [electionDeadline, seed] = drawElectionDeadline(state)
+  const [electionDeadline, seed] = randomElectionDeadline(state)
   return { ...state, seed, electionDeadline }
 }
 
 /**
- * How long this node waits for a leader before it votes for another one. Leases of leaders rely on the time that the
- * log names, so it holds also for a node with a shorter setting.
+ * The effective election timeout. Leases rely on the agreed timeout in the log, so it overrides a shorter local
+ * setting.
  */
 export const electionTimeoutOf = ({ log, settings }: State): number =>
   Math.max(settings.electionTimeout, Log.membership(log).electionTimeout ?? 0)
 
-export const drawElectionDeadline = (state: State): readonly [number, Chance.Seed] => {
+export const randomElectionDeadline = (state: State): readonly [number, Chance.Seed] => {
   const { id, log, now, seed } = state
   const electionTimeout = electionTimeoutOf(state)
   const [wait, next] = Chance.between(seed, electionTimeout, 2 * electionTimeout)
   return [now + wait + Membership.rank(Log.membership(log), id) * electionTimeout, next]
 }
 
-/** Changes what the leader knows of one member. */
+/** Updates the leader's progress for one member. */
 export const updateMember = (
   state: State<Leader>,
   id: NodeId,
@@ -47,8 +45,8 @@ export const updateMember = (
 })
 
 /**
- * The outputs with which a leader that stops leading answers its callers: reads fail, and a change that has begun may
- * or may not happen. Reads of other nodes get no answer, because those nodes ask the next leader.
+ * The outputs that fail a departing leader's pending requests: reads fail, and a started membership change has an
+ * unknown outcome. Forwarded reads get no response, because their senders retry with the next leader.
  */
 export const failPendingRequests = ({ role }: State): ReadonlyArray<Output> => {
   if (role._tag !== "Leader") return []
@@ -59,31 +57,31 @@ export const failPendingRequests = ({ role }: State): ReadonlyArray<Output> => {
   return reads
 }
 
-/** Refuses a change of membership on a node that does not lead. */
+/** Rejects a membership change on a non-leader. */
 export const changeNeedsLeader = (request: Handle): Output => ({
   _tag: "ChangeRefused",
   request,
   reason: "NotLeader",
-  detail: "this node does not lead"
+  detail: "this node is not the leader"
 })
 
 /**
- * Whether a membership was forced (`LastResort`) that this node's log does not hold. The node knows the new epoch from
- * its term. It takes part in no election until a leader of the new membership has brought its log up to date. The new
- * membership may have no place for it. A node that knows no membership at all is new, and is not meant.
+ * Whether this node's term is in a newer epoch than its log, so that it lacks a forced membership (`LastResort`). That
+ * membership may exclude it, so it stays out of elections until a leader of the new epoch has updated its log. A new
+ * node without any membership is not fenced.
  */
 export const isFenced = ({ log, term }: State): boolean =>
   epochOf(term) > epochOf(Log.lastTerm(log)) && Log.membership(log).members.length > 0
 
-/** Whether this node neither votes nor stands, because its log may lack entries that it once acknowledged. */
+/** Whether this node must neither vote nor start elections, because its log may lack entries that it acknowledged. */
 export const isBarredFromElections = (state: State): boolean => isFenced(state) || LogRepair.isRepairing(state)
 
 /**
- * Whether this node may stand for election. Voters may. So may a node that loses its vote by a membership that is not
- * committed yet: it may be the only node whose log holds that membership (§4.2.2). A node that lacks a committed entry
- * may not, nor may a witness, which has no payloads to send.
+ * Whether this node may start an election. Voters may, and so may a node that an uncommitted membership demotes or
+ * removes, because it may be the only one with that entry (§4.2.2). A node that lacks a committed entry may not, nor
+ * may a witness, which has no payloads to replicate.
  */
-export const mayStand = (state: State): boolean => {
+export const mayStartElection = (state: State): boolean => {
   const { commit, id, lacks, log } = state
   if (isBarredFromElections(state) || lacks !== undefined || Membership.isWitness(Log.membershipOf(log, id), id)) {
     return false
@@ -93,27 +91,27 @@ export const mayStand = (state: State): boolean => {
 }
 
 /**
- * Whether the state machine is still restoring a snapshot. As a leader, this node could answer nobody until that ends.
+ * Whether the state machine is still restoring a snapshot. Until then, this node could not serve requests as leader.
  */
 export const isRestoring = ({ applied, snapshot }: State): boolean => applied < snapshot.index
 
-/** Makes this node a follower. A former leader first waits for a full election timeout. */
+/** Converts this node to a follower. A former leader first waits a full election timeout. */
 const becomeFollower = (state: State): State<Follower> => {
-  const retired: State<Follower> = { ...state, role: follower, leader: undefined }
-  return state.role._tag === "Leader" ? awaitLeader(retired) : retired
+  const steppedDown: State<Follower> = { ...state, role: follower, leader: undefined }
+  return state.role._tag === "Leader" ? awaitLeader(steppedDown) : steppedDown
 }
 
-/** Moves this node to a newer term, in which it has not voted and knows no leader (§3.3). */
+/** Adopts a newer term, with no vote and no known leader (§3.3). */
 export const adoptTerm = (state: State, term: Term): Next => {
   const [after, written] = write({ ...becomeFollower(state), term, votedFor: undefined }, { hardState: true })
   return next(after, ...failPendingRequests(state), written)
 }
 
-/** Stops leading without a newer term. The node keeps the vote that it cast in this term. */
+/** Steps down within the current term, keeping the vote. */
 export const stepDown = (state: State): Next => next(becomeFollower(state), ...failPendingRequests(state))
 
-/** Follows the leader of its own term. A candidate of this term has lost, and keeps the vote that it cast. */
-export const followLeader = (state: State, leader: NodeId, tidings = state.tidings): State<Follower> => {
-  const [electionDeadline, seed] = drawElectionDeadline(state)
-  return { ...state, role: follower, leader, heardLeaderAt: state.now, seed, electionDeadline, tidings }
+/** Follows the leader of the current term. A candidate has lost the election, and keeps its vote. */
+export const followLeader = (state: State, leader: NodeId, leaderCommit = state.tidings): State<Follower> => {
+  const [electionDeadline, seed] = randomElectionDeadline(state)
+  return { ...state, role: follower, leader, heardLeaderAt: state.now, seed, electionDeadline, tidings: leaderCommit }
 }

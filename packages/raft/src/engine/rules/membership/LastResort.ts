@@ -1,20 +1,18 @@
 /**
- * When a majority is lost for good: a membership that nobody agreed to.
+ * Disaster recovery: forced reconfiguration after permanent quorum loss.
  *
- * Raft cannot go on without a majority, because the lost nodes may have committed entries that no survivor has. Only an
- * operator can know that they will not come back, and accept that such entries are lost. The operator's tool compares
- * the logs of all survivors (`plan`), shows what may be lost, and hands the plan to the survivor with the most complete
- * log. That node puts a membership in force in which it alone votes. The others learn from it, and vote again once they
- * have caught up.
+ * Raft cannot continue without a quorum, because the lost nodes may have committed entries that no survivor has. Only
+ * an operator can confirm that they will not return and accept that loss. The operator's tool compares the survivors'
+ * logs (`plan`), shows what may be lost, and sends the plan to the survivor with the most up-to-date log. That node
+ * becomes the sole voter. The others catch up from it and then vote again.
  *
- * The same helps when a majority answers and cannot elect a leader (`canElect`), for instance because disks are
- * damaged. A damaged log is shorter, but right up to its end, so it counts like any other.
+ * This also applies when a quorum is reachable but cannot elect a leader (`canElect`), for example after disk
+ * corruption. A corrupted log is shorter but valid up to its end, so it is compared like any other.
  *
- * If the nodes that were given up come back, they must neither be believed nor go on among themselves. The new
- * membership therefore begins a new epoch: a term that no earlier election can reach. A node that hears of such a term
- * without a log of that epoch takes part in no election (`Roles.isFenced`), also after a restart, because the term is
- * on its disk. A leader that hears a node of an earlier epoch without a place in the membership tells it the term
- * (`Admission`).
+ * If removed nodes return, they must neither be trusted nor continue as a separate cluster. The forced membership
+ * therefore starts a new epoch: a term that no earlier election can reach. A node that sees such a term without an
+ * entry from that epoch stays out of elections (`Roles.isFenced`), even after a restart, because the term is persisted.
+ * A leader sends its term to any non-member from an earlier epoch that contacts it (`MessageFilter`).
  */
 import type { ForceMembership } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -28,25 +26,25 @@ import type { State } from "../../data/State.ts"
 import * as Election from "../election/Election.ts"
 import * as Proposing from "../replication/Proposing.ts"
 
-/** What one survivor knows. `plan` compares the summaries of all survivors. */
+/** A summary of one survivor's log. `plan` compares the summaries of all survivors. */
 export interface Summary {
   readonly id: NodeId
   readonly term: Term
-  /** The last entry on its disk. */
+  /** The survivor's last durable entry. */
   readonly last: LogPosition.LogPosition
-  /** What it knows to be committed. */
+  /** The survivor's commit index. */
   readonly commit: Index
   readonly membership: Membership.Membership
   /**
-   * The last entry that it had before its disk lost a part of the log. Such a node takes part in no election until a
-   * leader has repaired its log. Nodes of earlier releases do not tell it.
+   * The survivor's last entry before its disk lost part of the log. Such a node stays out of elections until a leader
+   * has repaired its log. Older versions do not report it.
    */
   readonly lost?: LogPosition.LogPosition
-  /** A committed entry that it knows to lack. It votes only for nodes that have it. */
+  /** A committed entry that the survivor is known to lack. It votes only for nodes that have this entry. */
   readonly lacks?: LogPosition.LogPosition
 }
 
-/** The summary of a node as of now. Entries that are not on its disk yet do not count. */
+/** Summarizes a node's current state, excluding entries that are not yet durable. */
 export const summarize = ({ commit, durability, id, lacks, log, lost, term }: State): Summary => {
   const index = Math.min(durability.durable, log.last)
   const known = Log.termAt(log, index)
@@ -63,94 +61,97 @@ export const summarize = ({ commit, durability, id, lacks, log, lost, term }: St
 
 declare const isPlanned: unique symbol
 
-/** Who is to lead, and what may be lost. Only `plan` makes one, so a plan proves that the survivors were compared. */
+/**
+ * A recovery plan: the new leader and what may be lost. Only `plan` creates one, which proves that the survivors were
+ * compared.
+ */
 export interface Plan {
   readonly [isPlanned]: true
-  /** The survivor that must carry out the plan. No other has a more complete log. */
+  /** The survivor that must apply the plan. No other survivor has a more up-to-date log. */
   readonly leader: NodeId
   readonly survivors: ReadonlyArray<NodeId>
-  /** The members that are removed. They must never come back. */
+  /** The members removed by force. They must never rejoin. */
   readonly lost: ReadonlyArray<NodeId>
-  /** The survivors whose disks have lost a part of the log. The leader sends them what it has of it. */
+  /** The survivors whose disks lost part of the log. The leader repairs them from its own log. */
   readonly damaged?: ReadonlyArray<NodeId>
   readonly membership: Membership.Membership
   readonly term: Term
-  /** The last entry of the leader's log. The plan is refused if the log has changed when it is carried out. */
+  /** The leader's last entry. The plan is rejected if the log changes before it is applied. */
   readonly last: LogPosition.LogPosition
-  /** All entries up to this index are certainly committed, and are kept. */
+  /** All entries up to this index are known to be committed and are kept. */
   readonly committed: Index
   /**
-   * How many entries follow after `committed` up to `last`. They may have been committed or not, and will be. So a
-   * command whose caller got no answer, or `Unknown`, may take effect.
+   * The number of entries after `committed` up to `last`. Their outcome is unknown, and the plan commits them. A
+   * command that got no response, or `Unknown`, may therefore take effect.
    */
   readonly undecided: number
   /**
-   * Whether acknowledged commands may be lost: entries after `last` that only the lost members had. Their number is
-   * unknown.
+   * Whether acknowledged commands may be lost: an unknown number of entries after `last` that only the lost members
+   * had.
    */
   readonly mayLose: boolean
 }
 
 const isDamaged = ({ lacks, lost }: Summary): boolean => lost !== undefined || lacks !== undefined
 
-/** Whether a log that ends at `last` holds all that this survivor has, had, or knows to be committed. */
+/** Whether a log that ends at `last` includes every entry that this survivor has, had or is known to lack. */
 const covers = (last: LogPosition.LogPosition, survivor: Summary): boolean =>
   [survivor.last, survivor.lost, survivor.lacks].every((each) =>
     each === undefined || LogPosition.isUpToDate(last, each)
   )
 
-/** Whether it was given up by an earlier last resort, so that it takes part in no election (`Roles.isFenced`). */
+/** Whether an earlier forced reconfiguration fenced this survivor out of elections (`Roles.isFenced`). */
 const isFenced = ({ last, term }: Summary): boolean => LogPosition.epochOf(term) > LogPosition.epochOf(last.term)
 
-/** Whether a survivor may lead: it stays a member, and has the payloads of its log. */
+/** Whether a survivor can be the leader: it remains a member and has the log's payloads. */
 const mayLead = ({ id, membership }: Summary): boolean =>
   Membership.isMember(membership, id) && !Membership.isWitness(membership, id)
 
 /**
- * Of those whose logs hold most, one that may lead, if possible with a sound disk. With the least id, so that the order
- * of the list does not matter.
+ * Picks the leader among the most up-to-date survivors, preferring one that can lead and has an intact disk. The lowest
+ * ID breaks ties, so the result is independent of list order.
  */
 const leaderAmong = (summaries: ReadonlyArray<Summary>): Summary | undefined => {
-  const most = summaries.filter((each) => summaries.every(({ last }) => LogPosition.isUpToDate(each.last, last)))
-  const able = most.filter(mayLead)
-  const sound = able.filter((each) => !isDamaged(each))
-  return [sound, able, most].find((group) => group.length > 0)?.reduce((first, each) =>
+  const highest = summaries.filter((each) => summaries.every(({ last }) => LogPosition.isUpToDate(each.last, last)))
+  const eligible = highest.filter(mayLead)
+  const intact = eligible.filter((each) => !isDamaged(each))
+  return [intact, eligible, highest].find((group) => group.length > 0)?.reduce((first, each) =>
     each.id < first.id ? each : first
   )
 }
 
-/** Whether the survivors can elect one of them without an operator, by the rules of `Roles.mayStand` and `Election`. */
+/** Whether the survivors can elect a leader without an operator, under the rules of `Roles` and `Election`. */
 const canElect = (membership: Membership.Membership, survivors: ReadonlyArray<Summary>): boolean => {
   const voters = survivors.filter((each) => each.lost === undefined && !isFenced(each))
-  const mayStand = ({ id, lacks }: Summary) =>
+  const mayStartElection = ({ id, lacks }: Summary) =>
     lacks === undefined && Membership.isVoter(membership, id) && !Membership.isWitness(membership, id) &&
     Membership.mayLead(membership, id)
-  return voters.filter(mayStand).some((candidate) =>
+  return voters.filter(mayStartElection).some((candidate) =>
     Quorum.isMajority(membership, voters.filter((each) => covers(candidate.last, each)).map(({ id }) => id))
   )
 }
 
-/** The plan that follows from the summaries of all survivors, or why there is none. */
+/** Creates a recovery plan from the summaries of all survivors, or returns the reason why there is none. */
 export const plan = (summaries: ReadonlyArray<Summary>): Plan | string => {
   const best = leaderAmong(summaries)
-  if (best === undefined) return "no survivors are named"
+  if (best === undefined) return "no survivors were given"
   const { last, membership } = best
   const survivors = summaries.map(({ id }) => id).sort()
-  if (new Set(survivors).size !== survivors.length) return "a survivor is named twice"
-  const stranger = survivors.find((id) => Membership.find(membership, id) === undefined)
-  if (stranger !== undefined) return `${stranger} is not a member`
-  if (!Membership.isMember(membership, best.id)) return `${best.id} has most of the log, but is being removed`
+  if (new Set(survivors).size !== survivors.length) return "a survivor is listed twice"
+  const nonMember = survivors.find((id) => Membership.find(membership, id) === undefined)
+  if (nonMember !== undefined) return `${nonMember} is not a member`
+  if (!Membership.isMember(membership, best.id)) return `${best.id} has the most up-to-date log but is being removed`
   if (Membership.isWitness(membership, best.id)) {
-    return `${best.id} has most of the log, but is a witness and has no commands`
+    return `${best.id} has the most up-to-date log but is a witness and has no commands`
   }
   if (canElect(membership, summaries)) {
-    return "a majority of the voters is left. It can elect a leader and change the membership"
+    return "a quorum of voters remains. It can elect a leader and change the membership"
   }
   const lost = Membership.reachable(membership).map(({ id }) => id).filter((id) => !survivors.includes(id))
-  // What a damaged disk had, and the leader has not, is lost as if that node were.
+  // Entries that a corrupted disk had and the leader lacks are lost, as if that node were lost.
   const incomplete = summaries.filter((each) => !covers(last, each)).map(({ id }) => id)
-  const committed = summaries.reduce((most, { commit }) => Math.max(most, commit), 0)
-  const term = summaries.reduce((most, each) => Math.max(most, each.term), 0)
+  const committed = summaries.reduce((highest, { commit }) => Math.max(highest, commit), 0)
+  const term = summaries.reduce((highest, each) => Math.max(highest, each.term), 0)
   const facts: Omit<Plan, typeof isPlanned> = {
     leader: best.id,
     survivors,
@@ -163,43 +164,41 @@ export const plan = (summaries: ReadonlyArray<Summary>): Plan | string => {
     undecided: Math.max(0, last.index - committed),
     mayLose: isFenced(best) || Quorum.isMajority(membership, [...lost, ...incomplete])
   }
-  // The only place that makes a plan.
+  // The only constructor of `Plan`.
   return facts as Plan
 }
 
-/**
- * Whether a plan has been carried out before: the log goes on after its last entry with the membership that it forced.
- */
-const isCarriedOut = ({ commit, log }: State, { last, term }: ForceMembership): boolean =>
+/** Whether the plan was already applied: its forced membership directly follows its last entry in the log. */
+const isAlreadyApplied = ({ commit, log }: State, { last, term }: ForceMembership): boolean =>
   last.index < commit && Log.holds(log, last) && Log.termAt(log, last.index + 1) === term
 
-/** Carries out a plan: this node leads at once, in the first term of the new epoch. A repeated request succeeds. */
+/** Applies a plan: this node immediately becomes leader in the first term of the new epoch. Idempotent. */
 export const onForceMembership = (state: State, input: ForceMembership): Next => {
   const { last, membership, request, term } = input
-  if (isCarriedOut(state, input)) return next(state, { _tag: "ChangeDone", request, index: last.index + 1 })
-  const fault = faultOf(state, input)
-  if (fault !== undefined) {
-    return next(state, { _tag: "ChangeRefused", request, reason: "Invalid", detail: fault })
+  if (isAlreadyApplied(state, input)) return next(state, { _tag: "ChangeDone", request, index: last.index + 1 })
+  const error = validatePlan(state, input)
+  if (error !== undefined) {
+    return next(state, { _tag: "ChangeRefused", request, reason: "Invalid", detail: error })
   }
   const change = {
     request,
     change: { _tag: "Replace", members: membership.members, voters: membership.voters }
   } as const
-  // It is the only voter, so it needs no election. Term, vote and membership are one write.
+  // A sole voter needs no election. The term, vote and membership are persisted in one write.
   const leader = Election.becomeLeader({ ...state, term, votedFor: state.id }, membership)
   const leading = { ...leader, role: { ...leader.role, change } }
   const [forced, written] = Proposing.addToLog(leading, { count: 1, membership, hardState: true })
   return next(forced, written)
 }
 
-const faultOf = (state: State, { last, membership, term }: ForceMembership): string | undefined => {
+const validatePlan = (state: State, { last, membership, term }: ForceMembership): string | undefined => {
   if (!LogPosition.equals(last, Log.lastPosition(state.log))) return "the log has changed since the plan was made"
   if (LogPosition.epochOf(term) <= LogPosition.epochOf(state.term)) {
-    return "the plan was made before the latest forced membership"
+    return "the plan predates the latest forced membership"
   }
-  if (!Membership.isSoleVoter(membership, state.id)) return "the plan is for another node"
-  // The plan may be based on too few summaries: nodes that seem lost may follow a leader, perhaps this node.
-  return Election.hearsLeader(state)
-    ? "a leader was heard within the last election timeout, or this node leads or has only started"
+  if (!Membership.isSoleVoter(membership, state.id)) return "the plan is for a different node"
+  // The plan may be missing summaries: nodes presumed lost may be following a leader, possibly this node.
+  return Election.hasActiveLeader(state)
+    ? "a leader was active within the last election timeout, or this node is the leader or has just started"
     : undefined
 }

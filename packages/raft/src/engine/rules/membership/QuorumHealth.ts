@@ -1,8 +1,8 @@
 /**
- * Whether the members that would vote after a change could go on at once.
+ * The quorum health check for membership changes.
  *
- * A leader knows which members answer. It refuses a change after which the living voters would have no majority: nobody
- * could be elected any more, nor take the change back.
+ * The leader rejects a change whose resulting voters have no live quorum, because the cluster could then neither elect
+ * a leader nor revert the change.
  */
 import * as Log from "../../data/Log.ts"
 import type { NodeId } from "../../data/LogPosition.ts"
@@ -11,42 +11,42 @@ import type { ChangeRefusal } from "../../data/Output.ts"
 import * as Progress from "../../data/Progress.ts"
 import type { Leader, State } from "../../data/State.ts"
 
-/** The members that vote once a change is complete, except for single learners that have yet to catch up. */
+/** The voters once a change completes, excluding individual learners that still have to catch up. */
 const votersAfter = ({ replacement, voters }: Membership.Membership): ReadonlyArray<NodeId> =>
   replacement?.voters ?? voters
 
-/** Whether a voter has answered this leader lately. Learners count, because they must catch up before they vote. */
+/** Whether a voter has responded recently. Learners count as alive, because they must catch up before they vote. */
 const isAlive = ({ id, log, now, role, settings }: State<Leader>, voter: NodeId): boolean => {
   if (voter === id || !Membership.isVoter(Log.membership(log), voter)) return true
   const progress = Progress.find(role.progress, voter)
   return progress !== undefined && Progress.isAnswering(progress, now, settings.electionTimeout)
 }
 
-/** Why the voters of `membership` could not go on now; undefined if they could. */
-export const lackOfHealth = (state: State<Leader>, membership: Membership.Membership): string | undefined => {
+/** Why the voters of `membership` could not make progress now, or `undefined` if they could. */
+export const healthProblem = (state: State<Leader>, membership: Membership.Membership): string | undefined => {
   const voters = votersAfter(membership)
-  const living = voters.filter((voter) => isAlive(state, voter))
-  const silent = voters.filter((voter) => !living.includes(voter)).join(", ")
+  const alive = voters.filter((voter) => isAlive(state, voter))
+  const silent = voters.filter((voter) => !alive.includes(voter)).join(", ")
   const change = `the voters would be ${voters.join(", ")}`
-  if (2 * living.length <= voters.length) return `${change}. Without an answer from ${silent} they have no majority`
-  return living.some((voter) => Membership.mayLead(membership, voter))
+  if (2 * alive.length <= voters.length) return `${change}. Without a response from ${silent} they have no quorum`
+  return alive.some((voter) => Membership.mayLead(membership, voter))
     ? undefined
-    : `${change}. Without an answer from ${silent} none of them can lead`
+    : `${change}. Without a response from ${silent} none of them can become leader`
 }
 
-/** Why a change from the membership in force is refused for its effect on the voters; undefined if it is not. */
-export const objectionTo = (
+/** Returns the rejection for a change that fails the health check, or `undefined` if it passes. */
+export const checkChange = (
   state: State<Leader>,
   membership: Membership.Membership
 ): { readonly reason: ChangeRefusal; readonly detail: string } | undefined => {
   if (Membership.isSameSet(votersAfter(membership), votersAfter(Log.membership(state.log)))) return undefined
-  const detail = lackOfHealth(state, membership)
+  const detail = healthProblem(state, membership)
   if (detail === undefined) return undefined
-  // At the beginning of a term, some members have not had the time to answer.
+  // Early in a term, some members have not had time to respond.
   const isEarly = state.role.progress.some(({ acknowledged, heardAt }) =>
     acknowledged === 0 && state.now - heardAt < state.settings.electionTimeout
   )
   return isEarly
-    ? { reason: "Pending", detail: `${detail}. Ask again soon` }
-    : { reason: "Invalid", detail: `${detail}. \`ignoresHealth\` makes the change all the same` }
+    ? { reason: "Pending", detail: `${detail}. Retry shortly` }
+    : { reason: "Invalid", detail: `${detail}. \`ignoresHealth\` makes the change anyway` }
 }

@@ -1,14 +1,14 @@
 /**
- * Changing the members of a cluster while it works (chapter 4).
+ * Online membership changes by joint consensus (chapter 4).
  *
- * A membership is in force as soon as it is in the log. If its entry is truncated, the one before is in force again. To
- * change the voters, the leader first adds a joint membership, in which old and new voters both have to agree. Once
- * that is committed it adds the new voters alone (§4.3). So at no time can two majorities decide without each other.
+ * A membership takes effect as soon as it is appended; if its entry is truncated, the previous one applies again. To
+ * change the voters, the leader first appends a joint configuration, which needs a majority of both old and new voters.
+ * Once that commits, it appends the new configuration (§4.3). Two disjoint quorums therefore never exist.
  *
- * There is one change at a time, and none before an entry of the leader's own term is committed. A leader that does not
- * know what is committed could otherwise begin a second change beside an earlier one.
+ * Only one change runs at a time, and none before the leader has committed an entry from its own term. Otherwise a
+ * leader with a stale commit index could start a second change concurrently with an earlier one.
  *
- * Whichever node leads finishes a change that has begun. Nothing here depends on who began it.
+ * Any leader completes a change in progress, regardless of which leader started it.
  */
 import type { ChangeMembership, Receive } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -26,98 +26,98 @@ import * as Roles from "../election/Roles.ts"
 import * as Proposing from "../replication/Proposing.ts"
 import * as QuorumHealth from "./QuorumHealth.ts"
 
-/** Whether the membership in force is committed, and so is an entry of the leader's own term. */
+/** Whether both the current membership and an entry from the leader's own term are committed. */
 const isSettled = ({ commit, log, role }: State<Leader>): boolean =>
   Log.membershipIndex(log) <= commit && role.since <= commit
 
-/** Whether this node knows a committed membership without itself. */
+/** Whether this node's current membership is committed and excludes it. */
 export const isRemoved = ({ commit, id, log }: State): boolean => {
   const membership = Log.membership(log)
   return membership.members.length > 0 && !Membership.isMember(membership, id) && Log.membershipIndex(log) <= commit
 }
 
-const refusal = (request: number, reason: ChangeRefusal, detail: string): ChangeRefused => ({
+const rejection = (request: number, reason: ChangeRefusal, detail: string): ChangeRefused => ({
   _tag: "ChangeRefused",
   request,
   reason,
   detail
 })
 
-/** Refuses a change of membership on a node that does not lead. */
-export const refuseChange = (state: State, { request }: ChangeMembership): Next =>
+/** Rejects a membership change on a non-leader. */
+export const rejectChange = (state: State, { request }: ChangeMembership): Next =>
   next(state, Roles.changeNeedsLeader(request))
 
-/** Why no change can begin now; undefined if one can. The caller may ask again soon. */
-const obstacleTo = (state: State<Leader>): string | undefined => {
+/** Why no change can start now, or `undefined` if one can. The caller may retry shortly. */
+const pendingReason = (state: State<Leader>): string | undefined => {
   const { commit, log, role, transfer } = state
-  if (transfer !== undefined) return "leadership is being handed over"
-  if (role.since > commit) return "the leader's term has only begun"
+  if (transfer !== undefined) return "a leadership transfer is in progress"
+  if (role.since > commit) return "the leader's term has just started"
   const isFree = isSettled(state) || Membership.isRecorded(Log.previousMembership(log), Log.membership(log))
   return isFree && role.wanted === undefined && !Membership.isJoint(Log.membership(log))
     ? undefined
-    : "another change is under way"
+    : "another change is in progress"
 }
 
-/** Whether the membership of entry `expected` is still in force. Later entries that only record disks do not count. */
-const isInForce = (log: Log.Log, expected: Index): boolean =>
+/** Whether the membership at index `expected` is still current, ignoring later entries that only record disk IDs. */
+const isCurrent = (log: Log.Log, expected: Index): boolean =>
   expected >= Log.changeIndex(log)
   && (expected <= log.boundary.index || log.memberships.some(({ index }) => index === expected))
 
-/** Accepts a change, if no other is under way. It begins once the recorded disks are committed. */
+/** Accepts a change unless another is in progress. It starts once any recorded disk IDs are committed. */
 export const onChangeMembership = (state: State<Leader>, input: ChangeMembership): Next => {
   const { change, expected, ignoresHealth = false, request } = input
-  const obstacle = obstacleTo(state)
-  if (obstacle !== undefined) return next(state, refusal(request, "Pending", obstacle))
+  const pending = pendingReason(state)
+  if (pending !== undefined) return next(state, rejection(request, "Pending", pending))
   const wanted = { request, change, expected, ...(ignoresHealth && { ignoresHealth }) }
-  const wanting = { ...state, role: { ...state.role, wanted } }
-  return beginWanted(wanting) ?? next(wanting)
+  const queued = { ...state, role: { ...state.role, wanted } }
+  return startQueuedChange(queued) ?? next(queued)
 }
 
-/** Whether the log shows that a node was a member earlier. To remove it again is no mistake, but a repeated request. */
+/** Whether the log shows a node as a former member. Removing it again is then a retry, not an error. */
 const wasRemoved = ({ boundary, memberships }: Log.Log, id: NodeId): boolean =>
   [boundary, ...memberships].some(({ membership }) => Membership.isMember(membership, id))
 
 /**
- * The membership with which a change begins: the present one, if it is in force already. Or why the change is refused.
+ * The first membership of a change, or the rejection reason. Returns the current membership if the change is a no-op.
  */
-const beginningOf = (log: Log.Log, change: Membership.Change): Membership.Membership | string => {
+const firstMembershipOf = (log: Log.Log, change: Membership.Change): Membership.Membership | string => {
   const current = Log.membership(log)
   const isRepeated = change._tag === "Remove" && !Membership.isMember(current, change.id) && wasRemoved(log, change.id)
   const membership = isRepeated ? current : MembershipChange.begin(current, change)
   return typeof membership !== "string" && Membership.isRecorded(current, membership) ? current : membership
 }
 
-/** Begins the accepted change, unless the membership in force is not the one that the operator expected. */
-const beginWanted = (state: State): Next | undefined => {
+/** Starts the queued change, unless the current membership is not the one that the operator expected. */
+const startQueuedChange = (state: State): Next | undefined => {
   if (!isLeader(state) || !isSettled(state) || state.role.wanted === undefined) return undefined
   const { change, expected, ignoresHealth, request } = state.role.wanted
   const none = { ...state, role: { ...state.role, wanted: undefined } }
   const current = Log.membership(state.log)
-  const membership = beginningOf(state.log, change)
-  if (expected !== undefined && membership !== current && !isInForce(state.log, expected)) {
-    const detail = `the membership in force is that of entry ${Log.changeIndex(state.log)}`
-    return next(none, refusal(request, "Stale", detail))
+  const membership = firstMembershipOf(state.log, change)
+  if (expected !== undefined && membership !== current && !isCurrent(state.log, expected)) {
+    const detail = `the current membership is from entry ${Log.changeIndex(state.log)}`
+    return next(none, rejection(request, "Stale", detail))
   }
-  if (typeof membership === "string") return next(none, refusal(request, "Invalid", membership))
-  const objection = ignoresHealth === true ? undefined : QuorumHealth.objectionTo(state, membership)
-  if (objection !== undefined) return next(none, refusal(request, objection.reason, objection.detail))
-  // An earlier change may still wait for a promotion. Its caller is told that the outcome is unknown.
+  if (typeof membership === "string") return next(none, rejection(request, "Invalid", membership))
+  const unhealthy = ignoresHealth === true ? undefined : QuorumHealth.checkChange(state, membership)
+  if (unhealthy !== undefined) return next(none, rejection(request, unhealthy.reason, unhealthy.detail))
+  // An earlier change may still be waiting for a promotion. Report its outcome as unknown.
   const earlier = state.role.change
-  const forgotten: ReadonlyArray<Output> = earlier === undefined
+  const superseded: ReadonlyArray<Output> = earlier === undefined
     ? []
     : [{ _tag: "ChangeUnknown", request: earlier.request }]
-  const begun = { ...none, role: { ...none.role, change: { request, change } } }
-  // What is in force already needs no entry. The caller still waits for a promotion that is under way.
-  if (membership === current) return next(begun, ...forgotten)
-  const [adopted, outputs] = appendMembership(begun, membership)
-  return next(adopted, ...forgotten, ...outputs)
+  const started = { ...none, role: { ...none.role, change: { request, change } } }
+  // A no-op change needs no entry. The caller still waits for a promotion in progress.
+  if (membership === current) return next(started, ...superseded)
+  const [adopted, outputs] = appendMembership(started, membership)
+  return next(adopted, ...superseded, ...outputs)
 }
 
-/** Adds a membership to the log, which puts it in force. Members that it removes are still served for a while. */
+/** Appends a membership, which takes effect immediately. Removed members are still replicated to for a while. */
 const appendMembership = (state: State<Leader>, membership: Membership.Membership): Next => {
   const [appended, written] = Proposing.addToLog(state, { count: 1, membership })
   const others = Membership.others(membership, state.id)
-  // A silent learner does not cost the leader its majority. When it begins to vote, it counts as heard just now.
+  // A newly promoted voter counts as just contacted, so that a silent learner does not make check-quorum fail.
   const isNewVoter = (id: string) =>
     Membership.isVoter(membership, id) && !Membership.isVoter(Log.membership(state.log), id)
   const kept = state.role.progress.map((each): Progress.Progress =>
@@ -127,41 +127,41 @@ const appendMembership = (state: State<Leader>, membership: Membership.Membershi
   )
   const added = others.filter((id) => !kept.some((each) => each.id === id))
   const progress = [...kept, ...added.map((id) => Progress.begin(id, state.log.last, state.now))]
-  // New voters have promised nothing yet, so the lease needs a round that they have answered.
-  const asking = Heartbeat.beginRound({ ...appended, role: { ...appended.role, progress } })
-  const lease = { ...asking.role.lease, sequence: asking.role.sequence }
-  return next({ ...asking, role: { ...asking.role, lease } }, written)
+  // New voters are not bound by the lease yet, so it needs a new round that they acknowledge.
+  const withRound = Heartbeat.beginRound({ ...appended, role: { ...appended.role, progress } })
+  const lease = { ...withRound.role.lease, sequence: withRound.role.sequence }
+  return next({ ...withRound, role: { ...withRound.role, lease } }, written)
 }
 
-/** Whether this file has nothing to do on a leader. It is almost always so, and asked at every step. */
+/** Whether the leader has no reconfiguration work. Checked on every step and almost always true. */
 export const isIdle = (state: State<Leader>): boolean => {
   const { id, incarnation, log, role } = state
   const { members, outgoing, promoting, replacement, voters } = Log.membership(log)
   if (role.wanted !== undefined || role.change !== undefined || outgoing.length > 0) return false
   if (promoting.length > 0 || replacement !== undefined) return false
-  if (LogFormatUpgrade.isGateDue(state)) return false
+  if (LogFormatUpgrade.isUpgradeDue(state)) return false
   for (const { servedUntil } of role.progress) if (servedUntil !== undefined) return false
   if (incarnation !== undefined) { for (const member of members) if (member.incarnation === undefined) return false }
   return voters.includes(id)
 }
 
-/** Takes the next step of a change once the one before is committed. */
+/** Runs the next phase of a change once the previous phase is committed. */
 export const continueChange = (state: State): Next | undefined => {
   if (!isLeader(state) || !isSettled(state) || isIdle(state)) return undefined
   const membership = Log.membership(state.log)
-  // A successor that was asked to stand can only do so if the log gets no new entry.
-  const isStill = state.transfer?.isAsked === true
+  // A target that was sent `TimeoutNow` can start its election only if the log does not grow.
+  const isLogFrozen = state.transfer?.isAsked === true
   if (Membership.isJoint(membership)) {
-    return isStill ? undefined : appendMembership(state, MembershipChange.leave(membership))
+    return isLogFrozen ? undefined : appendMembership(state, MembershipChange.leave(membership))
   }
-  if (isStill) return reportChangeDone(state)
-  return finishWhatIsBegun(state)
+  if (isLogFrozen) return reportChangeDone(state)
+  return runPendingPhases(state)
 }
 
 /**
- * Records the disks of the members in the membership. A member that comes back with another disk has forgotten what it
- * promised, and must not be counted (openraft#2002). To save entries, the leader waits until it has heard everyone, or
- * until the second heartbeat round.
+ * Records the members' disk IDs in the membership. A member that returns with a different disk has lost its votes and
+ * acknowledged entries, and must not be counted (openraft#2002). To save entries, the leader waits until all members
+ * have responded or until the second heartbeat round.
  */
 const recordDisks = (state: State): Next | undefined => {
   if (!isLeader(state) || !isSettled(state) || state.incarnation === undefined) return undefined
@@ -175,15 +175,13 @@ const recordDisks = (state: State): Next | undefined => {
   return isKnown && isTime ? appendMembership(state, Membership.record(membership, seen)) : undefined
 }
 
-/**
- * Writes the membership again with format and origin, once all members can read that. New kinds of entries may follow.
- */
-const openGate = (state: State): Next | undefined =>
-  isLeader(state) && isSettled(state) && LogFormatUpgrade.isGateDue(state)
-    ? appendMembership(state, LogFormatUpgrade.gateOf(state))
+/** Appends the log format upgrade once all members support it. New entry kinds may follow. */
+const upgradeLogFormat = (state: State): Next | undefined =>
+  isLeader(state) && isSettled(state) && LogFormatUpgrade.isUpgradeDue(state)
+    ? appendMembership(state, LogFormatUpgrade.upgradedMembership(state))
     : undefined
 
-/** A learner that has caught up becomes a voter (§4.2.1). The new voters of a `Replace` take over together. */
+/** Promotes a learner that has caught up (§4.2.1). The new voters of a `Replace` are promoted together. */
 const promoteNext = (state: State): Next | undefined => {
   const membership = Log.membership(state.log)
   const { promoting, replacement } = membership
@@ -196,7 +194,7 @@ const promoteNext = (state: State): Next | undefined => {
   const counted = { ...state, role: { ...state.role, progress } }
   const ready = progress.filter((each) => isPromoting(each) && Progress.hasCaughtUp(each, now, electionTimeout))
   if (replacement !== undefined) {
-    const canTakeOver = ready.length === promoting.length && QuorumHealth.lackOfHealth(state, membership) === undefined
+    const canTakeOver = ready.length === promoting.length && QuorumHealth.healthProblem(state, membership) === undefined
     return canTakeOver ? appendMembership(counted, MembershipChange.takeOver(membership, replacement)) : next(counted)
   }
   const [first] = ready
@@ -204,7 +202,8 @@ const promoteNext = (state: State): Next | undefined => {
 }
 
 /**
- * Stops serving removed members an election timeout after their removal is committed. By then they should know of it.
+ * Stops replicating to removed members one election timeout after their removal commits, by which time they should have
+ * received it.
  */
 const releaseRemoved = (state: State): Next | undefined => {
   if (!isLeader(state) || !isSettled(state)) return undefined
@@ -217,9 +216,8 @@ const releaseRemoved = (state: State): Next | undefined => {
 }
 
 /**
- * A node that was removed while it was away does not know it, and asks for votes. The leader serves it for an election
- * timeout, so that it learns of its removal. Only a node that tells the same origin is meant: another one would be sent
- * the log of a cluster that is not its own.
+ * Replicates to a removed node for one election timeout when it requests votes, because it missed its removal while
+ * offline. The node must advertise this cluster's ID, or it would receive a foreign cluster's log.
  */
 export const serveRemoved = (state: State<Leader>, { message: { from }, past }: Receive): State<Leader> => {
   const { log, now, role, settings: { electionTimeout } } = state
@@ -232,8 +230,8 @@ const isOfThisCluster = ({ log }: State, past: Receive["past"]): boolean =>
   past !== undefined && past.origin === ClusterId.confirmedOrigin(log)
 
 /**
- * The committed membership, for a removed node that asks for votes; undefined for any other node. The removed node may
- * not know a single one of the present members, so every node tells it, and not only the leader.
+ * The committed membership for a removed node that requests votes, or `undefined` for any other node. Every node sends
+ * it, not just the leader, because the removed node may have no address of any current member.
  */
 export const membershipFor = (
   state: State,
@@ -245,7 +243,7 @@ export const membershipFor = (
   return isRemoved && committed.voters.length > 0 && isOfThisCluster(state, past) ? committed : undefined
 }
 
-/** Tells the caller of a change that it is complete. */
+/** Reports a completed change to its caller. */
 const reportChangeDone = (state: State): Next | undefined => {
   if (!isLeader(state) || state.role.change === undefined || !isSettled(state)) return undefined
   const { change, request } = state.role.change
@@ -258,22 +256,20 @@ const reportChangeDone = (state: State): Next | undefined => {
   return next(done, { _tag: "ChangeDone", request, index })
 }
 
-/** The steps that are possible while no joint membership is in force. */
-const finishWhatIsBegun = (state: State): Next => {
+/** Runs the phases that are possible outside a joint configuration. */
+const runPendingPhases = (state: State): Next => {
   const turn = begin(state)
-  take(turn, beginWanted(turn.state))
-  // Reported before a promotion or a replacement changes the members again.
+  take(turn, startQueuedChange(turn.state))
+  // Report before a promotion or replacement changes the members again.
   take(turn, reportChangeDone(turn.state))
   take(turn, promoteNext(turn.state))
   take(turn, releaseRemoved(turn.state))
-  take(turn, openGate(turn.state))
+  take(turn, upgradeLogFormat(turn.state))
   take(turn, recordDisks(turn.state))
   return [turn.state, turn.outputs]
 }
 
-/**
- * A leader that was removed leads until the removal is committed, without counting itself. Then it steps down (§4.2.2).
- */
+/** Steps down a removed leader once its removal commits. Until then it leads without counting itself (§4.2.2). */
 export const stepDownIfRemoved = (state: State): Next | undefined => {
   if (!isLeader(state) || !isSettled(state)) return undefined
   return Membership.isVoter(Log.membership(state.log), state.id) ? undefined : Roles.stepDown(state)

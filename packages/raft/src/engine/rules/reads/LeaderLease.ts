@@ -1,9 +1,9 @@
 /**
- * Reads without asking anyone, for as long as no other node can lead (§6.4.1).
+ * Leader leases: reads without a round trip, while no other node can be leader (§6.4.1).
  *
- * Members that have answered a heartbeat refuse every candidate for an election timeout. So a majority that answered a
- * round gives the leader a lease from the moment at which that round began. It relies on clocks that run at nearly the
- * same pace: `maxClockDrift` shortens the lease.
+ * A member that acknowledges a heartbeat rejects all candidates for an election timeout. A round acknowledged by a
+ * quorum therefore gives the leader a lease from the start of that round. This assumes bounded clock drift, and
+ * `maxClockDrift` shortens the lease accordingly.
  */
 import * as Log from "../../data/Log.ts"
 import * as Membership from "../../data/membership/Membership.ts"
@@ -12,15 +12,14 @@ import type { Leader, State } from "../../data/State.ts"
 import { identityOf } from "../cluster/ClusterId.ts"
 
 /**
- * How long members refuse other candidates after they have heard the leader. The members agree on it in the log.
- * Without a driver that tells formats, all nodes must have the same settings. Undefined while the members have not
- * agreed yet.
+ * How long members reject other candidates after leader contact, as agreed in the log. `undefined` until they have
+ * agreed. If the driver does not report log formats, all nodes must have the same settings.
  */
-const promisedTime = (state: State): number | undefined =>
+const agreedTimeout = (state: State): number | undefined =>
   Log.membership(state.log).electionTimeout
     ?? (identityOf(state).drawn === 0 ? state.settings.electionTimeout : undefined)
 
-/** The newest round that a majority has answered whose logs hold the time that is agreed on. */
+/** The latest round acknowledged by a quorum of members whose logs contain the agreed timeout. */
 const confirmedRound = (state: State<Leader>): number => {
   const { log } = state
   const index = Log.membership(log).electionTimeout === undefined ? 0 : Log.membershipIndex(log)
@@ -32,13 +31,13 @@ const confirmedRound = (state: State<Leader>): number => {
 }
 
 /**
- * Until when no other node can lead. Minus infinity if that is not known:
+ * The lease expiry: no other node can be leader before this time. Minus infinity if there is no lease:
  *
- * - before an entry of the leader's own term is committed;
- * - while leadership is handed over, and afterwards until an entry is committed that the successor does not have: until
- *   then its request to stand may still arrive, and succeed;
- * - while the members have not agreed on an election timeout;
- * - after a change of membership, until a majority of the new voters has answered a round.
+ * - before an entry from the leader's own term is committed;
+ * - during a leadership transfer, and afterwards until an entry that the target lacks is committed, because a delayed
+ *   `TimeoutNow` could still succeed;
+ * - until the members have agreed on an election timeout;
+ * - after a membership change, until a quorum of the new voters has acknowledged a round.
  */
 export const leaseEnd = (state: State<Leader>): number => {
   const { lease, rounds, since } = state.role
@@ -46,10 +45,10 @@ export const leaseEnd = (state: State<Leader>): number => {
   const confirmed = confirmedRound(state)
   if (isVoid || confirmed < lease.sequence) return Number.NEGATIVE_INFINITY
   if (Membership.isSoleVoter(Log.membership(state.log), state.id)) return Number.POSITIVE_INFINITY
-  const agreed = promisedTime(state)
-  const began = rounds.findLast((round) => round.sequence <= confirmed)?.at
-  if (agreed === undefined || began === undefined) return Number.NEGATIVE_INFINITY
-  // The leader steps down by its own setting, which may be shorter.
-  const promised = Math.min(agreed, state.settings.electionTimeout)
-  return began + promised * (1 - state.settings.maxClockDrift / 100)
+  const agreed = agreedTimeout(state)
+  const roundStart = rounds.findLast((round) => round.sequence <= confirmed)?.at
+  if (agreed === undefined || roundStart === undefined) return Number.NEGATIVE_INFINITY
+  // Check-quorum uses the leader's own setting, which may be shorter.
+  const duration = Math.min(agreed, state.settings.electionTimeout)
+  return roundStart + duration * (1 - state.settings.maxClockDrift / 100)
 }

@@ -1,14 +1,13 @@
 /**
- * Linearizable reads without a log entry (§6.4).
+ * ReadIndex: linearizable reads without a log entry (§6.4).
  *
- * A leader may have been replaced without knowing it. Before it answers a read it therefore begins a new heartbeat
- * round and waits until a majority has answered that one: answers to earlier messages prove nothing. A new leader does
- * not know what is committed until an entry of its own term is, so a read never goes below that entry.
+ * A leader may have been deposed unnoticed. Before serving a read, it starts a new heartbeat round and waits for a
+ * quorum to acknowledge it; responses to earlier messages prove nothing. A new leader's commit index may be stale until
+ * an entry from its own term commits, so the read index is never below that entry.
  *
- * Any node can answer. It asks the leader which entry it must have applied, and waits until it has. The question and
- * its answer can be lost, so the node asks again until it has an answer. Asking twice does no harm, because the read
- * came before both questions. Each question carries a random nonce, in its field `round`: after a restart an answer to
- * an earlier read must not be taken for one to this.
+ * Any node can serve a read: it requests the read index from the leader and waits until it has applied that entry.
+ * Requests are retried until there is a response, which is safe because the read precedes every attempt. Each request
+ * carries a random nonce in `round`, so that a response to a read from before a restart cannot match.
  */
 import * as Chance from "../../data/Chance.ts"
 import type { Read } from "../../data/Input.ts"
@@ -30,7 +29,7 @@ import * as LeaderLease from "./LeaderLease.ts"
 
 // ---- on the leader ----
 
-/** Answers by the lease if the caller allows it and there is one. Otherwise begins a heartbeat round for the read. */
+/** Serves the read from the lease if that is allowed and valid. Otherwise starts a heartbeat round for it. */
 export const onRead = (state: State<Leader>, { isLease, read }: Read): Next => {
   const index = readIndex(state)
   const validUntil = isLease ? LeaderLease.leaseEnd(state) : Number.NEGATIVE_INFINITY
@@ -38,31 +37,32 @@ export const onRead = (state: State<Leader>, { isLease, read }: Read): Next => {
   return confirmByRound(state, read, undefined)
 }
 
-/** The entry that a read must see: all that is committed by now, here or under an earlier leader. */
+/** The read index: it covers everything committed so far, by this leader or an earlier one. */
 const readIndex = ({ commit, role }: State<Leader>): number => Math.max(commit, role.since)
 
 const confirmByRound = (state: State<Leader>, read: number, asker: Asker | undefined): Next => {
-  const asking = Heartbeat.beginRound(state)
-  const pending: PendingRead = { read, asker, sequence: asking.role.sequence, index: readIndex(state) }
-  return next({ ...asking, role: { ...asking.role, reads: [...asking.role.reads, pending] } })
+  const withRound = Heartbeat.beginRound(state)
+  const pending: PendingRead = { read, asker, sequence: withRound.role.sequence, index: readIndex(state) }
+  return next({ ...withRound, role: { ...withRound.role, reads: [...withRound.role.reads, pending] } })
 }
 
 /**
- * Another node wants to answer a read. With a lease the leader replies at once; the other node need not know its end.
+ * Handles a read index request from another node. With a lease, the leader replies immediately and need not send the
+ * expiry.
  */
 export const onRequestRead = (state: State<Leader>, { from, isLease, read, round: nonce }: RequestRead): Next => {
   const asker: Asker = { id: from, round: nonce }
   if (isLease && state.now < LeaderLease.leaseEnd(state)) {
-    return next(tellCommitNow(state), readReply(state, asker, read, readIndex(state)))
+    return next(sendCommitNow(state), readReply(state, asker, read, readIndex(state)))
   }
-  const isAsked = state.role.reads.some((each) =>
+  const isDuplicate = state.role.reads.some((each) =>
     each.asker?.id === from && each.asker.round === nonce && each.read === read
   )
-  return isAsked ? next(state) : confirmByRound(state, read, asker)
+  return isDuplicate ? next(state) : confirmByRound(state, read, asker)
 }
 
-/** Sends the commit index without the usual delay: a node that answers a read waits for it. */
-const tellCommitNow = (state: State<Leader>): State<Leader> => ({
+/** Sends the commit index without `commitDelay`, because a follower's read is waiting for it. */
+const sendCommitNow = (state: State<Leader>): State<Leader> => ({
   ...state,
   role: { ...state.role, newsDeadline: state.now }
 })
@@ -70,8 +70,8 @@ const tellCommitNow = (state: State<Leader>): State<Leader> => ({
 const readReply = (state: State, { id, round }: Asker, read: number, index: number): Output =>
   send(state, id, { _tag: "ReadReply", from: state.id, term: state.term, read, round, index })
 
-/** Answers the reads whose round a majority has confirmed, and forgets earlier rounds. */
-export const answerConfirmed = (state: State): Next | undefined => {
+/** Completes the reads whose round a quorum has acknowledged, and discards earlier rounds. */
+export const completeConfirmedReads = (state: State): Next | undefined => {
   if (!isLeader(state) || (state.role.reads.length === 0 && state.role.rounds.length <= 1)) return undefined
   const confirmed = Heartbeat.confirmedRound(state)
   const [, second] = state.role.rounds
@@ -87,14 +87,14 @@ export const answerConfirmed = (state: State): Next | undefined => {
       ? { _tag: "ReadReady", read, index, validUntil: Number.POSITIVE_INFINITY }
       : readReply(state, asker, read, index)
   )
-  const answered = { ...state, role: { ...state.role, rounds, reads: waiting } }
-  return next(ready.some(({ asker }) => asker !== undefined) ? tellCommitNow(answered) : answered, ...outputs)
+  const completed = { ...state, role: { ...state.role, rounds, reads: waiting } }
+  return next(ready.some(({ asker }) => asker !== undefined) ? sendCommitNow(completed) : completed, ...outputs)
 }
 
-// ---- on the other nodes ----
+// ---- on other nodes ----
 
 /**
- * Keeps the read until the leader has answered. Fails without a leader, and on a witness, which has no state to read.
+ * Queues a read until the leader responds. Fails if there is no leader, or on a witness, which has no state to read.
  */
 export const forwardRead = (state: State, { isLease, read }: Read): Next => {
   if (state.leader === undefined || Membership.isWitness(Log.membershipOf(state.log, state.id), state.id)) {
@@ -104,15 +104,15 @@ export const forwardRead = (state: State, { isLease, read }: Read): Next => {
   return next({ ...state, seed, forwarded: [...state.forwarded, { read, round: nonce, isLease, asked: undefined }] })
 }
 
-/** Asks the leader for each read that has no answer. If this node leads by now, it confirms the reads itself. */
-export const askLeader = (state: State): Next | undefined => {
+/** Requests a read index for each queued read. If this node has become the leader, it confirms them itself. */
+export const requestReadIndexes = (state: State): Next | undefined => {
   if (state.forwarded.length === 0 || state.leader === undefined) return undefined
   if (isLeader(state)) return next(adoptForwarded(state))
   const { leader, now, term } = state
-  if (!state.forwarded.some((each) => isQuestionDue(state, each))) return next(state)
+  if (!state.forwarded.some((each) => isRequestDue(state, each))) return next(state)
   const outputs: Array<Output> = []
   const forwarded = state.forwarded.map((each) => {
-    if (!isQuestionDue(state, each)) return each
+    if (!isRequestDue(state, each)) return each
     const { isLease, read, round } = each
     outputs.push(send(state, leader, { _tag: "RequestRead", from: state.id, term, read, round, isLease }))
     return { ...each, asked: { leader, term, at: now } }
@@ -120,20 +120,20 @@ export const askLeader = (state: State): Next | undefined => {
   return next({ ...state, forwarded }, ...outputs)
 }
 
-/** Begins one round for all reads that this node wanted to ask another leader about. */
+/** Starts one round for all reads that were queued for another leader. */
 const adoptForwarded = (state: State<Leader>): State<Leader> => {
-  const asking = Heartbeat.beginRound({ ...state, forwarded: [] })
-  const { sequence } = asking.role
+  const withRound = Heartbeat.beginRound({ ...state, forwarded: [] })
+  const { sequence } = withRound.role
   const index = readIndex(state)
   const reads = state.forwarded.map(({ read }): PendingRead => ({ read, asker: undefined, sequence, index }))
-  return { ...asking, role: { ...asking.role, reads: [...asking.role.reads, ...reads] } }
+  return { ...withRound, role: { ...withRound.role, reads: [...withRound.role.reads, ...reads] } }
 }
 
-/** A new leader is asked at once. The same one is asked again after two heartbeat intervals without an answer. */
-const isQuestionDue = ({ now, settings, term }: State, { asked }: ForwardedRead): boolean =>
+/** A request goes to a new leader immediately, and is retried with the same leader after two heartbeat intervals. */
+const isRequestDue = ({ now, settings, term }: State, { asked }: ForwardedRead): boolean =>
   asked === undefined || asked.term !== term || now - asked.at >= 2 * settings.heartbeatInterval
 
-/** The answer of an earlier leader counts as well: it led when it answered, and the read came before that. */
+/** Completes a forwarded read. A reply from a former leader is valid too: it was the leader after the read arrived. */
 export const onReadReply = (state: State, { index, read, round: nonce }: ReadReply): Next => {
   const forwarded = state.forwarded.filter((each) => each.read !== read || each.round !== nonce)
   if (forwarded.length === state.forwarded.length) return next(state)

@@ -1,9 +1,9 @@
 /**
- * How old the data of a node may be, for reads that accept stale data.
+ * The staleness bound for stale reads.
  *
- * A leader says in each message how far the log is committed. Once a node has applied all of that, its data is as fresh
- * as the moment at which it heard the message. `State.tidings` is the leader's commit index that the node has yet to
- * apply, and when it heard of it; `State.freshAt` is the moment up to which its data is known to be complete.
+ * Every message from the leader carries its commit index. Once a node has applied up to that index, its data is current
+ * as of the time it received the message. `State.tidings` holds the last known leader commit index and when it was
+ * received. `State.freshAt` is the time up to which the node's data is known to be complete.
  */
 import * as Log from "../../data/Log.ts"
 import type { AppendEntries } from "../../data/Message.ts"
@@ -12,13 +12,16 @@ import * as Sizes from "../../data/Sizes.ts"
 import { isLeader, type Leader, type LeaderCommit, type State } from "../../data/State.ts"
 import * as Heartbeat from "../election/Heartbeat.ts"
 
-/** The leader's commit index after a message. The one before stays until it is applied, or it might never be. */
+/**
+ * The tracked leader commit index after a message. It is replaced only once applied, or a busy node might never reach
+ * it.
+ */
 export const leaderCommitOf = ({ applied, now, tidings }: State, { commit, term }: AppendEntries): LeaderCommit =>
   applied < tidings.commit ? tidings : { term, commit, at: now }
 
 /**
- * The same for the leader itself. When a majority confirms a heartbeat round, the leader knows that no other node had
- * committed anything when that round began.
+ * The equivalent of `leaderCommitOf` on the leader. A round acknowledged by a quorum proves that no other leader had
+ * committed anything when that round started.
  */
 export const ownCommit = (state: State<Leader>): LeaderCommit => {
   const { applied, commit, role: { rounds }, term, tidings } = state
@@ -32,15 +35,15 @@ export const ownCommit = (state: State<Leader>): LeaderCommit => {
 }
 
 /**
- * Up to when this node has applied everything that was committed. A leader that has committed no entry of its own term
- * does not know yet what is committed, so its commit index does not count.
+ * The time up to which this node has applied everything committed. A leader's commit index may be stale, and is
+ * ignored, until it has committed an entry from its own term.
  */
 export const freshUntil = ({ applied, freshAt, log, tidings }: State): number =>
   applied >= tidings.commit && Log.termAt(log, tidings.commit) === tidings.term
     ? Math.max(freshAt, tidings.at)
     : freshAt
 
-/** Brings `tidings` and `freshAt` up to date. */
+/** Updates `tidings` and `freshAt`. */
 export const updateFreshness = (state: State): Next | undefined => {
   const freshAt = freshUntil(state)
   const tidings = isLeader(state) ? ownCommit(state) : state.tidings
@@ -48,7 +51,7 @@ export const updateFreshness = (state: State): Next | undefined => {
 }
 
 /**
- * How old the data of this node may be, in milliseconds; infinity if no leader has told it yet what is committed. The
- * delay of the message comes on top, and one election timeout: a deposed leader may not know of it for that long.
+ * The staleness bound of this node's data in milliseconds, or infinity until a leader has reported its commit index. It
+ * excludes message latency and one election timeout, for which a deposed leader may keep acting as leader.
  */
 export const age = (state: State): number => state.now - (updateFreshness(state)?.[0] ?? state).freshAt

@@ -1,18 +1,17 @@
 /**
- * A node whose disk has lost entries that it had acknowledged (§3.6.1).
+ * Log repair for a node whose disk has lost acknowledged entries (§3.6.1).
  *
- * A leader may have committed those entries by counting this node. If the node voted now, it could help to elect a
- * leader that lacks them, or become one itself. So it takes part in no election until its log is as up to date as it
- * was. What it acknowledges meanwhile is true, and counts. If a majority is damaged, nobody can be elected, and the
- * cluster waits for an operator (`LastResort`).
+ * A leader may have committed those entries by counting this node. If the node voted now, it could elect a leader that
+ * lacks them, or become one. It therefore stays out of elections until its log is as up to date as before. Its new
+ * acknowledgements are valid and still count. If a majority is corrupted, no leader can be elected and an operator must
+ * intervene (`LastResort`).
  *
- * A leader repairs the log like that of any member that was away. The node starts in a term in which it has not voted,
- * and in which no leader knows how long its log had been.
+ * The leader repairs the log through normal replication. The node starts in a term in which it has not voted and no
+ * leader has recorded its old match index.
  *
- * The newest entries can also be lost without a trace, so that the disk looks as if they had never been written. Then
- * the node does not know of its loss. Its leader finds out, because the node refuses to go on from what it had
- * acknowledged (`Progress.isLoss`). From that leader's message the node learns which committed entry it lacks
- * (`State.lacks`), and votes for no candidate without it.
+ * The latest entries can also be lost silently, as if they had never been written. The leader detects this when the
+ * node rejects an append that follows entries it acknowledged (`Progress.isLoss`). That message also identifies a
+ * committed entry that the node lacks (`State.lacks`), and the node then votes only for candidates that have it.
  */
 import * as Log from "../../data/Log.ts"
 import * as LogPosition from "../../data/LogPosition.ts"
@@ -22,19 +21,19 @@ import type { MemberLoss, State } from "../../data/State.ts"
 
 export const isRepairing = ({ lost }: State): boolean => lost !== undefined
 
-/** The losses that this node has found as the leader, without those of nodes that were removed since. */
+/** The losses that this node detected as leader, excluding members that have since been removed. */
 export const lossesOfMembers = ({ log, losses }: State): ReadonlyArray<MemberLoss> =>
   losses.filter(({ id }) => Membership.find(Log.membership(log), id) !== undefined)
 
-/** How up to date a candidate must be for this node's vote: it needs all that this log holds or is known to lack. */
+/** The minimum log position for this node's vote: the later of its last entry and any committed entry that it lacks. */
 export const requiredOfCandidates = ({ lacks, log }: State): LogPosition.LogPosition => {
   const last = Log.lastPosition(log)
   return lacks === undefined || LogPosition.isUpToDate(last, lacks) ? last : lacks
 }
 
 /**
- * Ends the repair once the log on the disk is as up to date as it was. If it ends in the same term, it is the log that
- * was lost. If it ends in a later one, it agrees with a leader that had everything committed before its term.
+ * Ends the repair once the durable log is as up to date as before. If it ends in the same term, it is the lost log. If
+ * it ends in a later term, it matches a leader that had every entry committed before that term.
  */
 export const finishRepair = (state: State): Next | undefined => {
   const { durability: { durable }, lacks, log, lost } = state

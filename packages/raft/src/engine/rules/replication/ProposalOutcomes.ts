@@ -1,10 +1,10 @@
 /**
- * What became of proposals.
+ * Determines the outcome of proposals.
  *
- * Only committed entries decide. An entry that was truncated here may still be held by another node, and be committed
- * under a later leader. So a proposal waits by its index and term. It is superseded when an entry of a later term is
- * committed at its index or before it: a log that holds this entry never holds an older term behind it. If a snapshot
- * has taken the place of the entries, the outcome can no longer be known.
+ * Only committed entries decide an outcome: an entry truncated locally may survive on another node and commit under a
+ * later leader. A proposal is therefore tracked by index and term. It is superseded when an entry from a later term
+ * commits at or before its index, because terms never decrease within a log. If a snapshot replaces the entries, the
+ * outcome is unknown.
  */
 import * as Log from "../../data/Log.ts"
 import type { Index, Term } from "../../data/LogPosition.ts"
@@ -12,30 +12,30 @@ import { type Next, next } from "../../data/Next.ts"
 import type { Output } from "../../data/Output.ts"
 import { isLeader, type State, type Waiter } from "../../data/State.ts"
 
-/** Tells callers what became of their proposals, as far as that is decided. */
+/** Reports the proposal outcomes that are now decided. */
 export const resolveProposals = (state: State): Next | undefined => {
   const outputs: Array<Output> = []
   const waiters = resolveCommitted(state, outputs)
   if (waiters === state.waiters) return undefined
-  const isNews = isLeader(state) && isAwaitedElsewhere(state)
-  const role = isNews ? { ...state.role, newsDeadline: state.now } : state.role
+  const sendsCommitNow = isLeader(state) && isAwaitedElsewhere(state)
+  const role = sendsCommitNow ? { ...state.role, newsDeadline: state.now } : state.role
   return [{ ...state, role, waiters }, outputs]
 }
 
 /**
- * Whether another node waits for an entry that is committed now. It applies the entry itself, so the leader tells it
- * the commit index without the usual delay.
+ * Whether another node is waiting to apply a newly committed entry. If so, the leader sends the commit index without
+ * `commitDelay`.
  */
 export const isAwaitedElsewhere = ({ commit, waiters }: State): boolean =>
   waiters.some(({ from, isAwaited }) => isAwaited === true && from <= commit)
 
-/** Whether the entry at `commit` is of a later term than `term`. */
+/** Whether the entry at `commit` is from a later term than `term`. */
 export const isLaterCommitted = (log: Log.Log, commit: Index, term: Term): boolean => {
   const committed = Log.termAt(log, commit)
   return typeof committed === "number" && committed > term
 }
 
-/** Adds to `outputs` the outcomes that are decided by now. Returns the proposals that still wait. */
+/** Adds the decided outcomes to `outputs` and returns the proposals that are still pending. */
 export const resolveCommitted = (state: State, outputs: Array<Output>): ReadonlyArray<Waiter> => {
   const { commit, log, waiters } = state
   const isOlder = ({ term }: Waiter) => term < state.term && isLaterCommitted(log, commit, term)
@@ -51,14 +51,14 @@ export const resolveCommitted = (state: State, outputs: Array<Output>): Readonly
     const end = Log.termAt(log, from) === term ? Math.min(to, commit, Log.runEnd(log, from)) : from - 1
     if (end >= from) outputs.push({ _tag: "Resolved", batch, from, to: end })
     if (end === to) continue
-    // Another term is committed after the end of the run, so the rest of this batch never will be.
+    // A different term is committed after this run, so the rest of the batch can never commit.
     if (end < commit) outputs.push({ _tag: "Superseded", batch, from: end + 1, to })
     else open.push({ ...waiter, from: end + 1 })
   }
   return open
 }
 
-/** A snapshot takes the place of all entries up to `index`. The outcome of proposals there can no longer be known. */
+/** Reports pending proposals up to `index` as indeterminate, because a snapshot replaces those entries. */
 export const resolveCovered = (state: State, index: Index): Next => {
   const covered = state.waiters.filter((waiter) => waiter.from <= index)
   if (covered.length === 0) return next(state)

@@ -1,6 +1,4 @@
-/**
- * Adding entries to the leader's own log (§3.5).
- */
+/** Appends entries to the leader's own log (§3.5). */
 import * as Struct from "effect/Struct"
 import type { Propose } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -13,17 +11,17 @@ import * as Sizes from "../../data/Sizes.ts"
 import { isLeader, type Leader, type State } from "../../data/State.ts"
 import * as Successor from "../election/Successor.ts"
 
-/** What a leader adds to its log: commands, the entry that opens its term, or a membership. */
+/** Entries for the leader to append: commands, the first entry of its term, or a membership. */
 export interface Addition {
   readonly count: number
   readonly batch?: number
   readonly bytes?: number
   readonly membership?: Membership.Membership
-  /** Set if the term and the vote are new as well: they become durable in the same write. */
+  /** Set to persist a new term and vote in the same write. */
   readonly hardState?: true
 }
 
-/** Adds entries of this term to the leader's log. The leader does not wait for its own disk before it sends them. */
+/** Appends entries in the current term. The leader replicates them without waiting for its own disk. */
 export const addToLog = (
   state: State<Leader>,
   { batch, bytes, count, hardState, membership }: Addition
@@ -37,15 +35,15 @@ export const addToLog = (
   return write(state, hardState === undefined ? { log, append } : { log, append, hardState })
 }
 
-/** A membership that was made from the one in the boundary still names the change before it. */
+/** Strips `lastChange`, which a membership inherits if it was derived from the boundary's. */
 const asEntry = (membership: Membership.Membership): Membership.Membership =>
   membership.lastChange === undefined ? membership : Struct.omit(membership, ["lastChange"])
 
 export const noMemberships: ReadonlyArray<Log.MembershipEntry> = []
 
-/** Gives commands a place in the log, unless too many entries are outstanding or leadership is being handed over. */
+/** Appends commands, unless too many entries are outstanding or a leadership transfer blocks them. */
 export const onPropose = (state: State<Leader>, { batch, bytes = 0, count, isAwaited }: Propose): Next => {
-  if (isFull(state, count, bytes) || isHandingOver(state)) {
+  if (isFull(state, count, bytes) || isPausedForTransfer(state)) {
     return next(state, { _tag: "Refused", batch, reason: "Busy" })
   }
   const [appended, written] = addToLog(state, { count, batch, bytes })
@@ -56,9 +54,7 @@ export const onPropose = (state: State<Leader>, { batch, bytes = 0, count, isAwa
   return next({ ...appended, waiters }, { _tag: "Accepted", batch, from, to, term }, written)
 }
 
-/**
- * Whether `count` more entries would exceed the bounds on entries that are not applied yet. A batch alone always fits.
- */
+/** Whether `count` more entries would exceed the limits on unapplied entries. A single batch always fits. */
 export const isFull = ({ applied, log, settings }: State, count: number, bytes: number): boolean => {
   const { maxBytesOutstanding, maxEntriesOutstanding } = settings
   if (log.last > applied && log.last - applied + count > maxEntriesOutstanding) return true
@@ -66,17 +62,17 @@ export const isFull = ({ applied, log, settings }: State, count: number, bytes: 
 }
 
 /**
- * Whether the leader adds nothing more to its log, so that its successor can catch up (§3.10). It waits for no longer
- * than an election timeout, and then for as long again once it has asked the successor to stand.
+ * Whether the leader has stopped appending so that the transfer target can catch up (§3.10). This lasts at most one
+ * election timeout, plus another after `TimeoutNow` is sent.
  */
-const isHandingOver = (state: State<Leader>): boolean => {
+const isPausedForTransfer = (state: State<Leader>): boolean => {
   const { now, transfer } = state
   if (transfer === undefined || transfer.isAsked) return transfer !== undefined
-  return now < (transfer.waitsUntil ?? Number.POSITIVE_INFINITY) && isNearlyThere(state, transfer.to)
+  return now < (transfer.waitsUntil ?? Number.POSITIVE_INFINITY) && isNearlyCaughtUp(state, transfer.to)
 }
 
-/** Whether a successor answers, has nearly the whole log, and has no work to do before it can lead. */
-export const isNearlyThere = ({ log, now, role, settings }: State<Leader>, id: NodeId): boolean => {
+/** Whether the transfer target is responsive, nearly caught up and not busy. */
+export const isNearlyCaughtUp = ({ log, now, role, settings }: State<Leader>, id: NodeId): boolean => {
   const successor = Progress.find(role.progress, id)
   return successor !== undefined && !Successor.isBusy(successor)
     && now - successor.heardAt < settings.electionTimeout
@@ -84,12 +80,12 @@ export const isNearlyThere = ({ log, now, role, settings }: State<Leader>, id: N
 }
 
 /**
- * Whether this node leads, and may take commands now. It has to apply the first entry of its term before: only then it
- * knows which commands have counted, and what time it is in the cluster.
+ * Whether this node is the leader and ready for commands. It must first apply the first entry of its term, so that its
+ * session table and cluster time are current.
  */
 export const takesCommands = (state: State): boolean =>
-  isLeader(state) && state.applied >= state.role.since && !isHandingOver(state)
+  isLeader(state) && state.applied >= state.role.since && !isPausedForTransfer(state)
 
-/** Refuses commands on a node that does not lead. They did not happen. */
-export const refuseProposal = (state: State, { batch }: Propose): Next =>
+/** Rejects commands on a non-leader. They did not happen. */
+export const rejectProposal = (state: State, { batch }: Propose): Next =>
   next(state, { _tag: "Refused", batch, reason: "NotLeader" })

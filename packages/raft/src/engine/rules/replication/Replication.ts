@@ -1,8 +1,8 @@
 /**
- * The leader's side of replication: bringing the logs of the others in line with its own (§3.5).
+ * The leader's side of log replication (§3.5).
  *
- * `Progress` holds what the leader knows of each member. Answers change it (`onAppendReply`); after each batch of
- * inputs `sendToMembers` sends every member what it lacks.
+ * `Progress` tracks each member's log, and responses update it (`onAppendReply`). After each batch of inputs,
+ * `sendToMembers` sends every member what it is missing.
  */
 import type { Unsent } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -18,47 +18,47 @@ import { isLeader, type Leader, type State } from "../../data/State.ts"
 import * as Roles from "../election/Roles.ts"
 import * as SnapshotSending from "../snapshots/SnapshotSending.ts"
 
-// ---- answers ----
+// ---- responses ----
 
-/** Any answer of this term shows that the member still follows. What it says of the member's log may be out of date. */
+/** Any response in this term proves that the member still follows, although its log information may be stale. */
 export const onAppendReply = (state: State<Leader>, reply: AppendReply): Next => {
-  // No true answer speaks of a round that has not begun, or of entries that this leader does not have.
+  // A valid response cannot refer to a future round or to entries beyond the leader's log.
   if (reply.sequence > state.role.sequence || (reply.accepted && reply.match > state.log.last)) return next(state)
   return next(
     Roles.updateMember(
-      reply.accepted ? state : noteLostEntries(state, reply),
+      reply.accepted ? state : recordLostEntries(state, reply),
       reply.from,
       (progress) =>
         reply.accepted
           ? afterAcceptance(state, progress, reply)
-          : afterRefusal(state, Progress.hear(progress, reply.sequence, state.now), reply)
+          : afterRejection(state, Progress.hear(progress, reply.sequence, state.now), reply)
     )
   )
 }
 
-/** If a member has lost entries that it had acknowledged, they no longer count as held by it, and are sent again. */
-const noteLostEntries = (state: State<Leader>, { from, match, sequence }: AppendReply): State<Leader> => {
+/** If a member has lost acknowledged entries, resets its match index so that they are resent. */
+const recordLostEntries = (state: State<Leader>, { from, match, sequence }: AppendReply): State<Leader> => {
   const progress = Progress.find(state.role.progress, from)
   if (progress === undefined || !Progress.isLoss(progress, match, sequence)) return state
   const losses = [...state.losses.filter(({ id }) => id !== from), { id: from, index: progress.match, at: state.now }]
   return Roles.updateMember({ ...state, losses }, from, () => Progress.probe({ ...progress, match: 0 }, match + 1))
 }
 
-/** The member's log agrees up to `match`. From now on entries are sent ahead of its answers. */
+/** Updates the progress after the member accepted entries up to `match`. Entries are then pipelined. */
 export const afterAcceptance = (
   { log, now, role }: State<Leader>,
   progress: Progress.Progress,
   { last, match, sequence }: AppendReply
 ): Progress.Progress => {
-  const isGrown = match > progress.match
-  // While the leader probes, an answer about an earlier entry proves nothing. A member whose log agrees only up to a
-  // point before the boundary needs the snapshot.
+  const hasAdvanced = match > progress.match
+  // While probing, a response for an earlier entry proves nothing. A member that matches only below the boundary needs
+  // the snapshot.
   const isReached = progress.mode === "probe" ? match >= progress.next - 1 : match >= log.boundary.index
   const isFound = isReached || progress.mode === "replicate"
   return {
     ...Progress.hear(progress, sequence, now),
-    match: isGrown ? match : progress.match,
-    matchedIn: isGrown ? role.sequence : progress.matchedIn,
+    match: hasAdvanced ? match : progress.match,
+    matchedIn: hasAdvanced ? role.sequence : progress.matchedIn,
     next: Math.max(progress.next, match + 1),
     mode: isFound ? "replicate" : progress.mode,
     waiting: !isFound && progress.waiting,
@@ -68,12 +68,12 @@ export const afterAcceptance = (
 }
 
 /**
- * The member lacks the entry before those it was sent. Looks for the place where the logs part. Old refusals are
- * ignored.
+ * Updates the progress after a failed consistency check, by probing for the last matching entry. Ignores stale
+ * rejections.
  */
-const afterRefusal = (state: State, progress: Progress.Progress, reply: AppendReply): Progress.Progress => {
-  const isOld = progress.mode === "probe" ? reply.match !== progress.next - 1 : reply.match >= progress.next
-  if (isOld || reply.match <= progress.match || progress.mode === "snapshot") return progress
+const afterRejection = (state: State, progress: Progress.Progress, reply: AppendReply): Progress.Progress => {
+  const isStale = progress.mode === "probe" ? reply.match !== progress.next - 1 : reply.match >= progress.next
+  if (isStale || reply.match <= progress.match || progress.mode === "snapshot") return progress
   const refused = { index: reply.match, at: state.now }
   return Progress.probe(
     { ...progress, refused },
@@ -81,7 +81,7 @@ const afterRefusal = (state: State, progress: Progress.Progress, reply: AppendRe
   )
 }
 
-/** The transport did not send entries to a member. They are sent again after the next heartbeat is answered. */
+/** Handles entries that the transport did not send. They are resent after the next heartbeat response. */
 export const onUnsent = (state: State<Leader>, { from, to }: Unsent): Next =>
   next(
     Roles.updateMember(state, to, (progress) =>
@@ -92,7 +92,7 @@ export const onUnsent = (state: State<Leader>, { from, to }: Unsent): Next =>
 
 // ---- sending ----
 
-/** Sends each member what it lacks. */
+/** Sends each member what it is missing. */
 export const sendToMembers = (state: State): Next | undefined => {
   if (!isLeader(state)) return undefined
   const outputs: Array<Output> = []
@@ -101,8 +101,8 @@ export const sendToMembers = (state: State): Next | undefined => {
 }
 
 /**
- * Adds to `outputs` the messages that are due: entries within each member's window, or else a heartbeat of a new round
- * or the commit index. Returns what the leader knows afterwards; the same object if there was nothing to send.
+ * Adds the due messages to `outputs`: entries within each member's window, or else a heartbeat for a new round or the
+ * commit index. Returns the updated leader role, or the same object if nothing was sent.
  */
 export const sendUpdates = (state: State<Leader>, outputs: Array<Output>): Leader => {
   const { commit, now, role, settings } = state
@@ -113,29 +113,29 @@ export const sendUpdates = (state: State<Leader>, outputs: Array<Output>): Leade
   return outputs.length === before && newsDeadline === role.newsDeadline ? role : { ...role, progress, newsDeadline }
 }
 
-/** Whether the member holds entries that are committed, and was not told so. */
+/** Whether the member has committed entries but was not sent their commit index. */
 const lacksCommit = ({ mode, next, toldCommit, waiting }: Progress.Progress, commit: Index): boolean =>
   toldCommit < commit && toldCommit < next - 1 && !waiting && mode !== "snapshot"
 
 /**
- * The last entry that a member may be sent. A member that never stands for election is sent only what is on the disk of
- * a voter that does. Otherwise it could be the only one left with some entry: it would refuse all candidates, which
- * have less, and nobody could be elected.
+ * The last index that may be sent to a member. A member that never starts elections only receives entries that are
+ * durable on an electable voter. Otherwise it could be the only survivor with some entry and reject every candidate, so
+ * that no leader could be elected.
  */
 const lastSendable = (state: State<Leader>, id: NodeId): Index => {
   const { durability, log, role } = state
   const membership = Log.membership(log)
   if (Membership.mayLead(Log.membershipOf(log, id), id)) return log.last
-  const leading = membership.voters.filter((voter) => Membership.mayLead(membership, voter))
+  const electable = membership.voters.filter((voter) => Membership.mayLead(membership, voter))
   return Math.max(
     0,
-    ...leading.map((voter) => voter === state.id ? durability.durable : Progress.find(role.progress, voter)?.match ?? 0)
+    ...electable.map((voter) =>
+      voter === state.id ? durability.durable : Progress.find(role.progress, voter)?.match ?? 0
+    )
   )
 }
 
-/**
- * Whether a heartbeat is due to a member that did not answer the last one, which may be stuck behind a large message.
- */
+/** Whether a heartbeat is due and the previous one is unacknowledged, possibly queued behind a large message. */
 const isBlocked = ({ now, role, settings }: State<Leader>, progress: Progress.Progress): boolean =>
   progress.told < role.sequence && now - progress.heardAt > settings.heartbeatInterval
   && (progress.mode !== "replicate" || progress.match < progress.next - 1)
@@ -143,21 +143,23 @@ const isBlocked = ({ now, role, settings }: State<Leader>, progress: Progress.Pr
 const sendToMember = (
   state: State<Leader>,
   progress: Progress.Progress,
-  isNewsDue: boolean,
+  isCommitDue: boolean,
   outputs: Array<Output>
 ): Progress.Progress => {
-  // All logs begin alike, so this heartbeat does not depend on earlier messages, and may overtake them.
+  // Every log matches at index 0, so this heartbeat is independent of earlier messages and may overtake them.
   if (isBlocked(state, progress)) outputs.push(appendEntries(state, progress.id, LogPosition.start, 0))
   if (SnapshotSending.isNeeded(state, progress)) return SnapshotSending.sendSnapshot(state, progress, outputs)
   const isBehind = progress.next <= state.log.last && !progress.waiting
   const current = isBehind ? sendWindow(state, progress, outputs) : progress
-  // A committed membership is told at once: a removed member must hear of its removal (§4.2.2).
-  const isNews = lacksCommit(current, state.commit)
-    && (isNewsDue || current.toldCommit < Log.membershipIndex(state.log))
-  return isNews || current.told < state.role.sequence ? sendEntries(state, current, current.next - 1, outputs) : current
+  // A committed membership is announced immediately, so that a removed member receives its removal (§4.2.2).
+  const sendsCommit = lacksCommit(current, state.commit)
+    && (isCommitDue || current.toldCommit < Log.membershipIndex(state.log))
+  return sendsCommit || current.told < state.role.sequence
+    ? sendEntries(state, current, current.next - 1, outputs)
+    : current
 }
 
-/** Sends entries ahead of their answers, as many as the window allows. */
+/** Pipelines entries, up to the window size. */
 const sendWindow = (
   state: State<Leader>,
   progress: Progress.Progress,
@@ -186,7 +188,7 @@ const appendEntries = (state: State<Leader>, to: NodeId, previous: LogPosition.L
     sequence: state.role.sequence
   })
 
-/** Sends one message with the entries from the member's `next` up to `last`, possibly none. */
+/** Sends one message, possibly empty, with the entries from the member's `next` up to `last`. */
 const sendEntries = (
   state: State<Leader>,
   progress: Progress.Progress,
@@ -195,7 +197,7 @@ const sendEntries = (
 ): Progress.Progress => {
   const index = progress.next - 1
   const term = Log.termAt(state.log, index)
-  if (typeof term !== "number") return halt(`nothing is known of entry ${index}, which ${progress.id} needs`)
+  if (typeof term !== "number") return halt(`entry ${index}, which ${progress.id} needs, is not in the log`)
   outputs.push(appendEntries(state, progress.id, { term, index }, last))
   const probing = progress.mode === "probe"
   return {

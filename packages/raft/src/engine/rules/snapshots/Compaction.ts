@@ -1,18 +1,18 @@
 /**
- * Taking snapshots, and dropping the beginning of the log (§5.1).
+ * Snapshots and log compaction (§5.1).
  *
- *   startSnapshot ─► the state machine writes it down ─► recordSnapshot ─► awaitDurable ─► answerRequests
+ *   startSnapshot ─► the state machine saves it ─► recordSnapshot ─► awaitDurable ─► completeRequests
  *
- * The state machine goes on while it writes a snapshot down. Once the snapshot is on the disk, one write makes it
- * current and drops the beginning of the log. Some entries before the snapshot stay, and more while a follower that
- * keeps up still needs them, so that a follower that is a moment behind need not be sent the whole state.
+ * The state machine keeps applying while it saves a snapshot. Once the snapshot is on disk, one write makes it current
+ * and compacts the log. Some entries before the snapshot are kept, and more if an active follower needs them, so that a
+ * slightly lagging follower needs no snapshot.
  *
- * Snapshots are due at multiples of `snapshotEntries`, not that many entries after the last one. So nodes take the same
- * snapshots, and a snapshot that one leader has sent in part can be completed by the next leader. If a snapshot is
- * still in progress when the next is due, that one is left out.
+ * Snapshots are due at multiples of `snapshotEntries`, not relative to the previous snapshot. All nodes therefore take
+ * the same snapshots, and a new leader can resume a partial transfer. A snapshot that falls due while another is in
+ * progress is skipped.
  *
- * After a large snapshot the next one is due only when the log since then has become as large. So snapshots take the
- * same share of the time for a state of any size, and a restart applies about as many bytes as it restores.
+ * After a large snapshot, the next is due only once the log has grown by the same size. Snapshots thus take the same
+ * fraction of time for any state size, and a restart replays about as many bytes as it restores.
  */
 import type { RequestSnapshot, SnapshotTaken } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -23,40 +23,43 @@ import type { Output } from "../../data/Output.ts"
 import * as Sizes from "../../data/Sizes.ts"
 import { isLeader, type State } from "../../data/State.ts"
 
-/** A request is answered by the next snapshot. The one in progress may not contain everything the caller has seen. */
+/**
+ * Queues a request for the next snapshot, because one in progress may not include everything that the caller has seen.
+ */
 export const onRequestSnapshot = (state: State, { request }: RequestSnapshot): Next =>
   next({ ...state, snapshotRequests: [...state.snapshotRequests, request] })
 
 /**
- * Whether a snapshot is being sent to a member. A new snapshot would make that member start again, so it waits. Members
- * that are silent or make no progress are not waited for.
+ * Whether a snapshot transfer is active. A new snapshot would restart the transfer, so it is deferred, except for
+ * members that are unresponsive or make no progress.
  */
 const isSending = ({ now, role, settings: { electionTimeout } }: State): boolean =>
   role._tag === "Leader"
   && role.progress.some(({ heardAt, sending }) =>
-    sending !== undefined && now - heardAt < electionTimeout && now - sending.movedAt < patience * electionTimeout
+    sending !== undefined && now - heardAt < electionTimeout &&
+    now - sending.movedAt < maxStalledTimeouts * electionTimeout
   )
 
-/** For how many election timeouts a member may make no progress. */
-const patience = 4
+/** How long a transfer may make no progress, in election timeouts. */
+const maxStalledTimeouts = 4
 
 const isWitness = ({ id, log }: State): boolean => Membership.isWitness(Log.membershipOf(log, id), id)
 
-/** Up to this size a snapshot takes so little time that its size does not matter. */
+/** Snapshots up to this size are fast enough to ignore their size. */
 const smallSnapshot = 1024 * 1024
 
 /**
- * Whether the entries since the last snapshot are as large as the snapshot. After a restart the sizes of older entries
- * are unknown. Then the next snapshot is not put off, or each restart would make the log longer.
+ * Whether the entries since the last snapshot are as large as that snapshot. Also true if their sizes are unknown after
+ * a restart, or each restart would defer compaction further.
  */
 const hasOutgrown = ({ handed, log: { sizes }, snapshot: { index, size } }: State): boolean =>
   size <= smallSnapshot || (sizes[0]?.index ?? handed) > index || Sizes.between(sizes, index, handed) >= size
 
-/** Whether a snapshot was requested, or is due by the number of entries or bytes since the last one. */
+/** Whether a snapshot was requested, or the entry or byte threshold is reached. */
 export const isSnapshotDue = (state: State): boolean => {
   const { handed, log, settings: { snapshotBytes, snapshotEntries }, snapshot, snapshotRequests } = state
   const isAtMultiple = handed > snapshot.index && handed % snapshotEntries === 0 && hasOutgrown(state)
-  // A witness has no state machine that stops at each multiple, so it may have passed one.
+  // A witness has no state machine that stops at each multiple, so it may have skipped past one.
   const hasPassed = Math.floor(state.applied / snapshotEntries) > Math.floor(snapshot.index / snapshotEntries)
     && isWitness(state)
   return snapshotRequests.length > 0 || isAtMultiple || hasPassed
@@ -64,84 +67,82 @@ export const isSnapshotDue = (state: State): boolean => {
       && Sizes.between(log.sizes, snapshot.index, handed) >= Math.max(snapshotBytes, snapshot.size))
 }
 
-/** Takes the next step of a snapshot: starts one that is due, or ends one that is durable. */
+/** Starts a snapshot that is due, or finishes one that is durable. */
 export const advanceSnapshot = (state: State): Next | undefined =>
   state.snapshotting === undefined && !isSnapshotDue(state) ? undefined : finishAndStart(state)
 
-/** Asks the state machine for a snapshot as of the last entry that it was given. */
+/** Requests a snapshot from the state machine at the last dispatched entry. */
 const startSnapshot = (state: State): Next | undefined => {
   if (state.snapshotting !== undefined || !isSnapshotDue(state) || isSending(state)) return undefined
-  const isWithout = isWitness(state)
-  const index = isWithout ? state.applied : state.handed
-  // Nothing is new since the last snapshot, so that one answers the requests, once it is durable.
+  const isStateless = isWitness(state)
+  const index = isStateless ? state.applied : state.handed
+  // With no new entries, the existing snapshot completes the requests once it is durable.
   const write = index <= state.snapshot.index ? state.durability.issued : undefined
   const snapshotting = { index, requests: state.snapshotRequests, write }
-  const begun = { ...state, snapshotting, snapshotRequests: [] }
-  if (write !== undefined) return next(begun)
-  // A node that has just joined does not know the membership as of that entry, and a snapshot must name it.
+  const started = { ...state, snapshotting, snapshotRequests: [] }
+  if (write !== undefined) return next(started)
+  // A snapshot must include the membership at its index, which a newly joined node may not have yet.
   if (Log.membershipAt(state.log, index).members.length === 0) return undefined
-  // A witness has no state. Its snapshot only allows it to drop the beginning of the log.
-  return isWithout
-    ? recordSnapshot(begun, { index, size: 0, checksum: 0 })
-    : next(begun, { _tag: "TakeSnapshot", index })
+  // A witness has no state. Its empty snapshot only lets it compact the log.
+  return isStateless
+    ? recordSnapshot(started, { index, size: 0, checksum: 0 })
+    : next(started, { _tag: "TakeSnapshot", index })
 }
 
-/** Answers the requests once the snapshot is current on the disk. */
+/** Completes the requests once the write that makes the snapshot current is durable. */
 const awaitDurable = (state: State): Next | undefined => {
   const { durability, snapshotting } = state
   const isDone = snapshotting?.write !== undefined && snapshotting.write <= durability.persisted
-  return isDone ? answerRequests(state) : undefined
+  return isDone ? completeRequests(state) : undefined
 }
 
 const finishAndStart = flow(awaitDurable, startSnapshot, awaitDurable)
 
-/** Ends the snapshot in progress, and tells its callers which entry the current one covers. */
-const answerRequests = (state: State): Next => {
+/** Ends the snapshot in progress and reports the current snapshot's index to its callers. */
+const completeRequests = (state: State): Next => {
   const { index } = state.snapshot
   const requests = state.snapshotting?.requests ?? []
   const done = requests.map((request): Output => ({ _tag: "SnapshotDone", request, index }))
   return next({ ...state, snapshotting: undefined }, ...done)
 }
 
-/** What the state machine reports about a snapshot. Its term and membership are in the log. */
+/** The state machine's part of a snapshot's metadata. The term and membership come from the log. */
 type Taken = Pick<SnapshotTaken, "index" | "size" | "checksum">
 
-/** The snapshot is on the disk. It is ignored if a snapshot from the leader has overtaken it. */
+/** Handles a finished snapshot. Ignores it if a snapshot from the leader has superseded it. */
 export const onSnapshotTaken = (state: State, taken: SnapshotTaken): Next => {
   const { snapshotting } = state
   const isAwaited = snapshotting?.index === taken.index && snapshotting.write === undefined
   if (!isAwaited) return next(state)
-  return taken.isFailed === true ? giveUpSnapshot(state) : recordSnapshot(state, taken)
+  return taken.isFailed === true ? abandonSnapshot(state) : recordSnapshot(state, taken)
 }
 
-/** Keeps the log as it is. The next snapshot that is due answers the callers of this one. */
-const giveUpSnapshot = (state: State): Next => {
+/** Abandons a failed snapshot without compacting. Its requests wait for the next snapshot. */
+const abandonSnapshot = (state: State): Next => {
   const requests = state.snapshotting?.requests ?? []
   return next({ ...state, snapshotting: undefined, snapshotRequests: [...requests, ...state.snapshotRequests] })
 }
 
-/** The boundary after `index`. It names the last change of the members, which the log may no longer hold. */
+/** The boundary at `index`, with the index of the last membership change, whose entry may be compacted. */
 const boundaryAt = (log: Log.Log, index: Index): Log.Boundary | undefined => {
   const boundary = Log.boundaryAt(log, index)
   if (boundary === undefined || index === log.boundary.index) return boundary
   return { ...boundary, membership: { ...boundary.membership, lastChange: Log.changeIndex(log, index) } }
 }
 
-/** Makes the snapshot current and drops the beginning of the log, in one write. */
+/** Makes the snapshot current and compacts the log, in one write. */
 const recordSnapshot = (state: State, { checksum, index, size }: Taken): Next => {
   const boundary = index > state.snapshot.index ? boundaryAt(state.log, index) : undefined
-  const begins = boundaryAt(state.log, firstKept(state, index))
-  if (boundary === undefined || begins === undefined) return answerRequests(state)
+  const logBoundary = boundaryAt(state.log, firstKept(state, index))
+  if (boundary === undefined || logBoundary === undefined) return completeRequests(state)
   const snapshot = { ...boundary, size, checksum }
-  const compacted = { ...state, snapshot, log: Log.beginAt(state.log, begins) }
-  const [kept, written] = write(compacted, { snapshot, boundary: begins })
+  const compacted = { ...state, snapshot, log: Log.beginAt(state.log, logBoundary) }
+  const [kept, written] = write(compacted, { snapshot, boundary: logBoundary })
   const requests = state.snapshotting?.requests ?? []
   return next({ ...kept, snapshotting: { index, requests, write: written.write } }, written)
 }
 
-/**
- * The new boundary of the log: `entriesKept` before the snapshot, or earlier if a follower that keeps up needs more.
- */
+/** The new log boundary: `entriesKept` before the snapshot, or earlier if an active follower needs more entries. */
 const firstKept = (state: State, index: Index): Index => {
   const { entriesKept } = state.settings
   const usual = index - entriesKept

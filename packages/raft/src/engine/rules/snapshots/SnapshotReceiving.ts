@@ -1,12 +1,12 @@
 /**
- * Receiving a snapshot from the leader, and putting it in the place of the log (§5.1, figure 5.3).
+ * Receives a snapshot from the leader and installs it (§5.1, figure 5.3).
  *
- * Chunks are accepted only in order, and go to the disk through the same queue as all writes. The write of the last
- * chunk replaces the whole log by the snapshot. Entries after the snapshot go as well: nothing is left with which they
- * could be compared to the leader's. A snapshot of entries that are committed here is not installed.
+ * Chunks are accepted only in order and use the same queue as all other writes. Writing the last chunk replaces the
+ * whole log with the snapshot. Entries after the snapshot are discarded too, because they can no longer be checked
+ * against the leader's log. A snapshot at or below the local commit index is not installed.
  *
- * A half-received snapshot is kept when the leader changes. Another leader can send the rest if its snapshot is the
- * same, byte by byte.
+ * A partial snapshot survives a leader change. The new leader can resume the transfer if its snapshot is
+ * byte-identical.
  */
 import type * as Durability from "../../data/Durability.ts"
 import type { Receive } from "../../data/Input.ts"
@@ -20,7 +20,7 @@ import * as Commit from "../replication/Commit.ts"
 import * as FollowerAppend from "../replication/FollowerAppend.ts"
 import * as Outcome from "../replication/ProposalOutcomes.ts"
 
-/** Takes a chunk of the leader's snapshot. A message without bytes asks how much has arrived. */
+/** Handles a snapshot chunk. An empty chunk polls the transfer's progress. */
 export const onInstallSnapshot = (state: State, message: InstallSnapshot, { batch }: Receive): Next => {
   const following = Roles.followLeader(state, message.from)
   const { snapshot } = message
@@ -38,41 +38,41 @@ export const onInstallSnapshot = (state: State, message: InstallSnapshot, { batc
   return isWhole ? installSnapshot(following, message, chunk) : storeChunk(following, message, receiving, chunk)
 }
 
-/** Whether the snapshot names another term for an entry that is committed here. That must never happen. */
+/** Whether the snapshot's term conflicts with a locally committed entry, which must never happen. */
 const contradicts = ({ log }: State, { index, term }: Log.Snapshot): boolean => {
   const own = Log.termAt(log, index)
   return typeof own === "number" && own !== term
 }
 
-/** The log holds all entries that the snapshot covers, so the leader can continue with entries. */
+/** Skips a snapshot whose entries are already in the log, so that the leader can continue with entries. */
 const acceptWithoutInstalling = (state: State, message: InstallSnapshot): Next => {
   const { index } = message.snapshot
   return acknowledge(Commit.learnCommit({ ...state, receiving: undefined }, index, index), message)
 }
 
-/** Tells the leader how far the logs agree. A message without bytes is a heartbeat, and is answered at once. */
+/** Acknowledges the snapshot with an `AppendReply`. An empty chunk is a heartbeat and gets an immediate reply. */
 const acknowledge = (state: State, message: InstallSnapshot): Next => {
   const { durable } = state.durability
   const match = message.length === 0 ? Math.min(message.snapshot.index, durable) : message.snapshot.index
   return next(state, FollowerAppend.acceptReply(state, message, match))
 }
 
-/** What has arrived of this snapshot. A different one that had begun to arrive is dropped. */
+/** The partial transfer of this snapshot. A partial transfer of a different snapshot is discarded. */
 const resumed = ({ receiving }: State, snapshot: Log.Snapshot): Receiving =>
   receiving !== undefined && Log.isSameSnapshot(receiving.snapshot, snapshot)
     ? receiving
     : { snapshot, received: 0, writes: [] }
 
-/** How many bytes of a snapshot that is being received are on the disk. */
+/** The number of durable bytes of an incoming snapshot. */
 export const storedBytes = ({ writes }: Receiving, persisted: Durability.WriteId): number =>
   writes.findLast(({ write }) => write <= persisted)?.received ?? 0
 
-/** Tells the leader how many bytes have arrived, and how many of them are on the disk. */
+/** Reports the received and durable byte counts to the leader. */
 const reportProgress = (state: State, message: InstallSnapshot, after: Durability.WriteId = 0): Next => {
   const { receiving } = state
   const received = receiving?.received ?? 0
-  // The reply leaves only after the write `after`, so it counts that write as done.
-  const isStored = receiving === undefined ? 0 : storedBytes(receiving, Math.max(after, state.durability.persisted))
+  // The reply is sent only after the write `after`, so that write counts as durable.
+  const stored = receiving === undefined ? 0 : storedBytes(receiving, Math.max(after, state.durability.persisted))
   return next(
     state,
     send(state, message.from, {
@@ -83,27 +83,27 @@ const reportProgress = (state: State, message: InstallSnapshot, after: Durabilit
       offset: message.offset,
       index: message.snapshot.index,
       received,
-      stored: isStored
+      stored
     }, after)
   )
 }
 
-/** Writes a chunk that is not the last one. */
+/** Writes a chunk other than the last. */
 const storeChunk = (state: State, message: InstallSnapshot, receiving: Receiving, chunk: Chunk): Next => {
   const [kept, written] = write(state, { chunk })
   const received = chunk.offset + chunk.length
   const { persisted } = state.durability
   const last = receiving.writes.findLastIndex((each) => each.write <= persisted)
   const writes = [...receiving.writes.slice(Math.max(0, last)), { write: written.write, received }]
-  const [told, replies] = reportProgress(
+  const [reported, replies] = reportProgress(
     { ...kept, receiving: { ...receiving, received, writes } },
     message,
     written.write
   )
-  return next(told, written, ...replies)
+  return next(reported, written, ...replies)
 }
 
-/** Writes the last chunk, and replaces the log by the snapshot. */
+/** Writes the last chunk and replaces the log with the snapshot. */
 const installSnapshot = (state: State, message: InstallSnapshot, chunk: Chunk): Next => {
   const { snapshot } = message
   const { index, membership, term } = snapshot
@@ -116,7 +116,7 @@ const installSnapshot = (state: State, message: InstallSnapshot, chunk: Chunk): 
       log: Log.beginAt(Log.truncateAfter(state.log, truncateAfter), boundary),
       snapshot,
       receiving: undefined,
-      // Requests for a snapshot that was in progress are answered by the next one.
+      // Requests for a local snapshot in progress move to the next one.
       snapshotting: undefined,
       snapshotRequests: [...(state.snapshotting?.requests ?? []), ...state.snapshotRequests],
       commit: snapshot.index,

@@ -1,13 +1,12 @@
 /**
- * Sending a snapshot to a member that needs entries which the log no longer holds (§5.1, figure 5.3).
+ * Sends a snapshot to a member whose next entries have been compacted (§5.1, figure 5.3).
  *
- * The snapshot is sent in chunks. Several of them are sent ahead of their answers, as many as the window allows. The
- * member tells how many bytes it has without a gap, and how many of those are on its disk. The window moves with the
- * bytes on disk. A gap shows that a chunk was lost; then single messages find out where to continue. Heartbeats go on
- * between the chunks.
+ * Chunks are pipelined within a window. The member reports how many contiguous bytes it has received and how many are
+ * durable, and the window advances with the durable bytes. A gap means that a chunk was lost; the leader then probes,
+ * one message at a time, for where to resume. Heartbeats continue between chunks.
  *
- * A member that has a part of the same snapshot already, perhaps from an earlier leader, says so and is sent the rest.
- * At the end it sends an `AppendReply`: its log agrees up to the last entry of the snapshot.
+ * A member that already has part of the same snapshot, possibly from an earlier leader, receives only the rest. It
+ * acknowledges the complete snapshot with an `AppendReply` for the last included entry.
  */
 import type { ChunkUnsent } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
@@ -20,21 +19,21 @@ import { hear, type Progress, type Sending } from "../../data/Progress.ts"
 import type { Leader, State } from "../../data/State.ts"
 import * as Roles from "../election/Roles.ts"
 
-/** Whether the member needs an entry that the log no longer holds. */
+/** Whether the member needs a compacted entry. */
 export const isNeeded = ({ log }: State, progress: Progress): boolean => progress.next <= log.boundary.index
 
-/** The snapshot as `id` is sent it. A witness keeps no state, so it gets an empty one. */
+/** The snapshot to send to `id`. A witness has no state, so it gets an empty one. */
 const snapshotFor = ({ log, snapshot }: State, id: NodeId): Log.Snapshot =>
   Membership.isWitness(Log.membershipOf(log, id), id) ? { ...snapshot, size: 0, checksum: 0 } : snapshot
 
 /**
- * Whether this node was sent a snapshot without the state. That is so for a witness. A node that joins as a witness may
- * not know it yet, because the snapshot can be older than the change that adds it.
+ * Whether this node received a snapshot without state, as a witness does. A joining witness may not appear in any
+ * membership yet, because the snapshot can predate the change that adds it.
  */
 export const isWithoutState = ({ id, log }: State, { membership, size }: Log.Snapshot): boolean =>
   Membership.isWitness(Log.membershipOf(log, id), id) || (size === 0 && Membership.find(membership, id) === undefined)
 
-/** When a member has last stored a part of the snapshot that this node sends it; 0 if it sends none. */
+/** When a member last stored part of an outgoing snapshot, or 0 if none is being sent. */
 export const movedAt = ({ role }: State): number =>
   role._tag === "Leader" ? role.progress.reduce((last, { sending }) => Math.max(last, sending?.movedAt ?? 0), 0) : 0
 
@@ -48,12 +47,12 @@ const newSending = (index: number, now: number): Sending => ({
   sentIn: 0
 })
 
-/** Sends the chunks that the window allows, and an empty message if a heartbeat is due. */
+/** Sends the chunks that fit in the window, and an empty chunk if a heartbeat is due. */
 export const sendSnapshot = (state: State<Leader>, progress: Progress, outputs: Array<Output>): Progress => {
   const snapshot = snapshotFor(state, progress.id)
-  const isUnderWay = progress.mode === "snapshot" && progress.sending?.index === snapshot.index
-  let current: Progress = isUnderWay ? progress : { ...progress, mode: "snapshot", waiting: true, sending: undefined }
-  let sending = (isUnderWay ? progress.sending : undefined) ?? newSending(snapshot.index, state.now)
+  const isInProgress = progress.mode === "snapshot" && progress.sending?.index === snapshot.index
+  let current: Progress = isInProgress ? progress : { ...progress, mode: "snapshot", waiting: true, sending: undefined }
+  let sending = (isInProgress ? progress.sending : undefined) ?? newSending(snapshot.index, state.now)
   const { maxChunksInFlight, snapshotChunkBytes } = state.settings
   const window = Math.min(snapshot.size, sending.stored + maxChunksInFlight * snapshotChunkBytes)
   while (!current.waiting && sending.next < window) {
@@ -62,7 +61,7 @@ export const sendSnapshot = (state: State<Leader>, progress: Progress, outputs: 
     sending = { ...sending, next: sending.next + length, sentIn: state.role.sequence }
     current = { ...current, waiting: sending.isProbing, told: state.role.sequence }
   }
-  if (!isUnderWay || current.told < state.role.sequence) {
+  if (!isInProgress || current.told < state.role.sequence) {
     outputs.push(chunkMessage(state, current.id, snapshot, sending.received, 0))
     current = { ...current, told: state.role.sequence }
   }
@@ -86,31 +85,31 @@ const chunkMessage = (
     sequence: state.role.sequence
   })
 
-/** The member tells how much of the snapshot it has. */
+/** Handles a member's report of its snapshot progress. */
 export const onSnapshotReply = (state: State<Leader>, reply: SnapshotReply): Next => {
   if (reply.sequence > state.role.sequence) return next(state)
   return next(Roles.updateMember(state, reply.from, (progress) => {
-    const heard = hear(progress, reply.sequence, state.now)
+    const updated = hear(progress, reply.sequence, state.now)
     const { sending } = progress
-    if (sending === undefined || sending.index !== reply.index) return heard
-    if (reply.received > snapshotFor(state, reply.from).size) return heard
-    return { ...heard, ...afterReply(sending, progress, reply, state.now) }
+    if (sending === undefined || sending.index !== reply.index) return updated
+    if (reply.received > snapshotFor(state, reply.from).size) return updated
+    return { ...updated, ...afterReply(sending, progress, reply, state.now) }
   }))
 }
 
 /**
- * What to do after a reply. A reply is *late* if it answers a round that began after the last chunk was sent: then
- * every chunk has arrived, or is lost. The first row that fits counts.
+ * Updates the transfer after a reply. A reply is *late* if its round started after the last chunk was sent, so every
+ * chunk has either arrived or been lost. The first matching row applies.
  *
- * | The member has, without a gap | The reply | Then the leader |
+ * | Contiguous bytes received | Reply | The leader |
  * | --- | --- | --- |
- * | more bytes than before | – | goes on, and no longer probes |
- * | fewer bytes than before | late | begins again from there: the member has restarted |
- * | the same, and no chunk was sent yet | – | begins to send |
- * | the same | answers a chunk after a gap | goes back and probes; if it probes already, it waits |
- * | the same, and more was sent | late | goes back and probes: a chunk was lost |
- * | the same, and nothing more was sent | late | may send again |
- * | the same | – | changes nothing |
+ * | more than before | – | continues and stops probing |
+ * | fewer than before | late | resumes from there: the member restarted |
+ * | unchanged, and no chunk was sent yet | – | starts sending |
+ * | unchanged | for a chunk after a gap | rewinds and probes, or waits if already probing |
+ * | unchanged, and more was sent | late | rewinds and probes: a chunk was lost |
+ * | unchanged, and nothing more was sent | late | may send again |
+ * | unchanged | – | does nothing |
  */
 const afterReply = (
   sending: Sending,
@@ -130,17 +129,17 @@ const afterReply = (
     const { received, stored } = reply
     return { sending: { ...sending, received, stored, next: received, isProbing: false }, waiting: false }
   }
-  const back = { ...moved, next: received, isProbing: true }
-  if (isProbing && sentIn === 0) return { sending: { ...back, isProbing: false }, waiting: false }
+  const rewound = { ...moved, next: received, isProbing: true }
+  if (isProbing && sentIn === 0) return { sending: { ...rewound, isProbing: false }, waiting: false }
   const isGap = reply.offset > reply.received
-  if (isGap && !isLate) return isProbing ? { sending: moved, waiting } : { sending: back, waiting: false }
+  if (isGap && !isLate) return isProbing ? { sending: moved, waiting } : { sending: rewound, waiting: false }
   return isLate && sending.next > received
-    ? { sending: back, waiting: false }
+    ? { sending: rewound, waiting: false }
     : { sending: moved, waiting: waiting && !isLate }
 }
 
 /**
- * The transport did not send a chunk. It is sent again once more has arrived, or after the next heartbeat is answered.
+ * Handles a chunk that the transport did not send. It is resent after further progress or the next heartbeat response.
  */
 export const onChunkUnsent = (state: State<Leader>, { offset, to }: ChunkUnsent): Next =>
   next(Roles.updateMember(state, to, (progress) => {

@@ -1,9 +1,9 @@
 /**
- * The newest changes of a node's state, for all consumers.
+ * The change buffer: the most recent state changes of a node, shared by all consumers of the change feed.
  *
- * All consumers share one list. It keeps the batches as the node has applied them, so a command costs next to nothing
- * here. When the list is full, it drops the oldest batches. A reader names the place up to which it has seen all
- * changes. If the list has dropped later ones, the reader gets `Missed`.
+ * It stores batches as they were applied, so the cost per command is negligible, and evicts the oldest when it is full.
+ * A reader passes a cursor (`Place`) up to which it has seen all changes. If later changes have been evicted, the
+ * reader gets `Missed`.
  */
 import type { Run } from "../../../engine/data/Log.ts"
 import type { Index, LogPosition, Term } from "../../../engine/data/LogPosition.ts"
@@ -12,106 +12,103 @@ import type { PackedCommands } from "../../driver/packedCommands.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
 
 /**
- * A place in the history of a cluster: right after the entry at `index`, or with `isBefore` right before it. Entries
- * with the same index are the same only if `origin` and `term` agree, too.
+ * A cursor into a cluster's history: just after the entry at `index`, or just before it if `isBefore` is set. Two
+ * entries with the same index are identical only if `origin` and `term` also match.
  */
 export interface Place extends LogPosition {
-  /** The number of the cluster. A cluster that was restored from a backup has a new number. */
+  /** The cluster ID. A cluster that was restored from a backup has a new ID. */
   readonly origin: number
   readonly isBefore?: true
 }
 
 interface Due {
   readonly now: number
-  /** Undefined for a state without parts. */
+  /** The parts of the state that changed; undefined if the state has no parts. */
   readonly parts: ReadonlyArray<string> | undefined
 }
 
-/** A command that was applied, or a change that was due. */
+/** An applied command, or a time-driven change that was due. */
 export type Event =
   | { readonly _tag: "Command"; readonly at: Place; readonly command: Command; readonly reply: unknown }
   | { readonly _tag: "Due"; readonly at: Place; readonly due: Due }
 
-/** What has changed after a place. */
+/** The changes after a cursor. */
 export type Page =
   | { readonly _tag: "Missed"; readonly at: Place }
-  /** `at` says up to where these are all. `isFull` says that there may be more already. */
+  /** `events` is complete up to `at`. `isFull` means that more changes may already be available. */
   | { readonly _tag: "Events"; readonly events: ReadonlyArray<Event>; readonly at: Place; readonly isFull: boolean }
 
-/** Entries that were applied together. */
+/** A batch of applied entries. */
 export interface AppliedEntries {
   readonly first: Index
   readonly last: Index
   /** The terms of the entries, from `first` on. */
   readonly runs: ReadonlyArray<Run>
-  /**
-   * The time when the state changed by itself before these entries, and which parts of it; undefined if nothing was
-   * due.
-   */
+  /** The time-driven change that preceded these entries; undefined if none was due. */
   readonly due: Due | undefined
   readonly commands: PackedCommands
   readonly replies: ReadonlyArray<unknown>
-  /** How much memory the commands take. */
+  /** The memory used by the commands, in bytes. */
   readonly bytes: number
 }
 
-/** How many of the newest changes the list keeps. It drops only whole batches, so it may have some more. */
+/** How many changes the buffer retains. It evicts only whole batches, so it may hold a few more. */
 const maxChanges = 4096
-/**
- * How many more changes the list collects before it drops old ones. Dropping them one by one would cost more than all
- * the rest.
- */
+/** How many extra changes accumulate before eviction. Evicting one at a time would dominate the cost. */
 const slack = 1024
-/** How many bytes the commands in the list may take, and their replies. */
+/** The byte limits for the buffered commands and for their replies. */
 const maxBytes = 16 * 1024 * 1024
 const maxReplyBytes = 32 * 1024 * 1024
 
 /**
- * How many bytes of commands and replies a page has at most, unless a single change has more. The list cuts a batch
- * with larger replies into several, so that it need not drop all of them at once.
+ * The maximum bytes of commands and replies per page, unless a single change is larger. Batches with larger replies are
+ * split, so that they can be evicted gradually.
  */
 const maxPageBytes = 1024 * 1024
 
 const start: LogPosition = { term: 0, index: 0 }
 
-/** A batch as the list keeps it. */
-interface Kept extends AppliedEntries {
+/** A batch as stored in the buffer. */
+interface BufferedBatch extends AppliedEntries {
   readonly replyBytes: number
 }
 
-const sizeOf = ({ commands }: Kept): number => Math.max(1, commands.length)
+const sizeOf = ({ commands }: BufferedBatch): number => Math.max(1, commands.length)
 
 const sizeOfEvent = (event: Event): number =>
   event._tag === "Command" ? event.command.payload.length + weightOf(event.reply) : 0
 
-/** The term of the entry at `index`, which is in the batch or behind it. */
+/** The term of the entry at `index`, which is in the batch or after it. */
 export const termIn = ({ runs }: Pick<AppliedEntries, "runs">, index: Index): Term =>
   // Quicker: nearly all batches have one run.
   runs.length === 1 ? runs[0]?.term ?? 0 : runs.findLast((run) => run.start <= index)?.term ?? 0
 
-/** Cuts a batch where its replies exceed `maxPageBytes`. */
-const cut = (batch: AppliedEntries): ReadonlyArray<Kept> => {
+/** Splits a batch wherever its replies exceed `maxPageBytes`. */
+const split = (batch: AppliedEntries): ReadonlyArray<BufferedBatch> => {
   const { commands, replies } = batch
-  const pieces: Array<Kept> = []
+  const batches: Array<BufferedBatch> = []
   let from = 0
   let bytes = 0
-  for (let place = 0; place < replies.length; place++) {
-    const more = weightOf(replies[place])
-    // Untested: without the first condition there would also be an empty piece.
+  for (let i = 0; i < replies.length; i++) {
+    const more = weightOf(replies[i])
+    // Untested: without the first condition there would also be an empty batch.
     if (bytes > 0 && bytes + more > maxPageBytes) {
-      pieces.push(keptOf(pieceOf(batch, from, place), bytes))
-      from = place
+      batches.push(toBuffered(sliceOf(batch, from, i), bytes))
+      from = i
       bytes = 0
     }
     bytes += more
   }
-  // Quicker: in the usual case the batch stays as it is.
-  pieces.push(keptOf(from === 0 ? batch : pieceOf(batch, from, commands.length), bytes))
-  return pieces
+  // Quicker: usually the batch needs no splitting.
+  batches.push(toBuffered(from === 0 ? batch : sliceOf(batch, from, commands.length), bytes))
+  return batches
 }
 
-/** A batch may have more fields, which the list does not keep. */
-const keptOf = ({ bytes, commands, due, first, last, replies, runs }: AppliedEntries, replyBytes: number): Kept => ({
+/** Copies only the fields that the buffer needs, because a batch may have others. */
+const toBuffered = (
+  { bytes, commands, due, first, last, replies, runs }: AppliedEntries,
+  replyBytes: number
+): BufferedBatch => ({
   first,
   last,
   runs,
@@ -122,10 +119,10 @@ const keptOf = ({ bytes, commands, due, first, last, replies, runs }: AppliedEnt
   replyBytes
 })
 
-/** The commands of a batch from one place up to another one, with the entries before each of them. */
-const pieceOf = (batch: AppliedEntries, from: number, to: number): AppliedEntries => {
+/** The commands of a batch from offset `from` up to `to`, each with the entries that precede it. */
+const sliceOf = (batch: AppliedEntries, from: number, to: number): AppliedEntries => {
   const commands = batch.commands.slice(from, to)
-  const endOf = (place: number) => place === 0 ? batch.first - 1 : batch.commands.indexOf(place - 1)
+  const endOf = (i: number) => i === 0 ? batch.first - 1 : batch.commands.indexOf(i - 1)
   return {
     first: endOf(from) + 1,
     last: endOf(to),
@@ -137,14 +134,14 @@ const pieceOf = (batch: AppliedEntries, from: number, to: number): AppliedEntrie
   }
 }
 
-export class RecentChanges {
-  /** Tells the number of the cluster; see `Place`. */
+export class ChangeBuffer {
+  /** Returns the cluster ID; see `Place`. */
   originOf: () => number = () => 0
-  private batches: Array<Kept> = []
+  private batches: Array<BufferedBatch> = []
   private size = 0
   private bytes = 0
   private replyBytes = 0
-  /** The list no longer has the changes up to here. */
+  /** Changes up to this position are no longer buffered. */
   private floor = start
   private last = start
 
@@ -152,23 +149,23 @@ export class RecentChanges {
     const { commands, due, last } = batch
     const before = this.last
     this.last = { term: termIn(batch, last), index: last }
-    // A batch without changes is kept only if it begins a term. By the terms, `isGone` recognizes a reader from another
-    // history.
+    // A batch without changes is stored only if it starts a term. `isGone` uses the terms to detect a reader from a
+    // different history.
     if (commands.length === 0 && due === undefined && this.last.term === before.term) return
-    for (const piece of cut(batch)) {
-      this.batches.push(piece)
-      this.size += sizeOf(piece)
-      this.bytes += piece.bytes
-      this.replyBytes += piece.replyBytes
+    for (const buffered of split(batch)) {
+      this.batches.push(buffered)
+      this.size += sizeOf(buffered)
+      this.bytes += buffered.bytes
+      this.replyBytes += buffered.replyBytes
     }
-    if (this.size >= maxChanges + slack || this.isHeavy) this.trim()
+    if (this.size >= maxChanges + slack || this.isOverByteLimit) this.trim()
   }
 
-  private get isHeavy(): boolean {
+  private get isOverByteLimit(): boolean {
     return this.bytes > maxBytes || this.replyBytes > maxReplyBytes
   }
 
-  /** A snapshot has replaced the state. This node does not know the changes that led to it. */
+  /** Resets the buffer after a snapshot restore, because the changes that led to the snapshot are unknown. */
   restored({ index, term }: LogPosition): void {
     this.batches = []
     this.size = 0
@@ -178,11 +175,11 @@ export class RecentChanges {
     this.last = this.floor
   }
 
-  /** Returns at most `most` changes after a place. Without a place it begins with the first entry of the log. */
-  read(after: Place | undefined, most: number): Page {
+  /** Returns at most `limit` changes after a cursor. Without a cursor, starts at the first entry of the log. */
+  read(after: Place | undefined, limit: number): Page {
     const origin = this.originOf()
     const from = after ?? { ...start, origin }
-    // A node that starts does not know yet which cluster it belongs to.
+    // A node that is starting does not have its cluster ID yet.
     if (this.last.index === 0) return { _tag: "Events", events: [], at: from, isFull: false }
     const here = { origin, ...this.last }
     if (this.isGone(from, origin)) return { _tag: "Missed", at: here }
@@ -194,21 +191,21 @@ export class RecentChanges {
       for (const event of eventsOf(batch, from, origin)) {
         const end = events[events.length - 1]
         bytes += sizeOfEvent(event)
-        if (end !== undefined && (events.length === most || bytes > maxPageBytes)) {
+        if (end !== undefined && (events.length === limit || bytes > maxPageBytes)) {
           return { _tag: "Events", events, at: end.at, isFull: true }
         }
         events.push(event)
       }
     }
-    // This node may lag behind what the reader has seen on another one.
+    // This node may lag behind what the reader has seen on another node.
     return { _tag: "Events", events, at: from.index > here.index ? from : here, isFull: false }
   }
 
-  /** Lets go of the oldest batches. */
+  /** Evicts the oldest batches. */
   private trim(): void {
     let count = 0
     for (const oldest of this.batches) {
-      if (this.size - sizeOf(oldest) < maxChanges && !this.isHeavy) break
+      if (this.size - sizeOf(oldest) < maxChanges && !this.isOverByteLimit) break
       this.size -= sizeOf(oldest)
       this.bytes -= oldest.bytes
       this.replyBytes -= oldest.replyBytes
@@ -218,7 +215,7 @@ export class RecentChanges {
     this.batches.splice(0, count)
   }
 
-  /** Whether changes after the place are gone, or the reader has seen entries that do not belong to this history. */
+  /** Whether changes after the cursor were evicted, or the cursor belongs to a different history. */
   private isGone({ index, isBefore, origin, term }: Place, own: number): boolean {
     const { floor } = this
     if (index < floor.index || (index === floor.index && isBefore === true)) return true
@@ -227,19 +224,19 @@ export class RecentChanges {
   }
 }
 
-/** The changes of a batch after a place. */
-const eventsOf = (batch: Kept, from: Place, origin: number): ReadonlyArray<Event> => {
+/** The changes in a batch that follow a cursor. */
+const eventsOf = (batch: BufferedBatch, from: Place, origin: number): ReadonlyArray<Event> => {
   const { commands, due, first, replies } = batch
   const events: Array<Event> = []
   if (due !== undefined && first > from.index) {
     events.push({ _tag: "Due", at: { origin, term: termIn(batch, first), index: first, isBefore: true }, due })
   }
-  for (let place = 0; place < commands.length; place++) {
-    const index = commands.indexOf(place)
+  for (let i = 0; i < commands.length; i++) {
+    const index = commands.indexOf(i)
     if (index < from.index || (index === from.index && from.isBefore !== true)) continue
-    const command = commands.get(place)
+    const command = commands.get(i)
     const at = { origin, term: command.position.term, index }
-    events.push({ _tag: "Command", at, command, reply: replies[place] })
+    events.push({ _tag: "Command", at, command, reply: replies[i] })
   }
   return events
 }

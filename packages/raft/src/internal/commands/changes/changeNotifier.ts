@@ -1,61 +1,60 @@
 /**
- * Tells those who watch a node that its state may have changed.
+ * Notifies watchers that a node's state may have changed.
  *
- * It stores nothing for a watcher. Each one remembers the version that it has seen, and waits for another version when
- * it wants more.
+ * It buffers nothing per watcher. Each watcher remembers the last version that it saw, and waits for a newer one.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type { LogPosition } from "../../../engine/data/LogPosition.ts"
 import type { Fatal } from "../../../RaftError.ts"
-import { type AppliedEntries, RecentChanges } from "./changeBuffer.ts"
+import { type AppliedEntries, ChangeBuffer } from "./changeBuffer.ts"
 
 export class ChangeNotifier {
-  readonly recent = new RecentChanges()
+  readonly recent = new ChangeBuffer()
   agreed: ReadonlyArray<string> = []
   private count = 0
   private reason: Fatal | undefined
   private readonly waiting = new Set<() => void>()
 
-  /** A number that grows with each change. */
+  /** A counter that increases with each change. */
   get version(): number {
     return this.count
   }
 
-  /** Why the node has stopped; undefined while it runs. */
+  /** Why the node stopped; undefined while it runs. */
   get stopped(): Fatal | undefined {
     return this.reason
   }
 
   stop(reason: Fatal): void {
     this.reason = reason
-    this.tell()
+    this.notify()
   }
 
-  /** `agreed` names what all members can do; see `StateMachine.abilities`. */
+  /** Records an applied batch. `agreed` lists the capabilities of all members; see `StateMachine.abilities`. */
   applied(entries: AppliedEntries, agreed: ReadonlyArray<string>): void {
     this.agreed = agreed
     this.recent.add(entries)
-    this.tell()
+    this.notify()
   }
 
-  /** A snapshot has replaced the state; its last entry has this position. */
+  /** Records that a snapshot ending at `position` has replaced the state. */
   restored(position: LogPosition, agreed: ReadonlyArray<string>): void {
     this.agreed = agreed
     this.recent.restored(position)
-    this.tell()
+    this.notify()
   }
 
-  private tell(): void {
+  private notify(): void {
     this.count++
-    // Quicker: to clear a set makes a new one.
+    // Quicker: clearing a set allocates a new table.
     if (this.waiting.size === 0) return
     const waiting = [...this.waiting]
     this.waiting.clear()
     for (const resume of waiting) resume()
   }
 
-  /** Waits until the version is another one than `seen`. */
+  /** Waits until the version differs from `seen`. */
   changed(seen: number): Effect.Effect<void> {
     return Effect.callback((resume) => {
       if (this.count !== seen) return resume(Effect.void)
@@ -65,18 +64,18 @@ export class ChangeNotifier {
     })
   }
 
-  /** Waits until the cluster has agreed on an ability. */
-  untilAgreed(ability: string): Effect.Effect<void, Fatal> {
+  /** Waits until the cluster has agreed on a capability. */
+  untilAgreed(capability: string): Effect.Effect<void, Fatal> {
     return Effect.suspend(() => {
       const { count } = this
-      if (this.agreed.includes(ability)) return Effect.void
+      if (this.agreed.includes(capability)) return Effect.void
       if (this.reason !== undefined) return Effect.fail(this.reason)
-      return Effect.andThen(this.changed(count), this.untilAgreed(ability))
+      return Effect.andThen(this.changed(count), this.untilAgreed(capability))
     })
   }
 }
 
-/** The feed that a node is to use. Nodes without a typed service have none. */
+/** The change notifier for a node to use. Nodes without a typed service have none. */
 export const Current = Context.Reference<ChangeNotifier | undefined>("effect-raft/Feed", {
   defaultValue: () => undefined
 })

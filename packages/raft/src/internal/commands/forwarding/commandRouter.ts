@@ -1,12 +1,25 @@
 /**
- * Forwards commands from any node to the leader. `LeaderEntries` says what the leader writes besides.
+ * The command router: sends every command to the local engine or to the leader, and every reply back to its caller.
  *
- * Each node sends commands (`Sessions`). The leader also receives them (`ForwardReceiver`). No reply crosses the
- * network: the node that was asked applies the command itself, and so has the reply.
+ * A command starts in a typed client or `Raft.propose`, and takes this path. The router drives each step marked *.
  *
- * The log may hold sessions and times only behind a membership with `format: 1` (`LogFormatUpgrade`). Until then
- * followers keep commands for up to an election timeout, and then refuse them. They refuse them at once if the
- * transport carries no notes.
+ *     local    `Proposals` runs the admission check and queues the command
+ *              * `collect` routes it: on the leader straight to the engine; on a follower to `Sessions`, where
+ *                `ForwardSender` assigns a sequence number
+ *              * `endIteration` sends it to the leader as a side-channel message
+ *     leader   * `receive` queues it in `ForwardReceiver`
+ *              * `collect` proposes it to the engine, and `entries` supplies its bytes for the log
+ *              * `decided` acknowledges it to the sender, while the engine replicates and commits it
+ *     local    `Applier` ─► `SessionStateMachine` deduplicates it (`SessionTable`) ─► state machine
+ *              * `applied` passes the reply to `Sessions` ─► `ForwardSender` ─► `proposal.receiver` ─► `Proposals` ─►
+ *                caller. For the leader's own commands, `Proposals` matches the reply by log position.
+ *
+ * No reply crosses the network: the local node applies the command itself. Commands of remote clients join the path at
+ * `Sessions.submit`. `LeaderEntries` adds the leader's entries for cluster time and capabilities.
+ *
+ * The log may contain sessions and times only after a membership with `format: 1` (`LogFormatUpgrade`). Until then,
+ * followers hold commands for up to an election timeout and then reject them. They reject them immediately if the
+ * transport has no side channel.
  */
 import type * as Clock from "effect/Clock"
 import type { Input } from "../../../engine/data/Input.ts"
@@ -18,32 +31,32 @@ import * as Engine from "../../../engine/Engine.ts"
 import type { Entries } from "../../../Entries.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { CommandSource, Decision } from "../../driver/commandSource.ts"
-import { type Destination, referralOf, type Route } from "../../driver/requests/leaderRouting.ts"
+import { type CommandRouting, type Route, routingOf } from "../../driver/requests/leaderRouting.ts"
 import type { Admission } from "../admission.ts"
 import { type Rows, stamp } from "../entryFormat.ts"
 import type { Proposals } from "../proposals.ts"
-import type { Answered } from "../sessions/deduplicate.ts"
+import type { AppliedCommands } from "../sessions/deduplicate.ts"
 import { Sessions } from "../sessions/sessions.ts"
 import type { SessionTable } from "../sessions/sessionTable.ts"
 import { ClusterTime } from "../time/clusterTime.ts"
 import { LeaderEntries } from "../time/leaderEntries.ts"
-import { decode, encode, type ForwardingMessage, type LeaderAnswer } from "./forwardingMessages.ts"
+import { decode, encode, type ForwardingMessage, type LeaderResponse } from "./forwardingMessages.ts"
 import { ForwardReceiver } from "./forwardReceiver.ts"
 import type { Options as Sending, Target } from "./forwardSender.ts"
 
 export interface Options {
   readonly id: NodeId
   readonly clock: Clock.Clock
-  readonly ledger: SessionTable
+  readonly sessionTable: SessionTable
   readonly notes: Notes
-  /** Whether this node forwards commands to the leader. While it leads, it accepts those of other nodes in any case. */
-  readonly isOn: boolean
-  readonly drawKey: () => Uint8Array
+  /** Whether this node forwards commands to the leader. As the leader, it accepts forwarded commands regardless. */
+  readonly isForwardingEnabled: boolean
+  readonly generateKey: () => Uint8Array
   readonly proposals: Proposals
-  /** The abilities that all members have, this node included; see `StateMachine.abilities`. */
+  /** The capabilities that all members have, including this node; see `StateMachine.abilities`. */
   readonly common: () => ReadonlyArray<string>
   readonly wake: () => void
-  readonly door: Pick<Admission, "isOpenFor" | "refusalOf">
+  readonly admission: Pick<Admission, "admitsAll" | "rejectionOf">
   readonly checksCommands: (node: NodeId) => boolean
   readonly limits: {
     readonly electionTimeout: number
@@ -54,10 +67,10 @@ export interface Options {
   }
 }
 
-/** Whether the log may hold sessions and times. */
+/** Whether the log format supports sessions and cluster time. */
 export const hasSessions = ({ log }: State): boolean => (Log.membership(log).format ?? 0) >= 1
 
-/** Where commands are sent. */
+/** The leader to forward commands to, if forwarding is possible. */
 const targetOf = (state: State): Target | undefined =>
   state.leader === undefined || !hasSessions(state) ? undefined : { id: state.leader, term: state.term }
 
@@ -69,99 +82,97 @@ const noRows: Rows = { bytes: new Uint8Array(0), ends: [] }
 export class CommandRouter implements CommandSource {
   private readonly options: Options
   readonly clients: Sessions
-  private readonly intake: ForwardReceiver
+  private readonly receiver: ForwardReceiver
   private readonly time: ClusterTime
-  private answers: Array<readonly [from: NodeId, answer: LeaderAnswer]> = []
-  /** Whether this node leads, and has sent itself commands since `collect` was called. */
-  private hasOwn = false
-  /** The membership that `isWitness` has last looked at, and whether this node is a witness in it. */
+  private responses: Array<readonly [from: NodeId, response: LeaderResponse]> = []
+  /** Whether this node, as the leader, has sent commands to itself since the last `collect`. */
+  private hasSentToSelf = false
+  /** The cache of `isWitness`: the last membership checked, and the result. */
   private membership: Membership | undefined
-  private isWitnessThere = false
-  /** When this node first knew a leader. */
-  private metLeaderAt = never
-  /** The term in which this node could add commands to the log when `collect` was called last. */
+  private isWitnessCached = false
+  /** When this node first had a known leader. */
+  private firstLeaderAt = never
+  /** The value of `readyTerm` at the last `collect`. */
   private collectedIn: Term | undefined
-  private readonly marks: LeaderEntries
+  private readonly leaderEntries: LeaderEntries
   private lastHandle: Handle = 0
-  /** The commands of this node's own callers that the engine was given last. */
+  /** The last batch of local callers' commands that was proposed to the engine. */
   private own: (Rows & { readonly handle: Handle }) | undefined
 
   constructor(options: Options) {
-    const { clock, drawKey, ledger, limits, notes } = options
+    const { clock, generateKey, sessionTable, limits, notes } = options
     this.options = options
     this.time = new ClusterTime(clock)
-    this.marks = new LeaderEntries(options)
+    this.leaderEntries = new LeaderEntries(options)
     const sending: Sending = {
-      ledger,
-      drawKey,
+      sessionTable,
+      generateKey,
       send: (to, message) => this.send(to, message),
-      patience: 2 * limits.heartbeatInterval,
+      retransmitTimeout: 2 * limits.heartbeatInterval,
       maxMessageBytes: limits.maxMessageBytes,
       maxEntriesPerMessage: limits.maxEntriesPerMessage
     }
     this.clients = new Sessions(sending)
-    this.intake = new ForwardReceiver({
+    this.receiver = new ForwardReceiver({
       id: options.id,
-      ledger,
+      sessionTable,
       nextHandle: () => ++this.lastHandle,
       maxBytes: limits.maxRequestBytes,
       maxBatchBytes: limits.maxMessageBytes,
       maxBatchEntries: limits.maxEntriesPerMessage,
       pause: limits.heartbeatInterval,
-      answer: (to, answer) => void this.send(to, answer),
-      door: options.door,
+      respond: (to, respond) => void this.send(to, respond),
+      admission: options.admission,
       checksCommands: options.checksCommands
     })
     notes.listen((bytes, from, isClient) => {
       const message = isClient ? undefined : decode(bytes)
       if (message === undefined) return
-      this.hear(from, message)
-      // That the leader has taken commands only saves a repetition, so the next turn is early enough.
+      this.receive(from, message)
+      // An acknowledgement only prevents a retransmission, so it can wait for the next iteration.
       if (message._tag !== "Taken") options.wake()
     })
   }
 
-  /** Tells where commands go now. */
-  destination(now: number, state: State): Destination {
-    const forwards = this.options.isOn && !this.isWitness(state)
-    const referral = referralOf(state)
-    const waits = referral.isAwaited || (isLeader(state) && !Engine.takesCommands(state))
-    return { ...referral, route: waits ? "wait" : forwards ? this.route(now, state) : "engine" }
+  /** Returns the current route for commands. */
+  destination(now: number, state: State): CommandRouting {
+    const forwards = this.options.isForwardingEnabled && !this.isWitness(state)
+    const routing = routingOf(state)
+    const waits = routing.isAwaited || (isLeader(state) && !Engine.takesCommands(state))
+    return { ...routing, route: waits ? "wait" : forwards ? this.route(now, state) : "engine" }
   }
 
   private isWitness({ id, log }: State): boolean {
     const membership = Log.membership(log)
     if (membership !== this.membership) {
       this.membership = membership
-      this.isWitnessThere = isWitness(membership, id)
+      this.isWitnessCached = isWitness(membership, id)
     }
-    return this.isWitnessThere
+    return this.isWitnessCached
   }
 
   private route(now: number, state: State): Route {
     const { leader, term } = state
     if (leader === undefined) return "engine"
-    this.metLeaderAt = Math.min(this.metLeaderAt, now)
-    // The log of the new leader decides which of the earlier commands happen. The others go first.
+    this.firstLeaderAt = Math.min(this.firstLeaderAt, now)
+    // The new leader's log decides the outcome of earlier commands. Those that it dropped must be resent first.
     if (this.options.proposals.isUndecided(term)) return "wait"
-    // A leader adds its own commands without numbers. First it adds those that it had sent to earlier leaders.
-    if (isLeader(state)) return this.clients.isTakenIn(term) ? "engine" : "leader"
+    // A leader appends its own commands without sequence numbers, after those it had forwarded to earlier leaders.
+    if (isLeader(state)) return this.clients.isAcknowledgedIn(term) ? "engine" : "leader"
     if (hasSessions(state)) return this.options.notes.isReadBy?.(leader) === false ? "engine" : "leader"
-    // In a new cluster, one of the first entries allows sessions. So commands wait a short time for it.
+    // In a new cluster one of the first entries enables sessions, so commands wait briefly for it.
     return now < this.sessionsDeadline ? "wait" : "engine"
   }
 
-  /** How long commands wait for the log to have sessions. */
+  /** Until when commands wait for the log format to support sessions. */
   private get sessionsDeadline(): number {
-    return this.metLeaderAt + this.options.limits.electionTimeout
+    return this.firstLeaderAt + this.options.limits.electionTimeout
   }
 
-  /**
-   * The time that this node writes beside commands. Undefined if it cannot tell the time, or if the log has it already.
-   */
+  /** The cluster time to attach to commands. Undefined if this node cannot determine it, or the log already has it. */
   stamp(now: number, state: State): number | undefined {
     const time = this.timeNow(now, state)
-    return time !== undefined && time > this.options.ledger.now ? time : undefined
+    return time !== undefined && time > this.options.sessionTable.now ? time : undefined
   }
 
   private timeNow(now: number, state: State): number | undefined {
@@ -170,37 +181,37 @@ export class CommandRouter implements CommandSource {
       : undefined
   }
 
-  /** Whether `collect` may have something to do. */
-  private hasNews(state: State): boolean {
-    return this.options.proposals.isWaiting || this.intake.hasArrivals || (isLeader(state) && this.clients.hasNews)
-      || this.readyTerm(state) !== this.collectedIn || this.marks.isAny
+  /** Whether `collect` may have work to do. */
+  private hasWork(state: State): boolean {
+    return this.options.proposals.isWaiting || this.receiver.hasArrivals || (isLeader(state) && this.clients.hasWork)
+      || this.readyTerm(state) !== this.collectedIn || this.leaderEntries.hasWork
   }
 
   collect(now: number, state: State): ReadonlyArray<Input> {
-    // In half of all turns, the loop only hears that the disk has written something.
-    if (!this.hasNews(state)) return none
+    // Half of all iterations only process a completed disk write.
+    if (!this.hasWork(state)) return none
     const time = this.stamp(now, state)
-    const others = this.ofOthers(now, state, time)
-    const own = this.ofCallers(now, state, time)
+    const others = this.collectForwarded(now, state, time)
+    const own = this.collectLocal(now, state, time)
     return others === undefined ? own : [others, ...own]
   }
 
-  /** Returns what this node is to add to its log beside its own commands. `time` comes from `stamp`. */
-  private ofOthers(now: number, state: State, time: number | undefined): Input | undefined {
-    // What clients have asked of the leader comes into its log in the same turn.
-    if (isLeader(state) && this.clients.hasNews) this.clients.flush(now, targetOf(state))
-    this.hasOwn = false
+  /** Returns the proposal for forwarded commands and the leader's metadata entries. `time` comes from `stamp`. */
+  private collectForwarded(now: number, state: State, time: number | undefined): Input | undefined {
+    // Commands that remote clients sent to the leader are appended in the same iteration.
+    if (isLeader(state) && this.clients.hasWork) this.clients.flush(now, targetOf(state))
+    this.hasSentToSelf = false
     const term = this.readyTerm(state)
     this.collectedIn = term
-    const marks = term === undefined || !hasSessions(state) ? [] : this.marks.next(now, time)
-    return this.intake.collect(now, { isLeader: state.role._tag === "Leader", term, time, marks })
+    const metadata = term === undefined || !hasSessions(state) ? [] : this.leaderEntries.next(now, time)
+    return this.receiver.collect(now, { isLeader: state.role._tag === "Leader", term, time, metadata })
   }
 
-  /** Returns the commands of callers for the engine, or lets the session of this node send them. */
-  private ofCallers(now: number, state: State, time: number | undefined): ReadonlyArray<Input> {
+  /** Returns the proposal for local callers' commands, or passes them to this node's session for forwarding. */
+  private collectLocal(now: number, state: State, time: number | undefined): ReadonlyArray<Input> {
     const { proposals } = this.options
     if (!proposals.isWaiting) return none
-    proposals.begin(now)
+    proposals.startTimeouts(now)
     const { route } = this.destination(now, state)
     if (route === "leader") proposals.forward(this.clients)
     const rows = route === "engine" ? proposals.take() : undefined
@@ -212,78 +223,78 @@ export class CommandRouter implements CommandSource {
   }
 
   entries(batch: Handle, first: Index, term: Term): Entries {
-    const { bytes, ends } = this.intake.entries(batch) ?? this.own ?? noRows
+    const { bytes, ends } = this.receiver.entries(batch) ?? this.own ?? noRows
     return { first, runs: [{ start: first, term }], bytes, ends }
   }
 
   decided(decision: Decision, now: number, state: State): void {
-    const { intake, options: { proposals } } = this
+    const { receiver, options: { proposals } } = this
     const isOwn = decision.batch === this.own?.handle
-    if (decision._tag === "Accepted") return isOwn ? proposals.accepted(decision) : intake.accepted()
-    return isOwn ? proposals.refused(decision, this.destination(now, state)) : intake.refused()
+    if (decision._tag === "Accepted") return isOwn ? proposals.accepted(decision) : receiver.accepted()
+    return isOwn ? proposals.rejected(decision, this.destination(now, state)) : receiver.rejected()
   }
 
-  endTurn(now: number, state: State): void {
+  endIteration(now: number, state: State): void {
     const { proposals } = this.options
     this.flush(now, state)
     if (now >= proposals.callers.expiry) proposals.expire(now, state)
-    // Commands that have waited for a leader are handed over in the next turn.
+    // Commands that were waiting for a leader are submitted in the next iteration.
     const isDue = proposals.isWaiting && this.destination(now, state).route !== "wait"
-    // So is what other nodes have sent, and what a leader writes itself, once this node may take commands.
-    const hasMore = this.intake.hasArrivals || this.marks.isAny
+    // So are forwarded commands and the leader's metadata entries, once this node can accept commands.
+    const hasMore = this.receiver.hasArrivals || this.leaderEntries.hasWork
     if (isDue || (hasMore && this.readyTerm(state) !== this.collectedIn)) this.options.wake()
   }
 
-  /** Handles the answers of the leader and sends waiting commands, after each turn. */
+  /** Processes the leader's responses and sends queued commands, after each iteration. */
   private flush(now: number, state: State): void {
-    if (state.leader !== undefined) this.metLeaderAt = Math.min(this.metLeaderAt, now)
-    if (this.answers.length > 0) this.hearAnswers(now)
-    if (this.intake.hasMore) this.options.wake()
-    // The usual case on a leader. With few clients, each command has a turn of its own.
+    if (state.leader !== undefined) this.firstLeaderAt = Math.min(this.firstLeaderAt, now)
+    if (this.responses.length > 0) this.processResponses(now)
+    if (this.receiver.hasMore) this.options.wake()
+    // The common case on a leader. With few clients, each command has its own iteration.
     if (this.clients.isIdle) return
     this.clients.flush(now, targetOf(state))
-    if (this.hasOwn) this.options.wake()
+    if (this.hasSentToSelf) this.options.wake()
   }
 
-  private hearAnswers(now: number): void {
-    const { answers } = this
-    this.answers = []
-    for (const [from, answer] of answers) this.clients.answered(from, now, answer)
+  private processResponses(now: number): void {
+    const { responses } = this
+    this.responses = []
+    for (const [from, respond] of responses) this.clients.onResponse(from, now, respond)
   }
 
-  /** The next time at which this node has something to send or to decide without any other event. */
+  /** The next time at which the router needs a timer wakeup. */
   deadline(now: number, state: State): number {
     const sessions = now < this.sessionsDeadline ? this.sessionsDeadline : never
     const isAlone = isLeader(state) && state.role.progress.length === 0
-    const time = this.marks.due === never ? undefined : this.timeNow(now, state)
+    const time = this.leaderEntries.due === never ? undefined : this.timeNow(now, state)
     return Math.min(
       this.callers.expiry,
       this.clients.deadline,
       sessions,
-      isAlone ? this.marks.loneDeadline(now) : never,
-      time === undefined ? never : this.marks.tickAt(now, time)
+      isAlone ? this.leaderEntries.singleMemberDeadline(now) : never,
+      time === undefined ? never : this.leaderEntries.tickAt(now, time)
     )
   }
 
-  /** The ledger has a later time. */
+  /** Called when the cluster time in the session table advances. */
   timeAdvanced(time: number, now: number): void {
     this.time.advance(time)
-    this.marks.toldAt = now
+    this.leaderEntries.advancedAt = now
   }
 
-  /** Records when the state next changes by itself, on the clock of the cluster. */
+  /** Records the cluster time of the next time-driven state change. */
   setDue(time: number): void {
-    if (time < this.marks.due) this.options.wake()
-    this.marks.due = time
+    if (time < this.leaderEntries.due) this.options.wake()
+    this.leaderEntries.due = time
   }
 
-  /** The state machine has applied entries up to `last`, and the ledger has counted these commands among them. */
-  applied({ commands, replies, sent }: Answered, last: LogPosition): void {
+  /** Delivers the replies to the deduplicated commands in the applied entries up to `last`. */
+  applied({ commands, replies, sent }: AppliedCommands, last: LogPosition): void {
     this.options.proposals.applied(commands, replies, last)
     for (const series of sent) {
-      // The replies end before a command that this release cannot apply.
-      const answered = replies.slice(series.place, series.place + series.count)
-      if (answered.length > 0) this.clients.applied(series, answered)
+      // The replies stop short at a command that this version cannot apply.
+      const seriesReplies = replies.slice(series.offset, series.offset + series.count)
+      if (seriesReplies.length > 0) this.clients.applied(series, seriesReplies)
     }
     this.release(false)
   }
@@ -292,9 +303,9 @@ export class CommandRouter implements CommandSource {
     if (!this.clients.isIdle && this.clients.release(isRestored)) this.options.wake()
   }
 
-  /** A snapshot has replaced the state and the ledger. */
+  /** Called when a snapshot has replaced the state and the session table. */
   restored(index: Index, now: number): void {
-    this.timeAdvanced(this.options.ledger.now, now)
+    this.timeAdvanced(this.options.sessionTable.now, now)
     this.options.proposals.restored(index)
     this.release(true)
   }
@@ -303,21 +314,21 @@ export class CommandRouter implements CommandSource {
     return this.options.proposals.callers
   }
 
-  /** The term in which this node leads, while it may take commands. */
+  /** The current term, if this node is the leader and can accept commands. */
   private readyTerm(state: State): Term | undefined {
     return Engine.takesCommands(state) ? state.term : undefined
   }
 
-  private hear(from: NodeId, message: ForwardingMessage): void {
-    if (message._tag === "Taken" || message._tag === "Wanted") this.answers.push([from, message])
-    else this.intake.receive(from, message)
+  private receive(from: NodeId, message: ForwardingMessage): void {
+    if (message._tag === "Taken" || message._tag === "Wanted") this.responses.push([from, message])
+    else this.receiver.receive(from, message)
   }
 
   private send(to: NodeId, message: ForwardingMessage): boolean {
     if (to !== this.options.id) return this.options.notes.send(to, encode(message))
-    this.hear(to, message)
-    // Answers are heard at the end of the same turn.
-    if (message._tag === "Open" || message._tag === "Commands") this.hasOwn = true
+    this.receive(to, message)
+    // Responses are processed at the end of the same iteration.
+    if (message._tag === "Open" || message._tag === "Commands") this.hasSentToSelf = true
     return true
   }
 }

@@ -1,37 +1,37 @@
 /**
- * The leader's part in forwarding: it adds the commands of other nodes to its log.
+ * The leader's side of forwarding: appends other nodes' commands to its log.
  *
- * In its term it adds each number of a session once, and only in order. So the log gets no copies while the leader
- * stays. For that it must know what earlier leaders have added. So it waits until it has applied the first entry of its
- * term. Commands that arrive earlier wait, too.
+ * Within its term, the leader appends each sequence number of a session once and in order, so the log gets no
+ * duplicates while the leader is stable. That requires knowing what earlier leaders appended, so commands are queued
+ * until the leader has applied the first entry of its term.
  *
- * Nodes of earlier releases forward commands without a check. So the leader checks those, and withdraws the numbers of
- * commands that may not come into the log.
+ * Older versions forward commands without an admission check. The leader checks those commands, and cancels the
+ * sequence numbers of any that it rejects.
  */
 import type { Input } from "../../../engine/data/Input.ts"
 import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
 import type { Handle } from "../../../engine/data/State.ts"
-import { countFitting, hasRoom, type Limits } from "../../primitives/batchLimits.ts"
+import { countFitting, hasCapacity, type Limits } from "../../primitives/batchLimits.ts"
 import type { Admission } from "../admission.ts"
-import { decode, join, type Marks, rowOf, type Rows, split, stamp } from "../entryFormat.ts"
+import { decode, type EntryMetadata, join, rowOf, type Rows, split, stamp } from "../entryFormat.ts"
 import { maxSessions, type SessionTable } from "../sessions/sessionTable.ts"
-import type { Commands, ForwardingMessage, LeaderAnswer } from "./forwardingMessages.ts"
+import type { Commands, ForwardingMessage, LeaderResponse } from "./forwardingMessages.ts"
 
 /**
- * What the leader adds in one turn. The engine accepts all of it or nothing: a withdrawal must not come into the log
- * without the commands before it.
+ * The entries that the leader appends in one iteration. The engine accepts all or none of them, because a cancellation
+ * must not be logged without the commands before it.
  */
 interface Batch extends Rows {
   readonly handle: Handle
-  readonly deliveries: ReadonlyArray<Delivery>
+  readonly received: ReadonlyArray<ReceivedCommands>
 }
 
-/** Commands of a session that the ledger knows, and the node that has sent them. */
-interface Delivery {
+/** Commands of a session that is in the session table, and the node that sent them. */
+interface ReceivedCommands {
   readonly from: NodeId
   readonly commands: Commands
-  /** Whether they have the next numbers of their session, so that the leader adds them. */
-  readonly isInTurn: boolean
+  /** Whether they have the session's next sequence numbers, in which case the leader appends them. */
+  readonly isInOrder: boolean
 }
 
 interface Arrival {
@@ -39,34 +39,34 @@ interface Arrival {
   readonly message: ForwardingMessage
 }
 
-/** What the intake must know of this node in a turn of the loop. */
-export interface Turn {
+/** The node's state in one loop iteration, as far as the receiver needs it. */
+export interface IterationState {
   readonly isLeader: boolean
-  /** The term in which this node leads, once it has applied the first entry of that term. */
+  /** The current term, once this node is the leader and has applied the term's first entry. */
   readonly term: Term | undefined
-  /** The time of the cluster, if the first entry is to carry it. */
+  /** The cluster time, if it must be attached to the first entry. */
   readonly time: number | undefined
-  /** What this node adds itself, such as the time. */
-  readonly marks?: ReadonlyArray<Marks>
+  /** The leader's own metadata entries, such as ticks. */
+  readonly metadata?: ReadonlyArray<EntryMetadata>
 }
 
 export interface Options {
-  /** The id of this node. */
+  /** The ID of this node. */
   readonly id: NodeId
-  readonly ledger: SessionTable
+  readonly sessionTable: SessionTable
   /** Returns the handle of a new batch of proposals. */
   readonly nextHandle: () => Handle
-  /** How many bytes of messages may wait. The leader drops further ones, and their senders repeat them. */
+  /** The maximum bytes of queued messages. Further messages are dropped, and their senders retransmit them. */
   readonly maxBytes: number
-  /** How many bytes the leader adds in one turn, unless a single message has more. All of them are one write. */
+  /** The maximum bytes appended per iteration, in one write, unless a single message is larger. */
   readonly maxBatchBytes: number
-  /** The same for entries. */
+  /** The maximum number of entries appended per iteration. */
   readonly maxBatchEntries: number
-  /** How long a sender waits when the leader has too much to do, in milliseconds. */
+  /** How long senders back off when the leader is overloaded, in milliseconds. */
   readonly pause: number
-  readonly answer: (to: NodeId, answer: LeaderAnswer) => void
-  readonly door: Pick<Admission, "isOpenFor" | "refusalOf">
-  /** Whether a node checks the commands that it forwards. */
+  readonly respond: (to: NodeId, respond: LeaderResponse) => void
+  readonly admission: Pick<Admission, "admitsAll" | "rejectionOf">
+  /** Whether a node runs the admission check on the commands that it forwards. */
   readonly checksCommands: (node: NodeId) => boolean
 }
 
@@ -83,11 +83,11 @@ export class ForwardReceiver {
   private arrivals: Array<Arrival> = []
   private bytes = 0
   private term: Term | undefined
-  /** The next number that the leader adds, for each session that has sent something in this term. */
+  /** The next sequence number to append, for each session that has sent commands in this term. */
   private readonly next = new Map<Index, number>()
-  /** The batch that the engine accepts or refuses in this turn. */
+  /** The batch proposed to the engine in this iteration. */
   private batch: Batch | undefined
-  /** Whether messages are left for the next turn. */
+  /** Whether messages remain for the next iteration. */
   hasMore = false
 
   constructor(options: Options) {
@@ -101,19 +101,19 @@ export class ForwardReceiver {
     return this.arrivals.length > 0
   }
 
-  /** Keeps a message for the next turn, if there is room. */
+  /** Queues a message for the next iteration, or drops it if the queue is full. */
   receive(from: NodeId, message: ForwardingMessage): void {
     const size = sizeOf(message)
-    if (!hasRoom(this.limits, this.arrivals.length, this.bytes, size)) return
+    if (!hasCapacity(this.limits, this.arrivals.length, this.bytes, size)) return
     this.arrivals.push({ from, message })
     this.bytes += size
   }
 
   /**
-   * Returns what the engine is to add to the log: the commands that have arrived, and marks of this node. While a
-   * leader has no `term` yet, messages wait. A node that does not lead drops them.
+   * Returns the proposal for the queued commands and the leader's metadata entries. Messages stay queued while a leader
+   * has no `term` yet, and are dropped if this node is not the leader.
    */
-  collect(now: number, { isLeader, marks = none, term, time }: Turn): Input | undefined {
+  collect(now: number, { isLeader, metadata = none, term, time }: IterationState): Input | undefined {
     this.batch = undefined
     this.hasMore = false
     if (term !== this.term) this.next.clear()
@@ -121,43 +121,43 @@ export class ForwardReceiver {
     if (term === undefined && isLeader) return undefined
     const arrivals = this.take()
     this.hasMore = this.arrivals.length > 0
-    return term === undefined ? undefined : this.propose(now, arrivals, marks, time)
+    return term === undefined ? undefined : this.propose(now, arrivals, metadata, time)
   }
 
-  /** Returns the first messages that fit into one batch, and keeps the others. */
+  /** Dequeues as many messages as fit into one batch. */
   private take(): ReadonlyArray<Arrival> {
     const taken = this.arrivals.splice(0, countFitting(this.arrivals, this.batchLimits, bytesOf, entriesIn))
     this.bytes = this.arrivals.reduce((sum, { message }) => sum + sizeOf(message), 0)
     return taken
   }
 
-  /** Returns the entries of this turn's batch; undefined if the handle is another one's. */
+  /** Returns the entries of this iteration's batch; undefined if the handle refers to another batch. */
   entries(handle: Handle): Rows | undefined {
     return this.batch?.handle === handle ? this.batch : undefined
   }
 
-  /** The engine has accepted the batch. */
+  /** Called when the engine accepts the batch. */
   accepted(): void {
-    this.tell(this.batch?.deliveries ?? [], 0)
+    this.acknowledge(this.batch?.received ?? [], 0)
   }
 
-  /** The engine has refused the batch. */
-  refused(): void {
-    const { deliveries = [] } = this.batch ?? {}
-    for (const { commands: { first, session }, isInTurn } of [...deliveries].reverse()) {
-      if (isInTurn) this.next.set(session, first)
+  /** Called when the engine rejects the batch. */
+  rejected(): void {
+    const { received = [] } = this.batch ?? {}
+    for (const { commands: { first, session }, isInOrder } of [...received].reverse()) {
+      if (isInOrder) this.next.set(session, first)
     }
-    this.tell(deliveries, this.options.pause)
+    this.acknowledge(received, this.options.pause)
   }
 
   /**
-   * Tells the senders which numbers the log has. The same commands may have come twice in one turn, so no sender hears
-   * anything before the engine has decided about them.
+   * Reports to the senders which sequence numbers are in the log. The same commands may arrive twice in one iteration,
+   * so no response is sent before the engine has accepted or rejected them.
    */
-  private tell(deliveries: ReadonlyArray<Delivery>, pause: number): void {
-    for (const { commands: { last, round, session }, from } of deliveries) {
+  private acknowledge(received: ReadonlyArray<ReceivedCommands>, pause: number): void {
+    for (const { commands: { last, round, session }, from } of received) {
       const next = this.next.get(session) ?? 0
-      this.options.answer(
+      this.options.respond(
         from,
         last < next ? { _tag: "Taken", session, round, next } : { _tag: "Wanted", session, round, next, pause }
       )
@@ -167,64 +167,64 @@ export class ForwardReceiver {
   private propose(
     now: number,
     arrivals: ReadonlyArray<Arrival>,
-    marks: ReadonlyArray<Marks>,
+    metadata: ReadonlyArray<EntryMetadata>,
     time: number | undefined
   ): Input | undefined {
-    const pieces: Array<Rows> = marks.map(rowOf)
-    const deliveries: Array<Delivery> = []
+    const rowBatches: Array<Rows> = metadata.map(rowOf)
+    const received: Array<ReceivedCommands> = []
     for (const { from, message } of arrivals) {
-      if (message._tag === "Open") pieces.push(rowOf({ key: message.key }))
+      if (message._tag === "Open") rowBatches.push(rowOf({ key: message.key }))
       else if (message._tag === "Commands") {
-        const isInTurn = this.isInTurn(message)
-        // The ledger has forgotten the session. The sender notices that in its own ledger.
-        if (isInTurn === undefined) continue
-        if (isInTurn) pieces.push(this.admit(from, message))
-        deliveries.push({ from, commands: message, isInTurn })
+        const isInOrder = this.isInOrder(message)
+        // The session has been evicted. The sender detects this in its own session table.
+        if (isInOrder === undefined) continue
+        if (isInOrder) rowBatches.push(this.admit(from, message))
+        received.push({ from, commands: message, isInOrder })
       }
     }
-    if (pieces.length === 0) return void this.tell(deliveries, 0)
-    const rows = join(pieces)
+    if (rowBatches.length === 0) return void this.acknowledge(received, 0)
+    const rows = join(rowBatches)
     const stamped = time === undefined ? rows : stamp(rows, time)
     const handle = this.options.nextHandle()
-    this.batch = { handle, deliveries, ...stamped }
+    this.batch = { handle, received, ...stamped }
     const { bytes, ends } = stamped
-    // The callers of this node's own clients are answered here, so no other node has to hear of the commit at once.
+    // Other nodes need prompt notice of the commit only if they sent some of these commands.
     const isAwaited = arrivals.some(({ from }) => from !== this.options.id) || undefined
     return { _tag: "Propose", now, batch: handle, count: ends.length, bytes: bytes.length, isAwaited }
   }
 
-  /** Puts a withdrawal in the place of each command that may not come into the log. */
+  /** Replaces each command that fails the admission check with a cancellation. */
   private admit(from: NodeId, commands: Commands): Rows {
-    const { checksCommands, door } = this.options
+    const { checksCommands, admission } = this.options
     const isKnown = checksCommands(from)
-    // Quicker: below, they would pass one by one.
-    if (isKnown && door.isOpenFor(commands.bytes.length)) return commands
+    // Quicker: the loop below would admit them all, one at a time.
+    if (isKnown && admission.admitsAll(commands.bytes.length)) return commands
     const entries = split(commands).map((bytes): Rows => {
       const { command, numbered } = decode(bytes.subarray(1)) ?? {}
-      const isRefused = command !== undefined && door.refusalOf(command, command.length, isKnown) !== undefined
-      return numbered !== undefined && isRefused
-        ? rowOf({ numbered, isWithdrawn: true })
+      const isRejected = command !== undefined && admission.rejectionOf(command, command.length, isKnown) !== undefined
+      return numbered !== undefined && isRejected
+        ? rowOf({ numbered, isCancelled: true })
         : { bytes, ends: [bytes.length] }
     })
     return join(entries)
   }
 
-  /** Whether these commands have the next numbers of their session. Undefined if the ledger does not know it. */
-  private isInTurn({ first, last, session }: Commands): boolean | undefined {
-    const known = this.options.ledger.find(session)
+  /** Whether these commands have the session's next sequence numbers. Undefined if the session is unknown. */
+  private isInOrder({ first, last, session }: Commands): boolean | undefined {
+    const known = this.options.sessionTable.find(session)
     if (known === undefined) return undefined
-    if (this.next.size > 2 * maxSessions) this.forgetSessions()
+    if (this.next.size > 2 * maxSessions) this.pruneSessions()
     const next = Math.max(known.next, this.next.get(session) ?? 0)
     this.next.set(session, first === next ? last + 1 : next)
     return first === next
   }
 
-  /** No command counts any more in a session that the ledger has forgotten. */
-  private forgetSessions(): void {
+  /** Drops the sessions that the session table has evicted. Their commands can no longer be applied. */
+  private pruneSessions(): void {
     for (const session of this.next.keys()) {
-      if (this.options.ledger.find(session) === undefined) this.next.delete(session)
+      if (this.options.sessionTable.find(session) === undefined) this.next.delete(session)
     }
   }
 }
 
-const none: ReadonlyArray<Marks> = []
+const none: ReadonlyArray<EntryMetadata> = []

@@ -1,38 +1,37 @@
 /**
- * Brings numbered commands of a session to the leader, in order: all those of this node, or those of one request of a
- * client.
+ * The sending side of forwarding: delivers a session's commands to the leader in order. One sender handles either all
+ * local commands or one request of a remote client.
  *
- * A command gets its number when it is sent for the first time. From then on it may be in some log. So it is sent
- * again, under the same number, to every new leader and whenever the leader does not answer. It counts once.
+ * A command gets its sequence number when it is first sent, and from then on it may be in some log. It is therefore
+ * resent with the same number to every new leader and whenever the leader does not respond, and is applied only once.
  *
- * If the caller has given up, its command is no longer sent, and soon forgotten. Its number must not stay open, or
- * nothing behind it would count. So the number is withdrawn together with the next command.
+ * A command whose caller has stopped waiting is no longer sent, and is soon dropped. The gap in the sequence would
+ * block all later commands, so its number is cancelled along with the next command.
  */
 import * as Exit from "effect/Exit"
 import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
 import { Busy, Unknown } from "../../../RaftError.ts"
 import { Backoff } from "../../primitives/backoff.ts"
-import { hasRoom, type Limits } from "../../primitives/batchLimits.ts"
-import { mostBytesOf, Writer } from "../entryFormat.ts"
+import { hasCapacity, type Limits } from "../../primitives/batchLimits.ts"
+import { maxSizeOf, Writer } from "../entryFormat.ts"
 import * as SessionKey from "../sessions/sessionKey.ts"
 import type { SessionTable } from "../sessions/sessionTable.ts"
-import type { Commands, ForwardingMessage, LeaderAnswer } from "./forwardingMessages.ts"
+import type { Commands, ForwardingMessage, LeaderResponse } from "./forwardingMessages.ts"
 
 /**
- * Gets the reply of the state machine and the place of the command in the log, or the reason why there is none: `Busy`
- * if the number of the command was withdrawn. The commands of a request share one receiver, so it also gets the `place`
- * of each.
+ * Receives the state machine's reply and the command's log index, or an error: `Busy` if the command's sequence number
+ * was cancelled. The commands of a request share one receiver, so it also gets each command's `offset`.
  */
-export type Receiver = (exit: Exit.Exit<unknown, Busy | Unknown>, index?: Index, place?: number) => void
+export type Receiver = (exit: Exit.Exit<unknown, Busy | Unknown>, index?: Index, offset?: number) => void
 
-/** A command for the leader. */
+/** A command to forward to the leader. */
 export interface ForwardedCommand {
-  /** Undefined if the receiver only wants to know whether the number has counted, and it must not count any more. */
+  /** Undefined to cancel the sequence number, while still reporting whether it was already applied. */
   readonly payload: Uint8Array | string | undefined
-  /** Its place among the commands with which it has come. */
-  readonly place?: number
+  /** The command's offset in its request. */
+  readonly offset?: number
   receiver: Receiver | undefined
-  /** Some log may hold it. */
+  /** Whether the command has been sent, and so may be in some log. */
   isSent: boolean
 }
 
@@ -42,87 +41,84 @@ export interface Target {
   readonly term: Term
 }
 
-/** Commands that a client has numbered. */
+/** The session and sequence numbers that a remote client has assigned to its commands. */
 export interface ClientCommands {
   readonly key: Uint8Array
   readonly session: Index | undefined
-  /** The number of the first command to add. Earlier ones that have not counted yet are withdrawn. */
+  /** The sequence number of the first command to append. Earlier unapplied numbers are cancelled. */
   readonly next: number
 }
 
 export interface Options {
-  readonly ledger: SessionTable
-  /** Draws the random key of a new session: eight bytes. */
-  readonly drawKey: () => Uint8Array
+  readonly sessionTable: SessionTable
+  /** Generates the random eight-byte key of a new session. */
+  readonly generateKey: () => Uint8Array
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, message: ForwardingMessage) => boolean
-  /**
-   * How long the leader may take for its first answer, in milliseconds. Then everything is sent again, and the time
-   * doubles.
-   */
-  readonly patience: number
-  /** How many bytes one message carries, unless a single command is larger. */
+  /** The initial retransmission timeout, in milliseconds. When it expires, everything is resent and it doubles. */
+  readonly retransmitTimeout: number
+  /** The maximum bytes per message, unless a single command is larger. */
   readonly maxMessageBytes: number
-  /** How many commands one message carries. */
+  /** The maximum number of commands per message. */
   readonly maxEntriesPerMessage: number
 }
 
-/** The time for an answer doubles so often at most. */
-const longestRow = 5
+/** How many times the retransmission timeout can double. */
+const maxDoublings = 5
 
-/** About how many bytes a short command has with its marks. */
-const usualBytes = 64
+/** The approximate size of a short command with its metadata, in bytes. */
+const typicalCommandBytes = 64
 
 export class ForwardSender {
   private readonly options: Options
-  private readonly isOfClient: boolean
+  private readonly isRemoteClient: boolean
   private key: Uint8Array
   private session: Index | undefined
-  /** In order. Their numbers follow each other, from `first` on. */
+  /** The pending commands, with consecutive sequence numbers starting at `first`. */
   private commands: Array<ForwardedCommand> = []
   private first = 1
-  /** The next number to send or to withdraw. The commands of the numbers before `first` are forgotten. */
+  /** The next sequence number to send or cancel. Commands before `first` have been dropped. */
   private next = 1
   private target: Target | undefined
-  /** Changes whenever this goes back to earlier numbers. Answers to what was sent before mean nothing then. */
+  /** Incremented on each rewind to earlier sequence numbers. Responses from earlier rounds are ignored. */
   private round = 0
-  private readonly patience: Backoff
+  private readonly retransmitTimeout: Backoff
   private readonly limits: Limits
-  /** When to send again what was sent; infinity if the leader has taken everything. */
+  /** When to retransmit; infinity if the leader has acknowledged everything. */
   private retryAt = Number.POSITIVE_INFINITY
-  /** When to send again after the leader has asked for a pause. */
+  /** When to resume sending after the leader has requested a delay. */
   private pausedUntil: number | undefined
 
-  /** Begins a session of its own, or goes on with that of a client. */
-  constructor(options: Options, ofClient?: ClientCommands) {
+  /** Starts a new session, or continues the session of a remote client. */
+  constructor(options: Options, client?: ClientCommands) {
     this.options = options
-    this.isOfClient = ofClient !== undefined
-    this.key = ofClient?.key ?? options.drawKey()
-    const { maxEntriesPerMessage, maxMessageBytes, patience } = options
-    this.patience = new Backoff({ first: patience, longest: patience * 2 ** longestRow })
+    this.isRemoteClient = client !== undefined
+    this.key = client?.key ?? options.generateKey()
+    const { maxEntriesPerMessage, maxMessageBytes, retransmitTimeout } = options
+    this.retransmitTimeout = new Backoff({ first: retransmitTimeout, longest: retransmitTimeout * 2 ** maxDoublings })
     this.limits = { count: maxEntriesPerMessage, bytes: maxMessageBytes }
-    if (ofClient === undefined) return
-    this.session = ofClient.session
-    this.first = ofClient.next
+    if (client === undefined) return
+    this.session = client.session
+    this.first = client.next
   }
 
-  /** The name of the session, once its entry was applied. */
-  get name(): Index | undefined {
+  /** The session ID, once the entry that opens the session is applied. */
+  get sessionId(): Index | undefined {
     return this.session
   }
 
-  /** Leaves out a number. It is withdrawn with the next command. */
+  /** Skips a sequence number. It is cancelled along with the next command. */
   skip(): void {
     this.commands.push({ payload: undefined, receiver: undefined, isSent: true })
   }
 
-  /** Adds a command behind all others. */
+  /** Appends a command to the queue. */
   push(command: ForwardedCommand): void {
     this.commands.push(command)
   }
 
-  /** Whether the leader of this term has everything in its log. */
-  isTakenIn(term: Term): boolean {
+  /** Whether the leader of this term has all of the commands in its log. */
+  isAcknowledgedIn(term: Term): boolean {
     if (this.commands.length === 0) return true
     const hasSentAll = this.target?.term === term && this.next >= this.first + this.commands.length
     return hasSentAll && this.retryAt === Number.POSITIVE_INFINITY
@@ -133,12 +129,12 @@ export class ForwardSender {
     return this.commands.length === 0 && this.retryAt === Number.POSITIVE_INFINITY
   }
 
-  /** Whether this waits for the entry that opens its session. A client opens it before its first command. */
+  /** Whether the sender is waiting for its session to open. A remote client opens one before its first command. */
   get isOpening(): boolean {
-    return this.session === undefined && (this.commands.length > 0 || this.isOfClient)
+    return this.session === undefined && (this.commands.length > 0 || this.isRemoteClient)
   }
 
-  /** The next time at which `flush` has something to do without any other event. */
+  /** The next time at which `flush` needs a timer wakeup. */
   get deadline(): number {
     if (this.commands.length === 0 && !this.isOpening) return Number.POSITIVE_INFINITY
     return Math.min(this.retryAt, this.pausedUntil ?? Number.POSITIVE_INFINITY)
@@ -146,66 +142,68 @@ export class ForwardSender {
 
   /** Sends the commands that the leader does not have yet. */
   flush(now: number, target: Target | undefined): void {
-    if (target?.term !== this.target?.term) this.turnTo(target)
-    this.forgetGivenUp()
-    // Numbers are withdrawn with the next command, and not before.
+    if (target?.term !== this.target?.term) this.switchLeader(target)
+    this.dropAbandoned()
+    // Sequence numbers are cancelled only along with the next command.
     if (this.commands.length === 0 && !this.isOpening) this.retryAt = Number.POSITIVE_INFINITY
     else if (target !== undefined && this.isOpen(now, target)) this.send(now, target)
   }
 
   private send(now: number, target: Target): void {
     if (now >= this.retryAt) {
-      this.patience.failed(now)
-      this.goBack(this.open)
+      this.retransmitTimeout.failed(now)
+      this.rewind(this.firstUnapplied)
     }
     if (this.pausedUntil !== undefined && now < this.pausedUntil) return
     this.pausedUntil = undefined
     for (let message = this.nextMessage(); message !== undefined; message = this.nextMessage()) {
-      this.retryAt = Math.min(this.retryAt, now + this.patience.millis)
+      this.retryAt = Math.min(this.retryAt, now + this.retransmitTimeout.millis)
       if (!this.options.send(target.id, message)) return
-      const place = this.next - this.first
+      const offset = this.next - this.first
       this.next = message.last + 1
-      this.noteSent(place)
+      this.markSent(offset)
     }
   }
 
-  /** Notes that some log may have the commands from `place` on that were sent last. */
-  private noteSent(place: number): void {
-    for (let at = Math.max(0, place); at < this.next - this.first; at++) {
+  /** Marks the commands of the last message, starting at `offset`, as possibly in a log. */
+  private markSent(offset: number): void {
+    for (let at = Math.max(0, offset); at < this.next - this.first; at++) {
       const command = this.commands[at]
       if (command?.receiver !== undefined) command.isSent = true
     }
   }
 
-  /** The leader has answered. */
-  answered(from: NodeId, now: number, answer: LeaderAnswer): void {
-    const { next, round, session } = answer
+  /** Handles a response from the leader. */
+  onResponse(from: NodeId, now: number, response: LeaderResponse): void {
+    const { next, round, session } = response
     if (session !== this.session || from !== this.target?.id || round !== this.round) return
-    if (answer._tag === "Wanted") {
-      this.pausedUntil = now + answer.pause
-      this.goBack(next)
+    if (response._tag === "Wanted") {
+      this.pausedUntil = now + response.pause
+      this.rewind(next)
       return
     }
-    this.patience.succeeded()
-    this.retryAt = next >= this.next ? Number.POSITIVE_INFINITY : now + this.patience.millis
+    this.retransmitTimeout.succeeded()
+    this.retryAt = next >= this.next ? Number.POSITIVE_INFINITY : now + this.retransmitTimeout.millis
   }
 
-  /** The state machine has applied a command of the session. */
+  /** Delivers the reply to an applied command of the session. */
   applied(session: Index, number: number, reply: Exit.Exit<unknown>, index?: Index): void {
     if (session !== this.session) return
     this.deliver(this.commands[number - this.first], reply, index)
   }
 
-  /** Drops the commands that the ledger is past. Call it after their replies were delivered. */
+  /** Drops the commands whose sequence numbers the session table has consumed. Call it after delivering replies. */
   release(): void {
-    const { ledger } = this.options
+    const { sessionTable } = this.options
     if (this.session === undefined) return
-    const session = ledger.find(this.session)
-    if (session === undefined) return this.beginAnew()
+    const session = sessionTable.find(this.session)
+    if (session === undefined) return this.restartSession()
     let number = this.first
     for (const command of this.commands.splice(0, Math.max(0, session.next - number))) {
       const isOpen = command.receiver !== undefined
-      if (isOpen) this.deliver(command, ledger.withdrawals.has(this.session, number) ? withdrawn : lost)
+      if (isOpen) {
+        this.deliver(command, sessionTable.cancellations.has(this.session, number) ? cancelled : unknownOutcome)
+      }
       number++
     }
     this.first = Math.max(this.first, session.next)
@@ -213,14 +211,14 @@ export class ForwardSender {
   }
 
   /**
-   * The ledger has forgotten the session, so nobody can tell which of the sent commands have counted. Their
-   * callers get `Unknown`. The others go into a new session.
+   * Starts a new session after the session table has evicted this one. The outcome of the sent commands cannot be
+   * determined, so their callers get `Unknown`. Unsent commands move to the new session.
    */
-  private beginAnew(): void {
-    for (const command of this.commands) if (command.isSent) this.deliver(command, lost)
+  private restartSession(): void {
+    for (const command of this.commands) if (command.isSent) this.deliver(command, unknownOutcome)
     this.commands = this.commands.filter(({ isSent }) => !isSent)
     this.session = undefined
-    this.key = this.options.drawKey()
+    this.key = this.options.generateKey()
     this.first = 1
     this.next = 1
     this.retryAt = Number.POSITIVE_INFINITY
@@ -230,49 +228,49 @@ export class ForwardSender {
     const receiver = command?.receiver
     if (command === undefined || receiver === undefined) return
     command.receiver = undefined
-    receiver(exit, index, command.place)
+    receiver(exit, index, command.offset)
   }
 
-  private turnTo(target: Target | undefined): void {
+  private switchLeader(target: Target | undefined): void {
     this.target = target
-    this.patience.succeeded()
+    this.retransmitTimeout.succeeded()
     this.pausedUntil = undefined
-    this.goBack(this.open)
+    this.rewind(this.firstUnapplied)
   }
 
-  /** The first number that has not counted yet. */
-  private get open(): number {
-    return this.session === undefined ? 1 : this.options.ledger.find(this.session)?.next ?? 1
+  /** The first sequence number that has not been applied yet. */
+  private get firstUnapplied(): number {
+    return this.session === undefined ? 1 : this.options.sessionTable.find(this.session)?.next ?? 1
   }
 
-  private goBack(next: number): void {
-    this.next = Math.max(this.open, Math.min(next, this.next))
+  private rewind(next: number): void {
+    this.next = Math.max(this.firstUnapplied, Math.min(next, this.next))
     this.round = (this.round + 1) % 2 ** 32
     this.retryAt = Number.POSITIVE_INFINITY
   }
 
-  /** Whether this node knows its session. Otherwise asks the leader to open it. */
+  /** Returns whether the session is open. If not, requests that the leader open it. */
   private isOpen(now: number, target: Target): boolean {
-    // A node may have sent nothing for so long that the cluster has forgotten its session.
-    if (this.session !== undefined && this.options.ledger.find(this.session) === undefined) this.beginAnew()
+    // A node may have been idle for so long that its session was evicted.
+    if (this.session !== undefined && this.options.sessionTable.find(this.session) === undefined) this.restartSession()
     if (this.session !== undefined) return true
-    this.session = this.options.ledger.named(SessionKey.toText(this.key))
+    this.session = this.options.sessionTable.idOf(SessionKey.toHex(this.key))
     if (this.session !== undefined) {
       this.retryAt = Number.POSITIVE_INFINITY
       return true
     }
     if (this.retryAt < Number.POSITIVE_INFINITY && now < this.retryAt) return false
-    if (this.retryAt < Number.POSITIVE_INFINITY) this.patience.failed(now)
-    this.retryAt = now + this.patience.millis
+    if (this.retryAt < Number.POSITIVE_INFINITY) this.retransmitTimeout.failed(now)
+    this.retryAt = now + this.retransmitTimeout.millis
     this.options.send(target.id, { _tag: "Open", key: this.key })
     return false
   }
 
   /**
-   * Forgets the first commands if nobody waits for them. They would stay here as long as the state machine applies
-   * nothing.
+   * Drops the leading commands that no caller is waiting for. Otherwise they would accumulate while the state machine
+   * applies nothing.
    */
-  private forgetGivenUp(): void {
+  private dropAbandoned(): void {
     const found = this.commands.findIndex(({ receiver }) => receiver !== undefined)
     const count = found < 0 ? this.commands.length : found
     this.commands.splice(0, count)
@@ -283,20 +281,20 @@ export class ForwardSender {
   private nextMessage(): Commands | undefined {
     const { limits, session } = this
     if (session === undefined) return undefined
-    const entries = new Writer(usualBytes * Math.min(limits.count, this.commands.length))
+    const entries = new Writer(typicalCommandBytes * Math.min(limits.count, this.commands.length))
     let last = 0
     const first = this.next
-    for (let place = Math.max(0, first - this.first); place < this.commands.length; place++) {
-      const command = this.commands[place]
+    for (let offset = Math.max(0, first - this.first); offset < this.commands.length; offset++) {
+      const command = this.commands[offset]
       const payload = command?.payload
-      if (command === undefined || !hasRoom(limits, entries.count, entries.size, mostBytesOf(payload))) break
-      const number = this.first + place
+      if (command === undefined || !hasCapacity(limits, entries.count, entries.size, maxSizeOf(payload))) break
+      const number = this.first + offset
       if (command.receiver === undefined) continue
       if (number - 1 > Math.max(last, first - 1)) {
-        entries.add({ numbered: { session, number: number - 1 }, isWithdrawn: true })
+        entries.add({ numbered: { session, number: number - 1 }, isCancelled: true })
       }
       const numbered = { session, number }
-      entries.add(payload === undefined ? { numbered, isWithdrawn: true } : { numbered, command: payload })
+      entries.add(payload === undefined ? { numbered, isCancelled: true } : { numbered, command: payload })
       last = number
     }
     if (last === 0) return undefined
@@ -304,12 +302,12 @@ export class ForwardSender {
   }
 }
 
-const lost = Exit.fail(new Unknown({ position: undefined }))
+const unknownOutcome = Exit.fail(new Unknown({ position: undefined }))
 
-/** How long a caller waits before it sends a withdrawn command again, in milliseconds. */
+/** The retry delay suggested to the caller of a cancelled command, in milliseconds. */
 const retryAfter = 1000
 
-/** The number of the command was withdrawn, so it did not happen. */
-export const withdrawn = Exit.fail(
-  new Busy({ retryAfter, reason: "the leader has refused the command, because some member does not know it" })
+/** The result of a command whose sequence number was cancelled: it did not happen. */
+export const cancelled = Exit.fail(
+  new Busy({ retryAfter, reason: "the leader rejected the command, because some member does not support it" })
 )

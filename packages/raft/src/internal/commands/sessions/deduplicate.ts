@@ -1,48 +1,52 @@
-/** Reads entries of the log, and returns those of their commands that count; see `SessionTable`. */
+/** Extracts the commands from log entries, and filters out duplicates with the `SessionTable`. */
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import { type Entries, Kind } from "../../../Entries.ts"
 import { PackedCommands } from "../../driver/packedCommands.ts"
-import { find, findNumbered, type Numbered } from "../entryFormat.ts"
+import { find, findNumbered, type SequenceId } from "../entryFormat.ts"
 import type { SessionTable } from "./sessionTable.ts"
 
-/** Commands of one session that stand side by side in the log. Their numbers follow each other, from `number` on. */
-export interface Series extends Numbered {
-  /** The entry of the first one, and its place among the commands of its batch. */
+/** Adjacent log entries of one session, with consecutive sequence numbers starting at `number`. */
+export interface Series extends SequenceId {
+  /** The first command's log index, and its offset among the commands of the batch. */
   readonly index: Index
-  readonly place: number
+  readonly offset: number
   count: number
 }
 
-export interface Piece {
+export interface Batch {
   /** The last entry that was read. */
   readonly last: Index
   readonly commands: PackedCommands
-  /** The commands that have numbers. By these, their senders recognize the replies. */
+  /** The commands that have sequence numbers, by which their senders match the replies. */
   readonly sent: ReadonlyArray<Series>
 }
 
 /** Commands that the state machine has applied, with one reply for each. */
-export interface Answered extends Omit<Piece, "last"> {
+export interface AppliedCommands extends Omit<Batch, "last"> {
   readonly replies: ReadonlyArray<unknown>
 }
 
 /**
- * Reads entries. The ledger decides which of their commands count.
+ * Reads entries, and returns the commands that the session table accepts.
  *
- * With `stopsAtChanges` it stops before an entry that can make the state change by itself: one with a later time of the
- * cluster, or with what all members can do. The state machine must have applied the commands before it by then, and
- * none behind it.
+ * With `stopsAtChanges`, stops before an entry that can change the state without a command: one that advances the
+ * cluster time or sets the agreed capabilities. At that point the state machine must have applied all earlier commands
+ * and no later ones.
  */
-export const read = ({ bytes, ends, first, runs }: Entries, ledger: SessionTable, stopsAtChanges: boolean): Piece => {
+export const read = (
+  { bytes, ends, first, runs }: Entries,
+  sessionTable: SessionTable,
+  stopsAtChanges: boolean
+): Batch => {
   const commands = new PackedCommands(bytes, ends.length)
   const sent: Array<Series> = []
-  /** The newest series. */
+  /** The current series. */
   let series: Series | undefined
-  let { now } = ledger
+  let { now } = sessionTable
   let index = first
   let start = 0
   let run = 0
-  // Every node does this for every command, so most of them need no object.
+  // Every node runs this for every command, so the common cases allocate no objects.
   for (const end of ends) {
     while (run + 1 < runs.length && (runs[run + 1]?.start ?? 0) <= index) run++
     const term = runs[run]?.term ?? 0
@@ -53,25 +57,25 @@ export const read = ({ bytes, ends, first, runs }: Entries, ledger: SessionTable
     if (kind === Kind.command) {
       commands.add(start + 1, end, index, term, now)
     } else if (series !== undefined && next !== undefined) {
-      // The number before it has counted, so this one does.
-      ledger.count(index, series.session, series.number + series.count++)
+      // The previous sequence number was accepted, so this one is too.
+      sessionTable.consume(index, series.session, series.number + series.count++)
       commands.add(next, end, index, term, now)
     } else if (kind === Kind.marked) {
-      const marks = find(bytes, start + 1, end)
-      if (marks === undefined) throw new Error(`the marks of entry ${index} are damaged`)
-      const isChange = marks.agreed !== undefined || (marks.time !== undefined && marks.time > now)
+      const metadata = find(bytes, start + 1, end)
+      if (metadata === undefined) throw new Error(`the metadata of entry ${index} is corrupt`)
+      const isChange = metadata.agreed !== undefined || (metadata.time !== undefined && metadata.time > now)
       if (stopsAtChanges && index > first && isChange) break
-      const counts = ledger.admit(index, marks)
-      now = ledger.now
-      if (counts && marks.start !== undefined) {
-        const { numbered } = marks
+      const isAccepted = sessionTable.admit(index, metadata)
+      now = sessionTable.now
+      if (isAccepted && metadata.start !== undefined) {
+        const { numbered } = metadata
         series = numbered &&
-          { session: numbered.session, number: numbered.number, index, place: commands.length, count: 1 }
+          { session: numbered.session, number: numbered.number, index, offset: commands.length, count: 1 }
         if (series !== undefined) sent.push(series)
-        commands.add(marks.start, end, index, term, now)
+        commands.add(metadata.start, end, index, term, now)
       }
     } else if (kind === undefined || kind > Kind.marked) {
-      throw new Error(`a later version of effect-raft wrote entry ${index}. Start the node with it`)
+      throw new Error(`entry ${index} was written by a newer version of effect-raft. Start the node with that version`)
     }
     start = end
     index++

@@ -1,90 +1,89 @@
 /**
- * The newest replies of clients, for those that repeat a command.
+ * The reply cache: recent replies to remote clients, for retried commands.
  *
- * A member keeps a limited number of them: of one session, and in all. It first lets go of those of the session that
- * was quiet for longest.
+ * It is bounded per session and in total, and evicts from the least recently used session first.
  */
 import type * as Exit from "effect/Exit"
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
 import { ofReply } from "../commandResult.ts"
 
-const leastOfSession = 256
+const retainedPerSession = 256
 const maxReplies = 16_384
-/** So many go together. To take a single one out of a list would move all that follow it, for each new reply. */
-const part = 64
-/** A client fetches the replies to one request in parts, and must find the last ones here. */
+/** How many replies are evicted together. Removing them singly would shift the arrays for every new reply. */
+const evictionBatch = 64
+/** A client fetches the replies to one request in several parts, and the last ones must still be cached. */
 const maxBytes = 64 * 1024 * 1024
 
-/** The replies of one session, in the order of their numbers. Quicker than an object for each. */
-interface Kept {
+/** A session's replies in sequence order, as parallel arrays, which is faster than an object per reply. */
+interface SessionReplies {
   readonly numbers: Array<number>
   readonly replies: Array<unknown>
   readonly weights: Array<number>
 }
 
 export class ReplyCache {
-  /** The session that was used last comes last. */
-  private readonly sessions = new Map<Index, Kept>()
+  /** Ordered from least to most recently used. */
+  private readonly sessions = new Map<Index, SessionReplies>()
   private newest: Index | undefined
   private count = 0
   private bytes = 0
 
   find(session: Index, number: number): Exit.Exit<unknown> | undefined {
-    const kept = this.sessions.get(session)
-    const place = kept?.numbers.indexOf(number) ?? -1
-    return place < 0 ? undefined : ofReply(kept?.replies[place])
+    const cached = this.sessions.get(session)
+    const i = cached?.numbers.indexOf(number) ?? -1
+    return i < 0 ? undefined : ofReply(cached?.replies[i])
   }
 
-  /** Calls `tell` with each reply of a session. */
-  each(session: Index, tell: (number: number, reply: Exit.Exit<unknown>) => void): void {
-    const kept = this.sessions.get(session)
-    kept?.numbers.forEach((number, place) => tell(number, ofReply(kept.replies[place])))
+  /** Calls `visit` with each cached reply of a session. */
+  each(session: Index, visit: (number: number, reply: Exit.Exit<unknown>) => void): void {
+    const cached = this.sessions.get(session)
+    cached?.numbers.forEach((number, i) => visit(number, ofReply(cached.replies[i])))
   }
 
-  /** Keeps the replies to the newest commands of a session. Their numbers follow each other, from `first` on. */
-  keep(session: Index, first: number, replies: ReadonlyArray<unknown>): void {
-    const kept = this.ofNewest(session)
-    replies.forEach((reply, place) => {
+  /** Caches a session's latest replies, which have consecutive sequence numbers starting at `first`. */
+  add(session: Index, first: number, replies: ReadonlyArray<unknown>): void {
+    const cached = this.touch(session)
+    replies.forEach((reply, i) => {
       const weight = weightOf(reply)
-      kept.numbers.push(first + place)
-      kept.replies.push(reply)
-      kept.weights.push(weight)
+      cached.numbers.push(first + i)
+      cached.replies.push(reply)
+      cached.weights.push(weight)
       this.bytes += weight
     })
     this.count += replies.length
-    const excess = kept.numbers.length - leastOfSession
-    if (excess >= part) this.drop(session, kept, excess)
+    const excess = cached.numbers.length - retainedPerSession
+    if (excess >= evictionBatch) this.drop(session, cached, excess)
     while (this.count > maxReplies || this.bytes > maxBytes) {
       const [oldest] = this.sessions
       if (oldest === undefined) return
-      // Large replies go one by one, because a client may still fetch the last ones.
-      this.drop(...oldest, this.count > maxReplies ? part : 1)
+      // Large replies are evicted one at a time, because a client may still fetch the last ones.
+      this.drop(...oldest, this.count > maxReplies ? evictionBatch : 1)
     }
   }
 
-  /** The client has the replies before this number, or no longer waits for them. */
-  forgetBefore(session: Index, first: number): void {
-    const kept = this.sessions.get(session)
-    if (kept === undefined) return
-    const place = kept.numbers.findIndex((number) => number >= first)
-    this.drop(session, kept, place < 0 ? kept.numbers.length : place)
+  /** Drops the replies before `first`, which the client has received or no longer needs. */
+  dropBefore(session: Index, first: number): void {
+    const cached = this.sessions.get(session)
+    if (cached === undefined) return
+    const i = cached.numbers.findIndex((number) => number >= first)
+    this.drop(session, cached, i < 0 ? cached.numbers.length : i)
   }
 
-  /** Returns the replies of a session, which is the one that was used last from now on. */
-  private ofNewest(session: Index): Kept {
+  /** Returns a session's replies, and marks the session as most recently used. */
+  private touch(session: Index): SessionReplies {
     const known = this.sessions.get(session)
     // Quicker: a client often sends several requests in a row.
     if (known !== undefined && session === this.newest) return known
-    const kept = known ?? { numbers: [], replies: [], weights: [] }
+    const cached = known ?? { numbers: [], replies: [], weights: [] }
     this.sessions.delete(session)
-    this.sessions.set(session, kept)
+    this.sessions.set(session, cached)
     this.newest = session
-    return kept
+    return cached
   }
 
-  /** Lets go of the first replies of a session. */
-  private drop(session: Index, { numbers, replies, weights }: Kept, count: number): void {
+  /** Evicts the oldest replies of a session. */
+  private drop(session: Index, { numbers, replies, weights }: SessionReplies, count: number): void {
     replies.splice(0, count)
     this.count -= numbers.splice(0, count).length
     for (const weight of weights.splice(0, count)) this.bytes -= weight

@@ -1,25 +1,24 @@
-/** The key of a session is eight bytes. The ledger and the clients write it as hexadecimal text. */
+/** Session keys: eight random bytes, written in hexadecimal in the session table and by clients. */
 import * as Effect from "effect/Effect"
-import { drawer } from "../../primitives/uniqueIds.ts"
+import { makeGenerator } from "../../primitives/uniqueIds.ts"
 
-export const toText = (key: Uint8Array): string =>
-  Array.from(key, (byte) => byte.toString(16).padStart(2, "0")).join("")
+export const toHex = (key: Uint8Array): string => Array.from(key, (byte) => byte.toString(16).padStart(2, "0")).join("")
 
-export const fromText = (text: string): Uint8Array =>
-  Uint8Array.from({ length: text.length / 2 }, (_, place) => Number.parseInt(text.slice(2 * place, 2 * place + 2), 16))
+export const fromHex = (hex: string): Uint8Array =>
+  Uint8Array.from({ length: hex.length / 2 }, (_, i) => Number.parseInt(hex.slice(2 * i, 2 * i + 2), 16))
 
 /**
- * Draws the keys of clients and operators, which have no names yet. No two fibers of a process have the same id, so a
- * fiber that does nothing else gives one. The first byte is never 0, as it is for nodes.
+ * A key generator for clients and operators, which have no ID yet. It is seeded with the ID of an otherwise unused
+ * fiber, which is unique in the process. The first byte is never 0, which is reserved for nodes.
  */
-export const drawerOfClient = Effect.gen(function*() {
+export const clientKeyGenerator = Effect.gen(function*() {
   const { id } = yield* Effect.forkChild(Effect.void)
-  const draw = yield* drawer(`client ${id}`)
+  const generate = yield* makeGenerator(`client ${id}`)
   return () => {
-    const key = draw()
+    const key = generate()
     return key.with(0, Math.max(1, key[0] ?? 0))
   }
 })
 
-/** A name that no other client has. */
-export const drawName = Effect.map(drawerOfClient, (draw) => toText(draw()))
+/** Generates a unique client ID. */
+export const generateClientId = Effect.map(clientKeyGenerator, (generate) => toHex(generate()))

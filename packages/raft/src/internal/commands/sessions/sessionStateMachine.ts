@@ -1,6 +1,6 @@
 /**
- * The layer between the log and the user's state machine. Here each command counts once, the time of the cluster
- * passes, and the members agree on abilities.
+ * The layer between the log and the application's state machine. It deduplicates commands, advances the cluster time,
+ * and tracks the agreed capabilities.
  */
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -23,17 +23,17 @@ import * as SessionTableSnapshot from "./sessionTableSnapshot.ts"
 
 export interface Options {
   readonly machine: StateMachine["Service"]
-  readonly ledger: SessionTable
+  readonly sessionTable: SessionTable
   readonly forwarding: Pick<CommandRouter, "applied" | "restored" | "setDue" | "timeAdvanced">
-  /** Undefined if nobody can watch this node. */
+  /** Undefined if this node does not support watches. */
   readonly feed: ChangeNotifier | undefined
   readonly queryTime: Pick<QueryTime, "advance" | "now" | "setDue">
   readonly clock: EngineClock
-  /** The services of the node's program. */
+  /** The application's services. */
   readonly context: Context.Context<never>
 }
 
-interface Piece extends Applied, AppliedEntries, Deduplicate.Answered {
+interface AppliedBatch extends Applied, AppliedEntries, Deduplicate.AppliedCommands {
   readonly last: Index
   readonly commands: PackedCommands
   readonly replies: ReadonlyArray<unknown>
@@ -48,143 +48,146 @@ export class SessionStateMachine implements ApplyTarget {
   private readonly options: Options
   private readonly nextChange: NextDue
   private readonly applyPacked: ApplyPacked
-  private readonly readAtOnce: StateMachine["Service"]["read"]
-  /** The last entry that callers have heard of. */
+  private readonly readEagerly: StateMachine["Service"]["read"]
+  /** The last index whose replies have been delivered. */
   applied: Index = 0
-  /** What `announce` has to tell. */
-  private newest: Piece | undefined
+  /** The batch that `notify` must publish next. */
+  private newest: AppliedBatch | undefined
 
   constructor(options: Options) {
     this.options = options
     this.nextChange = new NextDue(options.clock)
     const { apply, read } = options.machine
-    this.readAtOnce = Eager.read.find(read) ?? read
+    this.readEagerly = Eager.read.find(read) ?? read
     this.applyPacked = applyPacked.find(apply)?.(options.context)
       ?? ((commands) => apply(commands.toArray()))
     this.nameOf = options.machine.nameOf
     this.timeInFunctions = options.machine.timeInFunctions
     const { keep } = options.machine
-    this.keep = keep && (() => this.keepWith(keep))
+    this.keep = keep && (() => this.captureState(keep))
   }
 
   apply(entries: Entries): Effect.Effect<Applied> {
-    const { clock, ledger, machine } = this.options
-    const { now } = ledger
+    const { clock, sessionTable, machine } = this.options
+    const { now } = sessionTable
     const readAt = clock.now()
-    const { commands, last, sent } = Deduplicate.read(entries, ledger, machine.wake !== undefined)
+    const { commands, last, sent } = Deduplicate.read(entries, sessionTable, machine.wake !== undefined)
     const { bytes: { length: bytes }, first, runs } = entries
-    const obstacle = this.lackedAbility()
-    if (obstacle !== undefined) {
-      return Effect.succeed({ last: first - 1, commands: none, replies: [], begin: readAt, obstacle })
+    const blockedReason = this.missingCapability()
+    if (blockedReason !== undefined) {
+      return Effect.succeed({ last: first - 1, commands: none, replies: [], startedAt: readAt, blockedReason })
     }
-    const due = ledger.now > now ? this.passTime(ledger.now, readAt) : undefined
-    const begin = due === undefined ? readAt : clock.now()
-    const piece: Piece = { first, last, runs, bytes, due, commands, sent, replies: [], begin }
+    const due = sessionTable.now > now ? this.advanceTime(sessionTable.now, readAt) : undefined
+    const startedAt = due === undefined ? readAt : clock.now()
+    const batch: AppliedBatch = { first, last, runs, bytes, due, commands, sent, replies: [], startedAt }
     if (commands.length === 0) {
-      this.newest = piece
-      return Effect.succeed(piece)
+      this.newest = batch
+      return Effect.succeed(batch)
     }
     return Eager.map(this.applyPacked(commands), (replies) => {
-      this.newest = this.upToObstacle({ ...piece, replies })
+      this.newest = this.truncateAtUnsupported({ ...batch, replies })
       return this.newest
     })
   }
 
-  announce(): void {
-    const { newest, options: { feed, forwarding, ledger, machine } } = this
+  notify(): void {
+    const { newest, options: { feed, forwarding, sessionTable, machine } } = this
     if (newest === undefined) return
     this.newest = undefined
     this.applied = newest.last
     forwarding.applied(newest, { term: termIn(newest, newest.last), index: newest.last })
-    feed?.applied(newest, ledger.agreed)
+    feed?.applied(newest, sessionTable.agreed)
     const { due } = machine
     if (due === undefined) return
-    const next = this.nextChange.after(ledger.now, newest.due !== undefined, () => due(ledger.agreed))
+    const next = this.nextChange.after(sessionTable.now, newest.due !== undefined, () => due(sessionTable.agreed))
     this.options.queryTime.setDue(next)
     forwarding.setDue(next)
   }
 
   read(query: unknown, applied: Index): Effect.Effect<unknown> {
-    return this.readAtOnce(query, applied, this.options.queryTime.now)
+    return this.readEagerly(query, applied, this.options.queryTime.now)
   }
 
   get snapshot(): Effect.Effect<Taken> {
-    return Effect.map(SessionTableSnapshot.take(this.options.machine, this.options.ledger), ({ head, state }) => ({
-      bytes: head.length === 0 ? state : Stream.concat(Stream.succeed(head), state),
-      emptySize: head.length
-    }))
+    return Effect.map(
+      SessionTableSnapshot.take(this.options.machine, this.options.sessionTable),
+      ({ head, state }) => ({
+        bytes: head.length === 0 ? state : Stream.concat(Stream.succeed(head), state),
+        emptySize: head.length
+      })
+    )
   }
 
   restore<E>(snapshot: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E> {
-    return SessionTableSnapshot.restore(this.options.machine, this.options.ledger, snapshot)
+    return SessionTableSnapshot.restore(this.options.machine, this.options.sessionTable, snapshot)
   }
 
   restored(position: LogPosition): string | undefined {
-    const { clock, feed, forwarding, ledger, machine, queryTime } = this.options
+    const { clock, feed, forwarding, sessionTable, machine, queryTime } = this.options
     this.applied = position.index
     queryTime.advance()
-    queryTime.setDue(machine.due?.(ledger.agreed) ?? Number.POSITIVE_INFINITY)
+    queryTime.setDue(machine.due?.(sessionTable.agreed) ?? Number.POSITIVE_INFINITY)
     forwarding.restored(position.index, clock.now())
-    feed?.restored(position, ledger.agreed)
-    // The term in which this node may lead begins with an entry of its own, and `announce` then asks what is due.
-    return this.lackedAbility()
+    feed?.restored(position, sessionTable.agreed)
+    // If this node becomes the leader, its term starts with a new entry, and `notify` then recomputes what is due.
+    return this.missingCapability()
   }
 
-  distrust(): void {
-    this.options.ledger.isAhead = true
+  markDiverged(): void {
+    this.options.sessionTable.isAhead = true
   }
 
-  /** Adds the ledger to the state: it decides which later commands count. */
-  private keepWith(keep: () => KeptState | undefined): KeptState | undefined {
-    const { ledger } = this.options
-    const state = ledger.isAhead ? undefined : keep()
+  /** Captures the state together with the session table, which determines how later commands are deduplicated. */
+  private captureState(keep: () => KeptState | undefined): KeptState | undefined {
+    const { sessionTable } = this.options
+    const state = sessionTable.isAhead ? undefined : keep()
     if (state === undefined) return undefined
-    const saved = ledger.save()
+    const saved = sessionTable.save()
     return {
       form: state.form,
       *bytes() {
-        yield* SessionTableSnapshot.pieces(saved)
+        yield* SessionTableSnapshot.chunks(saved)
         yield* state.bytes()
       }
     }
   }
 
-  /** If this release cannot apply the last command, leaves out that command and the entries from there on. */
-  private upToObstacle(piece: Piece): Piece {
-    const { commands, first, replies } = piece
+  /** If this version cannot apply the last command, truncates the batch before that command's entry. */
+  private truncateAtUnsupported(batch: AppliedBatch): AppliedBatch {
+    const { commands, first, replies } = batch
     const newest = replies[replies.length - 1]
-    if (!(newest instanceof CommandUnsupported)) return piece
-    // The ledger has already read entries that the state machine has not applied. A snapshot would store the two
-    // together although they do not match, so `isAhead` prevents snapshots.
-    this.options.ledger.isAhead = true
-    const place = replies.length - 1
+    if (!(newest instanceof CommandUnsupported)) return batch
+    // The session table has processed entries that the state machine has not applied. A snapshot of the two would be
+    // inconsistent, so `isAhead` prevents snapshots.
+    this.options.sessionTable.isAhead = true
+    const offset = replies.length - 1
     return {
-      ...piece,
-      last: (place < commands.length ? commands.indexOf(place) : first) - 1,
-      commands: commands.slice(0, place),
-      replies: replies.slice(0, place),
-      obstacle: newest.detail
+      ...batch,
+      last: (offset < commands.length ? commands.indexOf(offset) : first) - 1,
+      commands: commands.slice(0, offset),
+      replies: replies.slice(0, offset),
+      blockedReason: newest.detail
     }
   }
 
   /**
-   * Handles a later time of the cluster, which an entry has brought. If the state machine has changes due by then, it
-   * makes them before it applies the commands of this piece.
+   * Handles an entry that advances the cluster time. The state machine makes any changes that are due by then before it
+   * applies the commands of this batch.
    */
-  private passTime(now: number, readAt: number): AppliedEntries["due"] {
-    const { forwarding, ledger: { agreed }, machine, queryTime } = this.options
+  private advanceTime(now: number, readAt: number): AppliedEntries["due"] {
+    const { forwarding, sessionTable: { agreed }, machine, queryTime } = this.options
     queryTime.advance()
     forwarding.timeAdvanced(now, readAt)
     if ((machine.due?.(agreed) ?? Number.POSITIVE_INFINITY) > now) return undefined
     return { now, parts: machine.wake?.(now, agreed) ?? undefined }
   }
 
-  /** Tells whether the cluster has agreed on an ability that this release lacks. */
-  private lackedAbility(): string | undefined {
-    const { ledger, machine: { abilities = [] } } = this.options
-    const lacked = ledger.agreed.filter((each) => !abilities.includes(each) && !abilities.includes(`-${each}`))
-    if (lacked.length === 0) return undefined
-    ledger.isAhead = true
-    return `all members can do ${lacked.join(", ")}, and this release cannot`
+  /** Returns an error message if the cluster has agreed on a capability that this version lacks. */
+  private missingCapability(): string | undefined {
+    const { sessionTable, machine: { abilities = [] } } = this.options
+    const missing = sessionTable.agreed.filter((each) => !abilities.includes(each) && !abilities.includes(`-${each}`))
+    if (missing.length === 0) return undefined
+    sessionTable.isAhead = true
+    return `the cluster has enabled ${missing.join(", ")}, which this version does not support`
   }
 }

@@ -1,9 +1,9 @@
 /**
- * The ledger in a snapshot. It comes before the state of the state machine.
+ * Stores the session table in a snapshot, as a header before the state machine's state.
  *
- *     mark 16 │ size 4 │ ledger, as JSON │ state
+ *     magic 16 │ size 4 │ session table as JSON │ state
  *
- * A snapshot without the mark has no ledger. It was taken before the log held any marks.
+ * A snapshot without the magic bytes has no session table: it was taken before the log contained any entry metadata.
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
@@ -11,8 +11,8 @@ import * as Text from "../../../shared/Text.ts"
 import { SnapshotUnavailable, SnapshotUnsupported, type StateMachine } from "../../../StateMachine.ts"
 import { decode, type Saved, type SessionTable } from "./sessionTable.ts"
 
-/** No snapshot of a state machine begins with these bytes. */
-const mark = Uint8Array.of(
+/** No state machine's snapshot starts with these bytes. */
+const magic = Uint8Array.of(
   0xf5,
   0x72,
   0x61,
@@ -30,26 +30,26 @@ const mark = Uint8Array.of(
   0xfe,
   0x93
 )
-const headBytes = mark.length + 4
+const headBytes = magic.length + 4
 
-const encode = (ledger: SessionTable): Uint8Array => {
-  const json = Text.encode(JSON.stringify(ledger.save()))
+const encode = (sessionTable: SessionTable): Uint8Array => {
+  const json = Text.encode(JSON.stringify(sessionTable.save()))
   const bytes = new Uint8Array(headBytes + json.length)
-  bytes.set(mark)
-  new DataView(bytes.buffer).setUint32(mark.length, json.length)
+  bytes.set(magic)
+  new DataView(bytes.buffer).setUint32(magic.length, json.length)
   bytes.set(json, headBytes)
   return bytes
 }
 
-/** Writes a ledger in small pieces, to compare it with that of other nodes. */
-export function* pieces({ sessions, ...others }: Saved): Generator<Uint8Array, void> {
+/** Encodes a session table in small chunks, for the divergence check. */
+export function* chunks({ sessions, ...others }: Saved): Generator<Uint8Array, void> {
   yield Text.encode(JSON.stringify(others))
-  for (let start = 0; start < sessions.length; start += sessionsInPiece) {
-    yield Text.encode(JSON.stringify(sessions.slice(start, start + sessionsInPiece)))
+  for (let start = 0; start < sessions.length; start += sessionsPerChunk) {
+    yield Text.encode(JSON.stringify(sessions.slice(start, start + sessionsPerChunk)))
   }
 }
 
-const sessionsInPiece = 128
+const sessionsPerChunk = 128
 
 const join = (left: Uint8Array, right: Uint8Array): Uint8Array => {
   if (left.length === 0) return right
@@ -63,53 +63,58 @@ const none = new Uint8Array(0)
 
 type Machine = StateMachine["Service"]
 
-/** Separates the ledger at the beginning of a snapshot from the state behind it. The snapshot arrives in pieces. */
+/** Splits a chunked snapshot into the session table and the state that follows it. */
 class SnapshotSplitter {
-  ledger: Saved | undefined
-  private isOver = false
-  /** The bytes that have arrived, until the whole ledger is among them. */
+  sessionTable: Saved | undefined
+  private isHeaderDone = false
+  /** The bytes buffered until the session table is complete. */
   private waiting: Uint8Array = none
 
-  /** Adds a piece, and returns the bytes that belong to the state. */
-  push(piece: Uint8Array): Uint8Array {
-    if (this.isOver) return piece
-    const bytes = join(this.waiting, piece)
-    const hasNoLedger = mark.some((byte, place) => place < bytes.length && bytes[place] !== byte)
+  /** Consumes a chunk, and returns the bytes that belong to the state. */
+  push(chunk: Uint8Array): Uint8Array {
+    if (this.isHeaderDone) return chunk
+    const bytes = join(this.waiting, chunk)
+    const hasNoTable = magic.some((byte, i) => i < bytes.length && bytes[i] !== byte)
     const size = headBytes + (bytes.length < headBytes
       ? 0
-      : new DataView(bytes.buffer, bytes.byteOffset).getUint32(mark.length))
-    if (!hasNoLedger && (bytes.length < headBytes || bytes.length < size)) {
+      : new DataView(bytes.buffer, bytes.byteOffset).getUint32(magic.length))
+    if (!hasNoTable && (bytes.length < headBytes || bytes.length < size)) {
       this.waiting = bytes
       return none
     }
-    this.isOver = true
+    this.isHeaderDone = true
     this.waiting = none
-    if (hasNoLedger) return bytes
-    this.ledger = decode(JSON.parse(Text.decode(bytes.subarray(headBytes, size))))
-    if (this.ledger === undefined) {
+    if (hasNoTable) return bytes
+    this.sessionTable = decode(JSON.parse(Text.decode(bytes.subarray(headBytes, size))))
+    if (this.sessionTable === undefined) {
       throw new SnapshotUnsupported({
-        detail: "a later version of effect-raft wrote the snapshot. Start the node with it"
+        detail: "the snapshot was written by a newer version of effect-raft. Start the node with that version"
       })
     }
     return bytes.subarray(size)
   }
 
-  /** The bytes of a snapshot that is too short to have a ledger. They belong to the state. */
+  /** The bytes of a snapshot that is too short to contain a session table. They belong to the state. */
   get rest(): Uint8Array {
     return this.waiting
   }
 }
 
 /**
- * Takes a snapshot of the state. `head` is the ledger, which stands before the state. It is empty as long as the log
- * has no marks.
+ * Takes a snapshot of the state. `head` is the encoded session table, which precedes the state. It is empty until the
+ * log contains entry metadata.
  */
-export const take = (machine: Machine, ledger: SessionTable): Effect.Effect<Taken> =>
+export const take = (machine: Machine, sessionTable: SessionTable): Effect.Effect<Taken> =>
   Effect.suspend(() => {
-    if (ledger.isAhead) {
-      return Effect.die(new SnapshotUnavailable({ reason: "the state machine waits for another release" }))
+    if (sessionTable.isAhead) {
+      return Effect.die(
+        new SnapshotUnavailable({ reason: "the state machine is blocked until the node runs another version" })
+      )
     }
-    return Effect.map(machine.snapshot, (state) => ({ head: ledger.isEmpty ? none : encode(ledger), state }))
+    return Effect.map(machine.snapshot, (state) => ({
+      head: sessionTable.isEmpty ? none : encode(sessionTable),
+      state
+    }))
   })
 
 export interface Taken {
@@ -117,18 +122,21 @@ export interface Taken {
   readonly state: Stream.Stream<Uint8Array>
 }
 
-/** Restores the state and the ledger from a snapshot. */
+/** Restores the state and the session table from a snapshot. */
 export const restore = <E>(
   machine: Machine,
-  ledger: SessionTable,
+  sessionTable: SessionTable,
   snapshot: Stream.Stream<Uint8Array, E>
 ): Effect.Effect<void, E> =>
   Effect.suspend(() => {
     const splitter = new SnapshotSplitter()
     const state = Stream.concat(
-      Stream.map(snapshot, (piece) => splitter.push(piece)),
+      Stream.map(snapshot, (chunk) => splitter.push(chunk)),
       Stream.suspend(() => Stream.succeed(splitter.rest))
     )
-    const isFilled = (piece: Uint8Array) => piece.length > 0
-    return Effect.map(machine.restore(Stream.filter(state, isFilled)), () => ledger.restore(splitter.ledger))
+    const isNonEmpty = (chunk: Uint8Array) => chunk.length > 0
+    return Effect.map(
+      machine.restore(Stream.filter(state, isNonEmpty)),
+      () => sessionTable.restore(splitter.sessionTable)
+    )
   })

@@ -1,78 +1,77 @@
 /**
- * The sessions of those who send commands by way of this node: its own callers, and clients outside of the cluster.
+ * The sessions that send commands through this node: its own, for local callers, and those of remote clients.
  *
- * A client numbers its commands itself, and may send them to any member. The member forwards them to the leader, as it
- * does with commands of its own callers. It answers once its own state machine has applied them. If it does not answer,
- * the client sends the same commands with the same numbers to another member. The ledger lets each number count once,
- * and each member keeps the newest replies of all clients for such a repetition.
+ * A remote client assigns its own sequence numbers and may send commands to any member. The member forwards them to the
+ * leader like local commands, and responds once its own state machine has applied them. If it does not respond, the
+ * client retries at another member with the same sequence numbers. The session table applies each number only once, and
+ * every member caches recent replies of all clients for such retries.
  *
- * The session of this node has one `ForwardSender`, and that of a client has one for each request that waits for an
- * answer.
+ * The node's session has one `ForwardSender`. A client's session has one per pending request.
  */
 import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
 import { ofReply } from "../commandResult.ts"
-import type { LeaderAnswer } from "../forwarding/forwardingMessages.ts"
+import type { LeaderResponse } from "../forwarding/forwardingMessages.ts"
 import {
+  cancelled,
   type ForwardedCommand,
   ForwardSender,
   type Options,
   type Receiver,
-  type Target,
-  withdrawn
+  type Target
 } from "../forwarding/forwardSender.ts"
 import type { Series } from "./deduplicate.ts"
 import { ReplyCache } from "./replyCache.ts"
 import * as SessionKey from "./sessionKey.ts"
 
-/** The commands of one request. Their numbers follow each other. */
+/** The commands of one request, with consecutive sequence numbers. */
 export interface CommandRequest {
   readonly key: Uint8Array
-  /** The name of the session; undefined if the client does not know it yet. */
+  /** The session ID; undefined if the client does not have it yet. */
   readonly session: Index | undefined
-  /** The number of the first command. Earlier numbers that have not counted yet are withdrawn. */
+  /** The sequence number of the first command. Earlier unapplied numbers are cancelled. */
   readonly first: number
-  /** Undefined withdraws a number, for example because the payload of its command was invalid. */
+  /** An undefined element cancels its sequence number, for example because the payload was invalid. */
   readonly commands: ReadonlyArray<ForwardedCommand["payload"]>
-  /** Whether the client wants to know if a withdrawn number has counted before. */
+  /** Whether the client needs the outcome of cancelled sequence numbers, which may already have been applied. */
   readonly isInDoubt?: boolean
-  /** Called once the ledger has the session. */
+  /** Called once the session is in the session table. */
   readonly opened?: () => void
 }
 
-/** The reply of a command, or why there is none. Undefined if this member does not have the reply; another one may. */
+/** A command's reply or error. Undefined if this member does not have the reply; another member may have it. */
 export type Outcome = Parameters<Receiver>[0] | undefined
 
 /**
- * The first byte of the keys of nodes. No other member is asked for the replies of those sessions, so members do not
- * keep them.
+ * The first byte of a node's session key. Replies for these sessions are never requested from another member, so they
+ * are not cached.
  */
-export const keyOfNode = 0
+export const nodeKeyPrefix = 0
 
 const never = Number.POSITIVE_INFINITY
 
 /**
- * A delivery stands in `open` from its first command to its last answer. Meanwhile it is either in `unnamed` or in
- * `named`. The other two are lists of work, which only save a look at all of `open`.
+ * A sender is in `open` from its first command to its last reply, and during that time in either `opening` or
+ * `bySession`. The other sets are work lists that avoid scanning all of `open`.
  */
 export class Sessions {
   private readonly options: Options
-  /** The commands of callers on this node. */
+  /** The sender for local callers' commands. */
   private readonly own: ForwardSender
-  /** All that have commands on their way, or wait for their session. */
+  /** All senders that have commands in flight or are waiting for their session. */
   private readonly open = new Set<ForwardSender>()
-  /** Those whose session the ledger does not have yet. Each tells its client when it has. */
-  private readonly unnamed = new Map<ForwardSender, CommandRequest["opened"]>()
-  /** The others, by the names of their sessions. */
-  private readonly named = new Map<Index, Set<ForwardSender>>()
-  /** Those that may have something to send: new ones, and those that the leader has answered. */
+  /** Senders whose session is not in the session table yet, each with the callback for when it is. */
+  private readonly opening = new Map<ForwardSender, CommandRequest["opened"]>()
+  /** The remaining senders, by session ID. */
+  private readonly bySession = new Map<Index, Set<ForwardSender>>()
+  /** Senders that may have something to send: new ones, and those with a response from the leader. */
   private readonly fresh = new Set<ForwardSender>()
-  /** Those that the ledger may be past: the state machine has just applied commands of their sessions. */
+  /** Senders that may have commands to release, because commands of their session were just applied. */
   private readonly changed = new Set<ForwardSender>()
-  /** Those that wait for a withdrawal. Nothing is applied then, so they look at the ledger after each entry. */
+  /** Senders waiting for a cancellation. That yields no reply, so they check the session table after each entry. */
   private readonly inDoubt = new Set<ForwardSender>()
   private readonly replies = new ReplyCache()
   private target: Target | undefined
-  /** The next time at which there is something to send without any other event. */
+  /** The next time at which `flush` needs a timer wakeup. */
   deadline = never
 
   constructor(options: Options) {
@@ -80,54 +79,54 @@ export class Sessions {
     this.own = new ForwardSender(options)
   }
 
-  /** Adds a command of a caller on this node. */
+  /** Queues a local caller's command. */
   push(command: ForwardedCommand): void {
     this.own.push(command)
     this.open.add(this.own)
     this.fresh.add(this.own)
-    if (this.own.name === undefined) this.unnamed.set(this.own, undefined)
+    if (this.own.sessionId === undefined) this.opening.set(this.own, undefined)
   }
 
-  /** Whether the leader of this term has all commands of callers on this node in its log. */
-  isTakenIn(term: Term): boolean {
-    return this.own.isTakenIn(term)
+  /** Whether the leader of this term has all local callers' commands in its log. */
+  isAcknowledgedIn(term: Term): boolean {
+    return this.own.isAcknowledgedIn(term)
   }
 
   /**
-   * Forwards commands to the leader, and calls `receive` with the place and the outcome of each. Returns a function
-   * that gives the commands up, or undefined if the ledger has forgotten the session.
+   * Forwards commands to the leader, and calls `receive` with the offset and outcome of each. Returns a function that
+   * abandons the commands, or undefined if the session has been evicted.
    */
-  submit(request: CommandRequest, receive: (place: number, outcome: Outcome) => void): (() => void) | undefined {
+  submit(request: CommandRequest, receive: (offset: number, outcome: Outcome) => void): (() => void) | undefined {
     const { commands, first, isInDoubt = false, key } = request
-    const { ledger } = this.options
-    const session = request.session ?? ledger.named(SessionKey.toText(key))
-    const known = session === undefined ? undefined : ledger.find(session)
-    if (request.session !== undefined && known?.key !== SessionKey.toText(key)) return undefined
+    const { sessionTable } = this.options
+    const session = request.session ?? sessionTable.idOf(SessionKey.toHex(key))
+    const known = session === undefined ? undefined : sessionTable.find(session)
+    if (request.session !== undefined && known?.key !== SessionKey.toHex(key)) return undefined
     const next = known?.next ?? 1
-    if (session !== undefined) this.replies.forgetBefore(session, first)
-    const delivery = new ForwardSender(this.options, { key, session, next: Math.max(first, next) })
-    const receiver: Receiver = (exit, _, place = 0) => receive(place, exit)
-    commands.forEach((command, place) => {
-      const number = first + place
-      if (command === undefined && !isInDoubt) return number >= next ? delivery.skip() : undefined
-      if (number < next) return receive(place, this.outcomeOf(session ?? 0, number))
-      delivery.push({ payload: command, place, isSent: false, receiver })
-      if (command === undefined) this.inDoubt.add(delivery)
+    if (session !== undefined) this.replies.dropBefore(session, first)
+    const sender = new ForwardSender(this.options, { key, session, next: Math.max(first, next) })
+    const receiver: Receiver = (exit, _, offset = 0) => receive(offset, exit)
+    commands.forEach((command, offset) => {
+      const number = first + offset
+      if (command === undefined && !isInDoubt) return number >= next ? sender.skip() : undefined
+      if (number < next) return receive(offset, this.outcomeOf(session ?? 0, number))
+      sender.push({ payload: command, offset, isSent: false, receiver })
+      if (command === undefined) this.inDoubt.add(sender)
     })
-    this.open.add(delivery)
-    this.fresh.add(delivery)
-    if (session === undefined) this.unnamed.set(delivery, request.opened)
+    this.open.add(sender)
+    this.fresh.add(sender)
+    if (session === undefined) this.opening.set(sender, request.opened)
     else {
-      this.register(session, delivery)
+      this.register(session, sender)
       request.opened?.()
     }
-    return () => this.giveUp(delivery)
+    return () => this.remove(sender)
   }
 
-  /** What became of a command that the ledger is past. */
+  /** The outcome of a command whose sequence number the session table has already consumed. */
   private outcomeOf(session: Index, number: number): Outcome {
-    const isWithdrawn = this.options.ledger.withdrawals.has(session, number)
-    return this.replies.find(session, number) ?? (isWithdrawn ? withdrawn : undefined)
+    const isCancelled = this.options.sessionTable.cancellations.has(session, number)
+    return this.replies.find(session, number) ?? (isCancelled ? cancelled : undefined)
   }
 
   /** Whether there are no requests, so that `flush` and `release` have nothing to do. */
@@ -135,8 +134,8 @@ export class Sessions {
     return this.open.size === 0
   }
 
-  /** Whether there are new requests, or answers of the leader. */
-  get hasNews(): boolean {
+  /** Whether there are new requests, or responses from the leader. */
+  get hasWork(): boolean {
     return this.fresh.size > 0
   }
 
@@ -145,91 +144,93 @@ export class Sessions {
     const isAll = target?.term !== this.target?.term || now >= this.deadline
     this.target = target
     if (isAll) this.deadline = never
-    // Quicker: the others have nothing new.
-    for (const delivery of isAll ? this.open : this.fresh) {
-      const { name } = delivery
-      delivery.flush(now, target)
-      if (delivery.name !== name) this.leave(name, delivery)
-      if (delivery.name !== undefined) this.opened(delivery, delivery.name)
-      this.deadline = Math.min(this.deadline, delivery.deadline)
+    // Quicker: the other senders have nothing new.
+    for (const sender of isAll ? this.open : this.fresh) {
+      const { sessionId } = sender
+      sender.flush(now, target)
+      if (sender.sessionId !== sessionId) this.leave(sessionId, sender)
+      if (sender.sessionId !== undefined) this.opened(sender, sender.sessionId)
+      this.deadline = Math.min(this.deadline, sender.deadline)
     }
     this.fresh.clear()
-    if (this.own.isIdle) this.giveUp(this.own)
+    if (this.own.isIdle) this.remove(this.own)
   }
 
-  /** The leader has answered. */
-  answered(from: NodeId, now: number, answer: LeaderAnswer): void {
-    for (const delivery of this.named.get(answer.session) ?? []) {
-      delivery.answered(from, now, answer)
-      this.fresh.add(delivery)
+  /** Handles a response from the leader. */
+  onResponse(from: NodeId, now: number, response: LeaderResponse): void {
+    for (const sender of this.bySession.get(response.session) ?? []) {
+      sender.onResponse(from, now, response)
+      this.fresh.add(sender)
     }
   }
 
-  /** The state machine has applied the commands of a series, and has a reply for each. */
-  applied({ index, number, session }: Omit<Series, "count" | "place">, replies: ReadonlyArray<unknown>): void {
-    if (this.options.ledger.find(session)?.key.startsWith("00") !== true) this.replies.keep(session, number, replies)
-    for (const delivery of this.named.get(session) ?? []) {
-      // The last reply ends the request, and `giveUp` removes it from all lists.
-      this.changed.add(delivery)
-      replies.forEach((reply, place) => delivery.applied(session, number + place, ofReply(reply), index + place))
+  /** Caches and delivers the replies to an applied series of commands. */
+  applied({ index, number, session }: Omit<Series, "count" | "offset">, replies: ReadonlyArray<unknown>): void {
+    if (this.options.sessionTable.find(session)?.key.startsWith("00") !== true) {
+      this.replies.add(session, number, replies)
+    }
+    for (const sender of this.bySession.get(session) ?? []) {
+      // Add it first: the last reply ends the request, and `remove` then deletes the sender from all sets.
+      this.changed.add(sender)
+      replies.forEach((reply, offset) => sender.applied(session, number + offset, ofReply(reply), index + offset))
     }
   }
 
   /**
-   * Drops the commands that the ledger has counted. Call it after commands were applied, or after a snapshot has
-   * replaced the state. Returns whether there is something to send.
+   * Drops the commands whose sequence numbers the session table has consumed. Call it after applying commands or
+   * restoring a snapshot. Returns whether there is something to send.
    */
   release(isRestored: boolean): boolean {
     const { inDoubt, own } = this
-    for (const delivery of inDoubt) this.changed.add(delivery)
-    // The leader may have withdrawn some of them.
+    for (const sender of inDoubt) this.changed.add(sender)
+    // The leader may have cancelled some of the local commands.
     if (this.open.has(own)) this.changed.add(own)
-    // Quicker: the others have nothing new.
-    for (const delivery of isRestored ? this.open : this.changed) {
-      const { name } = delivery
-      delivery.release()
-      if (delivery.name !== name) this.leave(name, delivery)
+    // Quicker: the other senders have nothing new.
+    for (const sender of isRestored ? this.open : this.changed) {
+      const { sessionId } = sender
+      sender.release()
+      if (sender.sessionId !== sessionId) this.leave(sessionId, sender)
     }
     // Quicker: as above.
     this.changed.clear()
-    for (const delivery of this.unnamed.keys()) this.fresh.add(delivery)
+    for (const sender of this.opening.keys()) this.fresh.add(sender)
     return this.fresh.size > 0
   }
 
-  private giveUp(delivery: ForwardSender): void {
-    for (const each of [this.open, this.fresh, this.unnamed, this.changed, this.inDoubt]) each.delete(delivery)
+  private remove(sender: ForwardSender): void {
+    for (const each of [this.open, this.fresh, this.opening, this.changed, this.inDoubt]) each.delete(sender)
     if (this.isIdle) this.deadline = never
-    if (delivery.name !== undefined) this.unregister(delivery.name, delivery)
+    if (sender.sessionId !== undefined) this.unregister(sender.sessionId, sender)
   }
 
-  /** A delivery has found out that the cluster has forgotten this session. */
-  private leave(session: Index | undefined, delivery: ForwardSender): void {
+  /** Unregisters a sender that has found its session evicted. */
+  private leave(session: Index | undefined, sender: ForwardSender): void {
     if (session === undefined) return
-    this.unregister(session, delivery)
-    // Its last answer may have ended it.
-    if (delivery.name === undefined && this.open.has(delivery)) this.unnamed.set(delivery, undefined)
+    this.unregister(session, sender)
+    // Its last reply may have ended its request.
+    if (sender.sessionId === undefined && this.open.has(sender)) this.opening.set(sender, undefined)
   }
 
-  private opened(delivery: ForwardSender, session: Index): void {
-    const opened = this.unnamed.get(delivery)
-    this.register(session, delivery)
+  private opened(sender: ForwardSender, session: Index): void {
+    const opened = this.opening.get(sender)
+    this.register(session, sender)
     // The client may have opened its session at another member, and sent some of these commands there.
-    if (this.unnamed.delete(delivery) && delivery !== this.own) {
-      this.replies.each(session, (number, reply) => delivery.applied(session, number, reply))
-      delivery.release()
+    if (this.opening.delete(sender) && sender !== this.own) {
+      this.replies.each(session, (number, reply) => sender.applied(session, number, reply))
+      sender.release()
     }
     opened?.()
   }
 
-  private register(session: Index, delivery: ForwardSender): void {
-    const others = this.named.get(session)
-    if (others === undefined) this.named.set(session, new Set([delivery]))
-    else others.add(delivery)
+  private register(session: Index, sender: ForwardSender): void {
+    const others = this.bySession.get(session)
+    if (others === undefined) this.bySession.set(session, new Set([sender]))
+    else others.add(sender)
   }
 
-  private unregister(session: Index, delivery: ForwardSender): void {
-    const others = this.named.get(session)
-    others?.delete(delivery)
-    if (others?.size === 0) this.named.delete(session)
+  private unregister(session: Index, sender: ForwardSender): void {
+    const others = this.bySession.get(session)
+    others?.delete(sender)
+    if (others?.size === 0) this.bySession.delete(session)
   }
 }

@@ -1,20 +1,20 @@
 /**
- * The clock of the cluster, which leases use. The leader writes its time beside the commands, so all nodes agree on it.
+ * The cluster clock, which leases use. The leader attaches its time to commands, so all nodes agree on it.
  *
- * A new leader continues from the last time in the log. It leaves out the time in which it heard no leader, because no
- * client could renew a lease then. This clock never runs faster than real time, so a lease never ends early. A lease
- * may last longer: by the time without a leader, and by milliseconds for each change of leader.
+ * A new leader continues from the last time in the log. It excludes the period without a leader, because no client
+ * could renew a lease then. The clock never runs faster than real time, so a lease never expires early. It may expire
+ * late: by the time without a leader, plus milliseconds per change of leader.
  *
- * Nodes read their monotonic clocks alone. Setting the wall clock of a machine must not end a lease.
+ * Only monotonic clocks are used, because setting a machine's wall clock must not expire a lease.
  */
 import type * as Clock from "effect/Clock"
 import { nowOf } from "../../../shared/Monotonic.ts"
 
-/** Whether this node leads, and how long there was no leader before. */
+/** Whether this node is the leader, and how long the cluster was without one before. */
 export interface Leadership {
-  /** The term in which this node leads, while it may take commands; undefined otherwise. */
+  /** The current term, if this node is the leader and can accept commands; otherwise undefined. */
   readonly term: number | undefined
-  /** How long ago this node last heard another leader, in milliseconds. */
+  /** The time since the last contact with another leader, in milliseconds. */
   readonly silence: number
 }
 
@@ -24,35 +24,35 @@ export class ClusterTime {
   private last = 0
   private lastAt: number
   private term: number | undefined
-  /** What this node adds to its own clock while it leads. */
-  private ahead = 0
-  /** When this node led and told the time last. */
-  private toldAt = Number.NEGATIVE_INFINITY
+  /** The offset that this node adds to its monotonic clock while it is the leader. */
+  private offset = 0
+  /** When this node last issued a time as the leader. */
+  private issuedAt = Number.NEGATIVE_INFINITY
 
   constructor(clock: Clock.Clock) {
     this.clock = clock
     this.lastAt = this.monotonic()
   }
 
-  /** The ledger has a later time. */
+  /** Called when the cluster time in the session table advances. */
   advance(time: number): void {
     this.last = time
     this.lastAt = this.monotonic()
   }
 
-  /** The time now, in whole milliseconds; undefined unless this node leads. */
+  /** The current cluster time in whole milliseconds; undefined unless this node is the leader. */
   now({ silence, term }: Leadership): number | undefined {
     if (term === undefined) return undefined
     const own = this.monotonic()
     if (term !== this.term) {
       this.term = term
-      const heard = this.last + Math.max(0, own - silence - this.lastAt)
-      // This node has led before. What another leader has written since then comes later.
-      const told = Math.min(this.toldAt + this.ahead, this.last + Math.max(0, this.toldAt - this.lastAt))
-      this.ahead = Math.max(heard, told) - own
+      const atLastContact = this.last + Math.max(0, own - silence - this.lastAt)
+      // This node may have been the leader before. Any time that another leader has logged since is more recent.
+      const atLastIssue = Math.min(this.issuedAt + this.offset, this.last + Math.max(0, this.issuedAt - this.lastAt))
+      this.offset = Math.max(atLastContact, atLastIssue) - own
     }
-    this.toldAt = own
-    return Math.floor(own + this.ahead)
+    this.issuedAt = own
+    return Math.floor(own + this.offset)
   }
 
   private monotonic(): number {

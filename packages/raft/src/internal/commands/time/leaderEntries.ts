@@ -1,54 +1,54 @@
 /**
- * Decides what a leader writes to the log besides commands: the time of the cluster, if the state waits for it, and the
- * abilities that all members have.
+ * Schedules the leader's metadata-only entries: ticks of the cluster time while a time-driven change is pending, and
+ * the capabilities that all members share.
  */
-import type { Marks } from "../entryFormat.ts"
+import type { EntryMetadata } from "../entryFormat.ts"
 import type { SessionTable } from "../sessions/sessionTable.ts"
 
 interface Options {
-  readonly ledger: SessionTable
-  /** The abilities that all members have, this node included; see `StateMachine.abilities`. */
+  readonly sessionTable: SessionTable
+  /** The capabilities that all members have, including this node; see `StateMachine.abilities`. */
   readonly common: () => ReadonlyArray<string>
   readonly limits: { readonly electionTimeout: number; readonly heartbeatInterval: number }
 }
 
 const never = Number.POSITIVE_INFINITY
 
-/** The shortest interval between two entries that the leader writes for the time alone, in milliseconds. */
-const shortestTick = 10
+/** The minimum interval between ticks, in milliseconds. */
+const minTickInterval = 10
 
 /**
- * While a change of the state is due later, the leader writes the time at least this often, in milliseconds. If all
- * nodes restart, the clock of the cluster continues from the last one, so it loses no more than this.
+ * The maximum interval between ticks while a change is pending, in milliseconds. If all nodes restart, the cluster
+ * clock continues from the last logged time, so it loses no more than this.
  */
-const longestTick = 60_000
+const maxTickInterval = 60_000
 
 export class LeaderEntries {
   private readonly options: Options
-  /** When the state next changes by itself, on the clock of the cluster. */
+  /** The cluster time of the next time-driven state change. */
   due = never
-  /** When this node learned the last time in the log. */
-  toldAt = Number.NEGATIVE_INFINITY
-  /** When this node last added an entry for the time alone. */
+  /** When this node applied the last time in the log. */
+  advancedAt = Number.NEGATIVE_INFINITY
+  /** When this node last appended a tick. */
   private tickedAt = Number.NEGATIVE_INFINITY
-  /** When this node may again write to the log what all members can do. */
-  private agreesAt = Number.NEGATIVE_INFINITY
+  /** The earliest time at which this node may log the agreed capabilities again. */
+  private nextAgreementAt = Number.NEGATIVE_INFINITY
 
   constructor(options: Options) {
     this.options = options
   }
 
   /** Whether `next` may have something to write. */
-  get isAny(): boolean {
-    const { common, ledger } = this.options
-    return this.due < never || ledger.agreed.length > 0 || common().length > 0
+  get hasWork(): boolean {
+    const { common, sessionTable } = this.options
+    return this.due < never || sessionTable.agreed.length > 0 || common().length > 0
   }
 
-  /** Returns what the leader writes now. `time` is that of the cluster. */
-  next(now: number, time: number | undefined): ReadonlyArray<Marks> {
-    const wanted = now >= this.agreesAt ? this.disagreement() : undefined
+  /** Returns the entries to append now. `time` is the cluster time. */
+  next(now: number, time: number | undefined): ReadonlyArray<EntryMetadata> {
+    const wanted = now >= this.nextAgreementAt ? this.changedCapabilities() : undefined
     if (wanted !== undefined) {
-      this.agreesAt = now + this.options.limits.electionTimeout
+      this.nextAgreementAt = now + this.options.limits.electionTimeout
       return [{ agreed: wanted }]
     }
     if (time === undefined || now < this.tickAt(now, time)) return []
@@ -56,31 +56,30 @@ export class LeaderEntries {
     return [{ time }]
   }
 
-  /** What all members can do, if the log says something else. */
-  private disagreement(): ReadonlyArray<string> | undefined {
-    const { agreed } = this.options.ledger
+  /** The capabilities that all members share, if they differ from those in the log. */
+  private changedCapabilities(): ReadonlyArray<string> | undefined {
+    const { agreed } = this.options.sessionTable
     const common = this.options.common()
     if (agreed.length + common.length === 0) return undefined
-    // `common` has an ability with a minus before it once all members do without that ability.
+    // `common` contains `-name` once all members have retired the capability `name`.
     const wanted = [...new Set([...agreed, ...common])]
-      .filter((ability) => !ability.startsWith("-") && !common.includes(`-${ability}`))
-    return wanted.length !== agreed.length || !wanted.every((ability) => agreed.includes(ability)) ? wanted : undefined
+      .filter((capability) => !capability.startsWith("-") && !common.includes(`-${capability}`))
+    return wanted.length !== agreed.length || !wanted.every((capability) => agreed.includes(capability))
+      ? wanted
+      : undefined
   }
 
-  /** Returns when a leader that is alone next looks whether it can write what it can do. Others have heartbeats. */
-  loneDeadline(now: number): number {
-    if (this.disagreement() === undefined) return never
-    return Math.max(this.agreesAt, now + this.options.limits.heartbeatInterval)
+  /** When a single-member leader must next try to log its capabilities. Other leaders are woken by heartbeats. */
+  singleMemberDeadline(now: number): number {
+    if (this.changedCapabilities() === undefined) return never
+    return Math.max(this.nextAgreementAt, now + this.options.limits.heartbeatInterval)
   }
 
-  /**
-   * Returns when the leader next writes the time without a command: when a change of the state is due, and every
-   * `longestTick` until then.
-   */
+  /** Returns the time of the next tick: when a state change is due, and every `maxTickInterval` until then. */
   tickAt(now: number, time: number): number {
     if (this.due === never) return never
-    const wanted = Math.min(now + this.due - time, this.toldAt + longestTick)
+    const wanted = Math.min(now + this.due - time, this.advancedAt + maxTickInterval)
     // The leader writes a time only if it is later than the last one in the log.
-    return Math.max(this.tickedAt + shortestTick, now + this.options.ledger.now + 1 - time, wanted)
+    return Math.max(this.tickedAt + minTickInterval, now + this.options.sessionTable.now + 1 - time, wanted)
   }
 }

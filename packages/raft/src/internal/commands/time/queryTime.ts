@@ -1,11 +1,10 @@
 /**
- * The time of the cluster that queries get on this node.
+ * The cluster time that queries see on this node.
  *
- * Commands get the time that the leader has written beside them. Between two of them, a query gets the last one and
- * what has passed since on this node. It leaves out the time without a leader, as the clock of the cluster does.
+ * Commands see the time that the leader attached to them. A query sees the last such time plus the local time elapsed
+ * since, excluding periods without a leader, as the cluster clock does.
  *
- * It never goes back on one node. And it does not reach the next change of the state that time brings: no query sees
- * what has ended.
+ * It is monotonic on each node, and stops short of the next time-driven change, so no query sees expired data.
  */
 import type * as Clock from "effect/Clock"
 import type { State } from "../../../engine/data/State.ts"
@@ -15,54 +14,54 @@ import type { SessionTable } from "../sessions/sessionTable.ts"
 
 export class QueryTime {
   private readonly clock: Clock.Clock
-  private readonly ledger: Pick<SessionTable, "now">
-  /** For how long this node had known a leader when it lost the last one, in milliseconds. */
-  private ledBefore = 0
-  /** Since when it knows one again; undefined if it knows none. */
-  private ledSince: number | undefined
-  /** For how long it had known a leader at the last time in the log. */
-  private ledAtLast = 0
-  /** Whether all members run versions with a clock of the cluster, which begins at 0. */
-  private hasBegun = false
-  private told = 0
+  private readonly sessionTable: Pick<SessionTable, "now">
+  /** The total time with a known leader before the current period, in milliseconds. */
+  private earlierLeaderMillis = 0
+  /** When the current period with a known leader started; undefined if there is no leader. */
+  private leaderSince: number | undefined
+  /** The total time with a known leader when the cluster time last advanced. */
+  private leaderMillisAtAdvance = 0
+  /** Whether all members run versions with a cluster clock, which starts at 0. */
+  private hasStarted = false
+  private lastReturned = 0
   private due = Number.POSITIVE_INFINITY
 
-  constructor(clock: Clock.Clock, ledger: Pick<SessionTable, "now">) {
+  constructor(clock: Clock.Clock, sessionTable: Pick<SessionTable, "now">) {
     this.clock = clock
-    this.ledger = ledger
+    this.sessionTable = sessionTable
   }
 
-  /** Must be called after each turn of the loop. */
-  onTurn(state: State): void {
+  /** Must be called after each loop iteration. */
+  onIteration(state: State): void {
     const { leader } = state
-    if ((leader !== undefined) !== (this.ledSince !== undefined)) {
-      this.ledBefore = this.led
-      this.ledSince = leader === undefined ? undefined : nowOf(this.clock)
+    if ((leader !== undefined) !== (this.leaderSince !== undefined)) {
+      this.earlierLeaderMillis = this.leaderMillis
+      this.leaderSince = leader === undefined ? undefined : nowOf(this.clock)
     }
-    if (this.hasBegun || !hasSessions(state)) return
-    this.hasBegun = true
-    if (this.ledger.now === 0) this.advance()
+    if (this.hasStarted || !hasSessions(state)) return
+    this.hasStarted = true
+    if (this.sessionTable.now === 0) this.advance()
   }
 
-  /** The ledger has a later time. */
+  /** Called when the cluster time in the session table advances. */
   advance(): void {
-    this.ledAtLast = this.led
+    this.leaderMillisAtAdvance = this.leaderMillis
   }
 
-  /** Records when the state next changes by itself, on the clock of the cluster. */
+  /** Records the cluster time of the next time-driven state change. */
   setDue(time: number): void {
     this.due = time
   }
 
   get now(): number {
-    const { due, ledger: { now: last } } = this
-    if (!this.hasBegun) return last
-    const time = Math.floor(last + this.led - this.ledAtLast)
-    this.told = Math.max(this.told, last, Math.min(time, Math.ceil(due) - 1))
-    return this.told
+    const { due, sessionTable: { now: last } } = this
+    if (!this.hasStarted) return last
+    const time = Math.floor(last + this.leaderMillis - this.leaderMillisAtAdvance)
+    this.lastReturned = Math.max(this.lastReturned, last, Math.min(time, Math.ceil(due) - 1))
+    return this.lastReturned
   }
 
-  private get led(): number {
-    return this.ledBefore + (this.ledSince === undefined ? 0 : nowOf(this.clock) - this.ledSince)
+  private get leaderMillis(): number {
+    return this.earlierLeaderMillis + (this.leaderSince === undefined ? 0 : nowOf(this.clock) - this.leaderSince)
   }
 }

@@ -1,8 +1,8 @@
 /**
- * What an operator must look at, kept until an operator clears it.
+ * Alarms: problems that need an operator's attention, stored until an operator clears them.
  *
- * The cause of an alarm may leave no other trace: a leader repairs the log of a damaged disk, and a restart forgets a
- * command that threw. So the node keeps the list in its `OperatorStore`.
+ * The cause may leave no other trace: the leader repairs a corrupt log, and a restart loses the record of a command
+ * that threw. The node therefore persists its alarms in the `OperatorStore`.
  */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -11,34 +11,35 @@ import * as Schema from "effect/Schema"
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import type { OperatorStore } from "./operatorStore.ts"
 
-/** Something that has happened on a node or to it, and that an operator has not cleared yet. */
+/** A problem on a node that an operator has not cleared yet. */
 export interface Alarm {
   /**
-   * - `disk`: a disk has lost something.
-   * - `command`: a command has thrown. It is a mistake in the program.
-   * - `state`: the states of the nodes differ.
-   * - `room`: the disk is almost full.
+   * The kind of alarm. Newer versions may add kinds.
    *
-   * Later releases may have other kinds.
+   * - `disk`: a disk has lost data.
+   * - `command`: a command handler threw, which is a bug in the application.
+   * - `state`: the states of the nodes have diverged.
+   * - `room`: the disk is almost full.
    */
   readonly kind: string
-  /** The node, the command or the entry that it is about. */
+  /** The node, command or entry that the alarm concerns. */
   readonly about: string
+  /** A human-readable description. */
   readonly message: string
-  /** When it was raised, in milliseconds since 1970. */
+  /** When the alarm was raised, in milliseconds since the Unix epoch. */
   readonly since: number
 }
 
 export const kinds = ["disk", "command", "state", "room"] as const
 export type Kind = typeof kinds[number]
 
-/** How many alarms of one kind are kept. The log has the others. */
-const maxOfKind = 16
+/** The maximum number of stored alarms per kind. Further ones are only logged. */
+const maxPerKind = 16
 
-/** The longest texts in an alarm, in characters. */
+/** The maximum lengths of an alarm's strings, in characters. */
 const maxLength = { about: 200, message: 500 }
 
-/** An alarm as JSON, for the disk and for operators. */
+/** The JSON codec of an alarm, for storage and for the operator API. */
 export const Json: Schema.Codec<Alarm, unknown> = Schema.Struct({
   kind: Schema.String,
   about: Schema.String,
@@ -46,19 +47,19 @@ export const Json: Schema.Codec<Alarm, unknown> = Schema.Struct({
   since: Schema.Finite
 })
 
-const Kept = Schema.Struct({
+const Stored = Schema.Struct({
   alarms: Schema.Array(Json),
-  /** An operator has cleared the alarms of commands in entries up to this one. */
+  /** An operator has cleared the `command` alarms up to this index. */
   cleared: Schema.Natural
 })
-const decode = Schema.decodeUnknownOption(Kept)
+const decode = Schema.decodeUnknownOption(Stored)
 
-const unreadable = "the list of alarms on this disk was damaged, and earlier alarms are lost. Check this disk"
+const unreadable = "the alarm list on this disk was corrupt, and earlier alarms are lost. Check this disk"
 
 export interface Options {
-  readonly record: Pick<OperatorStore, "isDamaged" | "keep" | "read" | "write">
+  readonly record: Pick<OperatorStore, "flush" | "isDamaged" | "read" | "write">
   readonly clock: Clock.Clock
-  /** The name of this node. */
+  /** The ID of this node. */
   readonly id: string
 }
 
@@ -77,7 +78,7 @@ export class Alarms {
     else this.raise("disk", id, unreadable)
   }
 
-  /** Those that nobody has cleared, oldest first. */
+  /** The uncleared alarms, oldest first. */
   get all(): ReadonlyArray<Alarm> {
     return this.alarms
   }
@@ -86,32 +87,30 @@ export class Alarms {
     return this.alarms.some((alarm) => alarm.kind === kind && alarm.about === about.slice(0, maxLength.about))
   }
 
-  /** Raises an alarm, unless there is one of this kind about the same. It is on the disk soon after. */
+  /** Raises an alarm, unless one with the same kind and subject exists. It is persisted asynchronously. */
   raise(kind: Kind, about: string, message: string): void {
     const name = about.slice(0, maxLength.about)
-    if (this.has(kind, name) || this.alarms.filter((alarm) => alarm.kind === kind).length >= maxOfKind) return
+    if (this.has(kind, name) || this.alarms.filter((alarm) => alarm.kind === kind).length >= maxPerKind) return
     const since = this.options.clock.currentTimeMillisUnsafe()
     this.alarms = [...this.alarms, { kind, about: name, message: message.slice(0, maxLength.message), since }]
     this.write()
   }
 
-  /** Raises an alarm about a command that threw. After a restart the node applies entries again that it had applied. */
+  /** Raises an alarm for a command that threw, unless it was cleared and the entry is replayed after a restart. */
   commandThrew(index: Index, command: string, message: string): void {
     this.lastEntry = index
     if (index > this.cleared) this.raise("command", command, message)
   }
 
-  /**
-   * Clears the alarms of this kind, or all. Succeeds with those that it has cleared, once the disk has forgotten them.
-   */
+  /** Clears the alarms of this kind, or all alarms. Succeeds with the cleared alarms once the change is persisted. */
   clear(kind: string | undefined): Effect.Effect<ReadonlyArray<Alarm>> {
     return Effect.suspend(() => {
-      const isMeant = (alarm: Alarm) => kind === undefined || alarm.kind === kind
-      const gone = this.alarms.filter(isMeant)
-      this.alarms = this.alarms.filter((alarm) => !isMeant(alarm))
-      if (gone.some((alarm) => alarm.kind === "command")) this.cleared = Math.max(this.cleared, this.lastEntry)
-      if (gone.length > 0) this.write()
-      return Effect.as(this.options.record.keep, gone)
+      const matches = (alarm: Alarm) => kind === undefined || alarm.kind === kind
+      const removed = this.alarms.filter(matches)
+      this.alarms = this.alarms.filter((alarm) => !matches(alarm))
+      if (removed.some((alarm) => alarm.kind === "command")) this.cleared = Math.max(this.cleared, this.lastEntry)
+      if (removed.length > 0) this.write()
+      return Effect.as(this.options.record.flush, removed)
     })
   }
 

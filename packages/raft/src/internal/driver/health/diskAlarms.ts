@@ -1,22 +1,20 @@
-/**
- * Keeps alarms about what the storage finds out between writes, so that operators hear of it before the node must stop.
- */
+/** Raises alarms for problems that the storage detects between writes, to warn operators before the node must stop. */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Loaded, Storage, StorageError } from "../../../Storage.ts"
 import type { Alarms } from "./alarms.ts"
 
-// Tells that the disk of this node has lost a part of the log.
-//
-// A leader sends the entries again, and then no trace is left in the log. But a disk that has lost something once may
-// lose more, so the node raises an alarm.
-
-/** A sentence for operators. Undefined if the storage was sound when it was opened. */
-export const sentenceOf = (id: NodeId, { damaged, log }: Loaded): string | undefined => {
+/**
+ * Describes the log entries that this node's disk has lost. Undefined if the storage was intact when it was opened.
+ *
+ * The leader resends the entries, which leaves no trace in the log. But a disk that has lost data once may lose more,
+ * so the node raises an alarm with this message.
+ */
+export const corruptionMessage = (id: NodeId, { damaged, log }: Loaded): string | undefined => {
   if (damaged === undefined) return undefined
   const first = log.last + 1
-  const entries = damaged.last > first ? `the entries ${first} to ${damaged.last}` : `entry ${damaged.last}`
-  // A snapshot can stand for all that was lost.
+  const entries = damaged.last > first ? `entries ${first} to ${damaged.last}` : `entry ${damaged.last}`
+  // A snapshot may cover everything that was lost.
   const lost = damaged.last < first ? "a part of the log that a snapshot covers" : entries
   return `the disk of ${id} had lost ${lost} when ${id} started. Check this disk: it may lose more. ${damaged.found.message}`
 }
@@ -27,16 +25,16 @@ export interface Options {
   readonly alarms: Pick<Alarms, "has" | "raise">
 }
 
-/** Runs until the storage has lost its files. */
+/** Monitors the storage. Fails when the storage has lost its files. */
 export const run = ({ alarms, id, storage }: Options): Effect.Effect<never, StorageError> => {
   if (storage.watch === undefined) return Effect.never
   const warn = (message: string) =>
     Effect.suspend(() => {
-      // An operator who has cleared the alarm without making room hears of it again.
+      // If an operator clears the alarm without freeing space, it is raised again.
       if (alarms.has("room", id)) return Effect.void
-      const sentence = `${id}: ${message}`
-      alarms.raise("room", id, sentence)
-      return Effect.logWarning(sentence)
+      const warning = `${id}: ${message}`
+      alarms.raise("room", id, warning)
+      return Effect.logWarning(warning)
     })
   return Effect.tapError(storage.watch(warn), ({ message }) => Effect.sync(() => alarms.raise("disk", id, message)))
 }

@@ -1,41 +1,41 @@
 /**
- * Detects that the disk does not answer.
+ * Disk stall detection.
  *
- * If the process itself was held up, by a long command or by another process, the write may be done, and the event loop
- * has not reported it yet. So a write that seems to take too long is only suspected at first, and gets some more time.
+ * If the process itself was blocked, by a slow command or by another process, a write may have finished without the
+ * event loop having reported it. An overdue write is therefore only suspected at first, and gets a grace period.
  */
 import type { LogWriter } from "../logWriter.ts"
 
-/** The extra time for a suspected write, as a part of `maxDiskStall`. */
-const extraTime = 0.1
+/** The grace period for a suspected write, as a fraction of `maxDiskStall`. */
+const graceFraction = 0.1
 
 export class DiskStall {
   private readonly writer: Pick<LogWriter, "busySince">
   private readonly maxDiskStall: number
-  /** When the suspected write began, and when the suspicion becomes certain. */
+  /** When the suspected write started, and when its grace period ends. */
   private suspected: number | undefined
-  private sureAt = Number.POSITIVE_INFINITY
+  private graceEndsAt = Number.POSITIVE_INFINITY
 
   constructor(writer: Pick<LogWriter, "busySince">, maxDiskStall: number) {
     this.writer = writer
     this.maxDiskStall = maxDiskStall
   }
 
-  /** When to call `isSure` again. */
+  /** When to call `isStalled` again. */
   get deadline(): number {
     const since = this.writer.busySince()
     if (since === undefined) return Number.POSITIVE_INFINITY
-    return since === this.suspected ? this.sureAt : since + this.maxDiskStall
+    return since === this.suspected ? this.graceEndsAt : since + this.maxDiskStall
   }
 
-  /** Whether the write under way has exceeded `maxDiskStall`, and after that the extra time as well. */
-  isSure(now: number): boolean {
+  /** Whether the write in flight has exceeded both `maxDiskStall` and the grace period. */
+  isStalled(now: number): boolean {
     const since = this.writer.busySince()
     if (since === undefined || now < since + this.maxDiskStall) return false
     if (since !== this.suspected) {
       this.suspected = since
-      this.sureAt = now + extraTime * this.maxDiskStall
+      this.graceEndsAt = now + graceFraction * this.maxDiskStall
     }
-    return now >= this.sureAt
+    return now >= this.graceEndsAt
   }
 }

@@ -1,15 +1,15 @@
 /**
- * Compares the states of the members, and tells a node if its state is not that of a majority.
+ * Divergence check: compares the members' state hashes, and reports when a state differs from the majority's.
  *
- * All members apply the same commands to the same state, so their states are equal after each entry. Where they are
- * not, a handler depends on its machine, or two releases compute different things. Nothing else shows that.
+ * All members apply the same commands to the same state, so their states must be equal after each entry. A mismatch
+ * means that a handler is nondeterministic or that two versions compute different results. Nothing else detects this.
  *
- *     the leader names an entry ─► each member applies it, and keeps its state ─► hashes it, and tells all others
+ *     leader picks an index ─► each member applies it and captures its state ─► hashes it and broadcasts the hash
  *
- * To keep a state costs nothing. To hash it takes as long as to write a snapshot. So the leader asks again only after a
- * hundred times as long, and others run while a node hashes.
+ * Capturing a state is free, but hashing it takes as long as writing a snapshot. The leader therefore waits a hundred
+ * times that long before the next check, and hashing yields to other fibers.
  *
- * A node that starts applies its log again, perhaps with another release. If no entry follows, it asks by itself.
+ * A restarted node replays its log, possibly with another version. If no new entry follows, it requests a check itself.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -24,7 +24,7 @@ import { Backoff } from "../../primitives/backoff.ts"
 import type { EngineClock } from "../engineClock.ts"
 import * as JsonChannel from "../peers/jsonChannel.ts"
 import type { Alarms } from "./alarms.ts"
-import { type Difference, membersOf, StateHashes } from "./stateHashes.ts"
+import { type Divergence, membersOf, StateHashes } from "./stateHashes.ts"
 
 export interface Options {
   readonly id: NodeId
@@ -32,51 +32,49 @@ export interface Options {
   readonly alarms: Pick<Alarms, "has" | "raise">
   readonly membership: () => Membership
   readonly notes: Notes
-  /** The last entry in the log, if this node leads. */
-  readonly leadsTo: () => Index | undefined
-  /** The last entry in the log when the node started. */
+  /** The last log index, if this node is the leader. */
+  readonly leaderLastIndex: () => Index | undefined
+  /** The last log index at startup. */
   readonly lastAtStart: Index
   /** See `StateMachine`. */
   readonly keep: (() => KeptState | undefined) | undefined
-  /** Called when this node is asked for its state. `reached` must be called soon. */
-  readonly onAsked: () => void
-  /** Called when a majority has another state than this node. */
-  readonly onOutvoted: (what: string) => void
+  /** Called when this node's state hash is requested. `reached` must be called soon afterwards. */
+  readonly onHashRequested: () => void
+  /** Called when this node's state has diverged from the majority. */
+  readonly onDiverged: (message: string) => void
 }
 
 /**
- * The pauses between two comparisons, in milliseconds. The first ones follow each other quickly, because most
- * differences come with a new release and show at once.
+ * The interval between checks, in milliseconds. It starts short because most divergence comes with a new version and
+ * shows immediately.
  */
-const firstPause = 10
-const longestPause = 1000
+const minInterval = 10
+const maxInterval = 1000
 
 /**
- * After so many milliseconds the leader asks again if some member has not answered, for example because it was down.
+ * The leader repeats a request after this many milliseconds if a member has not responded, e.g. because it was down.
  */
-const patience = 10_000
+const responseTimeout = 10_000
 
-/** The pauses of a node that has started. Where commands come, it is further on before the first one is over. */
-const afterStart = { first: 100, longest: patience }
+/** The backoff for checks after startup. Under write load, the node has moved on before the first delay ends. */
+const startupBackoffLimits = { first: 100, longest: responseTimeout }
 
 /**
- * The part of its time in which a node may compare states, and how many milliseconds it may be ahead of that. So the
- * first comparisons of small states need no rest.
+ * The fraction of its time that a node may spend on checks, and the burst allowance in milliseconds. The allowance lets
+ * the first checks of a small state run without delay.
  */
-const share = 0.01
-const credit = 500
+const budgetFraction = 0.01
+const burstMillis = 500
 
-/**
- * After so many milliseconds of work a node rests, so that it has the time for others while it hashes a large state.
- */
-const longestTurn = 2
+/** Hashing sleeps after this many milliseconds of work, so that a large state does not starve other fibers. */
+const maxWorkMillis = 2
 
-/** How many times as long as the work it rests then. */
-const rest = 4
+/** The length of that sleep, as a multiple of the work before it. */
+const sleepFactor = 4
 
 const never = Number.POSITIVE_INFINITY
 
-/** Asks for the state after an entry, or tells that of the sender, and how many milliseconds it took to hash it. */
+/** Without `state`, requests the hash at index `after`. With it, reports the hash and its cost in milliseconds. */
 const Message = Schema.Struct({
   after: Schema.Natural,
   state: Schema.optionalKey(Schema.String),
@@ -84,153 +82,158 @@ const Message = Schema.Struct({
 })
 const messages = JsonChannel.make<typeof Message.Type>(Message)
 
-interface Told {
+interface HashReport {
   readonly after: Index
   readonly state: string
   readonly took?: number
 }
 
-const advice = "Run the same release on all nodes, and use nothing but the arguments in handlers. " +
-  "A node that still differs after a restart needs an empty disk"
+const advice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
+  "A node that still diverges after a restart needs an empty disk"
 
 export class DivergenceCheck {
   private readonly options: Options
-  private readonly news = Latch.makeUnsafe()
-  private readonly told = new StateHashes()
+  private readonly wakeup = Latch.makeUnsafe()
+  private readonly hashes = new StateHashes()
   /** The last entry that this node has applied. */
-  private done: Index = 0
-  /** The entry after which this node keeps its state; 0 if it was not asked. */
-  private wanted: Index = 0
-  private kept: { readonly after: Index; readonly state: KeptState; readonly worked: number } | undefined
-  /** The last entry that this node has named as the leader, and when. */
-  private asked: { readonly after: Index; readonly at: number } = { after: 0, at: 0 }
-  /** Up to this time, the part for comparisons is used up. */
-  private usedUntil = Number.NEGATIVE_INFINITY
-  /** How many milliseconds the slowest member took for the newest comparison. */
+  private lastApplied: Index = 0
+  /** The index at which this node must capture its state; 0 if no request is pending. */
+  private captureAt: Index = 0
+  private captured: { readonly after: Index; readonly state: KeptState; readonly worked: number } | undefined
+  /** The index that this node last requested as the leader, and when. */
+  private lastRequest: { readonly after: Index; readonly at: number } = { after: 0, at: 0 }
+  /** The time budget for checks is exhausted until this time. */
+  private budgetExhaustedUntil = Number.NEGATIVE_INFINITY
+  /** The slowest member's hashing time in the latest check, in milliseconds. */
   private slowest = { after: 0, took: 0 }
-  private pause = firstPause
-  /** As the leader, this node waits for another entry before it asks again. */
-  private isQuiet = true
-  /** When this node next asks for the state after `lastAtStart`; undefined until it has applied that entry. */
-  private nextQuestionAt: number | undefined
-  private readonly startPause = new Backoff(afterStart)
+  private interval = minInterval
+  /** Whether no leader check is scheduled. A leader then waits for a new entry. */
+  private isIdle = true
+  /** When this node next requests the hashes at `lastAtStart`; undefined until it has applied that entry. */
+  private nextRequestAt: number | undefined
+  private readonly startupBackoff = new Backoff(startupBackoffLimits)
 
   constructor(options: Options) {
     this.options = options
     options.notes.listen(this.receive)
   }
 
-  /** The state machine must stop for a moment at this entry; infinity if it need not stop. */
+  /** The index at which the applier must stop so that the state can be captured; infinity if there is none. */
   get stop(): Index {
-    return this.wanted > this.done ? this.wanted : never
+    return this.captureAt > this.lastApplied ? this.captureAt : never
   }
 
-  /** Call it between two batches of commands. `done` is the last entry that was applied. */
-  reached(done: Index): void {
-    const { done: before, isQuiet, options: { clock, keep, lastAtStart, leadsTo }, wanted } = this
-    this.done = done
-    if (done > before && (done === lastAtStart || isQuiet && leadsTo() !== undefined)) this.news.openUnsafe()
-    if (wanted === 0 || done < wanted) return
-    this.wanted = 0
-    const begin = clock.now()
-    const state = done === wanted ? keep?.() : undefined
+  /** Must be called between batches of commands, with the last applied index. */
+  reached(lastApplied: Index): void {
+    const { lastApplied: before, isIdle, options: { clock, keep, lastAtStart, leaderLastIndex }, captureAt } = this
+    this.lastApplied = lastApplied
+    if (lastApplied > before && (lastApplied === lastAtStart || isIdle && leaderLastIndex() !== undefined)) {
+      this.wakeup.openUnsafe()
+    }
+    if (captureAt === 0 || lastApplied < captureAt) return
+    this.captureAt = 0
+    const startedAt = clock.now()
+    const state = lastApplied === captureAt ? keep?.() : undefined
     if (state === undefined) return
-    this.kept = { after: done, state, worked: clock.now() - begin }
-    this.news.openUnsafe()
+    this.captured = { after: lastApplied, state, worked: clock.now() - startedAt }
+    this.wakeup.openUnsafe()
   }
 
   readonly run: Effect.Effect<never> = Effect.suspend(() => {
-    this.news.closeUnsafe()
-    const { kept } = this
-    this.kept = undefined
-    if (kept !== undefined) return this.tell(kept)
-    const asLeader = this.ask()
-    this.isQuiet = asLeader === never
-    const pause = Math.min(asLeader, this.askAfterStart())
-    const next = pause === never ? this.news.await : Effect.timeoutOption(this.news.await, Math.max(1, pause))
-    return Effect.andThen(this.judge(), next)
+    this.wakeup.closeUnsafe()
+    const { captured } = this
+    this.captured = undefined
+    if (captured !== undefined) return this.hashState(captured)
+    const asLeader = this.requestAsLeader()
+    this.isIdle = asLeader === never
+    const delay = Math.min(asLeader, this.requestAfterStartup())
+    const next = delay === never ? this.wakeup.await : Effect.timeoutOption(this.wakeup.await, Math.max(1, delay))
+    return Effect.andThen(this.reportDivergences(), next)
   }).pipe(Effect.forever)
 
-  /** As the leader, asks all members for their state if it is time to. Returns in how many milliseconds it will be. */
-  private ask(): number {
-    const { clock, keep, leadsTo, membership } = this.options
-    const after = keep === undefined ? undefined : leadsTo()
+  /** On the leader, requests all members' hashes if a check is due. Returns the milliseconds until the next check. */
+  private requestAsLeader(): number {
+    const { clock, keep, leaderLastIndex, membership } = this.options
+    const after = keep === undefined ? undefined : leaderLastIndex()
     if (after === undefined) return never
-    const isNew = after > this.asked.after
-    if (!isNew && this.told.isComplete(after, membership())) return never
+    const isNew = after > this.lastRequest.after
+    if (!isNew && this.hashes.isComplete(after, membership())) return never
     const now = clock.now()
-    const at = isNew ? Math.max(this.usedUntil, this.asked.at + this.pause) : this.asked.at + patience
+    const at = isNew
+      ? Math.max(this.budgetExhaustedUntil, this.lastRequest.at + this.interval)
+      : this.lastRequest.at + responseTimeout
     if (now < at) return at - now
-    this.asked = { after, at: now }
-    this.pause = Math.min(longestPause, 2 * this.pause)
-    this.want(after)
+    this.lastRequest = { after, at: now }
+    this.interval = Math.min(maxInterval, 2 * this.interval)
+    this.handleRequest(after)
     this.send({ after })
-    return this.pause
+    return this.interval
   }
 
   /**
-   * Asks for the state that this node has come to after its start, as long as no entry follows and some member has not
-   * answered. Returns in how many milliseconds it will ask.
+   * Requests the hashes of the state that this node replayed at startup, until a new entry follows or all members have
+   * responded. Returns the milliseconds until the next request.
    */
-  private askAfterStart(): number {
+  private requestAfterStartup(): number {
     const { clock, id, keep, lastAtStart: after, membership } = this.options
-    const isThere = keep !== undefined && after > 0 && this.done === after && this.members.includes(id)
-    if (!isThere || this.told.isComplete(after, membership())) return never
+    const isAtStartupIndex = keep !== undefined && after > 0 && this.lastApplied === after && this.members.includes(id)
+    if (!isAtStartupIndex || this.hashes.isComplete(after, membership())) return never
     const now = clock.now()
-    this.nextQuestionAt ??= now + this.startPause.failed(now)
-    if (now < this.nextQuestionAt) return this.nextQuestionAt - now
-    this.nextQuestionAt = now + this.startPause.failed(now)
-    this.want(after)
-    // The others hear of the new state first. Otherwise they would compare the one from before the start again.
-    if (this.told.get(after, id) !== undefined) this.send({ after })
-    return this.nextQuestionAt - now
+    this.nextRequestAt ??= now + this.startupBackoff.failed(now)
+    if (now < this.nextRequestAt) return this.nextRequestAt - now
+    this.nextRequestAt = now + this.startupBackoff.failed(now)
+    this.handleRequest(after)
+    // Broadcast the new hash first. Otherwise the peers would compare the hash from before the restart again.
+    if (this.hashes.get(after, id) !== undefined) this.send({ after })
+    return this.nextRequestAt - now
   }
 
-  /** Somebody wants to know the state after an entry. */
-  private want(after: Index): void {
-    const state = this.told.get(after, this.options.id)
-    if (state !== undefined) this.learn(this.options.id, { after, state })
-    else if (after >= this.done && (this.stop === never || after < this.wanted)) {
-      this.wanted = after
-      this.options.onAsked()
+  /** Handles a request for this node's hash at index `after`. */
+  private handleRequest(after: Index): void {
+    const state = this.hashes.get(after, this.options.id)
+    if (state !== undefined) this.recordHash(this.options.id, { after, state })
+    else if (after >= this.lastApplied && (this.stop === never || after < this.captureAt)) {
+      this.captureAt = after
+      this.options.onHashRequested()
     }
   }
 
-  /** Hashes a state in bites. A state that cannot be written is not compared; its snapshots say why. */
-  private tell({ after, state, worked }: NonNullable<DivergenceCheck["kept"]>): Effect.Effect<void> {
+  /** Hashes a state incrementally. A state that cannot be encoded is skipped; its snapshots report the error. */
+  private hashState({ after, state, worked }: NonNullable<DivergenceCheck["captured"]>): Effect.Effect<void> {
     const { clock, id } = this.options
     const hash = Effect.gen({ self: this }, function*() {
-      let [sum, size, total, turn, begin] = [0, 0, worked, 0, clock.now()]
-      for (const piece of state.bytes()) {
-        sum = Checksum.crc32(piece, sum)
-        size += piece.length
-        turn += clock.now() - begin
-        if (turn > longestTurn) {
-          total += turn
-          yield* Effect.sleep(rest * turn)
-          turn = 0
+      let [sum, size, total, workMillis, startedAt] = [0, 0, worked, 0, clock.now()]
+      for (const chunk of state.bytes()) {
+        sum = Checksum.crc32(chunk, sum)
+        size += chunk.length
+        workMillis += clock.now() - startedAt
+        if (workMillis > maxWorkMillis) {
+          total += workMillis
+          yield* Effect.sleep(sleepFactor * workMillis)
+          workMillis = 0
         } else yield* Effect.yieldNow
-        begin = clock.now()
+        startedAt = clock.now()
       }
-      this.learn(id, { after, state: `${state.form} ${size} ${sum}`, took: Math.ceil(total + turn) })
+      this.recordHash(id, { after, state: `${state.form} ${size} ${sum}`, took: Math.ceil(total + workMillis) })
     })
     return Effect.catchDefect(hash, () => Effect.void)
   }
 
-  /** Records what the state of a member is. All others hear of that of this node. */
-  private learn(id: NodeId, told: Told): void {
+  /** Records a member's hash, and broadcasts it if it is this node's own. */
+  private recordHash(id: NodeId, report: HashReport): void {
     const now = this.options.clock.now()
-    this.told.add(told.after, id, told.state, now)
-    this.use(told.after, told.took ?? 0, now)
-    if (id === this.options.id) this.send(told)
+    this.hashes.add(report.after, id, report.state, now)
+    this.chargeBudget(report.after, report.took ?? 0, now)
+    if (id === this.options.id) this.send(report)
   }
 
-  /** Members hash at the same time. So the slowest one counts. */
-  private use(after: Index, took: number, now: number): void {
+  /** Charges a check to the time budget. Members hash concurrently, so only the slowest one is charged. */
+  private chargeBudget(after: Index, took: number, now: number): void {
     const before = after > this.slowest.after ? 0 : after === this.slowest.after ? this.slowest.took : took
     if (took <= before) return
     this.slowest = { after, took }
-    this.usedUntil = Math.max(this.usedUntil, now - credit / share) + (took - before) / share
+    this.budgetExhaustedUntil = Math.max(this.budgetExhaustedUntil, now - burstMillis / budgetFraction) +
+      (took - before) / budgetFraction
   }
 
   private send(message: typeof Message.Type): void {
@@ -242,28 +245,28 @@ export class DivergenceCheck {
     return membersOf(this.options.membership())
   }
 
-  private readonly receive = (note: Uint8Array, from: NodeId, isClient: boolean): void => {
-    const read = isClient ? Option.none() : messages.read(note)
-    // Peers that are no members can invent names, and there is no bound on those.
+  private readonly receive = (bytes: Uint8Array, from: NodeId, isClient: boolean): void => {
+    const read = isClient ? Option.none() : messages.read(bytes)
+    // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
     const { after, state, took = 0 } = read.value
-    if (state === undefined) this.want(after)
-    else this.learn(from, { after, state, took })
-    this.news.openUnsafe()
+    if (state === undefined) this.handleRequest(after)
+    else this.recordHash(from, { after, state, took })
+    this.wakeup.openUnsafe()
   }
 
-  private judge(): Effect.Effect<void> {
+  private reportDivergences(): Effect.Effect<void> {
     const { clock, id, membership } = this.options
-    const differences = this.told.judge(id, membership(), clock.now())
-    return Effect.forEach(differences, (difference) => this.report(difference), { discard: true })
+    const divergences = this.hashes.findDivergences(id, membership(), clock.now())
+    return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }
 
-  private report({ isClear, members, what }: Difference): Effect.Effect<void> {
-    const { alarms, id, onOutvoted } = this.options
-    if (isClear && members.includes(id)) onOutvoted(`${what}. ${advice}`)
+  private report({ hasMajority, members, message }: Divergence): Effect.Effect<void> {
+    const { alarms, id, onDiverged } = this.options
+    if (hasMajority && members.includes(id)) onDiverged(`${message}. ${advice}`)
     const about = members.join(", ")
     if (alarms.has("state", about)) return Effect.void
-    alarms.raise("state", about, what)
-    return Effect.logError(`${what}. ${advice}`)
+    alarms.raise("state", about, message)
+    return Effect.logError(`${message}. ${advice}`)
   }
 }

@@ -1,8 +1,8 @@
 /**
- * What a node keeps beside its log for operators: its alarms, its leaders, and what else has happened.
+ * Persists a node's operator-facing data alongside its log: alarms, leader history and event history.
  *
- * The storage keeps one text, in which each part of the node has a section. Earlier releases read the alarms there, and
- * pass over the other sections.
+ * The storage holds one JSON string with a section for each component. Older versions read the alarms from it and
+ * ignore the other sections.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
@@ -15,30 +15,30 @@ import type { Storage, StorageError } from "../../../Storage.ts"
 const Sections = Schema.fromJsonString(Schema.Record(Schema.String, Schema.Unknown))
 const decode = Schema.decodeUnknownOption(Sections)
 
-/** How long the history may wait for the disk, in milliseconds. */
+/** How long history writes may be deferred, in milliseconds. */
 const delay = 1000
 
-/** A storage keeps less than this. */
+/** The storage accepts only strings smaller than this. */
 const maxBytes = 256 * 1024
 
 export interface Options {
   readonly storage: Pick<Storage["Service"], "keepAlarms">
-  /** What the storage has kept. */
+  /** The string that the storage held at startup. */
   readonly kept: string | undefined
 }
 
 export class OperatorStore {
   private readonly storage: Options["storage"]
-  // Earlier releases take a text without these two for damaged.
+  // Older versions treat a record without these two fields as corrupt.
   private sections: Readonly<Record<string, unknown>> = { alarms: [], cleared: 0 }
-  /** Open while something has to come to the disk: now, or within `delay`. */
-  private readonly news = Latch.makeUnsafe()
-  private readonly later = Latch.makeUnsafe()
+  /** Open while a flush is pending: an immediate one, or one within `delay`. */
+  private readonly flushNow = Latch.makeUnsafe()
+  private readonly flushLater = Latch.makeUnsafe()
   private readonly writing = Semaphore.makeUnsafe(1)
-  private isKept = true
-  /** Whether the disk has heard of this life of the node. */
-  private isBegun = false
-  /** Whether there was a text that could not be read. */
+  private isFlushed = true
+  /** Whether the store has been written since this node started. */
+  private hasWritten = false
+  /** Whether the stored string could not be parsed. */
   readonly isDamaged: boolean
 
   constructor({ kept, storage }: Options) {
@@ -48,68 +48,70 @@ export class OperatorStore {
     if (Option.isSome(found)) this.sections = found.value
   }
 
-  /** Returns what was kept under this name, as JSON. */
+  /** Returns the JSON value of a section. */
   read(name: string): unknown {
     return this.sections[name]
   }
 
-  /** Puts JSON into a section. It is on the disk soon after. */
+  /** Sets sections to JSON values, and starts an asynchronous flush. */
   write(sections: Readonly<Record<string, unknown>>): void {
     this.add(sections)
-    this.news.openUnsafe()
+    this.flushNow.openUnsafe()
   }
 
   /**
-   * The same for what may wait a second. A program that runs for a shorter time writes nothing for it, and need not
-   * wait for its disk when it ends.
+   * Like `write`, but defers the flush by up to a second. A process that exits sooner never writes these sections, so
+   * it does not wait for the disk on shutdown.
    */
   writeLater(sections: Readonly<Record<string, unknown>>): void {
     this.add(sections)
-    this.later.openUnsafe()
+    this.flushLater.openUnsafe()
   }
 
   private add(sections: Readonly<Record<string, unknown>>): void {
     this.sections = { ...this.sections, ...sections }
-    this.isKept = false
+    this.isFlushed = false
   }
 
-  /** What does not fit is given up, and the alarms count more than the history. */
-  private text(): string {
-    const text = JSON.stringify(this.sections)
+  /** Serializes all sections. If they exceed `maxBytes`, drops the history and keeps the alarms. */
+  private serialize(): string {
+    const json = JSON.stringify(this.sections)
     const { alarms, cleared } = this.sections
-    return Text.encode(text).length < maxBytes ? text : JSON.stringify({ alarms, cleared })
+    return Text.encode(json).length < maxBytes ? json : JSON.stringify({ alarms, cleared })
   }
 
   private readonly store: Effect.Effect<void, StorageError> = Effect.suspend(() => {
-    this.news.closeUnsafe()
-    this.later.closeUnsafe()
-    if (this.isKept) return Effect.void
-    this.isKept = true
-    this.isBegun = true
-    return this.storage.keepAlarms?.(this.text()) ?? Effect.void
+    this.flushNow.closeUnsafe()
+    this.flushLater.closeUnsafe()
+    if (this.isFlushed) return Effect.void
+    this.isFlushed = true
+    this.hasWritten = true
+    return this.storage.keepAlarms?.(this.serialize()) ?? Effect.void
   }).pipe((write) => this.writing.withPermit(write), Effect.uninterruptible)
 
-  /** Writes to the disk what has changed. An error is logged, and does not stop the node. */
-  readonly keep: Effect.Effect<void> = Effect.catch(
+  /** Writes pending changes to disk. An error is logged and does not stop the node. */
+  readonly flush: Effect.Effect<void> = Effect.catch(
     this.store,
     ({ message }) =>
-      Effect.logWarning(`the alarms and the history are not on the disk, and end with this node: ${message}`)
+      Effect.logWarning(
+        `could not persist the alarms and the history, so they will be lost when this node stops: ${message}`
+      )
   )
 
-  /** The same for a node that has stopped itself. Its disk may be the reason. */
-  readonly tryToKeep: Effect.Effect<void> = Effect.ignore(this.store)
+  /** Like `flush`, but ignores errors. Used after a fatal error, which the disk may have caused. */
+  readonly tryFlush: Effect.Effect<void> = Effect.ignore(this.store)
 
-  /** Keeps all that is written, also what is written just before the node stops. */
+  /** Flushes writes in the background, including those made just before the node stops. */
   readonly run: Effect.Effect<never> = Effect.onInterrupt(
     Effect.forever(
       Effect.andThen(
         Effect.raceFirst(
-          Effect.suspend(() => this.news.await),
-          Effect.andThen(Effect.suspend(() => this.later.await), Effect.sleep(delay))
+          Effect.suspend(() => this.flushNow.await),
+          Effect.andThen(Effect.suspend(() => this.flushLater.await), Effect.sleep(delay))
         ),
-        this.keep
+        this.flush
       )
     ),
-    () => this.isBegun || this.news.isOpen() ? this.keep : Effect.void
+    () => this.hasWritten || this.flushNow.isOpen() ? this.flush : Effect.void
   )
 }

@@ -1,93 +1,93 @@
-/** What the members have told of their states, and which of them differ. */
+/** Collects the state hashes that members report, and finds the members that have diverged. */
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import { type Membership, reachable } from "../../../engine/data/membership/Membership.ts"
 import * as Quorum from "../../../engine/data/Quorum.ts"
 
-/** Members whose states are not the same after an entry. */
-export interface Difference {
-  /** Those whose state is not that of a majority. If there is no majority, all that were compared. */
+/** A mismatch between the members' states at one index. */
+export interface Divergence {
+  /** The members that differ from the majority. If no majority agrees, all members that were compared. */
   readonly members: ReadonlyArray<NodeId>
   /** Whether a majority has the same state. */
-  readonly isClear: boolean
-  /** A sentence about it. */
-  readonly what: string
+  readonly hasMajority: boolean
+  /** A description for operators. */
+  readonly message: string
 }
 
-/** The states after one entry. */
+/** The hashes at one index. */
 interface Comparison {
   readonly states: Map<NodeId, string>
-  /** When the first member told its state. */
+  /** When the first hash arrived. */
   readonly since: number
-  /** A member has told something that is not judged yet. */
-  isOpen: boolean
+  /** Whether the hashes still need to be compared. */
+  isPending: boolean
 }
 
-/** So many comparisons are remembered: a member that is behind tells its state later than the others. */
-const mostCompared = 8
+/** How many comparisons are retained. A lagging member reports its hash later than the others. */
+const maxComparisons = 8
 
-/** After so many milliseconds, members are compared although others have told nothing. */
-const patience = 1000
+/** After this many milliseconds, hashes are compared even if some members have not reported. */
+const reportTimeout = 1000
 
-/** Members that have a state. */
+/** The members that hold state, which excludes witnesses. */
 export const membersOf = (membership: Membership): ReadonlyArray<NodeId> =>
   reachable(membership).flatMap(({ id, isWitness }) => isWitness === true ? [] : [id])
 
 export class StateHashes {
   private readonly all = new Map<Index, Comparison>()
 
-  /** Records what the state of a member is after an entry. Its first word is the form, see `KeptState`. */
+  /** Records a member's hash at an index. The first word of `state` is its form; see `KeptState`. */
   add(after: Index, id: NodeId, state: string, now: number): void {
-    const comparison = this.all.get(after) ?? { states: new Map<NodeId, string>(), since: now, isOpen: true }
+    const comparison = this.all.get(after) ?? { states: new Map<NodeId, string>(), since: now, isPending: true }
     comparison.states.set(id, state)
-    comparison.isOpen = true
+    comparison.isPending = true
     this.all.set(after, comparison)
-    if (this.all.size > mostCompared) this.all.delete(Math.min(...this.all.keys()))
+    if (this.all.size > maxComparisons) this.all.delete(Math.min(...this.all.keys()))
   }
 
   get(after: Index, id: NodeId): string | undefined {
     return this.all.get(after)?.states.get(id)
   }
 
-  /** Whether all members have told their state after the entry. */
+  /** Whether all members have reported their hash at this index. */
   isComplete(after: Index, membership: Membership): boolean {
     return membersOf(membership).every((id) => this.get(after, id) !== undefined)
   }
 
   /**
-   * Compares the state of `id` with those of the others, wherever there is something new. Waits a moment for all
-   * members as long as no majority has the same state.
+   * Compares the hash of `id` with the other members' hashes in each pending comparison. While no majority agrees,
+   * waits up to `reportTimeout` for the remaining members.
    */
-  judge(id: NodeId, membership: Membership, now: number): ReadonlyArray<Difference> {
+  findDivergences(id: NodeId, membership: Membership, now: number): ReadonlyArray<Divergence> {
     return [...this.all].flatMap(([after, comparison]) => {
       const own = comparison.states.get(id)
-      if (!comparison.isOpen || own === undefined) return []
-      const found = differenceOf(after, comparison.states, own, membership)
-      const isOver = this.isComplete(after, membership) || now - comparison.since >= patience
-      if (isOver) comparison.isOpen = false
-      return found !== undefined && (isOver || found.isClear) ? [found] : []
+      if (!comparison.isPending || own === undefined) return []
+      const found = divergenceOf(after, comparison.states, own, membership)
+      const isFinal = this.isComplete(after, membership) || now - comparison.since >= reportTimeout
+      if (isFinal) comparison.isPending = false
+      return found !== undefined && (isFinal || found.hasMajority) ? [found] : []
     })
   }
 }
 
 const formOf = (state: string): string | undefined => state.split(" ")[0]
 
-/** Compares all states that have the same form as `own`. */
-const differenceOf = (
+/** Compares all hashes that have the same form as `own`. */
+const divergenceOf = (
   after: Index,
   states: ReadonlyMap<NodeId, string>,
   own: string,
   membership: Membership
-): Difference | undefined => {
-  const sides = new Map<string, Array<NodeId>>()
+): Divergence | undefined => {
+  const groups = new Map<string, Array<NodeId>>()
   for (const [id, state] of states) {
-    if (formOf(state) === formOf(own)) sides.set(state, [...sides.get(state) ?? [], id])
+    if (formOf(state) === formOf(own)) groups.set(state, [...groups.get(state) ?? [], id])
   }
-  if (sides.size < 2) return undefined
-  const majority = [...sides.values()].find((side) => Quorum.isMajority(membership, side))
-  const isClear = majority !== undefined
-  const members = [...sides.values()].flatMap((side) => side === majority ? [] : side).sort()
-  const what = isClear
-    ? `the state of ${members.join(", ")} differs from that of ${majority.sort().join(", ")} after entry ${after}`
-    : `the states of ${members.join(", ")} differ after entry ${after}, and no majority has the same one`
-  return { members, isClear, what }
+  if (groups.size < 2) return undefined
+  const majority = [...groups.values()].find((group) => Quorum.isMajority(membership, group))
+  const hasMajority = majority !== undefined
+  const members = [...groups.values()].flatMap((group) => group === majority ? [] : group).sort()
+  const message = hasMajority
+    ? `the state of ${members.join(", ")} has diverged from ${majority.sort().join(", ")} after entry ${after}`
+    : `the states of ${members.join(", ")} have diverged after entry ${after}, and no majority agrees`
+  return { members, hasMajority, message }
 }

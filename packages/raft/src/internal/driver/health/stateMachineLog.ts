@@ -1,6 +1,4 @@
-/**
- * What operators hear of the state machine: log lines, and sentences for `Raft.explain`.
- */
+/** Reports state machine problems to operators, as log lines and as warnings for `Raft.explain`. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Predicate from "effect/Predicate"
@@ -13,15 +11,13 @@ import type { Alarms } from "./alarms.ts"
 export interface Options {
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "commandThrew">
+  /** In milliseconds. Work that blocks heartbeats for this long can cost this node its leadership. */
+  readonly slowMillis: number
+  /** The time of the last loop iteration. A state machine that runs in its own thread does not block the loop. */
+  readonly lastIterationAt: () => number
   /**
-   * Work that takes this long, in milliseconds, can cost this node its leadership: it sends no heartbeats meanwhile.
-   */
-  readonly slow: number
-  /** When the loop has made its last turn. A state machine may work in a thread of its own, and hold up nothing. */
-  readonly turnedAt: () => number
-  /**
-   * Whether this node is the only member. Such a leader sends no heartbeats, so `turnedAt` does not show that the state
-   * machine has held it up. And no other member can become the leader.
+   * Whether this node is the only member. It then sends no heartbeats, so `lastIterationAt` does not show whether the
+   * loop was blocked, and no other member can become the leader.
    */
   readonly isAlone: () => boolean
   readonly nameOf: ((work: unknown) => string | undefined) | undefined
@@ -29,44 +25,44 @@ export interface Options {
   readonly timeInFunctions?: (() => number | undefined) | undefined
 }
 
-/** The most names in one sentence. */
+/** The maximum number of command or query names in one message. */
 const maxNames = 3
 
 export class StateMachineLog {
   private readonly options: Options
   private lines: Array<Effect.Effect<void>> = []
   private blocked: string | undefined
-  private slowest: { readonly what: string; readonly at: number } | undefined
-  /** When the state machine has last held up this node. */
-  heldUpAt = Number.NEGATIVE_INFINITY
+  private slowest: { readonly message: string; readonly at: number } | undefined
+  /** When the state machine last blocked the event loop. */
+  blockedLoopAt = Number.NEGATIVE_INFINITY
 
   constructor(options: Options) {
     this.options = options
   }
 
   /** Records that a command threw. */
-  failure(index: Index, { command, defect }: CommandFailed): void {
-    const what = `the command ${command} in entry ${index} threw; the state stays as it was`
-    this.options.alarms.commandThrew(index, command, `${what}. ${lineOf(defect)}`)
-    this.lines.push(Effect.logError(what, Cause.die(defect)))
+  recordFailure(index: Index, { command, defect }: CommandFailed): void {
+    const message = `command ${command} in entry ${index} threw; the state is unchanged`
+    this.options.alarms.commandThrew(index, command, `${message}. ${lineOf(defect)}`)
+    this.lines.push(Effect.logError(message, Cause.die(defect)))
   }
 
-  /** Records that the state machine waits for another release, which can do `task`. */
-  wait(task: string, detail: string): void {
-    this.blocked = `the state machine cannot ${task}, and applies nothing from there on: ${detail}`
+  /** Records that the state machine is blocked until the node runs a version that can do `task`. */
+  recordBlocked(task: string, detail: string): void {
+    this.blocked = `the state machine cannot ${task}, and has stopped applying entries: ${detail}`
     this.lines.push(Effect.logError(`${this.blocked}. The node still votes and stores the log`))
   }
 
-  /** Records that a snapshot was restored: it stands for all earlier entries. */
+  /** Records that a snapshot was restored, which supersedes all earlier entries. */
   restored(): void {
     this.blocked = undefined
   }
 
-  /** Returns how long commands or queries have taken since `begin`, in milliseconds. Warns if that is long. */
-  watch(begin: number, workOf: () => ReadonlyArray<unknown>): number {
-    const { clock, nameOf, slow, timeInFunctions } = this.options
+  /** Returns the milliseconds that commands or queries have taken since `startedAt`, and warns if they were slow. */
+  measure(startedAt: number, workOf: () => ReadonlyArray<unknown>): number {
+    const { clock, nameOf, slowMillis, timeInFunctions } = this.options
     const now = clock.now()
-    if (now - begin < slow) return now - begin
+    if (now - startedAt < slowMillis) return now - startedAt
     const work = workOf()
     const names = [...new Set(work.map((each) => nameOf?.(each) ?? "the state machine"))]
     const named = names.length > maxNames ? `${names.slice(0, maxNames).join(", ")} and others` : names.join(", ")
@@ -74,30 +70,30 @@ export class StateMachineLog {
     const where = entries.length === 0
       ? ""
       : ` in entry ${entries[0]}${entries.length > 1 ? ` to ${entries.at(-1)}` : ""}`
-    this.held(now - begin, `${named}${where}`, entries.length === 0 ? undefined : timeInFunctions?.())
-    return now - begin
+    this.warnIfSlow(now - startedAt, `${named}${where}`, entries.length === 0 ? undefined : timeInFunctions?.())
+    return now - startedAt
   }
 
   /**
-   * Warns if the work of `who` has taken long, in milliseconds. `inFunctions` is the part of it that the functions of
-   * the application took, if that is known.
+   * Warns if `subject` was slow. `inFunctions` is the part of `elapsed` spent in the application's functions, if known.
+   * Both are in milliseconds.
    */
-  held(elapsed: number, who: string, inFunctions = elapsed): void {
-    const { clock, isAlone, slow, turnedAt } = this.options
-    if (elapsed < slow) return
+  warnIfSlow(elapsed: number, subject: string, inFunctions = elapsed): void {
+    const { clock, isAlone, slowMillis, lastIterationAt } = this.options
+    if (elapsed < slowMillis) return
     const at = clock.now()
-    const hasHeldUp = at - turnedAt() >= slow
-    if (hasHeldUp) this.heldUpAt = at
-    const share = inFunctions > elapsed / 2 ? "" : `, ${Math.round(inFunctions)} ms of them in the function itself`
-    const [effect, consequence] = hasHeldUp && !isAlone()
-      ? [", in which this node did nothing else", "Others may have elected another leader meanwhile"]
+    const hasBlockedLoop = at - lastIterationAt() >= slowMillis
+    if (hasBlockedLoop) this.blockedLoopAt = at
+    const share = inFunctions > elapsed / 2 ? "" : `, ${Math.round(inFunctions)} ms of it in the function itself`
+    const [effect, consequence] = hasBlockedLoop && !isAlone()
+      ? [" and blocked the event loop", "The other members may have elected a new leader in the meantime"]
       : ["", "Later commands and queries had to wait"]
-    const what = `${who} took ${Math.round(elapsed)} ms${share}${effect}`
-    this.slowest = { what, at }
-    this.lines.push(Effect.logWarning(`${what}. ${consequence}`))
+    const message = `${subject} took ${Math.round(elapsed)} ms${share}${effect}`
+    this.slowest = { message, at }
+    this.lines.push(Effect.logWarning(`${message}. ${consequence}`))
   }
 
-  /** The log lines that are due; undefined without any. */
+  /** Returns an effect that writes the pending log lines; undefined if there are none. */
   flush(): Effect.Effect<void> | undefined {
     if (this.lines.length === 0) return undefined
     const lines = this.lines
@@ -105,13 +101,13 @@ export class StateMachineLog {
     return Effect.all(lines, { discard: true })
   }
 
-  /** What is unusual, in sentences. */
+  /** The current warnings, for operators. */
   get warnings(): ReadonlyArray<string> {
     const { blocked, slowest } = this
     const ago = slowest === undefined ? 0 : Math.round((this.options.clock.now() - slowest.at) / 1000)
     return [
       ...blocked === undefined ? [] : [blocked],
-      ...slowest === undefined ? [] : [`${ago} s ago ${slowest.what}`]
+      ...slowest === undefined ? [] : [`${ago} s ago ${slowest.message}`]
     ]
   }
 }

@@ -1,4 +1,4 @@
-/** Notes of JSON between members. A later release may send others, so a note that does not fit is no mistake. */
+/** A JSON codec for side-channel messages. Newer versions may send unknown messages, so a mismatch is not an error. */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Text from "../../../shared/Text.ts"
@@ -7,7 +7,7 @@ const textOf = Option.liftThrowable(Text.decode)
 
 export interface JsonChannel<Message> {
   readonly write: (message: Message) => Uint8Array
-  readonly read: (note: Uint8Array) => Option.Option<Message>
+  readonly read: (bytes: Uint8Array) => Option.Option<Message>
 }
 
 export const make = <Message>(schema: Schema.Codec<Message, unknown>): JsonChannel<Message> => {
@@ -16,6 +16,6 @@ export const make = <Message>(schema: Schema.Codec<Message, unknown>): JsonChann
   const decode = Schema.decodeUnknownOption(json)
   return {
     write: (message) => Text.encode(encode(message)),
-    read: (note) => Option.flatMap(textOf(note), decode)
+    read: (bytes) => Option.flatMap(textOf(bytes), decode)
   }
 }

@@ -1,10 +1,10 @@
 /**
- * Introduces this node to the others, and decides which of them it accepts.
+ * The peer handshake: advertises this node's metadata, and decides which peers to accept.
  *
- * Nodes tell each other which cluster their logs belong to (`Engine.past`), and which log formats they can read. The
- * first word of the attribute `effect-raft` is the newest format, and the second one the node's election timeout.
- * Releases that do not know log formats do not send the attribute. The other words name what the state machine can do
- * (`StateMachine.abilities`), and whether the node checks the commands that it forwards.
+ * Nodes exchange the cluster ID of their logs (`Engine.past`) and the log formats that they can read. The `effect-raft`
+ * attribute is a list of words: the newest supported format, the election timeout, a flag that the node runs the
+ * admission check on forwarded commands, and the state machine's capabilities (`StateMachine.abilities`). Versions that
+ * predate log formats do not send the attribute.
  */
 import * as Effect from "effect/Effect"
 import * as Log from "../../../engine/data/Log.ts"
@@ -13,7 +13,7 @@ import { find, type Membership, reachable } from "../../../engine/data/membershi
 import type { Reader } from "../../../engine/data/Peer.ts"
 import type { State } from "../../../engine/data/State.ts"
 import * as Engine from "../../../engine/Engine.ts"
-import { objectionsNow } from "../../../engine/rules/cluster/PeerHandshake.ts"
+import { currentRejections } from "../../../engine/rules/cluster/PeerHandshake.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { OtherMember } from "../../../StateMachine.ts"
 import type { Connection, Past, Peer, Self } from "../../../Transport.ts"
@@ -23,20 +23,20 @@ type Attributes = Self["attributes"]
 
 const attribute = "effect-raft"
 
-/** The most bytes of attributes that every transport carries. Beyond it, this node leaves its own attribute out. */
+/** The attribute bytes that every transport can carry. Above this size, the node omits its own attribute. */
 const maxAttributeBytes = 4096
 
 /**
- * How many peers this node remembers. A peer can invent names, so the number is bounded. The oldest that are no members
- * are forgotten first.
+ * The maximum number of tracked peers, because a peer can use any number of IDs. The oldest non-members are evicted
+ * first.
  */
 const maxPeers = 256
 
-/** How many warnings are remembered, so that each is logged once. */
+/** How many warnings are retained to deduplicate log lines. */
 const maxWarnings = 256
 
-/** Says that a node checks the commands that it forwards. No ability has this name, because abilities are encoded. */
-const doorWord = "@door"
+/** Advertises the admission check on forwarded commands. Capabilities are URI-encoded, so none has this name. */
+const admissionFlag = "@door"
 
 const withFormat = (
   attributes: Attributes,
@@ -44,7 +44,7 @@ const withFormat = (
   electionTimeout: number,
   abilities: ReadonlyArray<string>
 ): Attributes => {
-  const words = [format, electionTimeout, doorWord, ...abilities.map(encodeURIComponent)]
+  const words = [format, electionTimeout, admissionFlag, ...abilities.map(encodeURIComponent)]
   const all = { ...attributes, [attribute]: words.join(" ") }
   const size = Object.entries(all).flat().reduce((sum, text) => sum + Text.encode(text).length, 0)
   return format === 0 || size > maxAttributeBytes ? attributes : all
@@ -65,29 +65,29 @@ const withoutFormat = (peer: Peer): Peer => {
   return { ...peer, attributes }
 }
 
-/** The peers of a connection, without the attribute that only nodes need. */
+/** The peers of a connection, without the internal `effect-raft` attribute. */
 export const peersOf = ({ peers }: Connection): Effect.Effect<ReadonlyArray<Peer>> =>
   Effect.map(peers, (all) => all.map(withoutFormat))
 
-/** A warning if `bootstrap` names other members than the log, or other addresses of the same members. */
-export const ignoredFounders = ({ id, log }: State, bootstrap: Membership | undefined): string | undefined => {
-  const known = Log.membership(log)
-  const ignored = bootstrap?.members.filter((member) => find(known, member.id)?.address !== member.address) ?? []
+/** Returns a warning if `bootstrap` lists members or addresses that differ from those in the log. */
+export const ignoredBootstrapWarning = ({ id, log }: State, bootstrap: Membership | undefined): string | undefined => {
+  const cached = Log.membership(log)
+  const ignored = bootstrap?.members.filter((member) => find(cached, member.id)?.address !== member.address) ?? []
   if (ignored.length === 0) return undefined
   const names = ignored.map(({ address, id }) => `${id} at ${address}`).join(", ")
-  if (ignored.every((member) => find(known, member.id) !== undefined)) {
-    return `bootstrap names addresses that the cluster has not stored: ${names}. ${id} tries the stored addresses and these. ` +
-      "To store these, use changeMembership with Replace"
+  if (ignored.every((member) => find(cached, member.id) !== undefined)) {
+    return `bootstrap lists addresses that the cluster has not stored: ${names}. ${id} tries both these and ` +
+      "the stored ones. To store them, use changeMembership with Replace"
   }
-  return `bootstrap has no effect, because ${id} belongs to a cluster already. It names members that the cluster does not ` +
-    `have: ${names}. To change the members, use changeMembership`
+  return `bootstrap has no effect, because ${id} already belongs to a cluster. It lists members that the ` +
+    `cluster does not have: ${names}. To change the membership, use changeMembership`
 }
 
-/** What the other members with a state have told of themselves. */
-interface Others {
+/** The metadata of the other members, excluding witnesses. */
+interface PeerMetadata {
   readonly membership: Membership
   readonly met: ReadonlyArray<OtherMember>
-  /** The abilities of this node that all of them have, too. */
+  /** The capabilities that this node shares with all of them. */
   readonly common: ReadonlyArray<string>
 }
 
@@ -96,16 +96,16 @@ export class PeerHandshake {
   private readonly wake: () => void
   private readonly readers = new Map<NodeId, Reader>()
   private readonly warned = new Set<string>()
-  private toldPast: Past
+  private advertisedPast: Past
   private seen: State["identity"]
   private isWaiting = false
   readonly attributes: Attributes
   private readonly abilities: ReadonlyArray<string>
-  private readonly told = new Map<NodeId, Attributes>()
-  /** Undefined when a peer has told something new. */
-  private known: Others | undefined
+  private readonly peerAttributes = new Map<NodeId, Attributes>()
+  /** A cache, reset when a peer sends new metadata. */
+  private cached: PeerMetadata | undefined
 
-  /** `format` is the newest log format that this node lets the cluster write (`maxLogFormat`). */
+  /** `format` is the newest log format that this node allows the cluster to write (`maxLogFormat`). */
   constructor(
     current: Current,
     wake: () => void,
@@ -115,11 +115,11 @@ export class PeerHandshake {
   ) {
     this.current = current
     this.wake = wake
-    this.toldPast = Engine.past(current.state)
+    this.advertisedPast = Engine.past(current.state)
     const { id, settings: { electionTimeout } } = current.state
     this.attributes = withFormat(attributes, format, electionTimeout, abilities)
     this.abilities = abilities
-    this.learnFormat({ id, format: this.attributes === attributes ? 0 : format, electionTimeout })
+    this.recordFormat({ id, format: this.attributes === attributes ? 0 : format, electionTimeout })
   }
 
   readonly past: NonNullable<Self["past"]> = () => Engine.past(this.current.state)
@@ -128,88 +128,89 @@ export class PeerHandshake {
     const { current } = this
     const before = current.state
     current.state = Engine.meet(current.state, peer, isDialled)
-    const refusal = Engine.judge(current.state, peer, isDialled)
-    if (refusal === undefined) {
-      this.learn(peer)
-    } else this.isNew(refusal) // The transport logs it.
+    const rejection = Engine.judge(current.state, peer, isDialled)
+    if (rejection === undefined) {
+      this.recordPeer(peer)
+    } else this.isNew(rejection) // The transport logs it.
     if (current.state !== before) this.wake()
-    return refusal
+    return rejection
   }
 
-  /** If `past` has changed, tells all connected peers. Must be called before messages of the new state leave. */
-  tellPast(connection: Connection): void {
-    const { current: { state }, toldPast: told } = this
-    // The loop calls this in each turn, so the usual case ends here: a confirmed origin never changes.
-    if (told.founders === 0 && state.log.boundary.membership.origin === told.origin) return
+  /** Sends `past` to all connected peers if it has changed. Must be called before the new state's messages. */
+  advertisePast(connection: Connection): void {
+    const { current: { state }, advertisedPast: last } = this
+    // Fast path, because the loop calls this in every iteration: a confirmed cluster ID never changes.
+    if (last.founders === 0 && state.log.boundary.membership.origin === last.origin) return
     const { founders, origin } = Engine.past(state)
-    if (origin === told.origin && founders === told.founders) return
-    this.toldPast = { origin, founders }
+    if (origin === last.origin && founders === last.founders) return
+    this.advertisedPast = { origin, founders }
     connection.introduce?.()
   }
 
   /**
-   * The abilities of this node that all other members with a state have too. A member that this node has not met yet
-   * counts as having none of them. If that member has never taken part in the cluster, it is ignored.
+   * The capabilities that this node shares with all other members, excluding witnesses. A member without a handshake
+   * yet is assumed to have none, unless it has never participated in the cluster, in which case it is ignored.
    */
   get common(): ReadonlyArray<string> {
     return this.others.common
   }
 
-  /** What the other members with a state have told, as far as this node has met them. */
+  /** The metadata of the other members that have completed a handshake, excluding witnesses. */
   get members(): ReadonlyArray<OtherMember> {
     return this.others.met
   }
 
-  /** Whether a node checks the commands that it forwards. */
+  /** Whether a node runs the admission check on the commands that it forwards. */
   checksCommands(id: NodeId): boolean {
-    return id === this.current.state.id || abilitiesOf({ attributes: this.told.get(id) ?? {} }).includes(doorWord)
+    return id === this.current.state.id ||
+      abilitiesOf({ attributes: this.peerAttributes.get(id) ?? {} }).includes(admissionFlag)
   }
 
-  private get others(): Others {
+  private get others(): PeerMetadata {
     const { id, log } = this.current.state
     const membership = Log.membership(log)
-    if (this.known?.membership === membership) return this.known
+    if (this.cached?.membership === membership) return this.cached
     const members = reachable(membership).filter((member) => member.id !== id && member.isWitness !== true)
     const met = members.flatMap((member) => {
-      const attributes = this.told.get(member.id)
+      const attributes = this.peerAttributes.get(member.id)
       return attributes === undefined ? [] : [{ id: member.id, attributes }]
     })
-    const isUnknown = members.some((member) => member.incarnation !== undefined && !this.told.has(member.id))
+    const isUnknown = members.some((member) => member.incarnation !== undefined && !this.peerAttributes.has(member.id))
     const common = isUnknown ?
       [] :
       this.abilities.filter((ability) => met.every((peer) => abilitiesOf(peer).includes(encodeURIComponent(ability))))
-    this.known = { membership, met, common }
-    return this.known
+    this.cached = { membership, met, common }
+    return this.cached
   }
 
-  /** What keeps this node and others apart, in sentences that tell an operator what to do. */
+  /** Why this node and its peers reject each other, with instructions for operators. */
   get warnings(): ReadonlyArray<string> {
     const { id, identity } = this.current.state
-    const objections = objectionsNow(this.current.state)
+    const rejections = currentRejections(this.current.state)
     const met = identity?.met?.id
-    if (met === undefined || !Engine.waitsToBeAdded(this.current.state)) return objections
+    if (met === undefined || !Engine.waitsToBeAdded(this.current.state)) return rejections
     return [
-      ...objections,
-      `${met} belongs to a cluster already, and ${id} is no member of it. Add it there: addVoter({ id: "${id}", … })`
+      ...rejections,
+      `${met} already belongs to a cluster that ${id} is not a member of. Add it there: addVoter({ id: "${id}", … })`
     ]
   }
 
-  /** Logs the warnings that are new. Undefined if there are none. */
+  /** Returns an effect that logs new warnings; undefined if there are none. */
   warn(): Effect.Effect<void> | undefined {
     const { state } = this.current
-    // The loop calls this in each turn, so the usual case ends here. Only a node with an empty log waits to be added.
+    // Fast path, because the loop calls this in every iteration. Only a node with an empty log waits to be added.
     if (state.identity === this.seen && !this.isWaiting && state.log.last > 0) return undefined
     const isWaiting = Engine.waitsToBeAdded(state)
     if (state.identity === this.seen && isWaiting === this.isWaiting) return undefined
     this.seen = state.identity
     this.isWaiting = isWaiting
-    const news = this.warnings.filter((warning) => this.isNew(warning))
-    return news.length === 0
+    const unlogged = this.warnings.filter((warning) => this.isNew(warning))
+    return unlogged.length === 0
       ? undefined
-      : Effect.forEach(news, (warning) => Effect.logWarning(warning), { discard: true })
+      : Effect.forEach(unlogged, (warning) => Effect.logWarning(warning), { discard: true })
   }
 
-  /** Whether the warning was not logged yet. Remembers it. */
+  /** Returns whether the warning has not been logged yet, and marks it as logged. */
   isNew(warning: string): boolean {
     if (this.warned.has(warning)) return false
     if (this.warned.size >= maxWarnings) this.warned.clear()
@@ -217,29 +218,29 @@ export class PeerHandshake {
     return true
   }
 
-  private forgetOne(): void {
+  private evictPeer(): void {
     const { id, log } = this.current.state
     const membership = Log.membership(log)
-    const forgotten = [...this.readers.keys()].find((each) => each !== id && find(membership, each) === undefined)
-    if (forgotten === undefined) return
-    this.readers.delete(forgotten)
-    this.told.delete(forgotten)
+    const evicted = [...this.readers.keys()].find((each) => each !== id && find(membership, each) === undefined)
+    if (evicted === undefined) return
+    this.readers.delete(evicted)
+    this.peerAttributes.delete(evicted)
   }
 
-  /** Keeps what a peer has told of itself. */
-  learn(peer: Peer): void {
-    this.told.set(peer.id, peer.attributes)
-    this.known = undefined
-    this.learnFormat(readerOf(peer))
+  /** Records a peer's metadata. */
+  recordPeer(peer: Peer): void {
+    this.peerAttributes.set(peer.id, peer.attributes)
+    this.cached = undefined
+    this.recordFormat(readerOf(peer))
   }
 
-  private learnFormat(reader: Reader): void {
+  private recordFormat(reader: Reader): void {
     const { id } = reader
-    const known = this.readers.get(id)
-    if (known?.format === reader.format && known.electionTimeout === reader.electionTimeout) return
+    const cached = this.readers.get(id)
+    if (cached?.format === reader.format && cached.electionTimeout === reader.electionTimeout) return
     this.readers.delete(id)
     this.readers.set(id, reader)
-    if (this.readers.size > maxPeers) this.forgetOne()
+    if (this.readers.size > maxPeers) this.evictPeer()
     this.current.state = Engine.learnFormats(this.current.state, [...this.readers.values()])
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Requests of operators: changes of membership, transfers of leadership, and snapshots.
+ * Admin requests: membership changes, leadership transfers and snapshots.
  *
- * The engine works on one of each kind at a time, and operators ask for few in a day, so nothing here is batched.
+ * The engine handles one request of each kind at a time, and they are rare, so nothing here is batched.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -24,30 +24,30 @@ import type { LeaderRouting } from "./leaderRouting.ts"
 import { type Caller, PendingRequests } from "./pendingRequests.ts"
 
 type ChangeError = NotLeader | MembershipError | Unknown | Fatal
-type HandoverError = NotLeader | TransferError | Fatal
+type TransferFailure = NotLeader | TransferError | Fatal
 
-/** The conditions of a change of membership. */
+/** The preconditions of a membership change. */
 export interface ChangeOptions {
   readonly expected?: Index | undefined
   readonly ignoresHealth?: boolean | undefined
 }
 
-/** What the engine answers to an operator's request. */
+/** The engine's response to an admin request. */
 export type Outcome = ChangeDone | ChangeRefused | ChangeUnknown | TransferDone | TransferFailed | SnapshotDone
 
-/** An operator's request. */
+/** A pending admin request. */
 interface Request<E = unknown> extends Caller<E> {
   readonly inputOf: (request: Handle, now: number, deadline: number) => Input
   readonly exitOf: (outcome: Outcome, leader: NodeId | undefined) => Exit.Exit<unknown, E>
-  /** The error if the engine has not answered in time. */
-  readonly late: E
-  /** The error if no leader was known in time. A request without it does not wait for a leader. */
-  readonly leaderless?: E
-  /** Who or what has asked for a transfer, for the history of leaders. */
+  /** The error if the engine does not respond in time. */
+  readonly timeoutError: E
+  /** The error if no leader is known in time. A request without it does not wait for a leader. */
+  readonly noLeaderError?: E
+  /** The reason for a leadership transfer, for the leader history. */
   readonly why?: string | undefined
-  /** What the engine was given; undefined until then, and while the request waits for the next leader. */
+  /** The input submitted to the engine; undefined before submission and while waiting for the next leader. */
   input?: Input | undefined
-  /** The progress of snapshots when the request came, or was last given more time. */
+  /** The snapshot progress when the request arrived or its timeout was last extended. */
   progress?: number
 }
 
@@ -58,7 +58,7 @@ const changeExit = (outcome: Outcome, leader: NodeId | undefined): Exit.Exit<Ind
   return Exit.fail(reason === "NotLeader" ? new NotLeader({ leader }) : new MembershipError({ reason, detail }))
 }
 
-const transferExit = (outcome: Outcome, leader: NodeId | undefined): Exit.Exit<NodeId, HandoverError> => {
+const transferExit = (outcome: Outcome, leader: NodeId | undefined): Exit.Exit<NodeId, TransferFailure> => {
   if (outcome._tag === "TransferDone") return Exit.succeed(outcome.leader)
   const reason = outcome._tag === "TransferFailed" ? outcome.reason : "Timeout"
   return Exit.fail(reason === "NotLeader" ? new NotLeader({ leader }) : new TransferError({ reason }))
@@ -70,11 +70,11 @@ const snapshotExit = (outcome: Outcome): Exit.Exit<Index, Unknown> =>
 const isNotLeader = (outcome: Outcome): boolean =>
   (outcome._tag === "ChangeRefused" || outcome._tag === "TransferFailed") && outcome.reason === "NotLeader"
 
-/** What is known of the snapshots that this node takes. */
-export interface SnapshotWork {
-  /** A number that changes as long as a snapshot makes progress. */
+/** The status of this node's snapshots. */
+export interface SnapshotStatus {
+  /** A counter that changes while a snapshot makes progress. */
   readonly progress: () => number
-  /** Why the last one could not be taken; undefined if it could. */
+  /** Why the last snapshot failed; undefined if it succeeded. */
   readonly failure: () => string | undefined
 }
 
@@ -82,7 +82,7 @@ export class AdminRequests {
   readonly callers = new PendingRequests<Request, unknown>()
   private readonly config: Config
   private readonly wake: () => void
-  private readonly snapshots: SnapshotWork
+  private readonly snapshots: SnapshotStatus
   private readonly requests = new Map<Handle, Request>()
   private lastHandle: Handle = 0
   private isAborting = false
@@ -90,7 +90,7 @@ export class AdminRequests {
   constructor(
     config: Config,
     wake: () => void,
-    snapshots: SnapshotWork = { progress: () => 0, failure: () => undefined }
+    snapshots: SnapshotStatus = { progress: () => 0, failure: () => undefined }
   ) {
     this.config = config
     this.wake = wake
@@ -98,35 +98,35 @@ export class AdminRequests {
   }
 
   change(change: Change, { expected, ignoresHealth = false }: ChangeOptions): Effect.Effect<Index, ChangeError> {
-    return this.ask({
+    return this.submit({
       inputOf: (request, now) => ({ _tag: "ChangeMembership", now, request, change, expected, ignoresHealth }),
       exitOf: changeExit,
-      late: new Unknown({ position: undefined }),
-      leaderless: new NotLeader({ leader: undefined })
+      timeoutError: new Unknown({ position: undefined }),
+      noLeaderError: new NotLeader({ leader: undefined })
     })
   }
 
-  /** `why` is the end of a sentence: this node hands over, because … */
-  transfer(to: NodeId, why: string): Effect.Effect<NodeId, HandoverError> {
-    return this.ask({
+  /** Transfers leadership. `reason` completes the message "transferred leadership to …, because …". */
+  transfer(to: NodeId, why: string): Effect.Effect<NodeId, TransferFailure> {
+    return this.submit({
       why,
       inputOf: (request, now, deadline) => ({ _tag: "TransferLeadership", now, request, to, deadline }),
       exitOf: transferExit,
-      late: new TransferError({ reason: "Timeout" }),
-      leaderless: new NotLeader({ leader: undefined })
+      timeoutError: new TransferError({ reason: "Timeout" }),
+      noLeaderError: new NotLeader({ leader: undefined })
     })
   }
 
-  /** Why the transfer was asked for. Undefined if nobody waits for it. */
-  whyOf(request: Handle): string | undefined {
+  /** The reason for a transfer. Undefined if the request is no longer pending. */
+  transferReasonOf(request: Handle): string | undefined {
     return this.requests.get(request)?.why
   }
 
-  /** Gives up a transfer that is under way or waits for a leader, whoever asked for it. */
+  /** Aborts any transfer that is in progress or waiting for a leader, regardless of its caller. */
   abortTransfer(): Effect.Effect<void> {
     return Effect.sync(() => {
       for (const [request, { why }] of this.requests) {
-        if (why !== undefined) this.answered({ _tag: "TransferFailed", request, reason: "Aborted" }, nowhere)
+        if (why !== undefined) this.onOutcome({ _tag: "TransferFailed", request, reason: "Aborted" }, noLeader)
       }
       this.isAborting = true
       this.wake()
@@ -134,29 +134,29 @@ export class AdminRequests {
   }
 
   snapshot(): Effect.Effect<Index, Unknown | Fatal> {
-    return this.ask({
+    return this.submit({
       inputOf: (request, now) => ({ _tag: "RequestSnapshot", now, request }),
       exitOf: snapshotExit,
-      late: new Unknown({ position: undefined })
+      timeoutError: new Unknown({ position: undefined })
     })
   }
 
   force({ last, membership, term }: Pick<Plan, "last" | "membership" | "term">): Effect.Effect<Index, ChangeError> {
-    return this.ask({
+    return this.submit({
       inputOf: (request, now) => ({ _tag: "ForceMembership", now, request, term, membership, last }),
       exitOf: changeExit,
-      late: new Unknown({ position: undefined })
+      timeoutError: new Unknown({ position: undefined })
     })
   }
 
-  /** Returns the inputs for the engine's next step. While a leader is awaited, requests that need one stay here. */
+  /** Returns the inputs for the next engine step. While a leader is awaited, requests that need one stay queued. */
   collect(now: number, isAwaited: boolean): ReadonlyArray<Input> {
     const inputs: Array<Input> = []
     for (const [handle, request] of this.requests) {
-      const { input, inputOf, leaderless } = request
+      const { input, inputOf, noLeaderError } = request
       request.progress ??= this.snapshots.progress()
       request.expiresAt ??= now + this.config.requestTimeout
-      if (input !== undefined || (isAwaited && leaderless !== undefined)) continue
+      if (input !== undefined || (isAwaited && noLeaderError !== undefined)) continue
       request.input = inputOf(handle, now, request.expiresAt)
       inputs.push(request.input)
     }
@@ -165,36 +165,36 @@ export class AdminRequests {
     return inputs
   }
 
-  /** The engine has answered. If the leader has just been lost, the request waits for the next one. */
-  answered(outcome: Outcome, { isAwaited, leader }: LeaderRouting): void {
+  /** Handles the engine's response. If the leader was just lost, the request waits for the next leader. */
+  onOutcome(outcome: Outcome, { isAwaited, leader }: LeaderRouting): void {
     const request = this.requests.get(outcome.request)
     if (request === undefined) return
     if (isAwaited && isNotLeader(outcome)) request.input = undefined
     else this.settle(outcome.request, request, request.exitOf(outcome, leader))
   }
 
-  /** Fails the requests that have waited too long. A large snapshot may take longer, as long as it makes progress. */
+  /** Fails the requests that have timed out. A snapshot's timeout is extended as long as it makes progress. */
   expire(now: number): void {
     const progress = this.snapshots.progress()
     for (const [handle, request] of this.requests) {
-      const { expiresAt = Number.POSITIVE_INFINITY, input, late, leaderless } = request
+      const { expiresAt = Number.POSITIVE_INFINITY, input, timeoutError, noLeaderError } = request
       if (expiresAt > now) continue
       if (input?._tag === "RequestSnapshot" && request.progress !== progress) {
         request.progress = progress
         request.expiresAt = now + this.config.requestTimeout
-      } else if (input?._tag === "RequestSnapshot") this.settle(handle, request, Exit.fail(this.lateSnapshot))
-      else this.settle(handle, request, Exit.fail(input === undefined ? leaderless ?? late : late))
+      } else if (input?._tag === "RequestSnapshot") this.settle(handle, request, Exit.fail(this.snapshotTimeoutError))
+      else this.settle(handle, request, Exit.fail(input === undefined ? noLeaderError ?? timeoutError : timeoutError))
     }
   }
 
-  /** A snapshot that has failed is tried again, but its caller need not wait for that. */
-  private get lateSnapshot(): Unknown {
+  /** The error for a snapshot request that timed out. A failed snapshot is retried, but the caller does not wait. */
+  private get snapshotTimeoutError(): Unknown {
     const failure = this.snapshots.failure()
     const position = undefined
     return failure === undefined ? new Unknown({ position }) : new Unknown({ position, reason: failure })
   }
 
-  /** When the next request expires; infinity without any. */
+  /** When the next request expires; infinity if there is none. */
   get expiry(): number {
     let first = Number.POSITIVE_INFINITY
     for (const { expiresAt = first } of this.requests.values()) first = Math.min(first, expiresAt)
@@ -206,7 +206,7 @@ export class AdminRequests {
     this.callers.settle(request, exit)
   }
 
-  private ask<A, E>(request: Omit<Request<E>, "answer">): Effect.Effect<A, E | Fatal> {
+  private submit<A, E>(request: Omit<Request<E>, "answer">): Effect.Effect<A, E | Fatal> {
     return Effect.callback<unknown, unknown>((answer) => {
       const { callers } = this
       if (callers.stopped !== undefined) return answer(Exit.fail(callers.stopped))
@@ -218,4 +218,4 @@ export class AdminRequests {
   }
 }
 
-const nowhere: LeaderRouting = { leader: undefined, isAwaited: false }
+const noLeader: LeaderRouting = { leader: undefined, isAwaited: false }

@@ -1,30 +1,30 @@
-/** Where requests go that only a leader can answer. */
+/** Routing of requests that need the leader. */
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import type { State } from "../../../engine/data/State.ts"
 import * as Engine from "../../../engine/Engine.ts"
 
 export interface LeaderRouting {
-  /** The leader, as far as this node knows. Refused callers are referred to it. */
+  /** The known leader, which rejected callers receive as a hint. */
   readonly leader: NodeId | undefined
-  /** No leader is known, and one may be elected soon. Requests wait for it. */
+  /** Whether no leader is known but one may be elected soon. Requests then wait for it. */
   readonly isAwaited: boolean
 }
 
-/** Whether no leader is known, and one may be elected soon. */
+/** Whether no leader is known but one may be elected soon. */
 const isAwaited = (state: State): boolean =>
   state.leader === undefined
   && !Engine.waitsToBeAdded(state)
   && !Engine.disputesFounders(state)
   && !Engine.isRemoved(state)
 
-export const referralOf = (state: State): LeaderRouting => ({ leader: state.leader, isAwaited: isAwaited(state) })
+export const routingOf = (state: State): LeaderRouting => ({ leader: state.leader, isAwaited: isAwaited(state) })
 
 /**
- * Where commands go: to the engine of this node, which adds or refuses them, or to the leader. Or they wait until one
- * of the two is possible.
+ * Where commands go: to the local engine, which appends or rejects them, or to the leader. With `wait` they stay queued
+ * until one of the two is possible.
  */
 export type Route = "engine" | "leader" | "wait"
 
-export interface Destination extends LeaderRouting {
+export interface CommandRouting extends LeaderRouting {
   readonly route: Route
 }

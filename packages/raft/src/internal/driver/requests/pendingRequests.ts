@@ -1,7 +1,7 @@
 /**
- * Callers of this node that wait for answers to requests of one kind.
+ * The local callers that are waiting for responses to one kind of request.
  *
- * Their time begins in the next turn of the loop: to read the clock for each caller would take longer than the rest.
+ * Timeouts start in the next loop iteration, because reading the clock per caller would cost more than everything else.
  */
 import * as Exit from "effect/Exit"
 import type { Index } from "../../../engine/data/LogPosition.ts"
@@ -9,7 +9,7 @@ import type { Fatal } from "../../../RaftError.ts"
 import { type Waiting, WaitQueue } from "../../primitives/waitQueue.ts"
 import { type RequestError, RequestErrors } from "./requestErrors.ts"
 
-/** Lets a caller go on, once. It does nothing if the caller was interrupted. `index` is the place of a command. */
+/** Resumes a caller once; does nothing if the caller was interrupted. `index` is a command's log index. */
 export type Resume<E = RequestError> = (
   exit: Exit.Exit<unknown, E | Fatal>,
   index?: Index,
@@ -22,33 +22,33 @@ export interface Caller<E = RequestError> extends Waiting {
 
 export class PendingRequests<C extends Caller<E>, E = RequestError> extends WaitQueue<C> {
   readonly failures = new RequestErrors()
-  /** Why no more callers are accepted; undefined while the node runs. */
+  /** Why new requests are rejected; undefined while the node runs. */
   stopped: Fatal | undefined
 
-  /** Begins the time of callers that have just come. They are the last ones of the list. */
-  begin(callers: ReadonlyArray<C>, expiresAt: number): void {
-    for (let place = callers.length - 1; place >= 0; place--) {
-      const caller = callers[place]
+  /** Starts the timeouts of newly arrived callers, which are at the end of the list. */
+  startTimeouts(callers: ReadonlyArray<C>, expiresAt: number): void {
+    for (let i = callers.length - 1; i >= 0; i--) {
+      const caller = callers[i]
       if (caller === undefined || caller.expiresAt !== undefined) return
       caller.expiresAt = expiresAt
     }
   }
 
-  /** Gives a caller its answer, once. */
+  /** Delivers a caller's result, at most once. */
   settle(caller: C, exit: Exit.Exit<unknown, E | Fatal>, index?: Index, isForwarded?: boolean): void {
     const { answer } = caller
     if (answer === undefined) return
     this.giveUp(caller)
-    this.failures.note(exit)
+    this.failures.record(exit)
     answer(exit, index, isForwarded)
   }
 
-  /** Fails every later caller. Those who wait go on waiting. */
+  /** Rejects all future requests. Pending requests are unaffected. */
   close(reason: Fatal): void {
     this.stopped = reason
   }
 
-  /** Fails every caller, now and later. */
+  /** Fails all pending and future requests. */
   stop(fatal: Fatal): void {
     this.stopped = fatal
     for (const caller of this.all) this.settle(caller, Exit.fail(fatal))

@@ -1,32 +1,29 @@
-/** Tells when a node can answer. */
+/** The readiness probe: waits until a node can serve queries. */
 import * as Effect from "effect/Effect"
 import type { Index } from "../../../engine/data/LogPosition.ts"
 import type { Fatal } from "../../../RaftError.ts"
 import type { RequestError } from "./requestErrors.ts"
 
-/**
- * A query that the node answers itself, without the state machine: at the moment at which it could answer any other
- * query.
- */
-const nothing = Symbol("nothing")
+/** A query that takes the normal read path, but completes without calling the state machine. */
+const probe = Symbol("nothing")
 
-/** Answers any query. */
-export const answer = (
+/** Executes a query, which may be the probe. */
+export const execute = (
   machine: { readonly read: (query: unknown, applied: Index) => Effect.Effect<unknown> },
   query: unknown,
   applied: Index
-): Effect.Effect<unknown> => query === nothing ? Effect.void : machine.read(query, applied)
+): Effect.Effect<unknown> => query === probe ? Effect.void : machine.read(query, applied)
 
-/** How long a node that is not ready is left alone, in milliseconds. */
-const pause = 100
+/** The delay between probes, in milliseconds. */
+const retryDelay = 100
 
-/** Waits until `read` answers. A witness never does, and is ready once it can name the leader. */
+/** Waits until `read` succeeds. A witness never serves reads, so it is ready once it has a known leader. */
 export const wait = (read: (query: unknown) => Effect.Effect<unknown, RequestError>): Effect.Effect<void, Fatal> =>
-  Effect.matchEffect(read(nothing), {
+  Effect.matchEffect(read(probe), {
     onSuccess: () => Effect.void,
     onFailure: (error) => {
       if (error._tag === "Fatal") return Effect.fail(error)
       if (error._tag === "NotLeader" && error.leader !== undefined) return Effect.void
-      return Effect.delay(Effect.suspend(() => wait(read)), pause)
+      return Effect.delay(Effect.suspend(() => wait(read)), retryDelay)
     }
   })

@@ -1,9 +1,9 @@
 /**
- * Reads, from the caller's query to the answer. A read first waits until the engine has confirmed an index that is
- * fresh enough. Then it waits until the state machine has applied the log up to that index. Stale reads skip both.
+ * The read path. A read waits until the engine has confirmed a read index (ReadIndex), and then until the state machine
+ * has applied the log up to that index. Stale reads skip both steps.
  *
- * Reads that are asked between two turns of the loop share one round of messages. A read has no effect, so each error
- * here says the same: there is no answer.
+ * Reads that arrive between two loop iterations share one round of messages. Reads have no side effects, so every error
+ * here means the same: there is no result.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -17,10 +17,10 @@ import type { LeaderRouting } from "./leaderRouting.ts"
 import { type Caller, PendingRequests } from "./pendingRequests.ts"
 import type { RequestError } from "./requestErrors.ts"
 
-/** How fresh a read must be; see `Raft.Consistency`. */
+/** The consistency level of a read; see `Raft.Consistency`. */
 export type Consistency = "linearizable" | "lease" | "stale"
 
-/** How the engine confirms that an answer is fresh enough: by asking a majority, or by the leader's lease. */
+/** The levels at which the engine confirms a read index: with a quorum, or by the leader's lease. */
 type Confirmed = Exclude<Consistency, "stale">
 
 const confirmed: ReadonlyArray<Confirmed> = ["linearizable", "lease"]
@@ -28,129 +28,129 @@ const confirmed: ReadonlyArray<Confirmed> = ["linearizable", "lease"]
 /** See `Raft.ReadOptions`. */
 export interface ReadOptions {
   readonly consistency: Consistency
-  /** For a stale read: how old, in milliseconds, what this node has applied may be. */
+  /** The staleness bound of a stale read: the maximum age of this node's applied state, in milliseconds. */
   readonly maxAge: number
 }
 
-/** One caller's question. */
-export interface Question extends Caller {
+/** One caller's read. */
+export interface ReadRequest extends Caller {
   readonly query: unknown
-  /** Whether the engine has been asked, since this node has last known no leader. */
-  isAsked?: boolean
-  /** The entry that the answer must contain, once the engine has confirmed it. */
+  /** Whether the read is submitted to the engine. Reset when the leader is lost. */
+  isSubmitted?: boolean
+  /** The read index, once the engine has confirmed it. */
   index?: Index
 }
 
-/** Questions that may be answered once `index` is applied, and until `validUntil`. The answers go to `reads`. */
+/** Reads that may be served once `index` is applied, and until `validUntil`. Results go to `reads`. */
 export interface Ready {
   readonly index: Index
   readonly validUntil: number
-  readonly questions: ReadonlyArray<Question>
-  readonly reads: Pick<Reads, "again" | "complete">
+  readonly requests: ReadonlyArray<ReadRequest>
+  readonly reads: Pick<Reads, "complete" | "retry">
 }
 
-/** Asks the state machine. Questions wait there until `start`. */
-export interface Answering {
+/** Executes reads against the state machine. They are queued until `start` is called. */
+export interface ReadExecutor {
   /** The last entry that the state machine has applied. */
   readonly applied: Index
   readonly read: (ready: Ready) => void
   readonly start: () => void
 }
 
-/** Questions that the engine is asked about together. */
+/** Reads that share one read index request. */
 interface Group {
   readonly consistency: Confirmed
-  readonly questions: ReadonlyArray<Question>
+  readonly requests: ReadonlyArray<ReadRequest>
 }
 
-const isOpen = ({ answer }: Question): boolean => answer !== undefined
+const isPending = ({ answer }: ReadRequest): boolean => answer !== undefined
 
 const none: ReadonlyArray<Input> = []
 
 export class Reads {
-  readonly callers = new PendingRequests<Question>()
+  readonly callers = new PendingRequests<ReadRequest>()
   private readonly config: Config
   private readonly wake: () => void
-  private readonly answering: Answering
+  private readonly executor: ReadExecutor
   /**
-   * Returns undefined if this node's state is fresh enough for a stale read. Otherwise returns the error for the
-   * caller, or `confirm` on a leader: the read then becomes a linearizable one.
+   * Returns undefined if this node's state is within the staleness bound. Otherwise returns the error for the caller,
+   * or `confirm` on the leader, which upgrades the read to a linearizable one.
    */
   private readonly unfit: (maxAge: number) => NotLeader | "confirm" | undefined
-  /** Questions that the engine is not asked about yet. They stay here until a leader is known. */
-  private readonly waiting: Record<Confirmed, Array<Question>> = { linearizable: [], lease: [] }
+  /** Reads not yet submitted to the engine. They stay queued until a leader is known. */
+  private readonly waiting: Record<Confirmed, Array<ReadRequest>> = { linearizable: [], lease: [] }
   private readonly groups = new Map<Handle, Group>()
   private lastHandle: Handle = 0
 
   constructor(
     config: Config,
     wake: () => void,
-    answering: Answering,
+    executor: ReadExecutor,
     unfit: (maxAge: number) => NotLeader | "confirm" | undefined
   ) {
     this.config = config
     this.wake = wake
-    this.answering = answering
+    this.executor = executor
     this.unfit = unfit
   }
 
-  /** Asks this node's state machine: at once for a stale read, otherwise as soon as the state is fresh enough. */
+  /** Queries the local state machine: immediately for a stale read, otherwise once the read index is applied. */
   read(query: unknown, options: ReadOptions): Effect.Effect<unknown, RequestError> {
-    return Effect.callback((answer) => void this.ask({ query, answer }, options))
+    return Effect.callback((answer) => void this.submit({ query, answer }, options))
   }
 
-  /** Does the same for a caller that is no fiber. */
-  ask(question: Question, { consistency, maxAge }: ReadOptions): void {
+  /** The callback version of `read`, for callers that are not fibers. */
+  submit(request: ReadRequest, { consistency, maxAge }: ReadOptions): void {
     const { callers, config: { heartbeatInterval, maxRequests } } = this
-    callers.add(question)
-    if (callers.stopped !== undefined) return this.fail(question, callers.stopped)
-    if (callers.count > maxRequests) return this.fail(question, new Busy({ retryAfter: heartbeatInterval }))
+    callers.add(request)
+    if (callers.stopped !== undefined) return this.fail(request, callers.stopped)
+    if (callers.count > maxRequests) return this.fail(request, new Busy({ retryAfter: heartbeatInterval }))
     const unfit = consistency === "stale" ? this.unfit(maxAge) : undefined
-    if (unfit === "confirm") this.enqueue(question, "linearizable")
-    else if (unfit !== undefined) this.fail(question, unfit)
+    if (unfit === "confirm") this.enqueue(request, "linearizable")
+    else if (unfit !== undefined) this.fail(request, unfit)
     else if (consistency === "stale") {
-      this.answering.read({ index: 0, validUntil: Number.POSITIVE_INFINITY, questions: [question], reads: this })
-      this.answering.start()
-    } else this.enqueue(question, consistency)
+      this.executor.read({ index: 0, validUntil: Number.POSITIVE_INFINITY, requests: [request], reads: this })
+      this.executor.start()
+    } else this.enqueue(request, consistency)
   }
 
-  /** The caller no longer wants an answer. */
-  giveUp(question: Question): void {
-    this.callers.giveUp(question)
+  /** Cancels a read whose caller is no longer waiting. */
+  cancel(request: ReadRequest): void {
+    this.callers.giveUp(request)
   }
 
-  /** Returns one input for all questions that want the same consistency. None while a leader is awaited. */
+  /** Returns one input per consistency level that has queued reads. Returns none while a leader is awaited. */
   collect(now: number, isAwaited: boolean): ReadonlyArray<Input> {
     const { lease, linearizable } = this.waiting
     if (lease.length + linearizable.length === 0) return none
-    for (const each of [linearizable, lease]) this.callers.begin(each, now + this.config.requestTimeout)
+    for (const each of [linearizable, lease]) this.callers.startTimeouts(each, now + this.config.requestTimeout)
     return isAwaited ? none : confirmed.flatMap((consistency) => this.group(consistency, now))
   }
 
-  /** Makes one group of the questions that wait. */
+  /** Combines the queued reads into one group. */
   private group(consistency: Confirmed, now: number): ReadonlyArray<Input> {
-    const questions = this.waiting[consistency].filter(isOpen)
+    const requests = this.waiting[consistency].filter(isPending)
     this.waiting[consistency] = []
-    if (questions.length === 0) return none
-    for (const question of questions) question.isAsked = true
+    if (requests.length === 0) return none
+    for (const request of requests) request.isSubmitted = true
     const read = ++this.lastHandle
-    this.groups.set(read, { consistency, questions })
+    this.groups.set(read, { consistency, requests })
     return [{ _tag: "Read", now, read, isLease: consistency === "lease" }]
   }
 
   ready({ index, read, validUntil }: ReadReady): void {
-    const questions = this.take(read)?.questions.filter(isOpen) ?? []
-    for (const question of questions) question.index = index
-    if (questions.length > 0) this.answering.read({ index, validUntil, questions, reads: this })
+    const requests = this.take(read)?.requests.filter(isPending) ?? []
+    for (const request of requests) request.index = index
+    if (requests.length > 0) this.executor.read({ index, validUntil, requests, reads: this })
   }
 
-  /** The engine cannot answer. If the leader has just been lost, the questions wait for the next one. */
+  /** Handles a failed read index request. If the leader was just lost, the reads wait for the next leader. */
   failed({ read }: ReadFailed, { isAwaited, leader }: LeaderRouting): void {
-    const { consistency, questions } = this.take(read) ?? { consistency: "lease", questions: [] }
-    if (!isAwaited) { for (const question of questions) this.fail(question, new NotLeader({ leader })) }
+    const { consistency, requests } = this.take(read) ?? { consistency: "lease", requests: [] }
+    if (!isAwaited) { for (const request of requests) this.fail(request, new NotLeader({ leader })) }
     else {
-      for (const question of questions) question.isAsked = false
-      this.waiting[consistency].unshift(...questions)
+      for (const request of requests) request.isSubmitted = false
+      this.waiting[consistency].unshift(...requests)
     }
   }
 
@@ -160,36 +160,36 @@ export class Reads {
     return group
   }
 
-  /** Asks a question again as a linearizable read. The leader's lease ended before the state machine had answered. */
-  again(question: Question): void {
-    if (isOpen(question)) this.enqueue(question, "linearizable")
+  /** Retries a read as linearizable, because the lease expired before the state machine returned its result. */
+  retry(request: ReadRequest): void {
+    if (isPending(request)) this.enqueue(request, "linearizable")
   }
 
-  /** Answers a question, once. */
-  complete(question: Question, exit: Exit.Exit<unknown, RequestError>): void {
-    this.callers.settle(question, exit)
+  /** Delivers a read's result, at most once. */
+  complete(request: ReadRequest, exit: Exit.Exit<unknown, RequestError>): void {
+    this.callers.settle(request, exit)
   }
 
-  /** Fails the reads that have waited too long. */
+  /** Fails the reads that have timed out. */
   expire(now: number): void {
-    for (const question of this.callers.late(now)) this.fail(question, this.lateError(question))
+    for (const request of this.callers.late(now)) this.fail(request, this.timeoutError(request))
   }
 
-  private enqueue(question: Question, consistency: Confirmed): void {
-    this.waiting[consistency].push(question)
+  private enqueue(request: ReadRequest, consistency: Confirmed): void {
+    this.waiting[consistency].push(request)
     this.wake()
   }
 
-  /** Says why there is no answer in time: no leader, no confirmation, or a state machine that is behind. */
-  private lateError({ index, isAsked }: Question): RequestError {
-    if (isAsked !== true) return new NotLeader({ leader: undefined })
-    const { applied } = this.answering
+  /** The error for a read that timed out: no leader, no confirmation, or a lagging state machine. */
+  private timeoutError({ index, isSubmitted }: ReadRequest): RequestError {
+    if (isSubmitted !== true) return new NotLeader({ leader: undefined })
+    const { applied } = this.executor
     if (index === undefined || index <= applied) return new Unknown({ position: undefined })
-    const reason = `this node has applied its log up to entry ${applied}, and the answer needs entry ${index}`
+    const reason = `this node has applied its log up to entry ${applied}, but the query needs entry ${index}`
     return new Busy({ retryAfter: this.config.heartbeatInterval, reason })
   }
 
-  private fail(question: Question, error: RequestError): void {
-    this.complete(question, Exit.fail(error))
+  private fail(request: ReadRequest, error: RequestError): void {
+    this.complete(request, Exit.fail(error))
   }
 }

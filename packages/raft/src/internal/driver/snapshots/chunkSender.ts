@@ -1,9 +1,9 @@
 /**
- * Reads the chunks of snapshots from the disk, and sends them, one after the other for each member.
+ * Reads snapshot chunks from disk and sends them, sequentially for each member.
  *
- * Chunks leave in the engine's order. Empty ones, which ask the member how much it has, keep their place too: if one
- * overtook others, the member would report a gap. If a chunk cannot be read or sent, the ones behind it are dropped,
- * and the engine is told. The engine bounds how many wait.
+ * Chunks are sent in the engine's order. That includes empty chunks, which probe how much the member has received: if
+ * one overtook other chunks, the member would report a gap. If a chunk cannot be read or sent, the chunks after it are
+ * dropped and the engine is notified. The engine bounds the queue.
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
@@ -24,13 +24,13 @@ export interface Options {
 
 export const make = Effect.fnUntraced(function*({ connection, storage, unsent }: Options) {
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
-  /** The chunks to read, by member. A member has an entry as long as a fiber reads for it. */
+  /** The queued chunks, by member. A member has a queue while a fiber is reading chunks for it. */
   const waiting = new Map<NodeId, Array<InstallSnapshot>>()
 
   const read = ({ length, offset, snapshot }: InstallSnapshot): Effect.Effect<Uint8Array | undefined, StorageError> =>
     length === 0 ? Effect.succeed(undefined) : storage.readSnapshot(snapshot, offset, length)
 
-  /** Returns whether the chunk was sent. It cannot be read if a newer snapshot has replaced this one. */
+  /** Returns whether the chunk was sent. The read fails if a newer snapshot has replaced this one. */
   const sendOne = (to: NodeId, message: InstallSnapshot): Effect.Effect<boolean> =>
     read(message).pipe(
       Effect.map((chunk) => connection.send(to, { message, entries: undefined, chunk })),
@@ -50,9 +50,9 @@ export const make = Effect.fnUntraced(function*({ connection, storage, unsent }:
       const queue = waiting.get(to)
       if (queue !== undefined) return void queue.push(message)
       if (message.length === 0) return void connection.send(to, { message, entries: undefined })
-      const begun = [message]
-      waiting.set(to, begun)
-      fork(Effect.ensuring(sendAll(to, begun), Effect.sync(() => waiting.delete(to))))
+      const newQueue = [message]
+      waiting.set(to, newQueue)
+      fork(Effect.ensuring(sendAll(to, newQueue), Effect.sync(() => waiting.delete(to))))
     }
   }
   return chunks

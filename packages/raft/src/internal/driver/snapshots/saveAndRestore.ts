@@ -1,12 +1,11 @@
 /**
- * Moves snapshots between the state machine and the storage: writes them in the background, and restores them.
+ * Saves snapshots from the state machine to storage in the background, and restores them.
  *
- * Bytes pass through in pieces; this module never holds a whole snapshot. It writes one snapshot at a time. When the
- * engine requests another one, this module abandons the one under way, because the engine no longer waits for it.
+ * Snapshots are streamed in chunks and never held in memory as a whole. Only one is written at a time: when the engine
+ * requests another, the one in flight is abandoned, because the engine no longer waits for it.
  *
- * A node can go on without a new snapshot, because it keeps its log. So a failed snapshot only causes a log line. This
- * module reports the failure to the engine after a pause, which grows with each failure. The engine then requests the
- * next snapshot that is due.
+ * A node can continue without a new snapshot because it keeps its log, so a failed snapshot is only logged. The failure
+ * is reported to the engine after an exponential backoff, and the engine then requests the next snapshot that is due.
  */
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
@@ -26,25 +25,25 @@ import { SnapshotBackpressure } from "./snapshotBackpressure.ts"
 
 export interface SaveAndRestore {
   /**
-   * Starts a snapshot of the current state, right after `index`. Succeeds as soon as the state machine may go on, with
-   * the milliseconds that it has taken to answer.
+   * Starts a snapshot of the current state, which is the state at `index`. Succeeds as soon as the state machine may
+   * continue, with the milliseconds that it took to return the stream.
    */
   readonly take: (index: Index) => Effect.Effect<number>
   /**
-   * Replaces the state by that of the snapshot. Returns false if the snapshot can no longer be read because a newer one
-   * has replaced it: then `isWanted` is false too.
+   * Replaces the state with the snapshot. Returns false if a newer snapshot has replaced this one, so that it can no
+   * longer be read; `isWanted` is then also false.
    */
   readonly restore: (
     snapshot: Snapshot,
     isWanted: () => boolean
   ) => Effect.Effect<boolean | SnapshotUnsupported, Fatal | StorageError>
-  /** See `SnapshotPace.keep`. */
-  readonly keepPace: (applied: Index, bytes: number) => Effect.Effect<void> | undefined
-  /** Why the last snapshot could not be taken; undefined if it could. */
+  /** See `SnapshotBackpressure.throttle`. */
+  readonly throttle: (applied: Index, bytes: number) => Effect.Effect<void> | undefined
+  /** Why the last snapshot failed; undefined if it succeeded. */
   readonly failure: () => string | undefined
 }
 
-/** Makes a span around work on the snapshot at `index`. */
+/** Wraps work on the snapshot at `index` in a span. */
 export interface SnapshotSpans {
   readonly ofSnapshot: <A, E>(
     work: "takeSnapshot" | "restoreSnapshot",
@@ -57,67 +56,67 @@ export interface Options {
   readonly machine: Pick<ApplyTarget, "restore" | "snapshot">
   readonly storage: Storage["Service"]
   readonly snapshotEntries: number
-  /** Tells whether a snapshot contains no state, as that of a witness. */
+  /** Whether a snapshot contains no state, as on a witness. */
   readonly isWithoutState: (snapshot: Snapshot) => boolean
-  /** Called with each piece of a snapshot on its way to the storage. */
-  readonly onPiece?: () => void
-  /** Waits until the current snapshot may be replaced. Undefined if that is so now. */
-  readonly untilFree?: () => Effect.Effect<void> | undefined
+  /** Called for each snapshot chunk that is passed to the storage. */
+  readonly onChunk?: () => void
+  /** Waits until the current snapshot may be replaced. Undefined if it may be replaced now. */
+  readonly untilReplaceable?: () => Effect.Effect<void> | undefined
   readonly onTaken: (index: Index, taken: SnapshotTaken) => void
   readonly onFailed: (index: Index) => void
   readonly spans: SnapshotSpans
 }
 
-/** Pauses after failures, in milliseconds. */
-const pauses = { first: 1000, longest: 60_000 }
+/** The backoff after failures, in milliseconds. */
+const backoffLimits = { first: 1000, longest: 60_000 }
 
 export const make = Effect.fnUntraced(
   function*(options: Options) {
-    const { isWithoutState, machine, onFailed, onPiece = () => {}, onTaken, snapshotEntries, spans, storage } = options
-    const { untilFree = () => undefined } = options
+    const { isWithoutState, machine, onFailed, onChunk = () => {}, onTaken, snapshotEntries, spans, storage } = options
+    const { untilReplaceable = () => undefined } = options
     const writing = yield* FiberHandle.make<void, never>()
-    const pause = new Backoff(pauses)
+    const backoff = new Backoff(backoffLimits)
     let failure: string | undefined
     let hasWarned = false
-    const pace = new SnapshotBackpressure(snapshotEntries, onPiece)
+    const backpressure = new SnapshotBackpressure(snapshotEntries, onChunk)
 
     const fail = Effect.fnUntraced(function*(index: Index, cause: Cause.Cause<unknown>) {
       const error = Cause.squash(cause)
       const isExpected = error instanceof SnapshotUnavailable
       failure = isExpected ? error.reason : messageOf(error)
-      const sentence = `no snapshot could be taken at entry ${index}, and the log is kept: ${failure}`
-      yield* isExpected ? Effect.logInfo(sentence) : Effect.logWarning(sentence, cause)
-      yield* Effect.sleep(pause.failed(yield* Monotonic.now))
+      const message = `the snapshot at entry ${index} failed, so the log is not compacted: ${failure}`
+      yield* isExpected ? Effect.logInfo(message) : Effect.logWarning(message, cause)
+      yield* Effect.sleep(backoff.failed(yield* Monotonic.now))
       onFailed(index)
     })
 
     const write = Effect.fnUntraced(function*(index: Index, { bytes, emptySize }: Taken) {
-      const taken = yield* pace.during(index, storage.takeSnapshot(index, pace.counting(bytes)))
-      pause.succeeded()
+      const taken = yield* backpressure.during(index, storage.takeSnapshot(index, backpressure.counting(bytes)))
+      backoff.succeeded()
       failure = undefined
       onTaken(index, taken)
       if (taken.size > emptySize || hasWarned) return
       hasWarned = true
       yield* Effect.logWarning(
-        `the snapshot at entry ${index} is empty, and stands for the whole state from now on. ` +
-          `A state machine that cannot take a snapshot now must answer SnapshotUnavailable instead`
+        `the snapshot at entry ${index} is empty, and now represents the entire state. ` +
+          `A state machine that cannot take a snapshot right now must signal SnapshotUnavailable instead`
       )
     })
 
     const snapshots: SaveAndRestore = {
       take: Effect.fnUntraced(function*(index) {
-        const waiting = untilFree()
+        const waiting = untilReplaceable()
         if (waiting !== undefined) {
-          // The engine then asks for the snapshot that is due by that time.
+          // The engine then requests whichever snapshot is due at that time.
           yield* FiberHandle.run(writing, Effect.andThen(waiting, Effect.sync(() => onFailed(index))))
           return 0
         }
-        // Here and not in the background: the state machine goes on as soon as it has answered.
-        const [elapsed, answer] = yield* Effect.timed(Effect.exit(machine.snapshot))
+        // Not in the background: the state machine resumes as soon as this call returns.
+        const [elapsed, result] = yield* Effect.timed(Effect.exit(machine.snapshot))
         yield* FiberHandle.clear(writing)
-        const written = Exit.isSuccess(answer)
-          ? spans.ofSnapshot("takeSnapshot", index, write(index, answer.value))
-          : answer
+        const written = Exit.isSuccess(result)
+          ? spans.ofSnapshot("takeSnapshot", index, write(index, result.value))
+          : result
         yield* FiberHandle.run(writing, Effect.catchCause(written, (cause) => fail(index, cause)))
         return Duration.toMillis(elapsed)
       }),
@@ -134,7 +133,7 @@ export const make = Effect.fnUntraced(
           )
         )
       },
-      keepPace: (applied, bytes) => pace.keep(applied, bytes),
+      throttle: (applied, bytes) => backpressure.throttle(applied, bytes),
       failure: () => failure
     }
     return snapshots

@@ -1,17 +1,17 @@
 /**
- * Lets the state machine wait for a snapshot that is written too slowly.
+ * Backpressure on the state machine while a snapshot is being written too slowly.
  *
- * While one snapshot is being written, no other one begins. Under a fast load the log could grow without a bound
- * meanwhile, and a node that is started then would have to apply all of it. So the state machine waits at the entry
- * after which the next snapshot would be due: `snapshotEntries` later, or when the log since then is as large as what
- * is written, whichever comes last.
+ * No snapshot starts while another is in flight. Under heavy load the log could grow without bound in the meantime, and
+ * a restarted node would have to replay all of it. The state machine therefore waits at the entry where the next
+ * snapshot would be due: after `snapshotEntries` entries, or when the log since the snapshot is as large as the bytes
+ * written so far, whichever comes last.
  */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import * as Stream from "effect/Stream"
 import type { Index } from "../../../engine/data/LogPosition.ts"
 
-/** A snapshot that is being written. */
+/** A snapshot in flight. */
 interface Writing {
   readonly index: Index
   written: number
@@ -21,47 +21,47 @@ interface Writing {
 
 export class SnapshotBackpressure {
   private readonly snapshotEntries: number
-  private readonly onPiece: () => void
-  /** Open whenever more was written. */
+  private readonly onChunk: () => void
+  /** Opened whenever more bytes have been written. */
   private readonly progress = Latch.makeUnsafe()
-  private underWay: Writing | undefined
+  private inFlight: Writing | undefined
 
-  constructor(snapshotEntries: number, onPiece: () => void) {
+  constructor(snapshotEntries: number, onChunk: () => void) {
     this.snapshotEntries = snapshotEntries
-    this.onPiece = onPiece
+    this.onChunk = onChunk
   }
 
-  /** Observes the writing of the snapshot at `index`. */
+  /** Tracks the snapshot at `index` while `writing` runs. */
   during<A, E>(index: Index, writing: Effect.Effect<A, E>): Effect.Effect<A, E> {
     return Effect.suspend(() => {
       const current = { index, written: 0, applied: 0 }
-      this.underWay = current
+      this.inFlight = current
       return Effect.ensuring(
         writing,
         Effect.sync(() => {
-          if (this.underWay === current) this.underWay = undefined
+          if (this.inFlight === current) this.inFlight = undefined
           this.progress.openUnsafe()
         })
       )
     })
   }
 
-  /** Counts the pieces of the snapshot on their way to the storage. */
+  /** Counts the snapshot's bytes as they stream to the storage. */
   counting<E>(bytes: Stream.Stream<Uint8Array, E>): Stream.Stream<Uint8Array, E> {
     return Stream.tap(bytes, ({ length }) =>
       Effect.sync(() => {
-        this.onPiece()
-        if (this.underWay !== undefined) this.underWay.written += length
+        this.onChunk()
+        if (this.inFlight !== undefined) this.inFlight.written += length
         this.progress.openUnsafe()
       }))
   }
 
-  /** Waits for more of the snapshot. Undefined if `bytes` of entries may be applied after `applied` now. */
-  keep(applied: Index, bytes: number): Effect.Effect<void> | undefined {
-    const { underWay } = this
-    if (underWay === undefined) return undefined
-    if (applied - underWay.index < this.snapshotEntries || underWay.applied <= underWay.written) {
-      underWay.applied += bytes
+  /** Waits for snapshot progress. Undefined if `bytes` of entries after index `applied` may be applied now. */
+  throttle(applied: Index, bytes: number): Effect.Effect<void> | undefined {
+    const { inFlight } = this
+    if (inFlight === undefined) return undefined
+    if (applied - inFlight.index < this.snapshotEntries || inFlight.applied <= inFlight.written) {
+      inFlight.applied += bytes
       return undefined
     }
     this.progress.closeUnsafe()

@@ -1,8 +1,8 @@
 /**
- * Lets an operator copy the current snapshot, piece by piece.
+ * Lets an operator download the current snapshot in chunks.
  *
- * A new snapshot would replace the one that is being copied. So a snapshot that is due meanwhile waits, as it does
- * while the leader sends one to a member. An operator who asks for no more pieces is soon forgotten.
+ * A new snapshot would replace the one being exported, so it is deferred, as it is while the leader sends a snapshot to
+ * a member. An export that stops requesting chunks times out.
  */
 import * as Effect from "effect/Effect"
 import type { Snapshot } from "../../../engine/data/Log.ts"
@@ -10,13 +10,13 @@ import type { State } from "../../../engine/data/State.ts"
 import { Unreachable } from "../../../RaftError.ts"
 import type { Storage } from "../../../Storage.ts"
 
-export interface Wanted {
+export interface ChunkRequest {
   readonly offset: number
   readonly length: number
 }
 
-/** Some bytes of a snapshot. There are none at the end of it. */
-export interface Piece {
+/** A chunk of a snapshot. `bytes` is empty at the end of the snapshot. */
+export interface ExportedChunk {
   readonly snapshot: Snapshot
   readonly bytes: Uint8Array
 }
@@ -25,39 +25,39 @@ export interface Options {
   readonly storage: Pick<Storage["Service"], "readSnapshot">
   readonly clock: { readonly now: () => number }
   readonly current: { readonly state: Pick<State, "id" | "snapshot"> }
-  /** How many bytes one answer can have. */
+  /** The maximum size of one response, in bytes. */
   readonly maxBytes: number
-  /** Called with each piece. */
-  readonly onPiece: () => void
+  /** Called for each chunk. */
+  readonly onChunk: () => void
 }
 
-/** The longest piece. Encoding one must not hold up the node. */
-const maxPieceBytes = 256 * 1024
+/** The maximum chunk size, small enough that encoding a chunk does not block the node. */
+const maxChunkBytes = 256 * 1024
 
-/** How long a new snapshot waits for the next request, in milliseconds. */
-const patience = 30_000
+/** How long a new snapshot waits for the export's next request, in milliseconds. */
+const idleTimeout = 30_000
 
-/** How often a snapshot that waits looks whether the operator is done, in milliseconds. */
-const look = 250
+/** How often a deferred snapshot checks whether the export has finished, in milliseconds. */
+const pollInterval = 250
 
 export class SnapshotExport {
   readonly #options: Options
-  readonly #longest: number
-  #askedAt = Number.NEGATIVE_INFINITY
+  readonly #chunkLimit: number
+  #lastRequestAt = Number.NEGATIVE_INFINITY
 
   constructor(options: Options) {
     this.#options = options
-    // The bytes are sent as Base64, beside the description of the snapshot.
-    this.#longest = Math.min(maxPieceBytes, Math.floor(options.maxBytes / 2))
+    // The bytes are sent as Base64, together with the snapshot's metadata.
+    this.#chunkLimit = Math.min(maxChunkBytes, Math.floor(options.maxBytes / 2))
   }
 
-  read({ length, offset }: Wanted): Effect.Effect<Piece, Unreachable> {
+  read({ length, offset }: ChunkRequest): Effect.Effect<ExportedChunk, Unreachable> {
     return Effect.gen({ self: this }, function*() {
-      const { clock, current: { state: { snapshot } }, onPiece, storage } = this.#options
-      const size = Math.max(0, Math.min(length, this.#longest, snapshot.size - offset))
+      const { clock, current: { state: { snapshot } }, onChunk, storage } = this.#options
+      const size = Math.max(0, Math.min(length, this.#chunkLimit, snapshot.size - offset))
       const isLast = offset + size >= snapshot.size
-      this.#askedAt = isLast ? Number.NEGATIVE_INFINITY : clock.now()
-      onPiece()
+      this.#lastRequestAt = isLast ? Number.NEGATIVE_INFINITY : clock.now()
+      onChunk()
       const bytes = size === 0 ? new Uint8Array(0) : yield* storage.readSnapshot(snapshot, offset, size)
       return { snapshot, bytes }
     }).pipe(Effect.catchTag("StorageError", ({ message }) => {
@@ -66,10 +66,10 @@ export class SnapshotExport {
     }))
   }
 
-  /** Waits as long as an operator copies the snapshot. Undefined if none does. */
-  whileRead(): Effect.Effect<void> | undefined {
-    const isRead = this.#options.clock.now() - this.#askedAt < patience
-    if (!isRead) return undefined
-    return Effect.andThen(Effect.sleep(look), Effect.suspend(() => this.whileRead() ?? Effect.void))
+  /** Waits while an export is in progress. Undefined if there is none. */
+  whileExporting(): Effect.Effect<void> | undefined {
+    const isExporting = this.#options.clock.now() - this.#lastRequestAt < idleTimeout
+    if (!isExporting) return undefined
+    return Effect.andThen(Effect.sleep(pollInterval), Effect.suspend(() => this.whileExporting() ?? Effect.void))
   }
 }

@@ -1,9 +1,8 @@
 /**
- * Remembers what has happened to the members, and what operators have changed.
+ * The event history: lifecycle events of the members, and changes made by operators.
  *
- * Each node records what happens on it, and tells the others. These notes may be lost, so `effect-raft history` asks
- * all members. A node keeps its history in the `OperatorStore`. If that ends with a start and no stop, the node had
- * crashed.
+ * Each node records its own events and broadcasts them. These messages may be lost, so `effect-raft history` queries
+ * all members. The history is persisted in the `OperatorStore`; if it ends with a start and no stop, the node crashed.
  */
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -19,41 +18,41 @@ import type { OperatorStore } from "../../driver/health/operatorStore.ts"
 import type { Current } from "../../driver/loop.ts"
 import * as JsonChannel from "../../driver/peers/jsonChannel.ts"
 
-/** Something that has happened to a member, or that an operator has changed. */
+/** A lifecycle event of a member, or a change made by an operator. */
 export interface HistoryEvent {
-  /** When, in milliseconds since 1970, by the clock of the node that has recorded it. */
+  /** The time of the event, in milliseconds since the Unix epoch, on the clock of the node that recorded it. */
   readonly at: number
-  /** The node that it is about. */
+  /** The node that the event concerns. */
   readonly node: NodeId
   /**
-   * - `started` and `stopped`: a node, by its program.
-   * - `failed`: a node has stopped itself.
-   * - `crashed`: a node has started, and had not stopped before.
-   * - `lost` and `returned`: a node does not answer the leader, and has not stopped. Then it answers again.
-   * - `changed`: an operator or a program has changed the cluster.
-   * - `backup`: a backup was made.
+   * The kind of event. Newer versions may add kinds.
    *
-   * Later releases may have other kinds.
+   * - `started` and `stopped`: the application started or stopped a node.
+   * - `failed`: a node stopped with a fatal error.
+   * - `crashed`: a node started without having stopped before.
+   * - `lost` and `returned`: a node that was not stopped ceased to respond to the leader, or responds again.
+   * - `changed`: an operator or an application changed the cluster.
+   * - `backup`: a backup was taken.
    */
   readonly kind: string
-  /** What has happened, in a sentence. */
+  /** A human-readable description. */
   readonly message: string
-  /** Who has asked for it. Absent if it has happened by itself. */
+  /** Who requested the action. Absent for events that were not requested. */
   readonly by?: string
 }
 
-/** How many events are kept: of what happened by itself, and of what operators and programs have asked for. */
+/** How many events are retained. Requested and unrequested events each have this limit. */
 const maxEvents = 50
 
-/** The longest texts, in characters. */
+/** The maximum string lengths, in characters. */
 const maxLength = { message: 300, by: 100 }
 
-/** On a busy machine a member may be silent for a moment. That is no event. In milliseconds. */
-const shortestLoss = 5000
+/** A member on a busy machine may be briefly unresponsive. Outages under this many milliseconds are not recorded. */
+const minOutageMillis = 5000
 
 const Name = Schema.String.check(Schema.isMaxLength(255))
 
-/** An event as JSON, for the disk, for other nodes and for operators. */
+/** The JSON codec of an event, for storage, peers and the operator API. */
 export const Json: Schema.Codec<HistoryEvent, unknown> = Schema.Struct({
   at: Schema.Finite,
   node: Name,
@@ -63,10 +62,10 @@ export const Json: Schema.Codec<HistoryEvent, unknown> = Schema.Struct({
 })
 
 const messages = JsonChannel.make(Schema.Array(Json).check(Schema.isMaxLength(2 * maxEvents)))
-const decodeKept = Schema.decodeUnknownOption(Schema.Array(Json))
+const decodeStored = Schema.decodeUnknownOption(Schema.Array(Json))
 
-/** The kinds that say whether a node runs. */
-const lives: ReadonlyArray<string> = ["started", "stopped", "failed", "crashed", "lost", "returned"]
+/** The event kinds that indicate whether a node is running. */
+const lifecycleKinds: ReadonlyArray<string> = ["started", "stopped", "failed", "crashed", "lost", "returned"]
 
 const isSame = (one: HistoryEvent, other: HistoryEvent): boolean =>
   one.at === other.at && one.node === other.node && one.kind === other.kind && one.message === other.message
@@ -75,74 +74,77 @@ export interface Options {
   readonly current: Current
   readonly clock: Clock.Clock
   readonly notes: Notes
-  readonly record: Pick<OperatorStore, "read" | "tryToKeep" | "writeLater">
-  /** What the node tells of its program when it starts. */
+  readonly record: Pick<OperatorStore, "read" | "tryFlush" | "writeLater">
+  /** The version description for the `started` event. */
   readonly program: string
 }
 
 export class EventHistory {
   private readonly options: Options
   private events: ReadonlyArray<HistoryEvent>
-  /** What the other members were not told yet, because this node knew no leader. */
-  private untold: ReadonlyArray<HistoryEvent> = []
-  /** Since when members do not answer this leader, by its clock. */
+  /** Events that have not been broadcast yet, because no leader was known. */
+  private unsent: ReadonlyArray<HistoryEvent> = []
+  /** When each unresponsive member was first noticed, on this leader's clock. */
   private readonly silentSince = new Map<NodeId, number>()
   private hasEnded = false
 
   constructor(options: Options) {
     this.options = options
-    this.events = Option.getOrElse(decodeKept(options.record.read("events")), () => [])
+    this.events = Option.getOrElse(decodeStored(options.record.read("events")), () => [])
     options.notes.listen(this.receive)
     const { id } = options.current.state
-    // Others may have lost it before it was stopped, so only its own last word counts.
+    // A leader may have recorded this node as lost before it was stopped, so use only the node's own events.
     const last = this.events.findLast(({ kind, node }) =>
       node === id && ["started", "stopped", "failed"].includes(kind)
     )
-    if (last?.kind === "started") this.add("crashed", `${id} had crashed, or was killed`)
-    this.add("started", `${id} has started with ${options.program}`)
+    if (last?.kind === "started") this.add("crashed", `${id} crashed or was killed`)
+    this.add("started", `${id} started with ${options.program}`)
   }
 
-  /** In the order in which this node has heard of them. */
+  /** All events, in the order in which this node received them. */
   get all(): ReadonlyArray<HistoryEvent> {
     return this.events
   }
 
-  /** What was last known of each other member's life, and the newest backup. */
+  /** The latest lifecycle event of each other member, and the latest backup. */
   get newest(): ReadonlyArray<HistoryEvent> {
     const { id, log } = this.options.current.state
     const others = reachable(Log.membership(log)).filter((member) => member.id !== id)
-    return [...others.map((member) => this.lifeOf(member.id)), this.events.findLast(({ kind }) => kind === "backup")]
+    return [
+      ...others.map((member) => this.lastLifecycleEventOf(member.id)),
+      this.events.findLast(({ kind }) => kind === "backup")
+    ]
       .filter((event) => event !== undefined)
   }
 
-  /** Records what has happened on this node, and tells the others. */
+  /** Records a local event and broadcasts it. */
   add(kind: string, message: string, by?: string): void {
-    this.tell({ node: this.options.current.state.id, kind, message, ...(by !== undefined && { by }) })
+    this.publish({ node: this.options.current.state.id, kind, message, ...(by !== undefined && { by }) })
   }
 
-  /** Records which members do not answer this leader for long, and which answer again. */
-  private look(now: number, silent: ReadonlyArray<NodeId>): void {
+  /** On the leader, records members that have been unresponsive for too long, and members that respond again. */
+  private checkMembers(now: number, silent: ReadonlyArray<NodeId>): void {
     const { id } = this.options.current.state
     for (const node of silent) {
       const since = this.silentSince.get(node) ?? now
-      const isLong = now - since >= shortestLoss
-      // One look is enough. This is called in each turn.
+      const isLong = now - since >= minOutageMillis
+      // This runs in every iteration, so handle each outage only once.
       this.silentSince.set(node, isLong ? Number.POSITIVE_INFINITY : since)
-      // One that was stopped has said so.
-      if (!isLong || ["stopped", "failed", "lost"].includes(this.lifeOf(node)?.kind ?? "")) continue
-      const message = `${node} does not answer ${id}. It has crashed, or is cut off`
-      this.tell({ node, kind: "lost", message }, now - since)
+      // A node that was stopped has already reported that.
+      if (!isLong || ["stopped", "failed", "lost"].includes(this.lastLifecycleEventOf(node)?.kind ?? "")) continue
+      const message = `${node} does not respond to ${id}. It has crashed or is partitioned`
+      this.publish({ node, kind: "lost", message }, now - since)
     }
     for (const node of this.silentSince.keys()) {
       if (silent.includes(node)) continue
       this.silentSince.delete(node)
-      if (this.lifeOf(node)?.kind === "lost") {
-        this.tell({ node, kind: "returned", message: `${node} answers ${id} again` })
+      if (this.lastLifecycleEventOf(node)?.kind === "lost") {
+        this.publish({ node, kind: "returned", message: `${node} responds to ${id} again` })
       }
     }
   }
 
-  /** The node ends: because of an error of its own, or because its program closes it. */
+  /** Records that the node is stopping, because of a fatal error or because the application closes it. */
   end(reason?: Fatal): Effect.Effect<void> {
     return Effect.suspend(() => {
       if (this.hasEnded) return Effect.void
@@ -152,61 +154,59 @@ export class EventHistory {
         this.add("stopped", `${id} was stopped`)
         return Effect.void
       }
-      this.add("failed", `${id} has stopped itself: ${reason.message}`)
-      return record.tryToKeep
+      this.add("failed", `${id} stopped with a fatal error: ${reason.message}`)
+      return record.tryFlush
     })
   }
 
-  /**
-   * Must be called after each turn of the loop. `silent` are the members that do not answer this node as the leader.
-   */
-  onTurn(state: State, silent: ReadonlyArray<NodeId>): void {
+  /** Must be called after each loop iteration. `silent` lists the members that do not respond to this leader. */
+  onIteration(state: State, silent: ReadonlyArray<NodeId>): void {
     if (!isLeader(state)) this.silentSince.clear()
-    else if (silent.length + this.silentSince.size > 0) this.look(state.now, silent)
+    else if (silent.length + this.silentSince.size > 0) this.checkMembers(state.now, silent)
     this.flush(state)
   }
 
   private flush({ leader }: State): void {
-    if (this.untold.length === 0 || leader === undefined) return
-    this.send(this.untold)
-    this.untold = []
+    if (this.unsent.length === 0 || leader === undefined) return
+    this.send(this.unsent)
+    this.unsent = []
   }
 
-  private lifeOf(node: NodeId): HistoryEvent | undefined {
-    return this.events.findLast((event) => event.node === node && lives.includes(event.kind))
+  private lastLifecycleEventOf(node: NodeId): HistoryEvent | undefined {
+    return this.events.findLast((event) => event.node === node && lifecycleKinds.includes(event.kind))
   }
 
-  /** `ago` says how long ago it was, in milliseconds. */
-  private tell({ by, message, ...what }: Omit<HistoryEvent, "at">, ago = 0): void {
+  /** Records and broadcasts an event that occurred `ago` milliseconds ago. */
+  private publish({ by, message, ...fields }: Omit<HistoryEvent, "at">, ago = 0): void {
     const event: HistoryEvent = {
       at: Math.round(this.options.clock.currentTimeMillisUnsafe() - ago),
-      ...what,
+      ...fields,
       message: message.slice(0, maxLength.message),
       ...(by !== undefined && { by: by.slice(0, maxLength.by) })
     }
-    this.keep([event])
-    this.untold = [...this.untold, event]
+    this.store([event])
+    this.unsent = [...this.unsent, event]
     this.flush(this.options.current.state)
   }
 
-  private keep(events: ReadonlyArray<HistoryEvent>): void {
-    const news = events.filter((event) => !this.events.some((known) => isSame(known, event)))
-    if (news.length === 0) return
-    // In the order in which this node has heard of them, because the clocks of the nodes may differ.
-    const all = [...this.events, ...news]
-    const asked = all.filter(({ by }) => by !== undefined).slice(-maxEvents)
+  private store(events: ReadonlyArray<HistoryEvent>): void {
+    const added = events.filter((event) => !this.events.some((known) => isSame(known, event)))
+    if (added.length === 0) return
+    // Keep arrival order instead of sorting by time, because the nodes' clocks may differ.
+    const all = [...this.events, ...added]
+    const requested = all.filter(({ by }) => by !== undefined).slice(-maxEvents)
     const others = all.filter(({ by }) => by === undefined).slice(-maxEvents)
-    this.events = all.filter((event) => asked.includes(event) || others.includes(event))
+    this.events = all.filter((event) => requested.includes(event) || others.includes(event))
     this.options.record.writeLater({ events: this.events })
   }
 
   private send(events: ReadonlyArray<HistoryEvent>): void {
     const { current: { state: { id, log } }, notes } = this.options
-    const note = messages.write(events)
-    for (const member of reachable(Log.membership(log))) if (member.id !== id) notes.send(member.id, note)
+    const bytes = messages.write(events)
+    for (const member of reachable(Log.membership(log))) if (member.id !== id) notes.send(member.id, bytes)
   }
 
-  private readonly receive = (note: Uint8Array, _from: NodeId, isClient: boolean): void => {
-    if (!isClient) this.keep(Option.getOrElse(messages.read(note), () => []))
+  private readonly receive = (bytes: Uint8Array, _from: NodeId, isClient: boolean): void => {
+    if (!isClient) this.store(Option.getOrElse(messages.read(bytes), () => []))
   }
 }

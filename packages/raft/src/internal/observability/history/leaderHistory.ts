@@ -1,11 +1,12 @@
 /**
- * Remembers who has led the cluster, and why each leader has taken the place of the one before.
+ * The leader history: the cluster's leaders, and the reason for each change of leader.
  *
- * No node knows that alone. A leader that hands over knows why, and its successor knows how it came to stand for
- * election. So both tell the other members. These notes may be lost, and then some members do not know the reason.
+ * No single node has all of this information. A leader that transfers leadership has the reason for the transfer, and
+ * the new leader has the reason for its election, so both broadcast theirs. These messages may be lost, in which case
+ * some members lack the reason.
  *
- * A node keeps the history in its `OperatorStore`. When it has started, it asks the others for the leaders that it has
- * missed.
+ * The history is persisted in the `OperatorStore`. After startup, a node requests the leaders that it missed from its
+ * peers.
  */
 import type * as Clock from "effect/Clock"
 import * as Option from "effect/Option"
@@ -20,20 +21,20 @@ import type { OperatorStore } from "../../driver/health/operatorStore.ts"
 import type { Current } from "../../driver/loop.ts"
 import * as JsonChannel from "../../driver/peers/jsonChannel.ts"
 
-/** A node that has begun to lead. */
+/** A change of leader. */
 export interface LeaderChange {
   readonly leader: NodeId
   readonly term: Term
-  /** When the node that tells this has learnt of it, in milliseconds since 1970. */
+  /** When the reporting node observed the change, in milliseconds since the Unix epoch. */
   readonly since: number
-  /** Why the leader before it has lost its place, in a sentence. Absent if the node that tells this does not know. */
+  /** Why the previous leader was replaced, in human-readable form. Absent if unknown to the reporting node. */
   readonly reason?: string
 }
 
-/** How many leaders are remembered. */
+/** How many leaders are retained. */
 const maxLeaders = 100
 
-/** The longest reason, in characters. */
+/** The maximum length of a reason, in characters. */
 const maxLength = 300
 
 const Reason = Schema.String.check(Schema.isMaxLength(maxLength))
@@ -45,21 +46,21 @@ const Change = Schema.Struct({
   reason: Schema.optionalKey(Reason)
 })
 
-const Handover = Schema.Struct({ to: Schema.String, why: Reason })
+const Transfer = Schema.Struct({ to: Schema.String, why: Reason })
 const Message = Schema.Union([
-  /** The sender leads, and has asked another member to take over. */
-  Handover,
-  /** The sender leads in this term. */
+  /** The sender is the leader and is transferring leadership. */
+  Transfer,
+  /** The sender is the leader of this term. */
   Schema.Struct({ term: Schema.Natural, reason: Reason }),
-  /** The sender has started, and asks for the leaders before this term. */
+  /** The sender has started, and requests the leaders before this term. */
   Schema.Struct({ before: Schema.Natural }),
-  /** The answer, oldest first. */
+  /** The response to that request, oldest first. */
   Schema.Struct({ leaders: Schema.Array(Change).check(Schema.isMaxLength(maxLeaders)) })
 ])
 const messages = JsonChannel.make<typeof Message.Type>(Message)
-const decodeKept = Schema.decodeUnknownOption(Schema.Array(Change))
+const decodeStored = Schema.decodeUnknownOption(Schema.Array(Change))
 
-interface KnownHandover extends Schema.Schema.Type<typeof Handover> {
+interface KnownTransfer extends Schema.Schema.Type<typeof Transfer> {
   readonly from: NodeId
   readonly at: number
 }
@@ -69,86 +70,88 @@ export interface Options {
   readonly clock: Clock.Clock
   readonly notes: Notes
   readonly record: Pick<OperatorStore, "read" | "writeLater">
-  /** Why a caller of this node has asked for the transfer. */
-  readonly whyOf: (request: Handle) => string | undefined
+  /** The reason that a local caller gave for a transfer. */
+  readonly transferReasonOf: (request: Handle) => string | undefined
 }
 
 export class LeaderHistory {
   private readonly options: Options
-  /** The leaders since this node has started. */
+  /** The leaders since this node started. */
   private leaders: ReadonlyArray<LeaderChange> = []
-  /** Those before. */
+  /** The leaders before this node started. */
   private earlier: ReadonlyArray<LeaderChange>
-  private handover: KnownHandover | undefined
-  /** The newest leader that has told its reason. */
-  private told: Omit<LeaderChange, "since"> | undefined
-  /** Whether the leader has asked this node to stand for election. */
-  private isAsked = false
+  private transfer: KnownTransfer | undefined
+  /** The latest reason that a leader has broadcast. */
+  private reported: Omit<LeaderChange, "since"> | undefined
+  /** Whether this node started its election as the target of a leadership transfer. */
+  private isTransferTarget = false
 
   constructor(options: Options) {
     this.options = options
-    this.earlier = Option.getOrElse(decodeKept(options.record.read("leaders")), () => [])
+    this.earlier = Option.getOrElse(decodeStored(options.record.read("leaders")), () => [])
     options.notes.listen(this.receive)
   }
 
-  /** The leaders that this node has seen, and those that others have told of, oldest first. */
+  /** The leaders that this node has observed or received from peers, oldest first. */
   get all(): ReadonlyArray<LeaderChange> {
     const [first] = this.leaders
     const earlier = first === undefined ? this.earlier : this.earlier.filter(({ term }) => term < first.term)
     return [...earlier, ...this.leaders].slice(-maxLeaders)
   }
 
-  /** Must be called after each turn of the loop. */
-  onTurn(before: State, after: State): void {
-    if (after.transfer !== before.transfer && after.transfer?.isAsked === true) this.tellHandover(after, after.transfer)
+  /** Must be called after each loop iteration. */
+  onIteration(before: State, after: State): void {
+    if (after.transfer !== before.transfer && after.transfer?.isAsked === true) {
+      this.broadcastTransfer(after, after.transfer)
+    }
     if (before.term === after.term && before.leader === after.leader && before.role._tag === after.role._tag) return
-    // Only a node that was asked stands without a pre-vote. That of a sole voter is over within the turn.
+    // Only a transfer target skips the pre-vote. A sole voter's pre-vote completes within one iteration.
     const { voters } = Log.membership(after.log)
-    if (after.role._tag === "Candidate") this.isAsked ||= before.role._tag === "Follower" && voters.length > 1
-    else if (after.role._tag !== "Leader") this.isAsked = false
+    if (after.role._tag === "Candidate") this.isTransferTarget ||= before.role._tag === "Follower" && voters.length > 1
+    else if (after.role._tag !== "Leader") this.isTransferTarget = false
     const { leader, term } = after
-    if (leader !== undefined && this.leaders.at(-1)?.term !== term) this.begin(after, leader)
+    if (leader !== undefined && this.leaders.at(-1)?.term !== term) this.recordLeader(after, leader)
   }
 
-  private begin(state: State, leader: NodeId): void {
+  private recordLeader(state: State, leader: NodeId): void {
     const { id, term } = state
     const since = this.options.clock.currentTimeMillisUnsafe()
-    const known = this.told?.term === term && this.told.leader === leader ? this.told.reason : undefined
-    const reason = leader === id ? this.reasonToLead(state) : known ?? this.reasonOfHandover(state)
+    const known = this.reported?.term === term && this.reported.leader === leader ? this.reported.reason : undefined
+    const reason = leader === id ? this.electionReason(state) : known ?? this.transferReason(state)
     if (this.leaders.length === 0) this.send(state, { before: term })
     this.leaders = [...this.leaders, { leader, term, since, ...(reason !== undefined && { reason }) }].slice(
       -maxLeaders
     )
     if (leader === id && reason !== undefined) this.send(state, { term, reason })
-    this.keep()
+    this.persist()
   }
 
-  /** Why this node has begun to lead. */
-  private reasonToLead(state: State): string {
+  /** Why this node became the leader. */
+  private electionReason(state: State): string {
     const { heardLeaderAt, id, log, now, term } = state
     const last = this.leaders.at(-1)
-    if (epochOf(term) > epochOf(last?.term ?? Log.lastTerm(log))) return "an operator has forced a membership"
+    if (epochOf(term) > epochOf(last?.term ?? Log.lastTerm(log))) return "an operator forced a new membership"
     if (last === undefined) return "no leader was known"
     const { leader } = last
-    const handover = this.reasonOfHandover(state)
-    if (handover !== undefined) return handover
-    if (this.isAsked) return `${leader} has handed over`
-    if (leader === id) return `${id} had lost the lead, and has won the next election`
-    if (!isVoter(Log.membership(log), leader)) return `${leader} does not vote any more`
-    return `${leader} was silent for ${Math.round(now - heardLeaderAt)} ms`
+    const transfer = this.transferReason(state)
+    if (transfer !== undefined) return transfer
+    if (this.isTransferTarget) return `${leader} transferred leadership`
+    if (leader === id) return `${id} lost leadership and won the next election`
+    if (!isVoter(Log.membership(log), leader)) return `${leader} is no longer a voter`
+    return `no contact with ${leader} for ${Math.round(now - heardLeaderAt)} ms`
   }
 
-  /** Undefined if the last leader has not handed over, or has gone on after that. */
-  private reasonOfHandover({ heardLeaderAt, settings }: State): string | undefined {
-    const { handover } = this
-    if (handover === undefined || handover.from !== this.leaders.at(-1)?.leader) return undefined
-    if (heardLeaderAt > handover.at + settings.electionTimeout) return undefined
-    return `${handover.from} has handed over to ${handover.to}, because ${handover.why}`
+  /** Undefined if the previous leader started no transfer, or remained the leader after it. */
+  private transferReason({ heardLeaderAt, settings }: State): string | undefined {
+    const { transfer } = this
+    if (transfer === undefined || transfer.from !== this.leaders.at(-1)?.leader) return undefined
+    if (heardLeaderAt > transfer.at + settings.electionTimeout) return undefined
+    return `${transfer.from} transferred leadership to ${transfer.to}, because ${transfer.why}`
   }
 
-  private tellHandover(state: State, { request, to }: NonNullable<State["transfer"]>): void {
-    const why = (this.options.whyOf(request) ?? Explain.whyHandsOver(state)).slice(0, maxLength)
-    this.handover = { from: state.id, at: state.now, to, why }
+  private broadcastTransfer(state: State, { request, to }: NonNullable<State["transfer"]>): void {
+    const why = (this.options.transferReasonOf(request) ?? Explain.whyHandsOver(state)).slice(0, maxLength)
+    this.transfer = { from: state.id, at: state.now, to, why }
     this.send(state, { to, why })
   }
 
@@ -160,37 +163,37 @@ export class LeaderHistory {
     this.options.notes.send(id, messages.write(message))
   }
 
-  private answer(to: NodeId, before: Term): void {
+  private sendLeadersBefore(to: NodeId, before: Term): void {
     const leaders = this.all.filter(({ term }) => term < before)
     if (leaders.length > 0) this.sendTo(to, { leaders })
   }
 
-  /** Adds the leaders that this node has missed. */
-  private learn(told: ReadonlyArray<LeaderChange>): void {
-    const news = told.filter(({ term }) => !this.earlier.some((known) => known.term === term))
-    this.earlier = [...this.earlier, ...news].sort((one, other) => one.term - other.term).slice(-maxLeaders)
-    this.keep()
+  /** Merges the leaders that this node missed. */
+  private merge(reported: ReadonlyArray<LeaderChange>): void {
+    const added = reported.filter(({ term }) => !this.earlier.some((known) => known.term === term))
+    this.earlier = [...this.earlier, ...added].sort((one, other) => one.term - other.term).slice(-maxLeaders)
+    this.persist()
   }
 
-  private keep(): void {
+  private persist(): void {
     this.options.record.writeLater({ leaders: this.all })
   }
 
-  private readonly receive = (note: Uint8Array, from: NodeId, isClient: boolean): void => {
+  private readonly receive = (bytes: Uint8Array, from: NodeId, isClient: boolean): void => {
     if (isClient) return
-    const message = messages.read(note)
+    const message = messages.read(bytes)
     if (Option.isNone(message)) return
     if ("to" in message.value) {
-      this.handover = { ...message.value, from, at: this.options.current.state.now }
+      this.transfer = { ...message.value, from, at: this.options.current.state.now }
       return
     }
-    if ("before" in message.value) return this.answer(from, message.value.before)
-    if ("leaders" in message.value) return this.learn(message.value.leaders)
-    const told = { ...message.value, leader: from }
-    this.told = told
+    if ("before" in message.value) return this.sendLeadersBefore(from, message.value.before)
+    if ("leaders" in message.value) return this.merge(message.value.leaders)
+    const reported = { ...message.value, leader: from }
+    this.reported = reported
     this.leaders = this.leaders.map((each) =>
-      each.term === told.term && each.leader === from ? { ...each, ...told } : each
+      each.term === reported.term && each.leader === from ? { ...each, ...reported } : each
     )
-    this.keep()
+    this.persist()
   }
 }

@@ -1,36 +1,37 @@
 /**
- * What a node counts for its metrics: plain numbers that nobody reads until metrics are collected.
+ * The raw counters behind a node's metrics: plain numbers that are read only when metrics are collected.
  *
- * The loop calls `onTurn` after each turn. That costs a few comparisons, however many commands the turn carried.
+ * The loop calls `onIteration` after each iteration. That costs a few comparisons, regardless of the number of
+ * commands.
  */
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import { isLeader, type State } from "../../../engine/data/State.ts"
 import type { Connection, Envelope } from "../../../Transport.ts"
 import { Histogram } from "./histogram.ts"
 
-/** The entries that one turn of the loop has appended on the leader, until they are committed. */
+/** The uncommitted entries that the leader appended in one loop iteration. */
 interface AppendedEntries {
   readonly last: Index
   readonly appendedAt: number
 }
 
-/** How many batches are timed at once. Those beyond are not timed. */
+/** The maximum number of batches timed concurrently. Further batches are not timed. */
 const maxBatches = 1024
 
 export class Counters {
-  /** How often this node has stood for election. */
+  /** How many elections this node has started. */
   elections = 0
-  /** How often this node has learnt of a new leader. */
+  /** How many new leaders this node has observed. */
   leaderChanges = 0
-  /** From the turn that appends a batch on the leader to the turn that finds it committed. */
+  /** Commit latency: from the iteration that appends a batch on the leader to the iteration that commits it. */
   readonly commits = new Histogram()
-  /** From the beginning of a write to the storage to its end. */
+  /** Storage write latency. */
   readonly writes = new Histogram()
   /** How many entries of its own terms this node has committed as the leader. */
   committed = 0
-  /** How many messages the transport has refused. */
+  /** How many messages the transport has rejected. */
   unsent = 0
-  /** When the newest snapshot was stored. Without one, or if that is not known, when the node started. */
+  /** When the newest snapshot was stored. The node's start time if there is no snapshot or its age is unknown. */
   snapshotAt: number
   private batches: Array<AppendedEntries> = []
 
@@ -38,7 +39,7 @@ export class Counters {
     this.snapshotAt = snapshotAt
   }
 
-  /** Sends on a connection, and counts what it refuses. */
+  /** Wraps a connection to count the messages that it rejects. */
   sending(connection: Connection): Pick<Connection, "send"> {
     return {
       send: (to: NodeId, envelope: Envelope) => {
@@ -49,23 +50,23 @@ export class Counters {
     }
   }
 
-  readonly onTurn = (before: State, after: State): void => {
+  readonly onIteration = (before: State, after: State): void => {
     if (before.term !== after.term || before.leader !== after.leader) this.countChange(before, after)
     if (before.snapshot.index !== after.snapshot.index) this.snapshotAt = after.now
     if (!isLeader(after)) return
     if (after.commit > before.commit) {
-      // What is older was committed before, or is known to be only since this node leads.
+      // Exclude entries from earlier terms, even if this leader is the first to mark them committed.
       this.committed += Math.max(0, after.commit - Math.max(before.commit, after.role.since - 1))
       this.commitUpTo(after.commit, after.now)
     }
-    // The turn in which a node wins an election appends only the entry that begins the term.
+    // The iteration in which a node wins an election appends only the first entry of the term.
     if (after.log.last > before.log.last && isLeader(before) && this.batches.length < maxBatches) {
       this.batches.push({ last: after.log.last, appendedAt: after.now })
     }
   }
 
   private countChange(before: State, after: State): void {
-    // Entries of a former term may be replaced.
+    // Entries from an earlier term may be overwritten.
     this.batches = []
     if (after.term !== before.term && after.role._tag === "Candidate") this.elections++
     if (after.leader !== undefined) this.leaderChanges++

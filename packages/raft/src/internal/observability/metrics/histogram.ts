@@ -1,47 +1,47 @@
 /**
- * Times in milliseconds, sorted into the buckets of a histogram.
+ * A histogram of durations in milliseconds.
  *
- * `Metric.histogram` of Effect looks itself up in a registry for each value. That takes longer than to count the value,
- * and nodes count each write. `metrics.ts` publishes the state.
+ * Effect's `Metric.histogram` does a registry lookup for each value, which costs more than recording the value, and
+ * nodes record every write. `metrics.ts` publishes the state.
  */
 import { constVoid } from "effect/Function"
 import * as Metric from "effect/Metric"
 
-/** Each bucket is twice as wide as the one before, from 50 µs to 13 s. The last one has all longer times. */
+/** Exponential buckets with factor 2, from 50 µs to 13 s. The last bucket holds all longer durations. */
 const boundaries = Metric.exponentialBoundaries({ start: 0.05, factor: 2, count: 20 })
 
 export class Histogram {
-  /** For each boundary, how many times were not longer, but longer than the boundary before. */
+  /** The non-cumulative count of each bucket. A boundary is its bucket's inclusive upper bound. */
   private readonly counts = boundaries.map(() => 0)
   private count = 0
   private sum = 0
   private min = Number.MAX_VALUE
   private max = -Number.MAX_VALUE
-  private begin: () => void = constVoid
+  private listener: () => void = constVoid
 
-  /** Calls `begin` with the first value, or at once if there is one. */
-  onFirst(begin: () => void): void {
-    if (this.count > 0) begin()
-    else this.begin = begin
+  /** Calls `listener` when the first value is recorded, or immediately if there already is one. */
+  onFirst(listener: () => void): void {
+    if (this.count > 0) listener()
+    else this.listener = listener
   }
 
   add(millis: number): void {
-    let place = 0
-    while (millis > (boundaries[place] ?? Number.POSITIVE_INFINITY)) place++
-    this.counts[place] = (this.counts[place] ?? 0) + 1
+    let i = 0
+    while (millis > (boundaries[i] ?? Number.POSITIVE_INFINITY)) i++
+    this.counts[i] = (this.counts[i] ?? 0) + 1
     this.count++
     this.sum += millis
     if (millis < this.min) this.min = millis
     if (millis > this.max) this.max = millis
-    if (this.count === 1) this.begin()
+    if (this.count === 1) this.listener()
   }
 
   get state(): Metric.HistogramState {
     const { count, max, min, sum } = this
-    let cumulated = 0
-    const buckets = boundaries.map((boundary, place): [number, number] => {
-      cumulated += this.counts[place] ?? 0
-      return [boundary, cumulated]
+    let cumulative = 0
+    const buckets = boundaries.map((boundary, i): [number, number] => {
+      cumulative += this.counts[i] ?? 0
+      return [boundary, cumulative]
     })
     return { buckets, count, min, max, sum }
   }
@@ -49,7 +49,7 @@ export class Histogram {
   get inSeconds(): Metric.HistogramState {
     const { buckets, count, max, min, sum } = this.state
     return {
-      buckets: buckets.map(([boundary, cumulated]) => [boundary / 1000, cumulated]),
+      buckets: buckets.map(([boundary, cumulative]) => [boundary / 1000, cumulative]),
       count,
       min: min / 1000,
       max: max / 1000,

@@ -1,7 +1,7 @@
 /**
- * The metrics of a node, in Effect's registry, where every exporter finds them.
+ * Registers a node's metrics in Effect's metric registry, where any exporter can read them.
  *
- * They are read when somebody collects them. Between two collections they cost nothing.
+ * Values are computed on collection, so they cost nothing in between.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -38,10 +38,10 @@ export interface Options {
   readonly applier: Applier
   readonly clock: EngineClock
   readonly connection: Connection
-  readonly introductions: PeerHandshake
+  readonly handshake: PeerHandshake
 }
 
-/** One series: a metric with its attributes, and how it is read. */
+/** One time series: a metric, its attributes, and a function that reads its value. */
 interface Series {
   readonly name: string
   readonly type: Metric.Metric.Type
@@ -57,7 +57,7 @@ const gauge = (name: string, description: string, read: () => number | boolean):
   get: () => ({ value: BigInt(read()) })
 })
 
-/** A counter, whose name ends with `_total` as Prometheus wants it. */
+/** A counter with the `_total` suffix that Prometheus requires. */
 const total = (
   name: string,
   description: string,
@@ -72,8 +72,8 @@ const total = (
 })
 
 /**
- * A counter that earlier releases have without the ending. Under that name it is a gauge, because Prometheus accepts no
- * such name for a counter.
+ * A counter, plus its alias without `_total` from older versions. The alias is a gauge, because Prometheus does not
+ * accept such a name for a counter.
  */
 const counter = (
   name: string,
@@ -85,7 +85,7 @@ const counter = (
   { ...gauge(name, `${description}. Use ${name}_total`, read), attributes }
 ]
 
-/** A histogram in seconds, as Prometheus wants it, and one in milliseconds under the name of earlier releases. */
+/** A histogram in seconds, as Prometheus expects, plus one in milliseconds under the name from older versions. */
 const timer = (name: string, description: string, durations: Histogram): ReadonlyArray<Series> => [
   {
     name: `${name}_seconds`,
@@ -103,99 +103,112 @@ const timer = (name: string, description: string, durations: Histogram): Readonl
   }
 ]
 
-const ofStatus = (status: () => Status): ReadonlyArray<Series> => [
-  gauge("is_leader", "1 if this node leads, otherwise 0", () => status().role === "leader"),
-  gauge("has_leader", "1 if this node knows a leader, otherwise 0", () => status().leader !== undefined),
-  gauge("is_stopped", "1 if this node has stopped itself, otherwise 0", () => status().stopped !== undefined),
-  gauge("term", "Term of this node", () => status().term),
-  gauge("commit_index", "Last entry that this node knows to be committed", () => status().commit),
-  gauge("applied_index", "Last entry that the state machine has applied", () => status().applied),
-  gauge("last_index", "Last entry of the log", () => status().last),
-  gauge("snapshot_index", "Last entry that the newest snapshot covers", () => status().snapshot),
-  gauge("log_entries", "Entries that the log holds", () => status().last - status().first + 1),
-  gauge("members", "Members of the cluster", () => status().members.length)
+const statusSeries = (status: () => Status): ReadonlyArray<Series> => [
+  gauge("is_leader", "1 if this node is the leader, otherwise 0", () => status().role === "leader"),
+  gauge("has_leader", "1 if this node has a known leader, otherwise 0", () => status().leader !== undefined),
+  gauge(
+    "is_stopped",
+    "1 if this node has stopped with a fatal error, otherwise 0",
+    () => status().stopped !== undefined
+  ),
+  gauge("term", "Current term of this node", () => status().term),
+  gauge("commit_index", "Highest log index known to be committed on this node", () => status().commit),
+  gauge("applied_index", "Highest log index applied to the state machine", () => status().applied),
+  gauge("last_index", "Index of the last log entry", () => status().last),
+  gauge("snapshot_index", "Last log index covered by the newest snapshot", () => status().snapshot),
+  gauge("log_entries", "Number of entries in the log", () => status().last - status().first + 1),
+  gauge("members", "Number of cluster members", () => status().members.length)
 ]
 
-const ofWork = (
+const activitySeries = (
   { activity, alarms, commands, current, inbox, reads, status, watch }: Options
 ): ReadonlyArray<Series> => [
   gauge(
     "disks_damaged",
-    "Disks that have lost entries: that of this node, and those of members that it has found as the leader",
+    "Disks that have lost entries: this node's own, and those of members that it detected as the leader",
     () => lossesOfMembers(current.state).length + (status().damage === undefined ? 0 : 1)
   ),
   ...Alarms.kinds.map((kind) => ({
     ...gauge(
       "alarms",
-      "Alarms that no operator has cleared",
+      "Alarms not yet cleared by an operator",
       () => alarms.all.filter((alarm) => alarm.kind === kind).length
     ),
     attributes: { kind }
   })),
-  gauge("members_lost", "On the leader: members that do not answer", () => watch.lost.length),
-  gauge("pending_commands", "Commands that wait for an answer", () => commands.callers.count),
-  total("entries_committed", "Entries that this node has committed as the leader", () => activity.committed),
+  gauge("members_lost", "On the leader: number of unresponsive members", () => watch.lost.length),
+  gauge("pending_commands", "Commands waiting for a response", () => commands.callers.count),
+  total("entries_committed", "Entries committed by this node as the leader", () => activity.committed),
   ...counter("elections", "Elections in which this node was a candidate", () => activity.elections),
-  ...counter("leader_changes", "New leaders that this node has seen", () => activity.leaderChanges),
+  ...counter("leader_changes", "Leader changes observed by this node", () => activity.leaderChanges),
   ...(["Busy", "NotLeader", "Unknown", "Fatal"] as const).flatMap((reason) =>
     counter(
       "requests_failed",
-      "Commands and reads that got an error",
+      "Commands and reads that failed with an error",
       () => commands.callers.failures.counts[reason] + reads.callers.failures.counts[reason],
       { reason }
     )
   ),
   ...([["in", () => inbox.lost], ["out", () => activity.unsent]] as const).flatMap(([direction, read]) =>
-    counter("messages_lost", "Messages that found no room, or no connection", read, { direction })
+    counter("messages_lost", "Messages dropped because a queue was full or there was no connection", read, {
+      direction
+    })
   )
 ]
 
-/** In whole seconds. The value rounds down, so that what is over is below 0. Some certificates never expire. */
+/**
+ * A gauge in whole seconds, rounded down so that a past deadline is negative. Infinity is clamped, because some
+ * certificates never expire.
+ */
 const seconds = (name: string, description: string, millis: () => number): Series =>
   gauge(`${name}_seconds`, description, () => {
     const whole = Math.floor(millis() / 1000)
     return Number.isSafeInteger(whole) ? whole : Number.MAX_SAFE_INTEGER
   })
 
-/** The program of the node, its disk and its certificate. What a storage or a transport does not tell has no series. */
-const ofMachine = ({ activity, applier, clock, connection, introductions, status }: Options): ReadonlyArray<Series> => {
+/** Version, disk and certificate metrics. Values that the storage or transport does not report have no series. */
+const hostSeries = ({ activity, applier, clock, connection, handshake, status }: Options): ReadonlyArray<Series> => {
   const { dataBytes, release = "" } = status()
-  const { version } = introductions.attributes
+  const { version } = handshake.attributes
   const { certificateRemaining } = connection
   return [
     {
-      ...gauge("info", "Always 1. Its labels are the release of effect-raft, and the attribute version", () => 1),
+      ...gauge(
+        "info",
+        "Always 1. The labels are the effect-raft version (release) and the node's version attribute",
+        () => 1
+      ),
       attributes: { release, ...(version !== undefined && { version }) }
     },
     seconds(
       "snapshot_age",
-      "Seconds since the newest snapshot was stored, or without one since the node started",
+      "Seconds since the newest snapshot was stored, or since startup if there is none",
       () => clock.now() - activity.snapshotAt
     ),
     gauge(
       "is_snapshot_failing",
-      "1 if the last attempt to take a snapshot has failed, otherwise 0",
+      "1 if the last snapshot attempt failed, otherwise 0",
       () => applier.snapshotFailure !== undefined
     ),
     ...(dataBytes === undefined ? [] : [
-      gauge("data_bytes", "Bytes that the log and the snapshots take on the disk", () => status().dataBytes ?? 0)
+      gauge("data_bytes", "Disk space used by the log and the snapshots, in bytes", () => status().dataBytes ?? 0)
     ]),
     ...(certificateRemaining === undefined ? [] : [
-      seconds("certificate_remaining", "Seconds until the certificate of this node expires", certificateRemaining)
+      seconds("certificate_remaining", "Seconds until this node's certificate expires", certificateRemaining)
     ])
   ]
 }
 
-/** Histograms appear with their first value, because an empty one has no minimum and no maximum to tell. */
-const ofTimes = ({ commits, writes }: Counters): ReadonlyArray<readonly [Histogram, ReadonlyArray<Series>]> => [
-  [commits, timer("commit", "Time from the log of the leader to the commit, for each batch of commands", commits)],
-  [writes, timer("write", "Time for a write to the storage, for each batch of writes", writes)]
+/** A histogram is registered on its first value, because an empty one has no minimum or maximum. */
+const latencySeries = ({ commits, writes }: Counters): ReadonlyArray<readonly [Histogram, ReadonlyArray<Series>]> => [
+  [commits, timer("commit", "Latency from append on the leader to commit, per batch of commands", commits)],
+  [writes, timer("write", "Storage write latency, per batch of writes", writes)]
 ]
 
 export interface Metrics {
   /**
-   * Adds series for new members, and removes those of former members. Must be called when the leader or the members
-   * change.
+   * Adds series for new members and removes those of former members. Must be called when the leader or the membership
+   * changes.
    */
   readonly setMembers: () => void
 }
@@ -207,7 +220,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const { cluster, current, status } = options
   const common = { cluster, node: current.state.id, ...Context.get(context, Metric.CurrentMetricAttributes) }
 
-  /** Returns a function that removes the series, unless another node of the same name has replaced it since. */
+  /** Returns a function that removes the series, unless another node with the same ID has replaced it. */
   const register = ({ attributes, description, get, name, type }: Series): () => void => {
     const id = `effect_raft_${name}`
     const all = { ...common, ...attributes }
@@ -219,12 +232,12 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     }
   }
 
-  const removals = [...ofStatus(status), ...ofWork(options), ...ofMachine(options)].map(register)
-  const times = ofTimes(options.activity)
+  const removals = [...statusSeries(status), ...activitySeries(options), ...hostSeries(options)].map(register)
+  const times = latencySeries(options.activity)
   for (const [durations, series] of times) durations.onFirst(() => void removals.push(...series.map(register)))
   const lags = new Map<NodeId, () => void>()
   const lagOf = (member: NodeId): Series => ({
-    ...gauge("member_lag", "On the leader: entries that a member lacks", () => {
+    ...gauge("member_lag", "On the leader: number of entries by which a member lags", () => {
       const { log, role } = current.state
       const progress = role._tag === "Leader" ? find(role.progress, member) : undefined
       return progress === undefined ? 0 : lag(progress, log.last)

@@ -1,15 +1,15 @@
-/** What those who look for a fault want to know of a node: its settings, its metrics, and what runs it. */
+/** Collects a node's diagnostics for troubleshooting: its settings, metrics and runtime. */
 import * as Effect from "effect/Effect"
 import * as Metric from "effect/Metric"
 import * as Schema from "effect/Schema"
 
-/** No secret is in it: the core has none. */
+/** A node's settings, metrics and runtime. Contains no secrets, because the core package holds none. */
 export interface Diagnostics {
-  /** Such as `Node.js/24`; absent if the platform does not tell. */
+  /** The JavaScript runtime, such as `Node.js/24`; absent if the platform does not report it. */
   readonly runtime?: string
-  /** The limits of the node, its attributes, and how it was started. */
+  /** The node's limits, attributes and startup options. */
   readonly settings: Readonly<Record<string, string | number | boolean>>
-  /** The metrics of the node, as `alarms{kind="disk"}`. */
+  /** The node's metrics, with keys such as `alarms{kind="disk"}`. */
   readonly metrics: Readonly<Record<string, number>>
 }
 
@@ -23,7 +23,7 @@ declare const navigator: { readonly userAgent?: string } | undefined
 
 const prefix = "effect_raft_"
 
-/** The numbers in the state of a metric, with what stands behind its name. */
+/** The numeric values of a metric, each with the suffix for its name. */
 const numbersOf = ({ state }: Metric.Metric.Snapshot): ReadonlyArray<readonly [suffix: string, value: number]> => {
   if ("value" in state) return [["", Number(state.value)]]
   if ("count" in state && "sum" in state) {
@@ -36,16 +36,16 @@ const metricsOf = (all: ReadonlyArray<Metric.Metric.Snapshot>, id: string): Diag
   Object.fromEntries(all.flatMap((metric) => {
     const { cluster: _, node, ...labels } = metric.attributes ?? {}
     if (node !== id || !metric.id.startsWith(prefix)) return []
-    const texts = Object.entries(labels).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
-    const named = texts.length === 0 ? "" : `{${texts.join()}}`
+    const pairs = Object.entries(labels).map(([name, value]) => `${name}=${JSON.stringify(value)}`)
+    const labelSet = pairs.length === 0 ? "" : `{${pairs.join()}}`
     return numbersOf(metric).flatMap(([suffix, value]) =>
-      Number.isFinite(value) ? [[`${metric.id.slice(prefix.length)}${suffix}${named}`, value]] : []
+      Number.isFinite(value) ? [[`${metric.id.slice(prefix.length)}${suffix}${labelSet}`, value]] : []
     )
   }))
 
 const settingOf = (value: unknown): string | number | boolean => {
   if (typeof value === "object") return JSON.stringify(value)
-  // No limit is infinity, which JSON does not have.
+  // "No limit" is infinity, which JSON cannot represent.
   return typeof value === "boolean" || (typeof value === "number" && Number.isFinite(value)) ? value : String(value)
 }
 
@@ -54,7 +54,7 @@ const settingsOf = (given: object): Diagnostics["settings"] =>
     Object.entries(given).filter(([, value]) => value !== undefined).map(([name, value]) => [name, settingOf(value)])
   )
 
-/** `settings` are those of the node with this id. */
+/** Collects the diagnostics of the node `id`, which has these `settings`. */
 export const read = (id: string, settings: object): Effect.Effect<Diagnostics> =>
   Effect.map(Metric.snapshot, (all) => {
     const runtime = typeof navigator === "undefined" ? undefined : navigator.userAgent

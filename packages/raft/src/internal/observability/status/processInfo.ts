@@ -1,24 +1,22 @@
-/**
- * What a node tells of its program and its disk, in its status and its metrics.
- */
+/** The version and disk usage that a node reports in its status and metrics. */
 import type { Storage } from "../../../Storage.ts"
 import { release } from "./version.ts"
 
 export interface ProcessInfo {
-  /** The release of effect-raft that the node runs. */
+  /** The effect-raft version that the node runs. */
   readonly release?: string
-  /** How many bytes the node's data takes on its disk. Absent if the storage does not tell. */
+  /** The disk space used by the node's data, in bytes. Absent if the storage does not report it. */
   readonly dataBytes?: number
 }
 
-/** Names the program of a node that has these attributes. */
-export const programOf = ({ version }: Readonly<Record<string, string>>): string =>
+/** Describes the effect-raft and application versions of a node with these attributes. */
+export const describeVersion = ({ version }: Readonly<Record<string, string>>): string =>
   `effect-raft ${release}${version === undefined ? "" : `, version ${version}`}`
 
-/** How old the size of the data may be, in milliseconds. */
+/** How long the data size is cached, in milliseconds. */
 const maxAge = 1000
 
-/** The loop of the node needs its status, so a storage that cannot tell its size must not stop it. */
+/** The loop reads the status, so a storage error while measuring the size must not stop it. */
 const reportOf = (size: () => number): ProcessInfo => {
   try {
     const dataBytes = Math.round(size())
@@ -28,7 +26,7 @@ const reportOf = (size: () => number): ProcessInfo => {
   }
 }
 
-/** The storage asks the system for the size, and some programs ask for the status with each request. */
+/** Caches the size, because measuring it takes system calls and some applications read the status per request. */
 export const make = ({ size }: Pick<Storage["Service"], "size">, now: () => number): () => ProcessInfo => {
   if (size === undefined) return () => ({ release })
   let [report, measuredAt] = [reportOf(size), now()]

@@ -1,6 +1,4 @@
-/**
- * The status of a node, and what its operators are warned of.
- */
+/** Derives a node's status and disk alarms from the engine state. */
 import * as Log from "../../../engine/data/Log.ts"
 import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
 import { isVoter, type Member, type Membership, reachable } from "../../../engine/data/membership/Membership.ts"
@@ -11,50 +9,49 @@ import type { Alarm } from "../../driver/health/alarms.ts"
 import type { HistoryEvent } from "../history/eventHistory.ts"
 import type { ProcessInfo } from "./processInfo.ts"
 
-/** A member, and whether it votes. */
+/** A cluster member and its role. */
 export interface MemberStatus extends Member {
   readonly role: "voter" | "learner"
 }
 
+/** The status of a node: its role, log position, membership and alarms. */
 export interface Status extends ProcessInfo {
   readonly id: NodeId
   readonly role: Describe.RoleName
   readonly term: Term
-  /** The leader of the term, as far as this node knows. */
+  /** The leader of the current term, if this node knows it. */
   readonly leader: NodeId | undefined
+  /** The highest index that this node knows to be committed. */
   readonly commit: Index
+  /** The highest index applied to the state machine. */
   readonly applied: Index
-  /** The newest entry of the log, durable or not. */
+  /** The index of the last log entry, durable or not. */
   readonly last: Index
-  /** The first entry that the log still holds. In an empty log, the index of the next entry. */
+  /** The first index that the log still holds. For an empty log, the index of the next entry. */
   readonly first: Index
-  /** The last entry that the newest snapshot covers; 0 without one. */
+  /** The last index that the newest snapshot covers; 0 if there is no snapshot. */
   readonly snapshot: Index
   readonly members: ReadonlyArray<MemberStatus>
   /**
-   * The index of the entry that last changed the members; 0 for the founding members. If a snapshot has replaced that
-   * entry, this is the index of the snapshot's last entry. A leader also writes entries that only record the disks of
-   * the members. These do not count as changes.
+   * The index of the last membership change; 0 for the initial members. If that entry has been compacted, this is the
+   * snapshot's last index. Entries that only record the members' disk IDs do not count as changes.
    */
   readonly membershipIndex: Index
-  /** Why the node has stopped itself; undefined while it works. */
+  /** The fatal error that stopped the node; undefined while it runs. */
   readonly stopped: Fatal | undefined
   /**
-   * What the disk of this node has lost, in a sentence, until an operator clears the alarm.
+   * A description of the data that this node's disk has lost, until an operator clears the alarm.
    *
-   * @deprecated It is one of the `alarms`.
+   * @deprecated Use `alarms`, which includes it.
    */
   readonly damage?: string
-  /** What an operator must look at and has not cleared yet. Nodes of earlier releases do not tell it. */
+  /** The alarms that no operator has cleared yet. Absent on older versions. */
   readonly alarms?: ReadonlyArray<Alarm>
-  /**
-   * The last that this node knows of the life of each other member, and the newest backup. Nodes of earlier releases do
-   * not tell it.
-   */
+  /** The latest known lifecycle event of each other member, and the latest backup. Absent on older versions. */
   readonly events?: ReadonlyArray<HistoryEvent>
 }
 
-/** During a change, the members that are on their way out still belong to it. */
+/** During a membership change, this includes the members that are being removed. */
 const membersOf = (membership: Membership): ReadonlyArray<MemberStatus> =>
   reachable(membership).map((member) => ({ ...member, role: isVoter(membership, member.id) ? "voter" : "learner" }))
 
@@ -85,7 +82,7 @@ const damageIn = (alarms: ReadonlyArray<Alarm>, id: NodeId): Pick<Status, "damag
   return own === undefined ? {} : { damage: own.message }
 }
 
-/** Whether the node must publish its status: the role, term, leader or membership has changed, or an alarm is new. */
+/** Whether the status must be published: the role, term, leader or membership changed, or there is a new alarm. */
 export const differs = (before: State, after: State): boolean =>
   before.term !== after.term || before.leader !== after.leader || before.role._tag !== after.role._tag
   || Log.membership(before.log) !== Log.membership(after.log) || alarms(before, after).length > 0
@@ -93,42 +90,43 @@ export const differs = (before: State, after: State): boolean =>
 const none: ReadonlyArray<DiskAlarm> = []
 
 /**
- * Whether this node has become the leader of others. Only the leader logs it, so that a cluster has one line for each
- * election.
+ * Whether this node has just won an election with several voters. Only the winner logs it, so the cluster logs one line
+ * per election.
  */
 export const hasWon = (before: State, after: State): boolean =>
   isLeader(after) && (!isLeader(before) || before.term !== after.term) && Log.membership(after.log).voters.length > 1
 
-/** What this node has found out about the disk of another one. */
+/** A problem that this node has detected with another node's disk. */
 export interface DiskAlarm {
   readonly id: NodeId
-  /** What the log says, with what to do now. */
+  /** The log message, including the next step. */
   readonly message: string
-  /** What stays true until an operator clears the alarm. */
+  /** The alarm message, which stays true until an operator clears the alarm. */
   readonly fact: string
 }
 
-/** New alarms: a disk has lost entries, or a node came with another disk. */
+/** Returns the new alarms: a disk has lost entries, or a node has connected with a different disk ID. */
 export const alarms = (before: State, after: State): ReadonlyArray<DiskAlarm> =>
-  // Quicker: the lists are the same in most turns.
+  // Quicker: the lists are unchanged in most iterations.
   before.losses === after.losses && before.strangers === after.strangers
     ? none
-    : [...losses(before, after), ...strangers(before, after)]
+    : [...losses(before, after), ...diskMismatches(before, after)]
 
 const losses = (before: State, after: State): ReadonlyArray<DiskAlarm> =>
   after.losses.filter((loss) => !before.losses.includes(loss)).map(({ id, index }) => ({
     id,
     message:
-      `${id} has lost entries up to ${index} that it had acknowledged. They are sent again. Check the disk of ${id}`,
+      `${id} has lost entries up to ${index} that it had acknowledged. They are being resent. Check the disk of ${id}`,
     fact: `${id} has lost entries up to ${index} that it had acknowledged. Check the disk of ${id}`
   }))
 
-const strangers = (before: State, after: State): ReadonlyArray<DiskAlarm> => {
+const diskMismatches = (before: State, after: State): ReadonlyArray<DiskAlarm> => {
   const isNew = ({ id, incarnation }: UnknownDisk) =>
     !before.strangers.some((each) => each.id === id && each.incarnation === incarnation)
   return after.strangers.filter(isNew).map(({ id }) => ({
     id,
-    message: `${id} runs on another disk than before, and is ignored. Remove ${id}, and add the node under a new id`,
-    fact: `${id} came with another disk than it had before`
+    message:
+      `${id} runs on a different disk than before, and is ignored. Remove ${id}, and add the node under a new ID`,
+    fact: `${id} connected with a different disk than before`
   }))
 }

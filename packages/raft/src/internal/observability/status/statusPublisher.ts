@@ -1,6 +1,4 @@
-/**
- * Tells the outside what has changed in a node: the transport, the log, and the subscribers of `changes`.
- */
+/** Publishes changes in a node's status to the transport, the logger and the subscribers of `changes`. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import * as SubscriptionRef from "effect/SubscriptionRef"
@@ -21,10 +19,10 @@ import * as Status from "./status.ts"
 
 export interface StatusPublisher {
   readonly status: Effect.Effect<Status.Status>
-  /** The status now, and again after each change that `Status.differs` names. */
+  /** Emits the current status, and again after each change that `Status.differs` detects. */
   readonly changes: Stream.Stream<Status.Status>
-  /** Publishes what a turn of the loop has changed. Returns undefined if there is nothing to tell. */
-  readonly onTurn: (before: State, after: State) => Effect.Effect<void> | undefined
+  /** Publishes the changes of a loop iteration. Returns undefined if there are none. */
+  readonly onIteration: (before: State, after: State) => Effect.Effect<void> | undefined
   /** Publishes that the node has stopped. */
   readonly stop: (reason: Fatal) => Effect.Effect<void>
 }
@@ -33,14 +31,14 @@ export interface Options extends Omit<Metrics.Options, "status" | "watch"> {
   readonly spans: NodeSpans
   readonly events: EventHistory
   readonly history: LeaderHistory
-  readonly queryTime: { readonly onTurn: (after: State) => void }
+  readonly queryTime: { readonly onIteration: (after: State) => void }
   /** The members in this node's `bootstrap` option. Their addresses may be newer than those in the log. */
   readonly elsewhere: ReadonlyArray<Member>
 }
 
 /**
- * The members that this node connects to. A removed node may not have the newest members in its log, so it also
- * connects to those that another node has told it (`State.successors`).
+ * The members that this node connects to. A removed node's log may lack the latest membership, so it also connects to
+ * the members that a peer has reported (`State.successors`).
  */
 const contactsOf = ({ log, successors }: State): ReadonlyArray<Member> => {
   const members = reachable(Log.membership(log))
@@ -48,7 +46,7 @@ const contactsOf = ({ log, successors }: State): ReadonlyArray<Member> => {
   return [...members, ...others]
 }
 
-/** Carries out both effects. Undefined if there are none. */
+/** Runs two optional effects in sequence. Undefined if both are undefined. */
 const both = (first: Effect.Effect<void> | undefined, second: Effect.Effect<void> | undefined) =>
   first === undefined || second === undefined ? first ?? second : Effect.andThen(first, second)
 
@@ -56,8 +54,8 @@ const both = (first: Effect.Effect<void> | undefined, second: Effect.Effect<void
 const logAll = <A>(all: ReadonlyArray<A> | undefined, log: (each: A) => Effect.Effect<void>) =>
   all && Effect.forEach(all, (each) => log(each), { discard: true })
 
-const logTrouble = ({ isOver, sentence }: LocalHealth.News) =>
-  isOver ? Effect.logInfo(sentence) : Effect.logWarning(sentence)
+const logHealthChange = ({ isResolved, message }: LocalHealth.HealthChange) =>
+  isResolved ? Effect.logInfo(message) : Effect.logWarning(message)
 
 export const make = Effect.fnUntraced(function*(options: Options) {
   const {
@@ -70,7 +68,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     elsewhere,
     events,
     history,
-    introductions,
+    handshake,
     queryTime,
     spans
   } = options
@@ -85,7 +83,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const setMembers = (state: State) => connection.setMembers(contactsOf(state), elsewhere)
   yield* setMembers(current.state)
   const watch = new UnreachableMembers()
-  const selfWatch = new LocalHealth.LocalHealth()
+  const localHealth = new LocalHealth.LocalHealth()
   const metrics = yield* Metrics.make({ ...options, status: statusNow, watch })
 
   const publish = Effect.fnUntraced(function*(before: State, after: State) {
@@ -93,7 +91,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     yield* Effect.logDebug(Describe.state(after))
     if (Status.hasWon(before, after)) {
       const reason = history.all.at(-1)?.reason
-      yield* Effect.logInfo(`${after.id} leads in term ${after.term}: ${reason}`)
+      yield* Effect.logInfo(`${after.id} is the leader in term ${after.term}: ${reason}`)
     }
     for (const { fact, id, message } of Status.alarms(before, after)) {
       alarms.raise("disk", id, fact)
@@ -106,19 +104,19 @@ export const make = Effect.fnUntraced(function*(options: Options) {
 
   const publisher: StatusPublisher = {
     status: Effect.sync(statusNow),
-    // A new subscriber first gets the status of this moment, not that of the last change.
-    changes: Stream.map(SubscriptionRef.changes(published), (told, place) => place === 0 ? statusNow() : told),
-    onTurn: (before, after) => {
-      activity.onTurn(before, after)
-      history.onTurn(before, after)
-      queryTime.onTurn(after)
-      const ofMembers = logAll(watch.news(after), Effect.logInfo)
-      events.onTurn(after, watch.lost)
-      const ofSelf = logAll(selfWatch.news(before, after), logTrouble)
-      const told = both(introductions.warn(), both(ofMembers, ofSelf))
+    // A new subscriber first receives the current status, not the last published one.
+    changes: Stream.map(SubscriptionRef.changes(published), (status, i) => i === 0 ? statusNow() : status),
+    onIteration: (before, after) => {
+      activity.onIteration(before, after)
+      history.onIteration(before, after)
+      queryTime.onIteration(after)
+      const memberLogs = logAll(watch.changes(after), Effect.logInfo)
+      events.onIteration(after, watch.lost)
+      const localLogs = logAll(localHealth.changes(before, after), logHealthChange)
+      const logs = both(handshake.warn(), both(memberLogs, localLogs))
       const differs = Status.differs(before, after)
-      if (!differs && before.successors === after.successors) return told
-      return both(told, differs ? publish(before, after) : setMembers(after))
+      if (!differs && before.successors === after.successors) return logs
+      return both(logs, differs ? publish(before, after) : setMembers(after))
     },
     stop: (reason) =>
       Effect.suspend(() => {

@@ -1,2 +1,2 @@
-/** The release of effect-raft. A test compares it with `package.json`, which browsers cannot read. */
+/** The effect-raft version. It duplicates `package.json`, which browsers cannot read; a test compares the two. */
 export const release = "0.0.0"

@@ -1,8 +1,8 @@
 /**
- * Spans of calls: one for each command, query and change of members, as a child of the caller's span.
+ * Tracing spans for calls: one per command, query and membership change, as a child of the caller's span.
  *
- * Effect's default tracer keeps spans that nobody reads, and to make one can take longer than a command. So there are
- * spans only if the caller has another tracer, for example that of `OtlpTracer`.
+ * Spans of Effect's default tracer are never exported, and creating one can take longer than a command. Spans are
+ * therefore created only if the caller has another tracer, such as `OtlpTracer`.
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
@@ -17,14 +17,14 @@ export interface Call {
   readonly root?: boolean
 }
 
-/** Told the place of a command in the log, and whether this node has sent the command to the leader. */
+/** Receives a command's log index, and whether this node forwarded the command to the leader. */
 export type Applied = (index: Index, isForwarded: boolean) => void
 
 export const attributesOf = (
   { cluster = "raft", id }: { readonly cluster?: string | undefined; readonly id: string }
 ): Call["attributes"] => ({ "raft.cluster": cluster, "raft.node": id })
 
-/** Names the calls of a service: `Counter.Add` for the command `Add` of `app/Counter`. */
+/** Builds the span descriptions for a service: `Counter.Add` for the command `Add` of `app/Counter`. */
 export const ofService = (
   service: string,
   kind: Tracer.SpanKind,
@@ -34,11 +34,11 @@ export const ofService = (
   return (tag) => ({ name: `${name}.${tag}`, kind, attributes: { ...attributes, "raft.service": service } })
 }
 
-/** Whether anybody can see the spans of a tracer. Effect's default one may be given as undefined, as fibers have it. */
+/** Whether a tracer's spans are exported. Fibers represent Effect's default tracer as undefined. */
 export const isRecorded = (tracer: Tracer.Tracer | undefined): boolean =>
   tracer !== undefined && tracer !== Tracer.nativeTracer
 
-/** Makes a call, in a span if somebody records spans. Only then `make` gets a function to tell the command's place. */
+/** Runs a call, in a span if tracing is enabled. Only then does `make` receive a callback for the log index. */
 export const during = <A, E>(
   call: Call,
   make: (applied?: Applied) => Effect.Effect<A, E>
@@ -53,15 +53,15 @@ export const during = <A, E>(
       : make()
   )
 
-/** Begins a call whose caller waits for `resume`. It may return what to do if the caller is interrupted. */
+/** Starts a call that completes through `resume`. May return an effect to run if the caller is interrupted. */
 export type Start<A, E> = (
   resume: (result: Effect.Effect<A, E>) => void,
   applied?: Applied
 ) => Effect.Effect<void> | void
 
 /**
- * Does the same for a call that is a callback. Without spans its fiber has one effect to run, and not three. That saves
- * 7 % of the processor time of a command.
+ * Like `during`, for a callback-based call. Without tracing, the fiber runs one effect instead of three, which saves 7%
+ * of a command's CPU time.
  */
 export const callback = <A, E>(call: Call, start: Start<A, E>): Effect.Effect<A, E> =>
   Effect.callback((resume) =>

@@ -1,7 +1,4 @@
-/**
- * Spans of rare work: the requests of operators, and what a node does by itself, which has no parent: elections,
- * snapshots and restores.
- */
+/** Tracing spans for infrequent work: admin requests, and root spans for elections, snapshots and restores. */
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -17,19 +14,19 @@ export interface NodeSpans extends SnapshotSpans {
     more: Call["attributes"],
     make: () => Effect.Effect<A, E>
   ) => Effect.Effect<A, E>
-  /** Must be called when the role of the node has changed. */
+  /** Must be called when the node's role changes. */
   readonly onChange: (before: State, after: State) => void
 }
 
-const isStanding = ({ role }: State): boolean => role._tag === "PreCandidate" || role._tag === "Candidate"
+const isCampaigning = ({ role }: State): boolean => role._tag === "PreCandidate" || role._tag === "Candidate"
 
-/** Makes the spans of a node. If an election is under way when the scope closes, its span ends as interrupted. */
+/** Creates a node's spans. If an election is in progress when the scope closes, its span ends as interrupted. */
 export const make = Effect.fnUntraced(function*(attributes: Call["attributes"]) {
   const context = yield* Effect.context<never>()
   const clock = yield* Clock.Clock
-  const hasReader = isRecorded(Context.get(context, Tracer.Tracer))
+  const isTracing = isRecorded(Context.get(context, Tracer.Tracer))
   const run = Effect.runSyncWith(context)
-  /** An election begins in one turn of the loop and ends in another. */
+  /** The current election's span, which covers several loop iterations. */
   let election: Tracer.Span | undefined
 
   const endElection = (exit: Exit.Exit<void>): void => {
@@ -46,8 +43,8 @@ export const make = Effect.fnUntraced(function*(attributes: Call["attributes"]) 
       return during({ ...call, root: true }, () => effect)
     },
     onChange: (before, after) => {
-      if (isStanding(after)) {
-        if (hasReader && !isStanding(before)) {
+      if (isCampaigning(after)) {
+        if (isTracing && !isCampaigning(before)) {
           election = run(Effect.makeSpan("Raft.election", { root: true, attributes }))
         }
         return

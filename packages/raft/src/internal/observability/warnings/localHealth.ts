@@ -1,60 +1,70 @@
 /**
- * Tells what keeps this node from its work: its disk does not respond, it hands over the lead, or it knows no leader.
+ * Reports local health problems: a stalled disk, an automatic leadership transfer, or the lack of a leader.
  *
- * The leader tells which members are lost. But a node that is cut off cannot ask it, and a cluster without a majority
- * has none.
+ * The leader reports unreachable members, but a partitioned node cannot reach the leader, and a cluster without a
+ * quorum has none.
  */
 import * as Log from "../../../engine/data/Log.ts"
 import { isVoter } from "../../../engine/data/membership/Membership.ts"
 import { nobody, type State } from "../../../engine/data/State.ts"
 import * as Explain from "../../../engine/Explain.ts"
 
-/** For how many election timeouts a voter knows no leader before it says so. An election takes one or two. */
-const patience = 10
+/** A voter warns after this many election timeouts without a leader. An election takes one or two. */
+const maxLeaderlessTimeouts = 10
 
-export interface News {
-  readonly sentence: string
-  /** Whether the trouble has ended. */
-  readonly isOver: boolean
+export interface HealthChange {
+  readonly message: string
+  /** Whether the problem has been resolved. */
+  readonly isResolved: boolean
 }
 
-/** Says that this node, which leads, has asked another one to take over, if no caller has wanted that. */
-const handoverNews = (state: State): News | undefined => {
+/** Reports a leadership transfer that this leader started automatically, without a caller's request. */
+const transferChange = (state: State): HealthChange | undefined => {
   const { id, transfer } = state
   if (transfer?.request !== nobody) return undefined
-  return { sentence: `${id} hands over to ${transfer.to}, because ${Explain.whyHandsOver(state)}`, isOver: false }
+  return {
+    message: `${id} is transferring leadership to ${transfer.to}, because ${Explain.whyHandsOver(state)}`,
+    isResolved: false
+  }
 }
 
 export class LocalHealth {
-  /** Since when this node has known no leader. Undefined while it knows one. */
-  private aloneSince: number | undefined
-  private hasTold = false
+  /** When this node lost its last known leader. Undefined while it has one. */
+  private leaderlessSince: number | undefined
+  private hasWarned = false
 
-  /** Returns the troubles that have begun or ended in this turn. Undefined without any. */
-  news(before: State, after: State): ReadonlyArray<News> | undefined {
-    const isDiskNews = before.isStalled !== after.isStalled
-    const isHandover = before.transfer !== after.transfer && after.transfer?.isAsked === true
-    // Quicker: in most turns there is nothing to tell.
-    if (!isDiskNews && !isHandover && after.leader !== undefined && this.aloneSince === undefined) return undefined
+  /** Returns the problems that started or ended in this iteration. Undefined if there are none. */
+  changes(before: State, after: State): ReadonlyArray<HealthChange> | undefined {
+    const hasDiskChanged = before.isStalled !== after.isStalled
+    const isTransferring = before.transfer !== after.transfer && after.transfer?.isAsked === true
+    // Quicker: most iterations have nothing to report.
+    if (!hasDiskChanged && !isTransferring && after.leader !== undefined && this.leaderlessSince === undefined) {
+      return undefined
+    }
     const { id, isStalled } = after
-    const sentence = `the disk of ${id} ${isStalled ? "does not respond" : "responds again"}`
-    const disk = isDiskNews ? { sentence, isOver: !isStalled } : undefined
-    const handover = isHandover ? handoverNews(after) : undefined
-    return [disk, handover, this.leaderNews(after)].filter((each) => each !== undefined)
+    const message = `the disk of ${id} ${isStalled ? "does not respond" : "responds again"}`
+    const disk = hasDiskChanged ? { message, isResolved: !isStalled } : undefined
+    const transfer = isTransferring ? transferChange(after) : undefined
+    return [disk, transfer, this.leaderChange(after)].filter((each) => each !== undefined)
   }
 
-  private leaderNews(state: State): News | undefined {
+  private leaderChange(state: State): HealthChange | undefined {
     const { id, leader, log, now, settings: { electionTimeout } } = state
-    const { aloneSince = now, hasTold } = this
-    this.aloneSince = leader === undefined ? aloneSince : undefined
+    const { leaderlessSince = now, hasWarned } = this
+    this.leaderlessSince = leader === undefined ? leaderlessSince : undefined
     if (leader !== undefined) {
-      this.hasTold = false
-      return hasTold ? { sentence: `${id} knows a leader again: ${leader}`, isOver: true } : undefined
+      this.hasWarned = false
+      return hasWarned ? { message: `${id} has a leader again: ${leader}`, isResolved: true } : undefined
     }
-    const elapsed = now - aloneSince
-    if (hasTold || elapsed < patience * electionTimeout || !isVoter(Log.membership(log), id)) return undefined
-    this.hasTold = true
+    const elapsed = now - leaderlessSince
+    if (hasWarned || elapsed < maxLeaderlessTimeouts * electionTimeout || !isVoter(Log.membership(log), id)) {
+      return undefined
+    }
+    this.hasWarned = true
     const { reasons } = Explain.explain(state)
-    return { sentence: `${id} has known no leader for ${Math.round(elapsed)} ms: ${reasons.join("; ")}`, isOver: false }
+    return {
+      message: `${id} has had no leader for ${Math.round(elapsed)} ms: ${reasons.join("; ")}`,
+      isResolved: false
+    }
   }
 }

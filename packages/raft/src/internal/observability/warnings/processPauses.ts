@@ -1,24 +1,25 @@
 /**
- * Logs that this node did not run for a while.
+ * Detects and logs process pauses.
  *
- * The machine was suspended, the process was stopped, or something else in the process took the event loop. The node
- * could not answer meanwhile, and the others may have elected another leader. Only the node itself can tell.
+ * The machine was suspended, the process was stopped, or other code blocked the event loop. The node could not respond
+ * meanwhile, so the other members may have elected a new leader. Only the node itself can detect this.
  */
 import * as Effect from "effect/Effect"
 import type { State } from "../../../engine/data/State.ts"
-import type { Late } from "../../driver/timer.ts"
+import type { Oversleep } from "../../driver/timer.ts"
 
 export interface Options {
   readonly current: { readonly state: Pick<State, "id" | "settings"> }
-  /** Whether the state machine has taken so long since then. The log tells that in a line of its own. */
-  readonly hasSaidWhy: (since: number) => boolean
+  /** Whether the state machine has blocked the event loop since the given time, which is logged separately. */
+  readonly hasBlockedLoopSince: (since: number) => boolean
 }
 
-/** Judges a sleep that was over too late. */
-export const judge =
-  ({ current, hasSaidWhy }: Options) => ({ begin, millis }: Late): Effect.Effect<void> | undefined => {
+/** Logs a warning if a timer fired at least an election timeout late. */
+export const warnIfPaused =
+  ({ current, hasBlockedLoopSince }: Options) =>
+  ({ startedAt, millis }: Oversleep): Effect.Effect<void> | undefined => {
     const { id, settings: { electionTimeout } } = current.state
-    if (millis < electionTimeout || hasSaidWhy(begin)) return undefined
-    const why = "its machine or its process was paused, its clock was set ahead, or other work took the event loop"
-    return Effect.logWarning(`${id} did not run for ${Math.round(millis)} ms: ${why}`)
+    if (millis < electionTimeout || hasBlockedLoopSince(startedAt)) return undefined
+    const reason = "its machine or process was paused, its clock was set forward, or other work blocked the event loop"
+    return Effect.logWarning(`${id} did not run for ${Math.round(millis)} ms: ${reason}`)
   }

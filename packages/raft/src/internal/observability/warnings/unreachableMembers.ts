@@ -1,29 +1,29 @@
-/** Tells on the leader which members do not answer, and when they answer again. */
+/** On the leader, reports members that stop responding and members that respond again. */
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import { isLeader, type Leader, type State } from "../../../engine/data/State.ts"
 
 export class UnreachableMembers {
   private silent: ReadonlyArray<NodeId> = []
-  /** When `news` last checked the members, and when it checks them next. */
-  private lookedAt = Number.NEGATIVE_INFINITY
-  private nextLook = Number.NEGATIVE_INFINITY
+  /** When `changes` last checked the members, and when it next checks them. */
+  private checkedAt = Number.NEGATIVE_INFINITY
+  private nextCheckAt = Number.NEGATIVE_INFINITY
 
-  /** The members that have not answered this leader for an election timeout. Empty on other nodes. */
+  /** The members that have not responded to this leader for an election timeout. Empty on other nodes. */
   get lost(): ReadonlyArray<NodeId> {
     return this.silent
   }
 
-  /** Returns a sentence for each member that is newly lost or has returned. Looks once in a heartbeat interval. */
-  news(state: State): ReadonlyArray<string> | undefined {
-    // Quicker: to look more often would find the same.
-    if (state.now < this.nextLook) return undefined
+  /** Returns a message for each member that became unreachable or reachable. Checks once per heartbeat interval. */
+  changes(state: State): ReadonlyArray<string> | undefined {
+    // Quicker: more frequent checks would give the same result.
+    if (state.now < this.nextCheckAt) return undefined
     const { now, settings: { electionTimeout, heartbeatInterval } } = state
-    const wasHeldUp = now - this.lookedAt >= electionTimeout
-    this.lookedAt = now
-    this.nextLook = now + heartbeatInterval // Quicker: as above.
+    const wasPaused = now - this.checkedAt >= electionTimeout
+    this.checkedAt = now
+    this.nextCheckAt = now + heartbeatInterval // Quicker: as above.
     if (!isLeader(state)) this.silent = []
-    // If this process was paused, answers that arrived during the pause may still be unread.
-    else if (!wasHeldUp) return this.compare(state)
+    // If this process was paused, responses that arrived during the pause may still be unread.
+    else if (!wasPaused) return this.compare(state)
     return undefined
   }
 
@@ -35,8 +35,10 @@ export class UnreachableMembers {
     this.silent = silent
     const returned = before.filter((id) => !silent.includes(id) && members.some((member) => member.id === id))
     return [
-      ...silent.filter((id) => !before.includes(id)).map((id) => `${id} is lost: no answer for ${electionTimeout} ms`),
-      ...returned.map((id) => `${id} has returned`)
+      ...silent.filter((id) => !before.includes(id)).map((id) =>
+        `${id} is unreachable: no response for ${electionTimeout} ms`
+      ),
+      ...returned.map((id) => `${id} is reachable again`)
     ]
   }
 }

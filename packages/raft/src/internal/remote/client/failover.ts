@@ -9,7 +9,7 @@ import * as Effect from "effect/Effect"
 import { Unreachable } from "../../../RaftError.ts"
 import type { CommandOutcome } from "../../commands/outcome.ts"
 import { withGuardedLoggers } from "../../primitives/safeLoggers.ts"
-import { readResponse, type Request, type Response, normalize, write } from "../protocol/clientMessages.ts"
+import { normalize, readResponse, type Request, type Response, write } from "../protocol/clientMessages.ts"
 import { MemberCache } from "./memberCache.ts"
 import { RetryPolicy } from "./retryPolicy.ts"
 
@@ -284,7 +284,9 @@ class Members implements Failover {
 
   private choose(attempts: RetryPolicy, { isProbe, excluded }: Options): string | undefined {
     const known = this.endpoints.members()
-    const members = attempts.haveFailed(known.length) ? [...new Set([...known, ...this.endpoints.configured ?? []])] : known
+    const members = attempts.haveFailed(known.length)
+      ? [...new Set([...known, ...this.endpoints.configured ?? []])]
+      : known
     const { unreachableLeader, cursor, preferred } = this
     if (isProbe === true && unreachableLeader !== undefined) return unreachableLeader
     const isAllowed = (member: string) => excluded?.has(member) !== true
@@ -318,7 +320,8 @@ class Members implements Failover {
     }
     const hasLeft = members.length > 0 && !members.some(({ id }) => id === member)
     // A partitioned member has no outcome, and an older member lacks some commands and queries.
-    const isOpen = outcomes.some((outcome) => "open" in outcome || "absent" in outcome) || lacksSession(request, response)
+    const isOpen = outcomes.some((outcome) => "open" in outcome || "absent" in outcome) ||
+      lacksSession(request, response)
     // The client's streams share one request. Another member may support all of their queries.
     const isAbsent = any.some(([, { outcomes = [] }]) => outcomes.some((outcome) => "absent" in normalize(outcome)))
     if (hasLeft || isOpen || isAbsent || not === "leader" || not === "now") this.advance(member)

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as HttpFailure from "../../../shared/HttpFailure.ts"
 import type { Deadlines } from "../../primitives/deadlines.ts"
 import * as CorsFallback from "./corsFallback.ts"
-import { type Attempt, type Endpoints, type Failure, failureOf, cancelled } from "./failover.ts"
+import { type Attempt, cancelled, type Endpoints, type Failure, failureOf } from "./failover.ts"
 
 type Headers = Readonly<Record<string, string>>
 

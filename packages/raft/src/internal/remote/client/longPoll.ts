@@ -16,7 +16,7 @@ import { NotLeader } from "../../../RaftError.ts"
 import { nowOf } from "../../../shared/Monotonic.ts"
 import { generateClientId } from "../../commands/sessions/sessionKey.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
-import { type AwaitChanges, type Update, type RunQueries, shortWait } from "../protocol/clientMessages.ts"
+import { type AwaitChanges, type RunQueries, shortWait, type Update } from "../protocol/clientMessages.ts"
 import { BatchSize, tooLarge } from "./batchSize.ts"
 import * as BrowserTabs from "./browserTabs.ts"
 import { type Failover, type Failure, isFailure } from "./failover.ts"
@@ -128,7 +128,10 @@ class LongPoll {
   private readonly wait: Effect.Effect<void> = Effect.suspend(() => {
     const all = [...this.listeners]
     const now = this.now()
-    this.responseDeadline = Math.min(this.responseDeadline, now + (all.some(({ request }) => isFirst(request)) ? firstWait : wait))
+    this.responseDeadline = Math.min(
+      this.responseDeadline,
+      now + (all.some(({ request }) => isFirst(request)) ? firstWait : wait)
+    )
     const left = Math.max(shortWait, Math.ceil(this.responseDeadline - now))
     return Effect.raceAllFirst([this.pollFor(all, left), this.joined.await, this.tab.changed])
   })
@@ -149,7 +152,11 @@ class LongPoll {
   private sleep(delay: number): Effect.Effect<void> {
     return Effect.suspend(() => {
       const isUrgent = this.hasChanges || [...this.listeners].some(({ request }) => isFirst(request))
-      return Effect.raceAllFirst([Effect.sleep(isUrgent ? shortDelay : delay), this.needsFirstResult.await, this.tab.changed])
+      return Effect.raceAllFirst([
+        Effect.sleep(isUrgent ? shortDelay : delay),
+        this.needsFirstResult.await,
+        this.tab.changed
+      ])
     })
   }
 
@@ -178,10 +185,13 @@ class LongPoll {
   private pollAlone(listener: Listener): void {
     this.listeners.delete(listener)
     this.run(
-      Effect.map(this.failover.request(this.renew(listener.request), attemptTimeout, { attempts: this.attempts }), (result) => {
-        // After a failure the stream rejoins the shared poll.
-        listener.settle(Effect.succeed(isFailure(result) ? {} : result.response))
-      })
+      Effect.map(
+        this.failover.request(this.renew(listener.request), attemptTimeout, { attempts: this.attempts }),
+        (result) => {
+          // After a failure the stream rejoins the shared poll.
+          listener.settle(Effect.succeed(isFailure(result) ? {} : result.response))
+        }
+      )
     )
   }
 

@@ -17,7 +17,9 @@ export const readWith = (decode: (outcome: Outcome) => Outcome, outcome: Outcome
   try {
     return decode(outcome)
   } catch (error) {
-    return { absent: `the members run a different version whose response does not match the schema: ${messageOf(error)}` }
+    return {
+      absent: `the members run a different version whose response does not match the schema: ${messageOf(error)}`
+    }
   }
 }
 

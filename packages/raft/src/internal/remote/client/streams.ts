@@ -7,10 +7,10 @@ import { type Change, stream } from "../../service/watch/changeStream.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
 import {
   type Change as EncodedChange,
-  type Update,
+  normalize,
   type Outcome,
   type RunQueries,
-  normalize
+  type Update
 } from "../protocol/clientMessages.ts"
 import type { Operation } from "../protocol/payloadCodecs.ts"
 import type { Failover } from "./failover.ts"

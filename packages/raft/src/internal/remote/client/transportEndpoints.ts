@@ -5,7 +5,7 @@ import type { Connection, Contact, Notes } from "../../../Transport.ts"
 import * as Deadlines from "../../primitives/deadlines.ts"
 import { NodeConnections } from "../operator/nodeConnections.ts"
 import { decode, encode } from "../protocol/requestFraming.ts"
-import { type Attempt, type Endpoints, type Failure, failureOf, cancelled } from "./failover.ts"
+import { type Attempt, cancelled, type Endpoints, type Failure, failureOf } from "./failover.ts"
 import type { MemberCache } from "./memberCache.ts"
 
 /** The interval at which a waiting client checks its connection to the member, in milliseconds. */
@@ -20,7 +20,12 @@ export class TransportEndpoints implements Endpoints {
   private readonly inFlight = new Map<number, (response: string) => void>()
   private last = 0
 
-  constructor(connection: Connection, notes: Notes, configured: ReadonlyArray<Contact>, deadlines: Deadlines.Deadlines) {
+  constructor(
+    connection: Connection,
+    notes: Notes,
+    configured: ReadonlyArray<Contact>,
+    deadlines: Deadlines.Deadlines
+  ) {
     this.connections = new NodeConnections(connection, notes, configured)
     this.notes = notes
     this.deadlines = deadlines
@@ -60,7 +65,10 @@ export class TransportEndpoints implements Endpoints {
     })
 
   private connect(member: string, limit: number): Effect.Effect<NodeId, Failure> {
-    const timedOut = () => ({ ...failureOf(member, "Absent", "the connection attempt timed out", true), isTimeout: true })
+    const timedOut = () => ({
+      ...failureOf(member, "Absent", "the connection attempt timed out", true),
+      isTimeout: true
+    })
     return this.connections.reach(member).pipe(
       Effect.mapError((unreachable): Failure => ({ unreachable, isCertain: true })),
       Effect.timeoutOrElse({ duration: limit, orElse: () => Effect.fail(timedOut()) })

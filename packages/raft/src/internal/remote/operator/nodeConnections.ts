@@ -111,7 +111,10 @@ export class NodeConnections {
     const named = this.#configured.filter(({ address }) => address === name)
     if (named.length > 0) return named
     const configured = this.#configured.filter(({ address, id }) => (id ?? this.#found.get(address)) === name)
-    return [...configured, ...this.#reported.filter(({ address, id }) => id === name && configured[0]?.address !== address)]
+    return [
+      ...configured,
+      ...this.#reported.filter(({ address, id }) => id === name && configured[0]?.address !== address)
+    ]
   }
 
   #dial(contact: Contact): Effect.Effect<NodeId, Unreachable> {
@@ -129,7 +132,10 @@ export class NodeConnections {
     const absent = new Unreachable({ node: id, reason: "Absent", detail: `there is no connection to ${address}` })
     return this.#connection.setMembers(this.members).pipe(
       Effect.andThen(Effect.suspend(() => this.isConnected(id) ? Effect.succeed(id) : Effect.fail(absent))),
-      Effect.retry({ schedule: Schedule.spaced(connectTimeout.interval), times: connectTimeout.duration / connectTimeout.interval })
+      Effect.retry({
+        schedule: Schedule.spaced(connectTimeout.interval),
+        times: connectTimeout.duration / connectTimeout.interval
+      })
     )
   }
 

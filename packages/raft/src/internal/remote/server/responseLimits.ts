@@ -7,7 +7,7 @@
 import * as Text from "../../../shared/Text.ts"
 import * as BatchLimits from "../../primitives/batchLimits.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
-import { type Update, type Outcome, type Response, write } from "../protocol/clientMessages.ts"
+import { type Outcome, type Response, type Update, write } from "../protocol/clientMessages.ts"
 
 /** The approximate maximum response size in bytes. A single outcome may exceed it. */
 export const maxResponseBytes = 1024 * 1024
@@ -45,7 +45,11 @@ export interface Truncation {
 
 const firstHalf = <A>(items: ReadonlyArray<A>): ReadonlyArray<A> => items.slice(0, Math.ceil(items.length / 2))
 
-const fewerOutcomes = (outcomes: ReadonlyArray<Outcome>, bytes: number, truncation: Truncation): ReadonlyArray<Outcome> => {
+const fewerOutcomes = (
+  outcomes: ReadonlyArray<Outcome>,
+  bytes: number,
+  truncation: Truncation
+): ReadonlyArray<Outcome> => {
   const count = outcomes.filter((outcome) => !("lost" in outcome)).length
   if (count <= 1) {
     const what = truncation.isChange ? "the command was applied. Its reply" : "the result"

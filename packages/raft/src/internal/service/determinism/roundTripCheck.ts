@@ -49,7 +49,9 @@ export const make = (ast: SchemaAST.AST, hasOnlyKnownFields = KnownFields.make(a
       const restored = codec.decode(JSON.parse(StrictJson.write(codec.encode(value))))
       // Undeclared fields are dropped on both sides of the comparison.
       const change = findChange(withoutExcess(value), restored, "")
-      if (change === undefined && !hasOnlyKnownFields(value) && !hasSameFields(value, restored)) onInvalid(hasUnknownField)
+      if (change === undefined && !hasOnlyKnownFields(value) && !hasSameFields(value, restored)) {
+        onInvalid(hasUnknownField)
+      }
       return change
     } catch (error) {
       if (isExhaustion(error)) throw error

@@ -119,7 +119,9 @@ export class JsonScanner {
     this.rewind()
     while (!this.scan(minBytes)) {
       if (this.isComplete) throw malformed("the end of a value")
-      if (this.end - this.start >= maxBytes) return this.elementEnd === undefined ? undefined : this.take(this.elementEnd)
+      if (this.end - this.start >= maxBytes) {
+        return this.elementEnd === undefined ? undefined : this.take(this.elementEnd)
+      }
       yield "more"
     }
     return this.take(this.scanned)

@@ -8,7 +8,7 @@ import * as SortedMap from "../../../SortedMap.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
 import { UnknownField } from "../codec/strictDecoder.ts"
 import type { Codec } from "../codec/uncheckedCodec.ts"
-import type { Entries, Fields, Plan, Kind, Members, Pair } from "./chunkPlan.ts"
+import type { Entries, Fields, Kind, Members, Pair, Plan } from "./chunkPlan.ts"
 import type { JsonScanner, Reading } from "./jsonScanner.ts"
 
 /** Elements are decoded in batches of about this many bytes. See `chunkLength` in `streamingEncoder.ts`. */

@@ -9,7 +9,7 @@ import * as Predicate from "effect/Predicate"
 import * as Text from "../../../shared/Text.ts"
 import { isCollection } from "../codec/isCollection.ts"
 import * as StrictJson from "../codec/strictJson.ts"
-import type { Entries, Fields, Plan, Members } from "./chunkPlan.ts"
+import type { Entries, Fields, Members, Plan } from "./chunkPlan.ts"
 
 /** Lazily produces the fragments of a value's JSON. */
 type Parts = Generator<string, void>

@@ -18,7 +18,7 @@ import type { ReadOptions } from "../../driver/requests/reads.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
-import { type Rerun, type QueryResult, noResult, type QueryRequest, RerunBatch } from "../localQueries.ts"
+import { noResult, type QueryRequest, type QueryResult, type Rerun, RerunBatch } from "../localQueries.ts"
 
 export interface Options {
   readonly consistency?: ReadOptions["consistency"] | undefined

@@ -36,7 +36,9 @@ export const results = (
   const request = { tag, payload }
   const { maxAge = Number.POSITIVE_INFINITY } = options
   const scheduler = watches ?? new WatchScheduler.WatchScheduler(node)
-  const nextResult = (last: WatchScheduler.VersionedResult): Effect.Effect<WatchScheduler.VersionedResult, RequestError> =>
+  const nextResult = (
+    last: WatchScheduler.VersionedResult
+  ): Effect.Effect<WatchScheduler.VersionedResult, RequestError> =>
     maxAge === Number.POSITIVE_INFINITY ? scheduler.next(request, last) : poll(node, request, last, maxAge)
   const start: WatchScheduler.VersionedResult | undefined = undefined
   return Stream.unfold<WatchScheduler.VersionedResult | undefined, unknown, RequestError, never>(

@@ -1,7 +1,7 @@
 /**
- * The messages that this process has read, so that it does not read them again.
+ * Tracks the messages that this process has read, to avoid reading them again.
  *
- * They stay in the memory of the process: only the runner with the lock of a shard reads the messages of that shard.
+ * Claims are not replicated, because only the runner that holds a shard's lock reads that shard's messages.
  */
 import type { EntityAddress } from "effect/cluster/EntityAddress"
 import type * as Envelope from "effect/cluster/Envelope"
@@ -9,56 +9,56 @@ import { IndexSet } from "../service/indexSet.ts"
 import { addressOf } from "../service/storedJson.ts"
 import { shardOf } from "./encodeEnvelopes.ts"
 
-/** After so long a message is read again if it still waits, in milliseconds. */
+/** A message that is still unprocessed after this many milliseconds is read again. */
 const claimMillis = 10 * 60_000
 
 type Address = Envelope.Encoded["address"]
 
-const nameOf = (address: Address | EntityAddress): string => JSON.stringify(addressOf(address))
+const entityKey = (address: Address | EntityAddress): string => JSON.stringify(addressOf(address))
 
-/** The messages of one request. */
+/** The claimed messages of one request. */
 interface Claim {
   readonly address: Address
-  /** The entity, by a text that no other one has. */
+  /** A unique key for the entity. */
   readonly entity: string
   readonly type: string
   /** Empty if only an interrupt or an acknowledgement was read. */
   readonly tag: string
-  /** When a message was read last. */
+  /** The time of the most recent read. */
   readonly at: number
-  readonly places: ReadonlyArray<number>
+  readonly positions: ReadonlyArray<number>
 }
 
 export class Claims {
-  /** By the ids of the requests. Those that were read last stand at the end. */
+  /** Keyed by request ID, with the most recently read last. */
   private readonly requests = new Map<string, Claim>()
-  /** The requests to each entity. */
+  /** The IDs of the claimed requests to each entity. */
   private readonly entities = new Map<string, Set<string>>()
-  private readonly places = new IndexSet()
-  /** Whether the runner has given messages back since it last read any: it had no entities for them. */
-  hasGivenBack = false
+  private readonly positions = new IndexSet()
+  /** Whether the runner has returned messages since its last read because it had no entities for them. */
+  hasReturnedMessages = false
 
-  /** The places of the messages that were read lately. */
+  /** Drops expired claims and returns the positions of the messages that are still claimed. */
   at(now: number): IndexSet {
     for (const [id, { at }] of this.requests) {
       if (at > now - claimMillis) break
       this.release(id)
     }
-    return this.places
+    return this.positions
   }
 
   find(request: string): Claim | undefined {
     return this.requests.get(request)
   }
 
-  add(message: Envelope.Encoded, place: number, at: number): void {
+  add(message: Envelope.Encoded, position: number, at: number): void {
     const { address, requestId } = message
     const known = this.requests.get(requestId)
-    const entity = known?.entity ?? nameOf(address)
+    const entity = known?.entity ?? entityKey(address)
     const others = this.entities.get(entity)
     if (others === undefined) this.entities.set(entity, new Set([requestId]))
     else others.add(requestId)
-    this.places.add(place)
+    this.positions.add(position)
     this.requests.delete(requestId)
     this.requests.set(requestId, {
       address,
@@ -66,23 +66,23 @@ export class Claims {
       type: address.entityType,
       tag: message._tag === "Request" ? message.tag : known?.tag ?? "",
       at,
-      places: [...known?.places ?? [], place]
+      positions: [...known?.positions ?? [], position]
     })
   }
 
   release(request: string): void {
     const claim = this.requests.get(request)
     if (claim === undefined) return
-    for (const place of claim.places) this.places.delete(place)
+    for (const position of claim.positions) this.positions.delete(position)
     this.requests.delete(request)
     const others = this.entities.get(claim.entity)
     others?.delete(request)
     if (others?.size === 0) this.entities.delete(claim.entity)
   }
 
-  giveBack(address: EntityAddress): void {
-    this.hasGivenBack = true
-    for (const id of this.entities.get(nameOf(address)) ?? []) this.release(id)
+  releaseEntity(address: EntityAddress): void {
+    this.hasReturnedMessages = true
+    for (const id of this.entities.get(entityKey(address)) ?? []) this.release(id)
   }
 
   releaseShards(shards: ReadonlySet<string>): void {

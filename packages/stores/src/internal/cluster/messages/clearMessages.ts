@@ -1,25 +1,28 @@
 /**
- * Takes away what is there when the caller asks, and nothing that comes later. For if the answer gets lost, the command
- * is repeated.
+ * Idempotent deletion of messages and replies. A command is retried if its response is lost, so it deletes only what
+ * existed when it was first issued.
  */
 import * as Effect from "effect/Effect"
-import { orEarlier } from "../../retry.ts"
-import { fresh } from "../mailboxRequests.ts"
+import { orFallback } from "../../retry.ts"
+import { leaseRead } from "../mailboxRequests.ts"
 import type { LocalRunner } from "../runners/localRunner.ts"
 import type { Payload } from "../service/mailboxesApi.ts"
 import type { Mailboxes } from "../service/mailboxesService.ts"
 
-/** Lets a request run again, if `expected` is its last reply. */
+/** Makes a request run again, if `expected` is its last reply. */
 export const runAgain = (mailboxes: Mailboxes["Service"], request: Payload<"RunAgain">) =>
-  orEarlier(mailboxes.RunAgain(request), mailboxes.ClearReplies(request))
+  orFallback(mailboxes.RunAgain(request), mailboxes.ClearReplies(request))
 
-/** Makes the function that deletes the requests to an entity. */
-export const make = (mailboxes: Mailboxes["Service"], { asking: { ask }, repeats: millis }: LocalRunner["Service"]) =>
+/** Creates a function that deletes the requests to an entity. */
+export const make = (
+  mailboxes: Mailboxes["Service"],
+  { requests: { call }, retryWindow: millis }: LocalRunner["Service"]
+) =>
   Effect.fnUntraced(function*({ entity, type }: Payload<"LastPlace">) {
     const address = { entity, type }
-    // Members of earlier releases do not know it, and delete all.
-    const last = yield* ask(orEarlier(mailboxes.LastPlace(address, fresh), Effect.undefined))
+    // Members on older versions do not support `LastPlace`, and delete all of the entity's requests.
+    const last = yield* call(orFallback(mailboxes.LastPlace(address, leaseRead), Effect.undefined))
     if (last === null) return
     const all = mailboxes.ClearAddress(address)
-    yield* ask(last === undefined ? all : orEarlier(mailboxes.ClearAddress({ ...address, last, millis }), all))
+    yield* call(last === undefined ? all : orFallback(mailboxes.ClearAddress({ ...address, last, millis }), all))
   })

@@ -1,4 +1,4 @@
-/** Puts Effect's envelopes and replies into the form in which the cluster stores them. */
+/** Converts Effect's envelopes and replies to their stored form. */
 import type * as Envelope from "effect/cluster/Envelope"
 import type * as Reply from "effect/cluster/Reply"
 import * as Snowflake from "effect/cluster/Snowflake"
@@ -7,16 +7,16 @@ import { isOfCronJob, isOfWorkflow, isRun } from "../service/workflows.ts"
 
 export const shardOf = ({ group, id }: Envelope.Encoded["address"]["shardId"]): string => `${group}:${id}`
 
-/** A child of a workflow names its parent in this field of its payload. */
+/** The payload field in which a child workflow references its parent. */
 const parent = "~effect/cluster/ClusterWorkflowEngine/payloadParentKey"
 
-/** Whether a request begins something new. All others belong to workflows and cron jobs that are under way. */
+/** Whether a request starts new work, as opposed to continuing a workflow or cron job. */
 export const isNewWork = ({ address, payload, tag }: Envelope.PartialRequestEncoded): boolean => {
-  const called = { type: address.entityType, tag }
-  if (isOfCronJob(called)) return false
-  if (!isOfWorkflow(called)) return true
+  const target = { type: address.entityType, tag }
+  if (isOfCronJob(target)) return false
+  if (!isOfWorkflow(target)) return true
   const isChild = typeof payload === "object" && payload !== null && parent in payload
-  return isRun(called) && !isChild
+  return isRun(target) && !isChild
 }
 
 export const toSave = (
@@ -25,7 +25,7 @@ export const toSave = (
     readonly primaryKey: string | null
     readonly deliverAt: number | null
     readonly maxRequests: number
-    /** The process that sends the request. Another one may send the same request under the same id. */
+    /** The sending process. Another process may send the same request with the same ID. */
     readonly sender: string
   }
 ): Payload<"Save"> => ({
@@ -47,7 +47,7 @@ export const toNote = (envelope: Exclude<Envelope.Encoded, Envelope.PartialReque
   reply: envelope._tag === "AckChunk" ? envelope.replyId : null
 })
 
-/** A workflow that waits for something has ended its run for now. That reply is not its last one. */
+/** Whether a reply is final. A suspended workflow replies with an exit, but will reply again after it resumes. */
 export const isFinal = (reply: Reply.Encoded): boolean => {
   if (reply._tag !== "WithExit" || reply.exit._tag !== "Success") return true
   const { value } = reply.exit

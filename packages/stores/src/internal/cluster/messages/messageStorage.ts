@@ -1,14 +1,14 @@
-/** Effect's `MessageStorage` over the mailboxes. */
+/** Effect's `MessageStorage`, backed by the `Mailboxes` service. */
 import type { EntityAddress } from "effect/cluster/EntityAddress"
 import * as Envelope from "effect/cluster/Envelope"
 import * as MessageStorage from "effect/cluster/MessageStorage"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { orEarlier } from "../../retry.ts"
-import { fresh, type MailboxRequests, near } from "../mailboxRequests.ts"
+import { orFallback } from "../../retry.ts"
+import { leaseRead, type MailboxRequests, staleRead } from "../mailboxRequests.ts"
 import * as Pagination from "../pagination.ts"
-import { answersFor, LocalRunner } from "../runners/localRunner.ts"
+import { canReadLocally, LocalRunner } from "../runners/localRunner.ts"
 import { Mailboxes } from "../service/mailboxesService.ts"
 import { addressOf, readRequest } from "../service/storedJson.ts"
 import { isOfWorkflow } from "../service/workflows.ts"
@@ -25,106 +25,112 @@ export interface Options {
   readonly maxRequests: number
   /** In milliseconds. */
   readonly workflowRetention: number
-  /** Whether this process has no node of its own, so that each question leaves the process. */
-  readonly isOutside: boolean
+  /** Whether this process is a remote client, so that every query crosses the network. */
+  readonly isRemote: boolean
 }
 
-/** So many requests are deleted by one command. */
-const bite = 100
+/** The maximum number of requests that one command deletes. */
+const deleteBatchSize = 100
 
 /**
- * How fresh an answer about the messages to an entity must be.
+ * Chooses the read consistency for a query about an entity's messages.
  *
- * A workflow asks for its own messages, such as an interrupt. If the own node does not have one yet, the runner
- * delivers it to the workflow later, and the workflow acts on it then. Anybody may ask for the run itself.
+ * A workflow may read its own messages, such as interrupts, from stale state: if the local node lacks one, the runner
+ * delivers it later and the workflow handles it then. The `run` request is excluded because any process may query it.
  */
-const freshnessOf = (self: LocalRunner["Service"], { entityType, shardId }: EntityAddress, tag: string) =>
+const consistencyFor = (self: LocalRunner["Service"], { entityType, shardId }: EntityAddress, tag: string) =>
   isOfWorkflow({ type: entityType }) && tag !== "run"
-    ? Effect.map(answersFor(self, [shardOf(shardId)]), (isNear) => isNear ? near : fresh)
-    : Effect.succeed(fresh)
+    ? Effect.map(canReadLocally(self, [shardOf(shardId)]), (isLocal) => isLocal ? staleRead : leaseRead)
+    : Effect.succeed(leaseRead)
 
 /** Stores an interrupt or an acknowledgement. */
 const note = (mailboxes: Mailboxes["Service"], envelope: Parameters<typeof toNote>[0]) => {
   const note = toNote(envelope)
-  return orEarlier(mailboxes.Note({ ...note, isOnce: true }), mailboxes.Note(note))
+  return orFallback(mailboxes.Note({ ...note, isOnce: true }), mailboxes.Note(note))
 }
 
-/** Deletes by several commands, so that others can come between. */
+/** Deletes in batches so that other commands can interleave. */
 const deleteProcessed = (
   mailboxes: Mailboxes["Service"],
-  { asking: { ask }, repeats: millis }: LocalRunner["Service"]
+  { requests: { call }, retryWindow: millis }: LocalRunner["Service"]
 ): MessageStorage.Encoded["deleteProcessed"] =>
   Effect.fnUntraced(function*({ completedBefore, entityType: type, limit }) {
     const before = Number.isNaN(completedBefore) ? 0 : Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, completedBefore))
-    const whole = Math.floor(limit)
+    const total = Math.floor(limit)
     let count = 0
-    while (count < whole) {
-      // Untested: without the bound as many are deleted, and others have to wait.
-      const most = Math.min(bite, whole - count)
-      const finished = { type, before, limit: most }
-      const remembered = mailboxes.DeleteFinished({ ...finished, millis })
-      const deleted = yield* ask(orEarlier(remembered, mailboxes.DeleteFinished(finished)))
+    while (count < total) {
+      // Untested: without the bound, the same requests are deleted but other commands wait longer.
+      const batchSize = Math.min(deleteBatchSize, total - count)
+      const finished = { type, before, limit: batchSize }
+      const deduplicated = mailboxes.DeleteFinished({ ...finished, millis })
+      const deleted = yield* call(orFallback(deduplicated, mailboxes.DeleteFinished(finished)))
       count += deleted
-      if (deleted < most) break
+      if (deleted < batchSize) break
     }
     return count
   })
 
-/** Finds the request that has a key. */
+/** Looks up a request ID by primary key. */
 const idOf = (
   mailboxes: Mailboxes["Service"],
-  { ask }: MailboxRequests,
+  { call }: MailboxRequests,
   key: string,
-  freshness: typeof fresh | typeof near
+  consistency: typeof leaseRead | typeof staleRead
 ) =>
   Effect.map(
-    ask(mailboxes.ByKey({ key }, freshness)),
+    call(mailboxes.ByKey({ key }, consistency)),
     (found) => Option.map(Option.fromNullOr(found), ({ original }) => Snowflake.Snowflake(original))
   )
 
-/** What is asked about requests, and how they are removed. */
-const kept = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"], gathering: Pagination.Pagination) =>
+/** The methods that look up and delete stored requests. */
+const storedRequests = (
+  mailboxes: Mailboxes["Service"],
+  self: LocalRunner["Service"],
+  pagination: Pagination.Pagination
+) =>
   ({
-    requestIdForPrimaryKey: (key) => idOf(mailboxes, self.asking, key, fresh),
+    requestIdForPrimaryKey: (key) => idOf(mailboxes, self.requests, key, leaseRead),
     requestsForAddress: Effect.fnUntraced(function*({ address, tag }) {
-      const texts = yield* gathering.requests({ ...addressOf(address), tag }, yield* freshnessOf(self, address, tag))
-      return texts.map(readRequest)
+      const serialized = yield* pagination.requests(
+        { ...addressOf(address), tag },
+        yield* consistencyFor(self, address, tag)
+      )
+      return serialized.map(readRequest)
     }),
-    repliesFor: (ids) => gathering.replies(ids, false, fresh),
-    repliesForUnfiltered: (ids) => gathering.replies(ids, true, fresh),
+    repliesFor: (ids) => pagination.replies(ids, false, leaseRead),
+    repliesForUnfiltered: (ids) => pagination.replies(ids, true, leaseRead),
     clearAddress: (address) => ClearMessages.make(mailboxes, self)(addressOf(address)),
     deleteProcessed: deleteProcessed(mailboxes, self)
   }) satisfies Partial<MessageStorage.Encoded>
 
-const makeEncoded = Effect.fnUntraced(function*(options: Options, expected: LocalReads, claims: Claims) {
+const makeEncoded = Effect.fnUntraced(function*(options: Options, localReads: LocalReads, claims: Claims) {
   const mailboxes = yield* Mailboxes
   const self = yield* LocalRunner
-  const { ask } = self.asking
-  const gathering = Pagination.make(mailboxes, self)
+  const { call } = self.requests
+  const pagination = Pagination.make(mailboxes, self)
   const save = yield* SaveRequests.make({ ...options, mailboxes, self })
   const { commit, send } = yield* SaveReplies.make({
     mailboxes,
     self,
     claims,
-    gathering,
+    pagination,
     retention: options.workflowRetention
   })
   const encoded: MessageStorage.Encoded = {
-    ...incoming({ gathering, self, claims, expected }),
-    ...kept(mailboxes, self, gathering),
+    ...incoming({ pagination, self, claims, localReads }),
+    ...storedRequests(mailboxes, self, pagination),
     saveEnvelope: (message) => {
       const { envelope } = message
       return envelope._tag === "Request"
-        ? Effect.tap(save(envelope, message), () => Effect.sync(() => expected.stored(envelope.requestId)))
-        : Effect.as(ask(note(mailboxes, envelope)), MessageStorage.SaveResultEncoded.Success())
+        ? Effect.tap(save(envelope, message), () => Effect.sync(() => localReads.stored(envelope.requestId)))
+        : Effect.as(call(note(mailboxes, envelope)), MessageStorage.SaveResultEncoded.Success())
     },
     saveReply: (reply) => Transaction.reply(reply, send),
     clearReplies: Effect.fnUntraced(function*(id, { expectedReplyId } = {}) {
       const request = String(id)
-      const last = expectedReplyId ?? (yield* gathering.replies([request], true, fresh)).at(-1)?.id
-      // The request may run again before the answer is lost. Then its next reply must stay when the command is
-      // repeated.
-      if (last !== undefined) yield* ask(ClearMessages.runAgain(mailboxes, { request, expected: String(last) }))
+      const last = expectedReplyId ?? (yield* pagination.replies([request], true, leaseRead)).at(-1)?.id
+      // The request may run again before a lost response is retried. The retry must not clear the new reply.
+      if (last !== undefined) yield* call(ClearMessages.runAgain(mailboxes, { request, expected: String(last) }))
       claims.release(request)
     }),
     withTransaction: (effect) => Transaction.run(effect, commit)
@@ -132,32 +138,32 @@ const makeEncoded = Effect.fnUntraced(function*(options: Options, expected: Loca
   return encoded
 })
 
-/** A reply that cannot be stored is replaced by a defect. Otherwise its caller would wait for ever. */
+/** A reply that cannot be stored is replaced by a defect. Otherwise its caller would wait forever. */
 export const make = Effect.fnUntraced(function*(options: Options) {
   const mailboxes = yield* Mailboxes
   const self = yield* LocalRunner
   const scope = yield* Effect.scope
-  const [expected, claims] = [new LocalReads(self), new Claims()]
-  const storage = yield* MessageStorage.makeEncoded(yield* makeEncoded(options, expected, claims))
+  const [localReads, claims] = [new LocalReads(self), new Claims()]
+  const storage = yield* MessageStorage.makeEncoded(yield* makeEncoded(options, localReads, claims))
   return MessageStorage.MessageStorage.of({
     ...storage,
-    registerReplyHandler: (message) => expected.whileWaiting(message, storage.registerReplyHandler(message)),
+    registerReplyHandler: (message) => localReads.whileWaiting(message, storage.registerReplyHandler(message)),
     requestIdForPrimaryKey: (request) =>
       Effect.flatMap(
-        freshnessOf(self, request.address, request.tag),
-        (freshness) => idOf(mailboxes, self.asking, Envelope.primaryKeyByAddress(request), freshness)
+        consistencyFor(self, request.address, request.tag),
+        (consistency) => idOf(mailboxes, self.requests, Envelope.primaryKeyByAddress(request), consistency)
       ),
     saveReply: (reply) =>
-      Effect.catchTag(Effect.andThen(expected.findRunner, storage.saveReply(reply)), "PersistenceError", (error) => {
+      Effect.catchTag(Effect.andThen(localReads.findRunner, storage.saveReply(reply)), "PersistenceError", (error) => {
         const { _tag, id, requestId } = reply.reply
         const substitute = SaveReplies.substituteOf({ id: String(id), requestId: String(requestId) }, error)
         if (substitute === undefined) return Effect.fail(error)
         const address = claims.find(String(requestId))?.address
         const saved = storage.saveReply(substitute)
         if (_tag === "WithExit" || address === undefined) return saved
-        // A stream waits for the acknowledgement of its chunk, and its entity for the end of the stream. Nobody reads
-        // it.
-        return Effect.andThen(saved, Effect.asVoid(Effect.forkIn(expected.interrupt(requestId, address), scope)))
+        // The stream waits for its chunk to be acknowledged and the entity waits for the stream to end, but the stream
+        // no longer has a consumer.
+        return Effect.andThen(saved, Effect.asVoid(Effect.forkIn(localReads.interrupt(requestId, address), scope)))
       })
   })
 })

@@ -1,10 +1,10 @@
-/** Stores the replies of the runner of this process. */
+/** Stores the replies of the local runner. */
 import type { PersistenceError } from "effect/cluster/ClusterError"
 import * as Reply from "effect/cluster/Reply"
 import * as Snowflake from "effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { near, Unstorable } from "../mailboxRequests.ts"
+import { staleRead, Unstorable } from "../mailboxRequests.ts"
 import type { Pagination } from "../pagination.ts"
 import type { LocalRunner } from "../runners/localRunner.ts"
 import type { Payload } from "../service/mailboxesApi.ts"
@@ -18,7 +18,7 @@ import { toReply } from "./encodeEnvelopes.ts"
 type Replies = ReadonlyArray<Reply.Encoded>
 type NewReplies = Payload<"Reply">["replies"]
 
-/** What a caller gets in the place of a reply that cannot be stored; undefined if the error does not say that. */
+/** Returns the defect that replaces an unstorable reply, or undefined for any other error. */
 export const substituteOf = (reply: Pick<Reply.Encoded, "id" | "requestId">, { cause }: PersistenceError) =>
   cause instanceof Unstorable
     ? Reply.ReplyWithContext.fromDefect({
@@ -32,23 +32,23 @@ export interface Options {
   readonly mailboxes: Mailboxes["Service"]
   readonly self: LocalRunner["Service"]
   readonly claims: Claims
-  readonly gathering: Pagination
-  /** How long finished workflows are kept, in milliseconds. */
+  readonly pagination: Pagination
+  /** The retention of finished workflows, in milliseconds. */
   readonly retention: number
 }
 
-/** A workflow that has ended needs its timers no more. All its parts would be kept as long as one of them runs. */
-const clearTimers = Effect.fnUntraced(function*({ gathering, mailboxes, self }: Options, entity: string) {
-  const left = yield* gathering.requests({ type: timers, entity, tag: "run" }, near)
-  if (left.length > 0) yield* ClearMessages.make(mailboxes, self)({ type: timers, entity })
+/** Deletes a finished workflow's timers. A pending timer would keep all of the workflow's requests from expiring. */
+const clearTimers = Effect.fnUntraced(function*({ pagination, mailboxes, self }: Options, entity: string) {
+  const remaining = yield* pagination.requests({ type: timers, entity, tag: "run" }, staleRead)
+  if (remaining.length > 0) yield* ClearMessages.make(mailboxes, self)({ type: timers, entity })
 })
 
 export const make = Effect.fnUntraced(function*(options: Options) {
   const { claims, mailboxes, retention, self } = options
   const scope = yield* Effect.scope
 
-  /** The runner has the exit of a request. */
-  const end = Effect.fnUntraced(function*({ isFinal, request }: NewReplies[number]) {
+  /** Cleans up after a request's exit has been stored. */
+  const onExit = Effect.fnUntraced(function*({ isFinal, request }: NewReplies[number]) {
     const claim = claims.find(request)
     claims.release(request)
     if (claim === undefined || !isRun(claim) || !isFinal) return
@@ -57,13 +57,13 @@ export const make = Effect.fnUntraced(function*(options: Options) {
 
   const send = Effect.fnUntraced(function*(replies: NewReplies) {
     const runner = self.runner === undefined ? null : self.nameOf(self.runner.address)
-    yield* self.asking.ask(mailboxes.Reply({ replies, runner, retention }))
-    yield* Effect.forEach(replies, (reply) => reply.sequence === null ? end(reply) : Effect.void, { discard: true })
+    yield* self.requests.call(mailboxes.Reply({ replies, runner, retention }))
+    yield* Effect.forEach(replies, (reply) => reply.sequence === null ? onExit(reply) : Effect.void, { discard: true })
   })
 
   /**
-   * Ends a transaction. If its replies cannot be stored, their callers get that as a defect. Effect takes the
-   * transaction for a failed one then, and finds that its requests have been answered.
+   * Commits a transaction. If its replies cannot be stored, their callers receive a defect. Effect then treats the
+   * transaction as failed, and finds that its requests already have replies.
    */
   const commit = (replies: Replies) =>
     Effect.tapError(send(replies.map(toReply)), (error) => {
@@ -74,7 +74,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
       )
     })
 
-  // With 64 callers this saves a tenth of the work for a request.
-  const sendSoon = yield* Batching.make({ store: send, sizeOf: ({ text }) => text.length })
-  return { send: (reply: Reply.Encoded) => Effect.asVoid(sendSoon(toReply(reply))), commit }
+  // With 64 callers, batching saves a tenth of the work per request.
+  const sendBatched = yield* Batching.make({ store: send, sizeOf: ({ text }) => text.length })
+  return { send: (reply: Reply.Encoded) => Effect.asVoid(sendBatched(toReply(reply))), commit }
 })

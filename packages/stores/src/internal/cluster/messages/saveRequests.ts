@@ -1,4 +1,4 @@
-/** Stores the requests of callers in this process. */
+/** Stores the requests of local callers. */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import { PersistenceError } from "effect/cluster/ClusterError"
 import type * as Envelope from "effect/cluster/Envelope"
@@ -9,7 +9,7 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import { fresh, near } from "../mailboxRequests.ts"
+import { leaseRead, staleRead } from "../mailboxRequests.ts"
 import type { LocalRunner } from "../runners/localRunner.ts"
 import { Full, IdTaken, type Payload } from "../service/mailboxesApi.ts"
 import type { Mailboxes } from "../service/mailboxesService.ts"
@@ -21,53 +21,53 @@ export interface Options {
   readonly mailboxes: Mailboxes["Service"]
   readonly self: LocalRunner["Service"]
   readonly maxRequests: number
-  /** Whether this process has no node of its own, so that each question leaves the process. */
-  readonly isOutside: boolean
+  /** Whether this process is a remote client, so that every query crosses the network. */
+  readonly isRemote: boolean
 }
 
 type Save = Parameters<MessageStorage.Encoded["saveEnvelope"]>[0]
 
 /**
- * Looks for a request that is stored already. Workflows that go on send most of their requests again, and to ask costs
- * no entry in the log. If the own node has never heard of the key, it is not worth asking the others. A process without
- * a node has to wait for each answer, so it asks only for work that is under way.
+ * Looks up a request that may already be stored. A resumed workflow resends most of its requests, and a query costs no
+ * log entry. If the local node lacks the key, the leader is not queried. A remote client pays a round trip per query,
+ * so it checks only requests that continue existing work.
  */
-const findStored = ({ isOutside, mailboxes, self: { asking: { ask } } }: Options) => {
+const findStored = ({ isRemote, mailboxes, self: { requests: { call } } }: Options) => {
   const find = Effect.fnUntraced(function*(key: string) {
-    const isWorthwhile = isOutside || (yield* mailboxes.ByKey({ key }, near)) !== null
-    return isWorthwhile ? yield* mailboxes.ByKey({ key }, fresh) : null
+    const mayExist = isRemote || (yield* mailboxes.ByKey({ key }, staleRead)) !== null
+    return mayExist ? yield* mailboxes.ByKey({ key }, leaseRead) : null
   })
   return (envelope: Envelope.PartialRequestEncoded, key: string | null) =>
-    key === null || (isOutside && isNewWork(envelope)) ? Effect.succeed(null) : ask(find(key))
+    key === null || (isRemote && isNewWork(envelope)) ? Effect.succeed(null) : call(find(key))
 }
 
-/** Some member has an earlier release, and does not know the command for many requests. */
-class Earlier extends Data.TaggedError("Earlier") {}
+/** Some member runs an older version that does not support `SaveAll`. */
+class OlderMember extends Data.TaggedError("OlderMember") {}
 
-/** Stores many requests by one command, unless the members have refused that lately. */
+/** Stores a batch with one `SaveAll` command, unless that command was rejected recently. */
 const storeAll = (mailboxes: Mailboxes["Service"]) => {
-  let refusedUntil = Number.NEGATIVE_INFINITY
+  let rejectedUntil = Number.NEGATIVE_INFINITY
   return Effect.fnUntraced(function*(requests: Payload<"SaveAll">["requests"]) {
-    if ((yield* Monotonic.now) < refusedUntil) return yield* new Earlier()
+    if ((yield* Monotonic.now) < rejectedUntil) return yield* new OlderMember()
     return yield* Effect.catchTag(
       mailboxes.SaveAll({ requests }),
       "Busy",
       Effect.fnUntraced(function*({ retryAfter }) {
-        refusedUntil = (yield* Monotonic.now) + retryAfter
-        return yield* new Earlier()
+        rejectedUntil = (yield* Monotonic.now) + retryAfter
+        return yield* new OlderMember()
       })
     )
   })
 }
 
-/** Stores the requests of many callers together. With 64 callers this saves a tenth of the work for a request. */
-const storeSoon = Effect.fnUntraced(function*({ mailboxes, self: { asking: { ask } } }: Options) {
-  const together = storeAll(mailboxes)
+/** Batches the requests of concurrent callers. With 64 callers this saves a tenth of the work per request. */
+const storeBatched = Effect.fnUntraced(function*({ mailboxes, self: { requests: { call } } }: Options) {
+  const saveAll = storeAll(mailboxes)
   const store = (requests: Payload<"SaveAll">["requests"]) => {
     const [first, second] = requests
     return first !== undefined && second === undefined
-      ? Effect.map(ask(mailboxes.Save(first)), (saved) => [saved])
-      : ask(together(requests))
+      ? Effect.map(call(mailboxes.Save(first)), (saved) => [saved])
+      : call(saveAll(requests))
   }
   const save = yield* Batching.make({ store, sizeOf: ({ text }) => text.length })
   return (request: Payload<"Save">) =>
@@ -77,7 +77,7 @@ const storeSoon = Effect.fnUntraced(function*({ mailboxes, self: { asking: { ask
         : Effect.succeed(saved))
 })
 
-/** Tells a caller who has had no answer in time that the request was done and deleted meanwhile. */
+/** The result of a retry whose request was processed and deleted before the caller received a response. */
 const withoutReply = Effect.fnUntraced(function*(id: string) {
   const originalId = Snowflake.Snowflake(id)
   const defect = new Error("the request was stored, and has been deleted since")
@@ -86,11 +86,11 @@ const withoutReply = Effect.fnUntraced(function*(id: string) {
   return MessageStorage.SaveResultEncoded.Duplicate({ originalId, lastReceivedReply })
 })
 
-/** Makes the function that stores a request, unless its key is taken. */
+/** Creates a function that stores a request unless its primary key already exists. */
 export const make = Effect.fnUntraced(function*(options: Options) {
-  const { maxRequests, self: { ticket: sender } } = options
+  const { maxRequests, self: { processId: sender } } = options
   const stored = findStored(options)
-  const store = yield* storeSoon(options)
+  const store = yield* storeBatched(options)
   return Effect.fnUntraced(function*(envelope: Envelope.PartialRequestEncoded, { deliverAt, primaryKey }: Save) {
     const known = yield* stored(envelope, primaryKey)
     const saved = known ?? (yield* store(toSave(envelope, { deliverAt, maxRequests, primaryKey, sender })))

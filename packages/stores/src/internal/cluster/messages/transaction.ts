@@ -1,16 +1,16 @@
-/** Holds back the replies of a transaction until it has succeeded. */
+/** Buffers the replies of a transaction until it succeeds. */
 import type * as Reply from "effect/cluster/Reply"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 
 type Replies = ReadonlyArray<Reply.Encoded>
 
-/** The replies of the transaction that is under way. */
+/** The buffered replies of the current transaction. */
 const Pending = Context.Reference<Array<Reply.Encoded> | undefined>("effect-raft/stores/Pending", {
   defaultValue: () => undefined
 })
 
-/** Sends a reply at once, or with its transaction. Chunks do not wait. */
+/** Sends a reply immediately, or buffers it inside a transaction. Chunks are never buffered. */
 export const reply = <E>(reply: Reply.Encoded, send: (reply: Reply.Encoded) => Effect.Effect<void, E>) =>
   Effect.flatMap(
     Pending,
@@ -18,7 +18,7 @@ export const reply = <E>(reply: Reply.Encoded, send: (reply: Reply.Encoded) => E
       pending === undefined || reply._tag === "Chunk" ? send(reply) : Effect.sync(() => void pending.push(reply))
   )
 
-/** Runs the effect, and then stores its replies together. Those of an inner transaction wait for the outer one. */
+/** Runs the effect, then stores its replies atomically. A nested transaction commits with the outer one. */
 export const run = <A, E, R, E2>(
   effect: Effect.Effect<A, E, R>,
   store: (replies: Replies) => Effect.Effect<void, E2>

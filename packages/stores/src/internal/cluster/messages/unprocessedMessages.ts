@@ -1,70 +1,70 @@
-/** The messages that wait for the runner of this process, and what it has read of them. */
+/** Reads and claims unprocessed messages for the local runner. */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import type { Encoded } from "effect/cluster/MessageStorage"
 import * as Effect from "effect/Effect"
-import { fresh, near } from "../mailboxRequests.ts"
+import { leaseRead, staleRead } from "../mailboxRequests.ts"
 import type { Pagination } from "../pagination.ts"
-import { answersFor, type LocalRunner } from "../runners/localRunner.ts"
+import { canReadLocally, type LocalRunner } from "../runners/localRunner.ts"
 import type { Payload } from "../service/mailboxesApi.ts"
-import { addressOf, readLetters } from "../service/storedJson.ts"
+import { addressOf, readMessages } from "../service/storedJson.ts"
 import type { Claims } from "./claims.ts"
 import { shardOf } from "./encodeEnvelopes.ts"
 import type { LocalReads } from "./localReads.ts"
 
 export interface Options {
-  readonly gathering: Pagination
+  readonly pagination: Pagination
   readonly self: LocalRunner["Service"]
   readonly claims: Claims
-  readonly expected: LocalReads
+  readonly localReads: LocalReads
 }
 
-/** Reads messages from the own node, if it has all that the runner was woken for. */
-const readNear = ({ expected, gathering, self }: Options) =>
+/** Reads from the local node, if it has every request that the runner was woken for. */
+const readLocal = ({ localReads, pagination, self }: Options) =>
   Effect.fnUntraced(function*(request: Payload<"Unread">) {
-    if (!self.hasNode || !expected.hasStoredHere) return undefined
-    const found = readLetters((yield* gathering.unread(request, near)).letters)
+    if (!self.hasNode || !localReads.hasStoredHere) return undefined
+    const found = readMessages((yield* pagination.unread(request, staleRead)).letters)
     const shards = found.map(({ envelope }) => shardOf(envelope.address.shardId))
-    // Others may have stored more messages just before. They must not wait for the next poll.
-    return expected.areIn(found) && (yield* answersFor(self, shards)) ? { found, hasMore: true } : undefined
+    // Other processes may have stored messages just before. `hasMore` keeps those from waiting for the next poll.
+    return localReads.areAllIn(found) && (yield* canReadLocally(self, shards)) ? { found, hasMore: true } : undefined
   })
 
-const readFresh = ({ gathering }: Options, request: Payload<"Unread">) =>
-  Effect.map(gathering.unread(request, fresh), ({ isCut, letters }) => ({
-    found: readLetters(letters),
-    hasMore: isCut
+const readFromLeader = ({ pagination }: Options, request: Payload<"Unread">) =>
+  Effect.map(pagination.unread(request, leaseRead), ({ isTruncated, letters }) => ({
+    found: readMessages(letters),
+    hasMore: isTruncated
   }))
 
 const unprocessedMessages = (options: Options): Encoded["unprocessedMessages"] => {
-  const { claims, expected } = options
-  const nearest = readNear(options)
+  const { claims, localReads } = options
+  const tryLocal = readLocal(options)
   return Effect.fnUntraced(function*(shards, now, { addresses, limit = null } = {}) {
     const time = yield* Monotonic.now
     const request = { shards, now, limit, addresses: addresses?.map(addressOf) ?? null, claimed: claims.at(time) }
-    const { found, hasMore } = (yield* nearest(request)) ?? (yield* readFresh(options, request))
+    const { found, hasMore } = (yield* tryLocal(request)) ?? (yield* readFromLeader(options, request))
     for (const { envelope, place } of found) claims.add(envelope, place, time)
-    expected.noteRead(found)
-    // If the entities have no room for what was read, Effect keeps the ids, and looks for more at its next poll. Others
-    // need not wait for that. What it has given back, it would only read again.
-    const isFull = limit !== null && found.length >= limit && !claims.hasGivenBack
-    claims.hasGivenBack = false
-    if (hasMore || isFull) yield* expected.readAgain
+    localReads.markRead(found)
+    // If the entities are at capacity, Effect keeps the IDs and reads more only at its next poll. Poll now so that
+    // other messages are not delayed, unless the runner returned messages: it would only read those again.
+    const isFull = limit !== null && found.length >= limit && !claims.hasReturnedMessages
+    claims.hasReturnedMessages = false
+    if (hasMore || isFull) yield* localReads.readAgain
     return found
   })
 }
 
 export const incoming = (options: Options) => {
-  const { claims, gathering } = options
+  const { claims, pagination } = options
   return {
     unprocessedMessages: unprocessedMessages(options),
     unprocessedMessagesById: (ids, now) =>
-      Effect.map(gathering.letters(ids.map((id) => [String(id), null]), now, fresh), readLetters),
+      Effect.map(pagination.messages(ids.map((id) => [String(id), null]), now, leaseRead), readMessages),
     resetRequests: (ids) =>
       Effect.sync(() => {
         for (const id of ids) claims.release(String(id))
       }),
     resetAddresses: (addresses) =>
       Effect.sync(() => {
-        for (const address of addresses) claims.giveBack(address)
+        for (const address of addresses) claims.releaseEntity(address)
       }),
     resetShards: (shards) => Effect.sync(() => claims.releaseShards(new Set(shards)))
   } satisfies Partial<Encoded>

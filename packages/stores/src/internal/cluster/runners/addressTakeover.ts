@@ -1,45 +1,45 @@
 /**
- * Makes room for the runner of this process under its address.
+ * Evicts dead processes that are registered under the local runner's address.
  *
- * A runner that has died keeps its locks for a while. If it is started again, it need not wait for its own locks. But
- * two runners may also have one address by mistake, and then each shard must have one of them.
+ * A crashed runner keeps its locks until they expire, and its replacement should not have to wait for that. But two
+ * live runners may also share an address through misconfiguration, and each shard must still have only one owner.
  */
 import type { PersistenceError } from "effect/cluster/ClusterError"
 import * as Effect from "effect/Effect"
-import { orEarlier } from "../../retry.ts"
-import { fresh } from "../mailboxRequests.ts"
+import { orFallback } from "../../retry.ts"
+import { leaseRead } from "../mailboxRequests.ts"
 import type { Mailboxes } from "../service/mailboxesService.ts"
-import { hasEnded } from "../service/processNames.ts"
+import { hasExited } from "../service/processNames.ts"
 import type { LocalRunner } from "./localRunner.ts"
 
 export const make = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) => {
-  const { asking: { ask }, home, lockExpiration, nameOf } = self
-  /** Until when each other process had its locks when it was first seen; infinity once the mistake is logged. */
+  const { requests: { call }, memberStart, lockExpiration, nameOf } = self
+  /** Each other process's lock expiry when it was first seen; infinity once the conflict has been logged. */
   const seen = new Map<string, number>()
   const warnIfAlive = Effect.fnUntraced(function*(address: string, name: string, until: number) {
     const first = seen.get(name) ?? until
     seen.set(name, until > first ? Number.POSITIVE_INFINITY : first)
     if (until <= first) return
     yield* Effect.logError(
-      `another process runs as ${address}, so this one gets none of the shards that the other one has. ` +
-        "Give each runner a runnerAddress of its own"
+      `another process runs as ${address}, so this process cannot acquire that process's shards. ` +
+        "Give each runner a unique runnerAddress"
     )
   })
   return Effect.fnUntraced(function*(address: string): Effect.fn.Return<void, PersistenceError> {
-    for (const { left, name, until } of yield* ask(mailboxes.Processes({ address }, fresh))) {
+    for (const { left, name, until } of yield* call(mailboxes.Processes({ address }, leaseRead))) {
       if (name === nameOf(address)) continue
-      // A runner that is alive renews its locks after a third of their time.
-      const isSilent = left < lockExpiration / 2
-      if (!isSilent && (home === undefined || !hasEnded(name, home))) {
+      // A live runner renews its locks after a third of the expiration time.
+      const isOverdue = left < lockExpiration / 2
+      if (!isOverdue && (memberStart === undefined || !hasExited(name, memberStart))) {
         yield* warnIfAlive(address, name, until)
         continue
       }
-      // The other one may come back before an answer that got lost is asked for again.
-      const earlier = Effect.andThen(
+      // `Evict` is conditional because the other process may return before a lost response is retried.
+      const fallback = Effect.andThen(
         mailboxes.Release({ address: name, shard: null }),
         mailboxes.Unregister({ address: name })
       )
-      yield* ask(orEarlier(mailboxes.Evict({ address: name, until }), earlier))
+      yield* call(orFallback(mailboxes.Evict({ address: name, until }), fallback))
     }
   })
 }

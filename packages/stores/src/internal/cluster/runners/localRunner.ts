@@ -1,4 +1,4 @@
-/** What the stores know of the runner of this process. */
+/** State of the local runner, shared by the message and runner stores. */
 import { Raft } from "effect-raft/Raft"
 import * as Clock from "effect/Clock"
 import type { Sharding } from "effect/cluster/Sharding"
@@ -7,92 +7,93 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
-import { moment } from "../elapsedTime.ts"
+import { readClocks } from "../elapsedTime.ts"
 import * as MailboxRequests from "../mailboxRequests.ts"
-import { type Home, nameOf } from "../service/processNames.ts"
+import { type MemberStart, nameOf } from "../service/processNames.ts"
 import { ShardLeases } from "./shardLeases.ts"
 
 export class LocalRunner extends Context.Service<LocalRunner, {
-  /** The runner that this process has registered last, if any. */
+  /** The runner that this process registered most recently, if any. */
   runner: { readonly address: string; readonly text: string } | undefined
-  /** Effect's part of the runner, once a caller or an entity of this process has told of it. */
+  /** The runner's `Sharding` service, once captured from a local caller or entity. */
   sharding: Sharding["Service"] | undefined
-  /** No other process has the same, nor has this one after a restart. */
-  readonly ticket: string
-  /** The member of the cluster that this process is, if it is one. */
-  readonly home: Home | undefined
-  /** Names this process as the runner with an address. */
+  /** A process ID that is unique across processes and restarts. */
+  readonly processId: string
+  /** The cluster member that this process runs, if any. */
+  readonly memberStart: MemberStart | undefined
+  /** Returns this process's name for a runner address. */
   readonly nameOf: (address: string) => string
   readonly locks: ShardLeases
-  /** How long a silent runner keeps its locks, in milliseconds. */
+  /** How long an unresponsive runner keeps its locks, in milliseconds. */
   readonly lockExpiration: number
-  /** For so long a request of this process may come again, in milliseconds. */
-  readonly repeats: number
-  /** Whether this process has a node of its own. */
+  /** How long a retry of this process's requests may still arrive, in milliseconds. */
+  readonly retryWindow: number
+  /** Whether this process runs a node. */
   readonly hasNode: boolean
-  readonly asking: MailboxRequests.MailboxRequests
+  readonly requests: MailboxRequests.MailboxRequests
 }>()("effect-raft/stores/Self") {
   /** `lockExpiration` is in milliseconds. */
   static readonly layer = (lockExpiration: number, hasNode: boolean) =>
     Layer.effect(
       LocalRunner,
       Effect.gen(function*() {
-        const ticket = yield* draw
-        const home = hasNode ? yield* findHome(ticket) : undefined
+        const processId = yield* generateProcessId
+        const memberStart = hasNode ? yield* findMemberStart(processId) : undefined
         return {
           runner: undefined,
           sharding: undefined,
-          ticket,
-          home,
-          nameOf: (address) => nameOf(address, ticket, home),
+          ticket: processId,
+          home: memberStart,
+          nameOf: (address) => nameOf(address, processId, memberStart),
           locks: new ShardLeases(),
           lockExpiration,
-          // The last one may be on its way for a while.
-          repeats: 2 * lockExpiration,
+          // The last retry may stay in flight for some time.
+          retryWindow: 2 * lockExpiration,
           hasNode,
-          asking: MailboxRequests.make(lockExpiration)
+          requests: MailboxRequests.make(lockExpiration)
         }
       })
     )
 }
 
 /**
- * Programs may seed their random numbers, and then two of them draw the same ones. So a ticket also has the time of
- * both clocks, and the number of a fiber.
+ * Generates a process ID. Applications may seed `Random`, so two processes can generate the same numbers. The ID
+ * therefore also includes both clocks and a fiber ID.
  */
-const draw = Effect.gen(function*() {
+const generateProcessId = Effect.gen(function*() {
   const clock = yield* Clock.Clock
   const { id } = yield* Effect.forkChild(Effect.void)
-  const chance = yield* Random.nextIntBetween(0, 2 ** 32)
-  const parts = [clock.currentTimeMillisUnsafe(), clock.monotonicTimeNanosUnsafe(), id, chance]
+  const random = yield* Random.nextIntBetween(0, 2 ** 32)
+  const parts = [clock.currentTimeMillisUnsafe(), clock.monotonicTimeNanosUnsafe(), id, random]
   return parts.map((part) => part.toString(36)).join("-")
 })
 
-/** The ticket of the first stores over each node. It names the start of the node. */
+/** The process ID of the first stores layer built on each node. It identifies that start of the node. */
 const starts = new WeakMap<Raft["Service"], string>()
 
-const findHome = Effect.fnUntraced(function*(ticket: string): Effect.fn.Return<Home | undefined> {
+const findMemberStart = Effect.fnUntraced(function*(processId: string): Effect.fn.Return<MemberStart | undefined> {
   const raft = Option.getOrUndefined(yield* Effect.serviceOption(Raft))
   if (raft === undefined) return undefined
-  const start = starts.get(raft) ?? ticket
+  const start = starts.get(raft) ?? processId
   starts.set(raft, start)
   return { member: (yield* raft.status).id, start }
 })
 
 /**
- * Whether a runner has these locks for certain. After a third of their time the cluster is asked, which renews them.
+ * Whether a runner certainly holds these locks. After a third of the expiration time this is false, so that the caller
+ * contacts the cluster and renews them.
  */
-export const isSure = (
+export const holdsLocks = (
   { lockExpiration, locks }: LocalRunner["Service"],
   runner: string,
   shards: ReadonlyArray<string>
-) => Effect.map(moment, (now) => shards.every((shard) => locks.has(runner, shard, now, lockExpiration / 3)))
+) => Effect.map(readClocks, (now) => shards.every((shard) => locks.has(runner, shard, now, lockExpiration / 3)))
 
 /**
- * Whether the own node can answer for these shards: no other runner can store a reply there, because this one has their
- * locks for certain.
+ * Whether the local node can serve reads for these shards. This runner certainly holds their locks, so no other runner
+ * can store a reply in them.
  */
-export const answersFor = (self: LocalRunner["Service"], shards: ReadonlyArray<string>) =>
+export const canReadLocally = (self: LocalRunner["Service"], shards: ReadonlyArray<string>) =>
   self.hasNode && self.runner !== undefined
-    ? isSure(self, self.nameOf(self.runner.address), shards)
+    ? holdsLocks(self, self.nameOf(self.runner.address), shards)
     : Effect.succeed(false)

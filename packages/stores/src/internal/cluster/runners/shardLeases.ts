@@ -1,39 +1,39 @@
 /**
- * Since when the runner of this process has the lock of each shard.
+ * Records when the local runner last acquired or renewed each shard lock.
  *
- * No other runner can get a lock before it expires. So for some time this process knows by itself that its runner has
- * it. It saves questions to the cluster, and goes on while the cluster has no leader.
+ * No other runner can acquire a lock before it expires, so ownership can be confirmed locally until then. This saves
+ * requests and keeps the runner working while the cluster has no leader.
  */
-import { between, type ElapsedTime } from "../elapsedTime.ts"
+import { elapsedBetween, type ElapsedTime } from "../elapsedTime.ts"
 
 export class ShardLeases {
   private readonly since = new Map<string, ElapsedTime>()
 
-  /** The runner has asked for these locks at the time `at`, and has got those in `held`. */
-  note(runner: string, asked: ReadonlyArray<string>, held: ReadonlyArray<string>, at: ElapsedTime): void {
-    for (const shard of asked) this.since.delete(nameOf(runner, shard))
-    for (const shard of held) this.since.set(nameOf(runner, shard), at)
+  /** Records that the runner requested these locks at time `at` and was granted those in `held`. */
+  record(runner: string, requested: ReadonlyArray<string>, held: ReadonlyArray<string>, at: ElapsedTime): void {
+    for (const shard of requested) this.since.delete(keyOf(runner, shard))
+    for (const shard of held) this.since.set(keyOf(runner, shard), at)
   }
 
-  /** The runner gives the lock of a shard back; with null those of all shards. */
-  forget(runner: string, shard: string | null): void {
+  /** Removes the lock of one shard, or of all shards if `shard` is null. */
+  remove(runner: string, shard: string | null): void {
     if (shard === null) this.since.clear()
-    else this.since.delete(nameOf(runner, shard))
+    else this.since.delete(keyOf(runner, shard))
   }
 
-  /** How many locks the runner has, as far as this process knows. */
+  /** The number of locks that the runner holds, according to local state. */
   get size(): number {
     return this.since.size
   }
 
   /**
-   * Whether the runner has asked for the lock within the last `age` milliseconds, and got it. A lock that seems too old
-   * costs a question, and one that seems too young two owners.
+   * Whether the lock was requested within the last `age` milliseconds and granted. Overestimating its age costs a
+   * request; underestimating it allows two owners.
    */
   has(runner: string, shard: string, now: ElapsedTime, age: number): boolean {
-    const since = this.since.get(nameOf(runner, shard))
-    return since !== undefined && between(since, now) < age
+    const since = this.since.get(keyOf(runner, shard))
+    return since !== undefined && elapsedBetween(since, now) < age
   }
 }
 
-const nameOf = (runner: string, shard: string): string => `${runner} ${shard}`
+const keyOf = (runner: string, shard: string): string => `${runner} ${shard}`

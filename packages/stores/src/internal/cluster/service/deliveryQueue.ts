@@ -1,30 +1,30 @@
 /**
- * The messages that wait for a runner, in the order in which a runner gets them.
+ * The messages awaiting delivery to a runner, in delivery order.
  *
- * The line follows from the requests. It is kept beside the state and not in it, because members of earlier releases
- * read the snapshots too. A node makes it when a runner first reads its messages there.
+ * The queue is derived from the requests. It is cached separately from the replicated state because older versions must
+ * be able to read the snapshots. A node builds it when a runner first reads messages from that node.
  */
 import * as SortedMap from "effect-raft/SortedMap"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
 
-/** A message that waits: a request, or something that belongs to it. */
+/** An undelivered message: a request, or one of its interrupts or acknowledgements. */
 export interface Waiting {
   readonly id: string
   readonly request: Request
-  /** The id of the interrupt or of the acknowledgement; undefined for the request itself. */
+  /** The ID of the interrupt or acknowledgement; undefined for the request itself. */
   readonly note: string | undefined
-  /** The place of its command in the log, which no other message has. */
+  /** The message's unique position, derived from the log index of its command. */
   readonly place: number
 }
 
 interface DeliveryQueue {
-  /** By their places. New messages come to the end, and so do requests that run again. */
+  /** Keyed by position. New messages and requests that run again are appended. */
   readonly ready: Map<number, Waiting>
-  /** Those that are delivered from a certain time on. */
+  /** Messages with a scheduled delivery time. */
   delayed: SortedMap.SortedMap<readonly [deliverAt: number, place: number], Waiting>
 }
 
-/** Nothing is delivered of a request with an exit, or with a chunk that waits for its acknowledgement. */
+/** A request's messages are not delivered while it has an exit or an unacknowledged chunk. */
 export const isDeliverable = ({ replies }: Request): boolean =>
   replies.every(({ isAcked, sequence }) => sequence !== null && isAcked)
 
@@ -36,46 +36,46 @@ const messagesOf = (id: string, request: Request | undefined): ReadonlyArray<Wai
 
 const isDelayed = ({ note, request }: Waiting): boolean => note === undefined && request.deliverAt > 0
 
-const add = (line: DeliveryQueue, message: Waiting): void => {
+const add = (queue: DeliveryQueue, message: Waiting): void => {
   const { place, request } = message
-  if (isDelayed(message)) line.delayed = SortedMap.set(line.delayed, [request.deliverAt, place], message)
-  else line.ready.set(place, message)
+  if (isDelayed(message)) queue.delayed = SortedMap.set(queue.delayed, [request.deliverAt, place], message)
+  else queue.ready.set(place, message)
 }
 
-const remove = (line: DeliveryQueue, message: Waiting): void => {
+const remove = (queue: DeliveryQueue, message: Waiting): void => {
   const { place, request } = message
-  if (isDelayed(message)) line.delayed = SortedMap.remove(line.delayed, [request.deliverAt, place])
-  else line.ready.delete(place)
+  if (isDelayed(message)) queue.delayed = SortedMap.remove(queue.delayed, [request.deliverAt, place])
+  else queue.ready.delete(place)
 }
 
-/** The line of the newest version of the requests. If an earlier one is asked, it gets a line of its own. */
-const lines = new WeakMap<MailboxesState["requests"], DeliveryQueue>()
+/** Caches the queue for the latest version of the requests. A query on an older version builds its own queue. */
+const queues = new WeakMap<MailboxesState["requests"], DeliveryQueue>()
 
-export const lineOf = ({ requests }: MailboxesState): DeliveryQueue => {
-  const known = lines.get(requests)
+export const deliveryQueueOf = ({ requests }: MailboxesState): DeliveryQueue => {
+  const known = queues.get(requests)
   if (known !== undefined) return known
-  const line: DeliveryQueue = { ready: new Map(), delayed: SortedMap.empty() }
+  const queue: DeliveryQueue = { ready: new Map(), delayed: SortedMap.empty() }
   const messages = Array.from(requests).flatMap(([id, request]) => messagesOf(id, request))
-  for (const message of messages.sort((one, other) => one.place - other.place)) add(line, message)
-  lines.set(requests, line)
-  return line
+  for (const message of messages.sort((one, other) => one.place - other.place)) add(queue, message)
+  queues.set(requests, queue)
+  return queue
 }
 
-/** Hands the line on to the next version of the requests, in which one request is another one. */
-export const follow = (
+/** Updates the queue for one changed request, and moves it to the next version of the requests. */
+export const updateDeliveryQueue = (
   last: MailboxesState["requests"],
   next: MailboxesState["requests"],
   id: string,
   before: Request | undefined,
   after: Request | undefined
 ): void => {
-  const line = lines.get(last)
-  if (line === undefined || next === last) return
-  lines.delete(last)
+  const queue = queues.get(last)
+  if (queue === undefined || next === last) return
+  queues.delete(last)
   const messages = messagesOf(id, after)
   for (const message of messagesOf(id, before)) {
-    if (!messages.some(({ place }) => place === message.place)) remove(line, message)
+    if (!messages.some(({ place }) => place === message.place)) remove(queue, message)
   }
-  for (const message of messages) add(line, message)
-  lines.set(next, line)
+  for (const message of messages) add(queue, message)
+  queues.set(next, queue)
 }

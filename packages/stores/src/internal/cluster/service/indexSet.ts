@@ -1,8 +1,8 @@
 /**
- * A set of places in the log, as a few numbers.
+ * A sparse bitset of message positions.
  *
- * A runner says with each question which messages it has taken. After an outage these may be a hundred thousand. Their
- * places are close together, so 32 neighbours share a number, of which each has one bit.
+ * A runner sends its claimed messages with every query, and after an outage there may be 100,000 of them. Their
+ * positions are close together, so each group of 32 consecutive positions is packed into one number.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaTransformation from "effect/SchemaTransformation"
@@ -10,32 +10,32 @@ import * as SchemaTransformation from "effect/SchemaTransformation"
 const width = 32
 
 export class IndexSet {
-  /** By the place of the first neighbour, divided by `width`. */
+  /** Bit masks, keyed by the group's first position divided by `width`. */
   private readonly groups = new Map<number, number>()
 
-  static of(places: Iterable<number>): IndexSet {
+  static of(positions: Iterable<number>): IndexSet {
     const all = new IndexSet()
-    for (const place of places) all.add(place)
+    for (const position of positions) all.add(position)
     return all
   }
 
-  has(place: number): boolean {
-    return ((this.groups.get(groupOf(place)) ?? 0) & bitOf(place)) !== 0
+  has(position: number): boolean {
+    return ((this.groups.get(groupOf(position)) ?? 0) & bitOf(position)) !== 0
   }
 
-  add(place: number): void {
-    const group = groupOf(place)
-    this.groups.set(group, (this.groups.get(group) ?? 0) | bitOf(place))
+  add(position: number): void {
+    const group = groupOf(position)
+    this.groups.set(group, (this.groups.get(group) ?? 0) | bitOf(position))
   }
 
-  delete(place: number): void {
-    const group = groupOf(place)
-    const left = (this.groups.get(group) ?? 0) & ~bitOf(place)
+  delete(position: number): void {
+    const group = groupOf(position)
+    const left = (this.groups.get(group) ?? 0) & ~bitOf(position)
     if (left === 0) this.groups.delete(group)
     else this.groups.set(group, left)
   }
 
-  /** Returns each group and its bits in turn. */
+  /** Returns a flat array of alternating group keys and bit masks. */
   toNumbers(): ReadonlyArray<number> {
     return Array.from(this.groups).flat()
   }
@@ -51,11 +51,11 @@ export class IndexSet {
   }
 }
 
-const groupOf = (place: number): number => Math.floor(place / width)
-const bitOf = (place: number): number => 1 << (place % width)
+const groupOf = (position: number): number => Math.floor(position / width)
+const bitOf = (position: number): number => 1 << (position % width)
 
-/** Its numbers are not checked one by one. Wrong ones stand for places without a message. */
+/** The numbers are not validated individually. Invalid ones denote positions that have no message. */
 export const schema = Schema.Any.pipe(Schema.decodeTo(
   Schema.declare((value): value is IndexSet => value instanceof IndexSet),
-  SchemaTransformation.transform({ decode: IndexSet.fromNumbers, encode: (places) => places.toNumbers() })
+  SchemaTransformation.transform({ decode: IndexSet.fromNumbers, encode: (positions) => positions.toNumbers() })
 ))

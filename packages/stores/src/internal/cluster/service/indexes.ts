@@ -1,10 +1,10 @@
-/** Changes requests, and keeps the indexes as they follow from the requests. */
+/** Updates requests and maintains the indexes derived from them. */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
 import * as Deduplication from "../../deduplication.ts"
-import { nameOf } from "../../digest.ts"
-import { follow, isDeliverable } from "./deliveryQueue.ts"
+import { deduplicationIdOf } from "../../digest.ts"
+import { isDeliverable, updateDeliveryQueue } from "./deliveryQueue.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
 
 export const find = ({ requests }: Pick<MailboxesState, "requests">, id: string): Request | undefined =>
@@ -32,14 +32,14 @@ const keptOf = (id: string, request: Request | undefined): ReadonlyArray<readonl
 const entityOf = (id: string, request: Request | undefined): ReadonlyArray<readonly [string, string, string]> =>
   request === undefined ? [] : [[request.entity, request.type, id]]
 
-/** Takes the old keys out of an index, and puts the new ones in. */
+/** Replaces the old keys in an index with the new ones. */
 const reindex = <K extends SortedMap.Key & ReadonlyArray<unknown>, V>(
   index: SortedMap.SortedMap<K, V>,
   before: ReadonlyArray<K>,
   after: ReadonlyArray<K>,
   value: V
 ): SortedMap.SortedMap<K, V> => {
-  // Quicker: the same keys need not go out and in again.
+  // Quicker: unchanged keys are not removed and reinserted.
   const isIn = (keys: ReadonlyArray<K>, key: K) => keys.some((other) => other.every((part, at) => part === key[at]))
   let next = index
   for (const key of before) if (!isIn(after, key)) next = SortedMap.remove(next, key)
@@ -48,8 +48,8 @@ const reindex = <K extends SortedMap.Key & ReadonlyArray<unknown>, V>(
 }
 
 /**
- * By this index, members of earlier releases find what waits. Those of this release have a line of their own: see
- * `deliveryQueue.ts`. A state with spent names is none that an earlier release can read, so it does without the index.
+ * Maintains the `waiting` index, which only older versions read; this version uses `deliveryQueue.ts`. Older versions
+ * cannot read a state that has deduplication IDs (`spent`), so such a state drops the index.
  */
 const waitingWith = (
   { spent, waiting }: MailboxesState,
@@ -61,7 +61,7 @@ const waitingWith = (
   return SortedMap.size(waiting) === 0 ? waiting : SortedMap.empty()
 }
 
-/** A request keeps its key as long as it is there. */
+/** Maintains the primary key index. A request keeps its key until it is deleted. */
 const keysWith = (
   { keys }: MailboxesState,
   id: string,
@@ -73,14 +73,14 @@ const keysWith = (
   return after === undefined ? HashMap.remove(keys, key) : HashMap.set(keys, key, id)
 }
 
-/** Replaces a request, or removes it. */
-export const file = (state: MailboxesState, id: string, after: Request | undefined): MailboxesState => {
+/** Inserts or replaces a request, or deletes it if `after` is undefined. */
+export const putRequest = (state: MailboxesState, id: string, after: Request | undefined): MailboxesState => {
   const before = find(state, id)
   const requests = after === undefined ? HashMap.remove(state.requests, id) : HashMap.set(state.requests, id, after)
-  follow(state.requests, requests, id, before, after)
+  updateDeliveryQueue(state.requests, requests, id, before, after)
   const isDeleted = before !== undefined && after === undefined
   return {
-    ...isDeleted ? Deduplication.add(state, nameOf({ id, text: before.text })) : state,
+    ...isDeleted ? Deduplication.add(state, deduplicationIdOf({ id, text: before.text })) : state,
     requests,
     keys: keysWith(state, id, before, after),
     entities: reindex(state.entities, entityOf(id, before), entityOf(id, after), null),
@@ -90,14 +90,14 @@ export const file = (state: MailboxesState, id: string, after: Request | undefin
   }
 }
 
-/** The ids of the requests to an entity. With `isPrefix`, those of all types that begin with `type`. */
+/** The IDs of the requests to an entity. With `isPrefix`, matches every type that starts with `type`. */
 export const idsOf = (
   { entities }: MailboxesState,
   entity: string,
   type: string,
   isPrefix = false
 ): ReadonlyArray<string> => {
-  // The first text behind all that begin with `type`, or the one right behind `type` itself.
+  // The exclusive upper bound: just past all strings with the prefix `type`, or just past `type` itself.
   const end = isPrefix ? `${type}\uffff` : `${type}\u0000`
   return Array.from(SortedMap.range(entities, { from: [entity, type], to: [entity, end] }), ([[, , id]]) => id)
 }

@@ -1,4 +1,4 @@
-/** The commands and queries of the mailboxes. */
+/** The commands and queries of the `Mailboxes` service. */
 import * as Replicated from "effect-raft/Replicated"
 import * as Schema from "effect/Schema"
 import * as Deduplication from "../../deduplication.ts"
@@ -7,48 +7,48 @@ import { addressOf } from "./processNames.ts"
 
 const { Array: List, Boolean: Flag, Finite, Int, NullOr, optionalKey, String: Text, Struct, Tuple, Void } = Schema
 
-/** The cluster keeps as many requests as it may, and takes no new work. */
+/** The cluster has reached `maxRequests` and rejects new work. */
 export class Full extends Schema.TaggedError<Full>()("Full", { limit: Finite }) {
   override get message() {
-    return `the cluster keeps ${this.limit} requests already, which is its maxRequests`
+    return `the cluster already stores ${this.limit} requests, which is its maxRequests limit`
   }
 }
 
 /**
- * Another message has this id. Effect makes ids of the time and the number of a machine, of which there are 1,024. So
- * two programs may make the same one.
+ * Another message has this ID. Effect builds IDs from the time and one of 1,024 machine IDs, so two processes can
+ * generate the same ID.
  */
 export class IdTaken extends Schema.TaggedError<IdTaken>()("IdTaken", { id: Text }) {
   override get message() {
-    return `another message has the id ${this.id}, so this one was not stored. Sent again, it gets an id of its own`
+    return `another message has the id ${this.id}, so this message was not stored. Send it again to get a new id`
   }
 }
 
-/** The lock of the shard is not the runner's, so its reply does not count. */
+/** The runner does not hold the shard's lock, so its reply is rejected. */
 export class LockLost extends Schema.TaggedError<LockLost>()("LockLost", { owner: NullOr(Text) }) {
   override get message() {
     const owner = this.owner === null ? "no runner" : addressOf(this.owner)
-    return `the reply was not stored: ${owner} has the lock of the shard`
+    return `the reply was not stored: ${owner} holds the shard lock`
   }
 }
 
-/** The request has another reply in this place, or under this id. */
+/** The request already has a different reply with this sequence number or ID. */
 export class AlreadyAnswered extends Schema.TaggedError<AlreadyAnswered>()("AlreadyAnswered", { request: Text }) {
   override get message() {
-    return `request ${this.request} has another reply already`
+    return `request ${this.request} already has a different reply`
   }
 }
 
 const Saved = Struct({ original: Text, last: NullOr(Text) })
-const EarlierLetter = Struct({ text: Text, last: NullOr(Text) })
-/** A message with the last reply to it. No other message ever has its place. */
-const Letter = Struct({ ...EarlierLetter.fields, place: Int })
+const LegacyMessage = Struct({ text: Text, last: NullOr(Text) })
+/** A message with its last reply. Its position (`place`) is never reused. */
+const StoredMessage = Struct({ ...LegacyMessage.fields, place: Int })
 /**
- * The id of a request, and that of an interrupt or acknowledgement which belongs to it; null for the request itself.
+ * Identifies a message: the request ID, then the ID of an interrupt or acknowledgement, or null for the request itself.
  */
-const Name = Tuple([Text, NullOr(Text)])
+const MessageRef = Tuple([Text, NullOr(Text)])
 const Address = Struct({ shard: Text, type: Text, entity: Text })
-/** For so many milliseconds, a request that was deleted is recognized if its sender repeats it. */
+/** How long a retry of a deleted request is still recognized, in milliseconds. */
 const millis = optionalKey(Finite)
 const once = optionalKey(Deduplication.Once)
 const Shards = { address: Text, shards: List(Text), millis: Finite }
@@ -60,28 +60,28 @@ const NewRequest = {
   tag: Text,
   key: NullOr(Text),
   deliverAt: Finite,
-  /** With so many requests, the cluster takes no new ones; null for those that work under way needs. */
+  /** Rejects the request if this many are already stored; null for requests that continue existing work. */
   limit: NullOr(Finite)
 }
 
 export const commands = {
   /**
-   * Stores a request. If its key is taken, it returns the request that has the key, with its last reply. The same text
-   * under the same id is the same request. If that was deleted meanwhile, it returns the id of the request itself.
+   * Stores a request. If its key exists, returns the request with that key and its last reply. A request with the same
+   * ID and `text` is a retry; if the original has since been deleted, returns the request's own ID.
    */
   Save: Replicated.command({
     payload: NewRequest,
     success: NullOr(Saved),
     error: Schema.Union([Full, IdTaken])
   }),
-  /** Stores requests in turn, and returns for each what `Save` would. Members of earlier releases do not know it. */
+  /** Stores requests in order, and returns the `Save` result for each. Older versions do not support it. */
   SaveAll: Replicated.command({
     payload: { requests: List(Struct(NewRequest)) },
     success: List(Schema.Union([Schema.Null, Saved, Full, IdTaken]))
   }),
   /**
-   * Stores an interrupt, or the acknowledgement of the chunk `reply`. With `isOnce`, a chunk that is acknowledged
-   * already keeps its acknowledgement.
+   * Stores an interrupt, or an acknowledgement of the chunk `reply`. With `isOnce`, an existing acknowledgement of the
+   * chunk is kept.
    */
   Note: Replicated.command({
     payload: { id: Text, request: Text, text: Text, reply: NullOr(Text), isOnce: optionalKey(Flag) },
@@ -91,86 +91,86 @@ export const commands = {
   Reply: Replicated.command({
     payload: {
       replies: List(Struct({ id: Text, request: Text, text: Text, sequence: NullOr(Int), at: Finite, isFinal: Flag })),
-      /** The runner that answers, which needs the lock of the shard; null for a process that is no runner. */
+      /** The replying runner, which must hold the shard's lock; null if the process is not a runner. */
       runner: NullOr(Text),
-      /** How long finished workflows are kept, in milliseconds. */
+      /** The retention of finished workflows, in milliseconds. */
       retention: Finite
     },
     success: Void,
     error: Schema.Union([LockLost, AlreadyAnswered])
   }),
-  /** Lets a request run again, if `expected` is its last reply. */
+  /** Makes a request run again, if `expected` is its last reply. */
   RunAgain: Replicated.command({ payload: { request: Text, expected: Text }, success: Void }),
-  /** The same for members of earlier releases. Without `expected` the request runs again in any case. */
+  /** The fallback for `RunAgain` on older versions. If `expected` is null, it is unconditional. */
   ClearReplies: Replicated.command({ payload: { request: Text, expected: NullOr(Text) }, success: Void }),
-  /** Deletes the requests to an entity whose places are `last` at most. Without `last` it deletes all. */
+  /** Deletes an entity's requests up to and including position `last`, or all of them without `last`. */
   ClearAddress: Replicated.command({
     payload: { type: Text, entity: Text, last: optionalKey(Int), millis },
     success: Void
   }),
   DeleteFinished: Replicated.command({ payload: { type: Text, before: Finite, limit: Int, millis }, success: Int }),
-  /** Returns the number of the runner's machine. */
+  /** Registers a runner and returns its machine ID. */
   Register: Replicated.command({
     payload: { address: Text, text: Text, isHealthy: Flag, millis: Finite, once },
     success: Int
   }),
   Unregister: Replicated.command({ payload: { address: Text }, success: Void }),
-  /** Takes its locks from a runner, and forgets it, unless it was heard since `until` was asked. */
+  /** Releases a runner's locks and unregisters it, unless its expiry has changed since `until` was read. */
   Evict: Replicated.command({ payload: { address: Text, until: Finite }, success: Void }),
   SetHealth: Replicated.command({ payload: { address: Text, isHealthy: Flag, once }, success: Void }),
-  /** Takes the locks that are free. Returns those that the runner has then. */
+  /** Acquires the locks that are free. Returns the requested locks that the runner now holds. */
   Acquire: Replicated.command({ payload: Shards, success: List(Text) }),
-  /** Renews the locks that the runner still has, and returns them. */
+  /** Renews the locks that the runner still holds, and returns them. */
   Refresh: Replicated.command({ payload: Shards, success: List(Text) }),
-  /** Gives one lock back; with null all of them. */
+  /** Releases one lock, or all locks if `shard` is null. */
   Release: Replicated.command({ payload: { address: Text, shard: NullOr(Text) }, success: Void })
 }
 
 const Unread = { shards: List(Text), now: Finite, limit: NullOr(Finite), addresses: NullOr(List(Address)) }
 
 /**
- * Answers come in parts, which fit into a message of the transport. Those that say how far they go are asked again for
- * the rest.
+ * Results are paginated to fit in a transport message. If a result has a cursor, the caller queries again for the rest.
  */
 export const queries = {
-  /** The first messages that wait in these shards. `rest` has the names of those that do not fit into the answer. */
+  /** The first undelivered messages in these shards. `rest` identifies those that did not fit in the response. */
   Unread: Replicated.query({
-    /** `claimed` has the places of messages that the runner has taken already. */
+    /** `claimed` holds the positions of the messages that the runner has already read. */
     payload: { ...Unread, claimed: IndexSet.schema },
-    success: Struct({ letters: List(Letter), rest: List(Name) })
+    success: Struct({ letters: List(StoredMessage), rest: List(MessageRef) })
   }),
-  /** The first of these messages, with null in the place of one that does not wait any more. */
-  Letters: Replicated.query({ payload: { names: List(Name), now: Finite }, success: List(NullOr(Letter)) }),
+  /** As many of these messages as fit, with null for each that is no longer deliverable. */
+  Letters: Replicated.query({
+    payload: { names: List(MessageRef), now: Finite },
+    success: List(NullOr(StoredMessage))
+  }),
   /**
-   * The replies to these requests, without the first `skip` of the first one. With `isAll` also the chunks that were
-   * acknowledged. The answer is complete for `done` requests, and has all up to `skip` of the next one.
+   * The replies to these requests, skipping the first `skip` replies of the first request. `isAll` includes
+   * acknowledged chunks. The response covers `done` requests completely, plus `skip` replies of the next.
    */
   Answers: Replicated.query({
     payload: { ids: List(Text), isAll: Flag, skip: Int },
     success: Struct({ texts: List(Text), done: Int, skip: Int })
   }),
-  /**
-   * The requests to an entity behind the one with the id `after`. `last` is the id of the last one; null at the end.
-   */
+  /** An entity's requests after the ID `after`. `last` is the last ID returned, or null on the final page. */
   Requests: Replicated.query({
     payload: { type: Text, entity: Text, tag: Text, after: Text },
     success: Struct({ texts: List(Text), last: NullOr(Text) })
   }),
-  /** The place of the last request to an entity; null if there is none. */
+  /** The position of an entity's last request, or null if it has none. */
   LastPlace: Replicated.query({ payload: { type: Text, entity: Text }, success: NullOr(Int) }),
   ByKey: Replicated.query({ payload: { key: Text }, success: NullOr(Saved) }),
   Runners: Replicated.query({ success: List(Struct({ text: Text, isHealthy: Flag })) }),
   /**
-   * The processes that run under an address. If they are silent, they keep their locks for `left` milliseconds more,
-   * and `until` that time of the cluster.
+   * The processes registered under an address. Without renewal, their locks expire in `left` milliseconds, at cluster
+   * time `until`.
    */
   Processes: Replicated.query({
     payload: { address: Text },
     success: List(Struct({ name: Text, until: Finite, left: Finite }))
   }),
   /**
-   * How many requests of each type wait, run, have failed or are done. A workflow counts as one. `time` is that of the
-   * machines' clocks. `next` is where the count goes on; null at the end.
+   * Counts the waiting, running, failed and done requests of each type. A workflow counts as one. `time` is wall clock
+   * time. `next` is the cursor, or null on the final page.
    */
   Count: Replicated.query({
     payload: { after: NullOr(Tuple([Text, Text, Text])), time: Finite },
@@ -181,7 +181,7 @@ export const queries = {
       next: NullOr(Tuple([Text, Text, Text]))
     })
   }),
-  /** The requests that have failed, and why. `at` is the time of the machines' clocks. */
+  /** The failed requests, with reasons. `at` is wall clock time. */
   Failures: Replicated.query({
     payload: { after: NullOr(Tuple([Text, Finite, Text])) },
     success: Struct({
@@ -190,21 +190,21 @@ export const queries = {
     })
   }),
   /**
-   * The failed requests to an entity with their last replies, in the order in which they can run again. Those to a
-   * workflow include its activities.
+   * An entity's failed requests with their last reply IDs, in the order in which to retry them. For a workflow this
+   * includes its activities.
    */
   Failed: Replicated.query({
     payload: { type: Text, entity: Text },
     success: List(Struct({ request: Text, expected: Text }))
   }),
-  /** The number of requests that are kept. */
+  /** The number of stored requests. */
   Size: Replicated.query({ success: Int }),
-  // Programs of earlier releases ask these.
+  // Queries used by older versions.
   Waiting: Replicated.query({
     payload: { ...Unread, claimed: Schema.ReadonlySet(Text) },
-    success: List(EarlierLetter)
+    success: List(LegacyMessage)
   }),
-  WaitingById: Replicated.query({ payload: { ids: List(Text), now: Finite }, success: List(EarlierLetter) }),
+  WaitingById: Replicated.query({ payload: { ids: List(Text), now: Finite }, success: List(LegacyMessage) }),
   Replies: Replicated.query({ payload: { ids: List(Text), isAll: Flag }, success: List(Text) }),
   ByAddress: Replicated.query({ payload: { type: Text, entity: Text, tag: Text }, success: List(Text) })
 }

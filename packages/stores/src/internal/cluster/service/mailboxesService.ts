@@ -1,4 +1,4 @@
-/** The replicated service under `MessageStorage` and `RunnerStorage`. */
+/** The replicated service that backs `MessageStorage` and `RunnerStorage`. */
 import * as Replicated from "effect-raft/Replicated"
 import * as HashMap from "effect/HashMap"
 import { commands, queries } from "./mailboxesApi.ts"
@@ -38,7 +38,7 @@ export class Mailboxes extends Replicated.Service<Mailboxes>()("effect-raft/stor
       Requests: ReadHandlers.requests,
       LastPlace: WriteHandlers.lastPlace,
       ByKey: (state, { key }) => WriteHandlers.byKey(state, key),
-      Runners: (state, _, __, now) => RunnerHandlers.living(state, now),
+      Runners: (state, _, __, now) => RunnerHandlers.liveRunners(state, now),
       Processes: (state, address, _, now) => RunnerHandlers.processes(state, address, now),
       Count: (state, request, _, now) => OverviewQueries.count(state, request, now),
       Failures: OverviewQueries.failures,

@@ -1,21 +1,21 @@
 /**
- * What the cluster keeps of Effect Cluster: the messages to its entities, its runners, and the locks of its shards.
+ * The replicated state for Effect Cluster: entity messages, runners and shard locks.
  *
- * All of it is one state, because a reply counts only while its runner has the lock of the shard.
+ * They share one state because a reply is accepted only while its runner holds the shard's lock.
  */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as HashMap from "effect/HashMap"
 import * as Schema from "effect/Schema"
 import * as Deduplication from "../../deduplication.ts"
 
-/** Envelopes and replies are texts, which only their readers parse. So every payload fits. */
+/** Envelopes and replies are stored as opaque strings that only readers parse, so any payload is valid. */
 const Reply = Schema.Struct({
   id: Schema.String,
   text: Schema.String,
-  /** The number of a chunk; null for the exit, which is the last reply. */
+  /** The sequence number of a chunk; null for the exit, which is the last reply. */
   sequence: Schema.NullOr(Schema.Int),
   isAcked: Schema.Boolean,
-  /** When the runner made the reply, by its own clock. */
+  /** When the runner created the reply, by its own clock. */
   at: Schema.Finite
 })
 
@@ -25,7 +25,7 @@ const Note = Schema.Struct({
   text: Schema.String,
   place: Schema.Int,
   isInterrupt: Schema.Boolean,
-  /** Whether the request had its exit after this note. */
+  /** Whether the request's exit was stored after this message. */
   isAnswered: Schema.Boolean
 })
 
@@ -35,19 +35,19 @@ const Request = Schema.Struct({
   entity: Schema.String,
   tag: Schema.String,
   shard: Schema.String,
-  /** Under which the request is found again, if it has a primary key. */
+  /** The request's primary key, if any. */
   key: Schema.NullOr(Schema.String),
-  /** Not to be delivered before, by the clock of the runner; 0 for at once. */
+  /** The earliest delivery time, by the runner's clock; 0 for immediate delivery. */
   deliverAt: Schema.Finite,
-  /** Messages are delivered in the order of their places. */
+  /** The position that determines delivery order. */
   place: Schema.Int,
   replies: Schema.Array(Reply),
   notes: Schema.Array(Note),
-  /** The names of the last reply and of the notes of the run before. They may come once more: see `retry.ts`. */
+  /** Deduplication IDs of the previous run's last reply and `notes`, which may be retried: see `retry.ts`. */
   earlier: Schema.optionalKey(Schema.Array(Schema.String)),
   /**
-   * For a finished part of a workflow or a cron job: until when it is kept, by the clock of the cluster. 0 if another
-   * part of the same workflow is kept for longer, and null if the part is not finished.
+   * When a finished request of a workflow or cron job expires, in cluster time. 0 if another request of the same
+   * workflow is retained longer, and null if the request is unfinished.
    */
   keepUntil: Schema.NullOr(Schema.Finite)
 })
@@ -60,26 +60,26 @@ const Runner = Schema.Struct({
   until: Schema.Finite
 })
 
-/** Only the runner with the lock of a shard runs the entities of that shard. */
+/** Only the runner that holds a shard's lock runs that shard's entities. */
 const Lock = Schema.Struct({ owner: Schema.String, until: Schema.Finite })
 
 const { Finite, HashMap: Hashed, Null, String: Text, Tuple } = Schema
 
 export const MailboxesState = Schema.Struct({
   requests: Hashed(Text, Request),
-  /** The four indexes follow from the requests: see `indexes.ts`. */
+  /** The indexes are derived from `requests`: see `indexes.ts`. */
   keys: Hashed(Text, Text),
   entities: SortedMap.schema(Tuple([Text, Text, Text]), Null),
   waiting: SortedMap.schema(Tuple([Text, Finite, Text]), Text),
   finished: SortedMap.schema(Tuple([Text, Finite, Text]), Null),
   kept: SortedMap.schema(Tuple([Finite, Text]), Null),
-  /** When the cluster next forgets some requests, at the earliest. */
+  /** The earliest time of the next retention sweep. */
   forgetsFrom: Finite,
   runners: Hashed(Text, Runner),
   locks: Hashed(Text, Lock),
-  /** The last place that a message got. It is counted from the first requests on that came by one command. */
+  /** The last position assigned to a message. Tracked from the first `SaveAll` onward. */
   placed: Schema.optionalKey(Schema.Int),
-  /** Requests that were deleted, and commands that have set something. */
+  /** Deduplication IDs of deleted requests and of commands that set a value. */
   ...Deduplication.field
 })
 export type MailboxesState = typeof MailboxesState.Type

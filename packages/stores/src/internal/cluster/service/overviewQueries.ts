@@ -1,4 +1,4 @@
-/** What operators see of requests and workflows. Each answer is a part that is quickly made. */
+/** Operator queries about requests and workflows. Each returns one page that is cheap to compute. */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -9,15 +9,15 @@ import { ownerOf } from "./runnerHandlers.ts"
 import { isOfWorkflow, isRun } from "./workflows.ts"
 
 type Query<T extends keyof typeof queries> = (typeof queries)[T]["payload"]["Type"]
-type Answer<T extends keyof typeof queries> = (typeof queries)[T]["success"]["Type"]
+type Response<T extends keyof typeof queries> = (typeof queries)[T]["success"]["Type"]
 
-/** So many requests are looked at for one answer. */
-const bite = 1000
+/** The maximum number of requests scanned per page. */
+const scanLimit = 1000
 
-/** So many failures are in one answer, each with so many characters of its reason. */
-const most = { failures: 100, text: 1000 }
+/** The maximum number of failures per page, and of characters per failure reason. */
+const pageLimits = { failures: 100, text: 1000 }
 
-/** An exit as Effect stores it. The result of a workflow has the workflow's own exit. */
+/** An exit as Effect stores it. A workflow's result wraps the workflow's own exit. */
 const Exit = Schema.Struct({
   _tag: Schema.String,
   cause: Schema.optionalKey(Schema.Array(Schema.Struct({
@@ -39,21 +39,21 @@ const ErrorLike = Schema.Struct({
 })
 const readError = Schema.decodeUnknownOption(ErrorLike)
 
-/** Errors of Effect may have no message, but a cause that has one. */
-const sentenceOf = (error: unknown): string => {
+/** Extracts an error's message. Effect errors may have a message only in their cause. */
+const messageOf = (error: unknown): string => {
   if (typeof error === "string") return error
   const found: typeof ErrorLike.Type = Option.getOrElse(readError(error), () => ({}))
   const { cause, message = "", name = "" } = found
   if (message !== "") return message
-  return (cause === undefined ? "" : sentenceOf(cause)) || name || (JSON.stringify(error) ?? "")
+  return (cause === undefined ? "" : messageOf(cause)) || name || (JSON.stringify(error) ?? "")
 }
 
-const describe = (error: unknown): string => sentenceOf(error).slice(0, most.text)
+const describe = (error: unknown): string => messageOf(error).slice(0, pageLimits.text)
 
-/** Returns why a request has failed; undefined if it has not. */
+/** Returns a request's failure reason, or undefined if it has not failed. */
 const failureOf = (request: Request): string | undefined => {
   const text = exitOf(request)?.text
-  // Quicker: most replies are no failures, and need not be read.
+  // Quicker: most replies are not failures and need no parsing.
   if (text?.includes(`"Failure"`) !== true) return undefined
   const reply = Option.getOrUndefined(readReply(text))?.exit
   const exit = isOfWorkflow(request) ? Option.getOrUndefined(readResult(reply))?.value.exit ?? reply : reply
@@ -68,20 +68,20 @@ const statusOf = (state: MailboxesState, request: Request, time: number, now: nu
     const hasRunner = ownerOf(state, request.shard, now) !== undefined
     return hasRunner && request.deliverAt <= time ? "running" : "waiting"
   }
-  // A workflow that waits for something has an exit, too, and is kept without an end.
+  // A suspended workflow also has an exit, but no expiry.
   if (isRun(request) && request.keepUntil === null) return "waiting"
   return failureOf(request) === undefined ? "done" : "failed"
 }
 
-/** The parts of a workflow do not count beside it. */
+/** A workflow's other requests are not counted separately from its run. */
 const isCounted = (request: Request): boolean => !isOfWorkflow(request) || isRun(request)
 
-export const count = (state: MailboxesState, { after, time }: Query<"Count">, now: number): Answer<"Count"> => {
-  const counts = new Map<string, Answer<"Count">["counts"][number]>()
-  let left = bite
-  for (const [place] of SortedMap.range(state.entities, after === null ? {} : { from: after })) {
-    if (left-- === 0) return { counts: [...counts.values()], next: place }
-    const request = find(state, place[2])
+export const count = (state: MailboxesState, { after, time }: Query<"Count">, now: number): Response<"Count"> => {
+  const counts = new Map<string, Response<"Count">["counts"][number]>()
+  let left = scanLimit
+  for (const [cursor] of SortedMap.range(state.entities, after === null ? {} : { from: after })) {
+    if (left-- === 0) return { counts: [...counts.values()], next: cursor }
+    const request = find(state, cursor[2])
     if (request === undefined || !isCounted(request)) continue
     const { type } = request
     const status = statusOf(state, request, time, now)
@@ -91,12 +91,12 @@ export const count = (state: MailboxesState, { after, time }: Query<"Count">, no
   return { counts: [...counts.values()], next: null }
 }
 
-export const failures = (state: MailboxesState, { after }: Query<"Failures">): Answer<"Failures"> => {
-  const found: Array<Answer<"Failures">["failures"][number]> = []
-  let left = bite
-  for (const [place] of SortedMap.range(state.finished, after === null ? {} : { from: after })) {
-    if (left-- === 0 || found.length === most.failures) return { failures: found, next: place }
-    const [type, at, id] = place
+export const failures = (state: MailboxesState, { after }: Query<"Failures">): Response<"Failures"> => {
+  const found: Array<Response<"Failures">["failures"][number]> = []
+  let left = scanLimit
+  for (const [cursor] of SortedMap.range(state.finished, after === null ? {} : { from: after })) {
+    if (left-- === 0 || found.length === pageLimits.failures) return { failures: found, next: cursor }
+    const [type, at, id] = cursor
     const request = find(state, id)
     const failure = request && isCounted(request) ? failureOf(request) : undefined
     if (request !== undefined && failure !== undefined) found.push({ type, entity: request.entity, at, failure })
@@ -104,16 +104,16 @@ export const failures = (state: MailboxesState, { after }: Query<"Failures">): A
   return { failures: found, next: null }
 }
 
-/** A workflow that runs again takes the results of its parts. So those that have failed must run again first. */
-export const failed = (state: MailboxesState, { entity, type }: Query<"Failed">): Answer<"Failed"> => {
+/** A retried workflow reuses the results of its activities, so failed activities must be retried first. */
+export const failed = (state: MailboxesState, { entity, type }: Query<"Failed">): Response<"Failed"> => {
   const ids = isOfWorkflow({ type }) ? idsOf(state, entity, "Workflow/", true) : idsOf(state, entity, type)
   const found = ids.flatMap((request) => {
-    const kept = find(state, request)
-    const expected = kept?.replies.at(-1)?.id
-    return kept === undefined || expected === undefined || failureOf(kept) === undefined
+    const stored = find(state, request)
+    const expected = stored?.replies.at(-1)?.id
+    return stored === undefined || expected === undefined || failureOf(stored) === undefined
       ? []
-      : [{ request, expected, kept }]
+      : [{ request, expected, stored }]
   })
-  return found.sort((one, other) => Number(isRun(one.kept)) - Number(isRun(other.kept)))
+  return found.sort((one, other) => Number(isRun(one.stored)) - Number(isRun(other.stored)))
     .map(({ expected, request }) => ({ request, expected }))
 }

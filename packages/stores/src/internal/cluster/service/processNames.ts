@@ -1,25 +1,27 @@
 /**
- * The names of runners' processes.
+ * Process names for runners.
  *
- * The cluster keeps the locks of a runner under the name of its process. The address is not enough: two machines may be
- * given the same one by mistake, and then both would run the same entities.
+ * Locks are owned by a process name rather than an address. If two machines were misconfigured with the same address,
+ * both would otherwise run the same entities.
  */
 
-/** A member of the cluster, and which start of it. Its disk serves one start at a time. */
-export interface Home {
+/** One start of a cluster member. Only one start at a time can use the member's disk. */
+export interface MemberStart {
   readonly member: string
   readonly start: string
 }
 
-/** `home` is undefined in a process that is no member of the cluster. */
-export const nameOf = (address: string, ticket: string, home: Home | undefined): string =>
-  home === undefined ? `${address} ${ticket}` : `${address} ${ticket} ${home.start} ${home.member}`
+/** `memberStart` is undefined if the process is not a cluster member. */
+export const nameOf = (address: string, processId: string, memberStart: MemberStart | undefined): string =>
+  memberStart === undefined
+    ? `${address} ${processId}`
+    : `${address} ${processId} ${memberStart.start} ${memberStart.member}`
 
-/** Releases before these names have stored the address alone. */
+/** Older versions stored only the address as the name. */
 export const addressOf = (name: string): string => name.split(" ", 1)[0] ?? name
 
-/** Whether the process has ended for certain, because its member was started again for another process. */
-export const hasEnded = (name: string, { member, start }: Home): boolean => {
-  const [, , itsStart, ...itsMember] = name.split(" ")
-  return itsStart !== undefined && itsStart !== start && itsMember.join(" ") === member
+/** Whether the named process has certainly exited, because its member has since restarted in another process. */
+export const hasExited = (name: string, { member, start }: MemberStart): boolean => {
+  const [, , otherStart, ...otherMember] = name.split(" ")
+  return otherStart !== undefined && otherStart !== start && otherMember.join(" ") === member
 }

@@ -1,47 +1,48 @@
-/** Finds what runners and callers ask for: the messages that wait, and the replies. */
+/** Query handlers for undelivered messages and for replies. */
 import * as SortedMap from "effect-raft/SortedMap"
-import { isDeliverable, lineOf, type Waiting } from "./deliveryQueue.ts"
+import { deliveryQueueOf, isDeliverable, type Waiting } from "./deliveryQueue.ts"
 import { find } from "./indexes.ts"
 import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
 
 /**
- * About how many characters an answer has at most, unless its first text alone has more. In JSON a character may take
- * six bytes, and a message of a transport has 16 MiB.
+ * The approximate size limit of a response, in characters. Its first item may exceed it. A character can take six bytes
+ * in JSON, and a transport message is limited to 16 MiB.
  */
-const mostCharacters = 1024 * 1024
+const maxCharacters = 1024 * 1024
 
-/** Returns how many of the first items fit into one answer: at least one, if there is any. */
-const fitting = <A>(items: ReadonlyArray<A>, sizeOf: (item: A) => number): number => {
+/** Returns how many leading items fit in one response: at least one, unless there are none. */
+const countFitting = <A>(items: ReadonlyArray<A>, sizeOf: (item: A) => number): number => {
   let size = 0
-  const end = items.findIndex((item, place) => {
+  const end = items.findIndex((item, index) => {
     size += sizeOf(item)
-    return place > 0 && size > mostCharacters
+    return index > 0 && size > maxCharacters
   })
   return end < 0 ? items.length : end
 }
 
-export interface Letter {
+export interface StoredMessage {
   readonly place: number
   readonly text: string
   readonly last: string | null
 }
 
-const sizeOf = (letter: Letter | null): number => letter === null ? 4 : letter.text.length + (letter.last?.length ?? 0)
+const sizeOf = (stored: StoredMessage | null): number =>
+  stored === null ? 4 : stored.text.length + (stored.last?.length ?? 0)
 
-export const lastOf = ({ replies }: Request): string | null => replies.at(-1)?.text ?? null
+export const lastReplyOf = ({ replies }: Request): string | null => replies.at(-1)?.text ?? null
 
-/** Returns the request itself, or an interrupt or acknowledgement that belongs to it. */
-const letterOf = (request: Request, note: string | undefined): Letter | null => {
+/** Returns the request itself, or one of its interrupts or acknowledgements. */
+const storedMessageOf = (request: Request, note: string | undefined): StoredMessage | null => {
   const { place, text } = request
-  if (note === undefined) return { place, text, last: lastOf(request) }
+  if (note === undefined) return { place, text, last: lastReplyOf(request) }
   const found = request.notes.find(({ id }) => id === note)
   return found === undefined ? null : { place: found.place, text: found.text, last: null }
 }
 
 type Addresses = NonNullable<Payload<"Unread">["addresses"]>
 
-/** Makes the test whether a request is to one of these entities. A busy runner names ten thousand of them. */
+/** Creates a predicate that matches requests to these entities. A busy runner passes 10,000 addresses. */
 const isAmong = (addresses: Addresses | null): (request: Request) => boolean => {
   if (addresses === null) return () => true
   const byEntity = new Map<string, Array<Addresses[number]>>()
@@ -58,10 +59,10 @@ interface Search extends Omit<Payload<"Unread">, "claimed"> {
   readonly isClaimed: (message: Waiting) => boolean
 }
 
-/** The messages that wait in these shards and are due, those first that were stored first. */
+/** The undelivered messages in these shards that are due, oldest first. */
 const search = (state: MailboxesState, { addresses, isClaimed, limit, now, shards }: Search) => {
-  const { delayed, ready } = lineOf(state)
-  const [all, isWanted, most] = [new Set(shards), isAmong(addresses), limit ?? Number.POSITIVE_INFINITY]
+  const { delayed, ready } = deliveryQueueOf(state)
+  const [all, isWanted, maxCount] = [new Set(shards), isAmong(addresses), limit ?? Number.POSITIVE_INFINITY]
   const found: Array<Waiting> = []
   const take = (message: Waiting, limit: number): boolean => {
     if (found.length >= limit) return false
@@ -69,45 +70,49 @@ const search = (state: MailboxesState, { addresses, isClaimed, limit, now, shard
     if (!isClaimed(message) && all.has(request.shard) && isWanted(request)) found.push(message)
     return true
   }
-  for (const message of ready.values()) if (!take(message, most)) break
+  for (const message of ready.values()) if (!take(message, maxCount)) break
   const count = found.length
-  for (const [[deliverAt], message] of delayed) if (deliverAt > now || !take(message, count + most)) break
-  return found.sort((one, other) => one.place - other.place).slice(0, most).flatMap((message) => {
-    const letter = letterOf(message.request, message.note)
-    return letter === null ? [] : [{ ...message, letter }]
+  for (const [[deliverAt], message] of delayed) if (deliverAt > now || !take(message, count + maxCount)) break
+  return found.sort((one, other) => one.place - other.place).slice(0, maxCount).flatMap((message) => {
+    const stored = storedMessageOf(message.request, message.note)
+    return stored === null ? [] : [{ ...message, stored }]
   })
 }
 
-const fittingLetters = (found: ReturnType<typeof search>): number => fitting(found, ({ letter }) => sizeOf(letter))
+const countFittingMessages = (found: ReturnType<typeof search>): number =>
+  countFitting(found, ({ stored }) => sizeOf(stored))
 
 export const unread = (state: MailboxesState, { claimed, ...request }: Payload<"Unread">) => {
   const found = search(state, { ...request, isClaimed: ({ place }) => claimed.has(place) })
-  const count = fittingLetters(found)
+  const count = countFittingMessages(found)
   return {
-    letters: found.slice(0, count).map(({ letter }) => letter),
+    letters: found.slice(0, count).map(({ stored }) => stored),
     rest: found.slice(count).map(({ id, note = null }) => [id, note] as const)
   }
 }
 
-export const letters = (state: MailboxesState, { names, now }: Payload<"Letters">): ReadonlyArray<Letter | null> => {
+export const letters = (
+  state: MailboxesState,
+  { names, now }: Payload<"Letters">
+): ReadonlyArray<StoredMessage | null> => {
   const found = names.map(([id, note]) => {
     const request = find(state, id)
     const isWaiting = request !== undefined && isDeliverable(request) && request.deliverAt <= now
-    return isWaiting ? letterOf(request, note ?? undefined) : null
+    return isWaiting ? storedMessageOf(request, note ?? undefined) : null
   })
-  return found.slice(0, fitting(found, sizeOf))
+  return found.slice(0, countFitting(found, sizeOf))
 }
 
-const isAnswer = ({ isAcked, sequence }: Request["replies"][number]) => sequence === null || !isAcked
+const isUndelivered = ({ isAcked, sequence }: Request["replies"][number]) => sequence === null || !isAcked
 
 export const answers = (state: MailboxesState, { ids, isAll, skip }: Payload<"Answers">) => {
   const texts: Array<string> = []
   let size = 0
   for (const [done, id] of ids.entries()) {
-    for (const [place, reply] of (find(state, id)?.replies ?? []).entries()) {
-      if ((done === 0 && place < skip) || !(isAll || isAnswer(reply))) continue
+    for (const [index, reply] of (find(state, id)?.replies ?? []).entries()) {
+      if ((done === 0 && index < skip) || !(isAll || isUndelivered(reply))) continue
       size += reply.text.length
-      if (texts.length > 0 && size > mostCharacters) return { texts, done, skip: place }
+      if (texts.length > 0 && size > maxCharacters) return { texts, done, skip: index }
       texts.push(reply.text)
     }
   }
@@ -123,21 +128,27 @@ export const requests = (state: MailboxesState, { after, entity, tag, type }: Pa
     const request = id === after ? undefined : find(state, id)
     if (request?.tag !== tag) continue
     size += request.text.length
-    if (texts.length > 0 && size > mostCharacters) return { texts, last }
+    if (texts.length > 0 && size > maxCharacters) return { texts, last }
     texts.push(request.text)
     last = id
   }
   return { texts, last: null }
 }
 
-/** What programs of earlier releases ask. They name all messages by their ids, and come again for the rest. */
-export const waiting = (state: MailboxesState, { claimed, ...request }: Payload<"Waiting">): ReadonlyArray<Letter> => {
+/** The query that older versions use. They identify claimed messages by ID, and query again for the rest. */
+export const waiting = (
+  state: MailboxesState,
+  { claimed, ...request }: Payload<"Waiting">
+): ReadonlyArray<StoredMessage> => {
   const found = search(state, { ...request, isClaimed: ({ id, note = id }) => claimed.has(note) })
-  return found.slice(0, fittingLetters(found)).map(({ letter }) => letter)
+  return found.slice(0, countFittingMessages(found)).map(({ stored }) => stored)
 }
 
-export const waitingById = (state: MailboxesState, { ids, now }: Payload<"WaitingById">): ReadonlyArray<Letter> =>
-  letters(state, { names: ids.map((id) => [id, null]), now }).filter((letter) => letter !== null)
+export const waitingById = (
+  state: MailboxesState,
+  { ids, now }: Payload<"WaitingById">
+): ReadonlyArray<StoredMessage> =>
+  letters(state, { names: ids.map((id) => [id, null]), now }).filter((stored) => stored !== null)
 
 export const replies = (state: MailboxesState, request: Payload<"Replies">): ReadonlyArray<string> =>
   answers(state, { ...request, skip: 0 }).texts

@@ -1,27 +1,27 @@
 /**
- * Forgets finished requests, so that the memory has a bound.
+ * Retention: deletes finished requests to bound memory use.
  *
- * Effect deletes those of entities itself, by `MessageRetention`. It keeps those of workflows and cron jobs for ever:
- * a workflow looks at all its parts when it goes on. So the cluster forgets all parts of a workflow together, once none
- * of them is needed for its result.
+ * Effect deletes entity requests itself through `MessageRetention`, but keeps workflow and cron job requests forever,
+ * because a resumed workflow reads all of its requests. The cluster therefore deletes a workflow's requests together,
+ * once none is needed for its result.
  */
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Option from "effect/Option"
 import * as Deduplication from "../../deduplication.ts"
-import { file, find, idsOf } from "./indexes.ts"
+import { find, idsOf, putRequest } from "./indexes.ts"
 import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
 import { isOfCronJob, isOfWorkflow, isRun } from "./workflows.ts"
 
-/** So many requests are forgotten in one go. Other commands wait meanwhile. */
-const bite = 100
+/** The maximum number of requests deleted per sweep. A sweep blocks other commands. */
+const sweepSize = 100
 
-/** How long the others have until the next go, in milliseconds. */
-const pause = 50
+/** The delay between sweeps, in milliseconds. */
+const sweepDelay = 50
 
 /**
- * Returns until when a request with an exit is kept. A workflow that waits for something has an exit too, which is not
- * final. For its activities that does not matter.
+ * Returns the expiry of a request that has an exit. A suspended workflow's exit is not final, so its run gets no
+ * expiry; its activities do.
  */
 export const keepUntil = (request: Request, isFinal: boolean, until: number): number | null => {
   if (isOfCronJob(request)) return until
@@ -34,39 +34,44 @@ export const deleteFinished = (state: MailboxesState, request: Payload<"DeleteFi
   let count = 0
   for (const [[, , id]] of SortedMap.range(state.finished, { from: [type], to: [type, before] })) {
     if (count >= limit) break
-    next = file(next, id, undefined)
+    next = putRequest(next, id, undefined)
     count++
   }
   return [next, count] as const
 }
 
-/** All parts of the same workflow, the run itself last. While it is there, no part runs again. */
-const partsOf = (state: MailboxesState, part: Request, id: string): ReadonlyArray<string> => {
-  if (!isOfWorkflow(part)) return [id]
+/** The IDs of all requests of the same workflow, with the run last. While the run exists, none of them runs again. */
+const workflowRequestsOf = (state: MailboxesState, expired: Request, id: string): ReadonlyArray<string> => {
+  if (!isOfWorkflow(expired)) return [id]
   const [runs, others]: [Array<string>, Array<string>] = [[], []]
-  for (const each of idsOf(state, part.entity, "Workflow/", true)) {
+  for (const each of idsOf(state, expired.entity, "Workflow/", true)) {
     const request = find(state, each)
     if (request !== undefined) (isRun(request) ? runs : others).push(each)
   }
   return [...others, ...runs]
 }
 
-/** Forgets the workflow of a part whose time is over, or leaves that to a part that is kept for longer. */
-const forget = (state: MailboxesState, id: string, now: number, most: number): readonly [MailboxesState, number] => {
+/** Deletes the workflow of an expired request, or defers that to a request of the workflow that expires later. */
+const expire = (
+  state: MailboxesState,
+  id: string,
+  now: number,
+  maxCount: number
+): readonly [MailboxesState, number] => {
   const request = find(state, id)
   if (request === undefined) return [state, 0]
-  const parts = partsOf(state, request, id)
-  const isOver = parts.every((each) => (find(state, each)?.keepUntil ?? Infinity) <= now)
-  if (!isOver) return [file(state, id, { ...request, keepUntil: 0 }), 1]
-  const gone = parts.slice(0, most)
-  const next = gone.reduce((before, each) => file(before, each, undefined), state)
-  const last = parts.at(-1) ?? id
+  const ids = workflowRequestsOf(state, request, id)
+  const isExpired = ids.every((each) => (find(state, each)?.keepUntil ?? Infinity) <= now)
+  if (!isExpired) return [putRequest(state, id, { ...request, keepUntil: 0 }), 1]
+  const deleted = ids.slice(0, maxCount)
+  const next = deleted.reduce((before, each) => putRequest(before, each, undefined), state)
+  const last = ids.at(-1) ?? id
   const rest = find(next, last)
-  // The last part brings the others back here.
-  return [rest === undefined ? next : file(next, last, { ...rest, keepUntil: now }), gone.length]
+  // If requests remain, the last one stays due so that the next sweep continues.
+  return [rest === undefined ? next : putRequest(next, last, { ...rest, keepUntil: now }), deleted.length]
 }
 
-/** When the cluster next forgets something. */
+/** The time of the next sweep. */
 export const due = ({ forgetsFrom, kept }: MailboxesState): number =>
   Option.match(SortedMap.first(kept), {
     onNone: () => Number.POSITIVE_INFINITY,
@@ -75,12 +80,12 @@ export const due = ({ forgetsFrom, kept }: MailboxesState): number =>
 
 export const onDue = (state: MailboxesState, now: number): MailboxesState => {
   let next = Deduplication.refresh(state, now)
-  for (let left = bite; left > 0;) {
+  for (let left = sweepSize; left > 0;) {
     const first = Option.getOrUndefined(SortedMap.first(next.kept))
     if (first === undefined || first[0][0] > now) break
-    const [after, count] = forget(next, first[0][1], now, left)
+    const [after, count] = expire(next, first[0][1], now, left)
     next = after
     left -= Math.max(1, count)
   }
-  return { ...next, forgetsFrom: now + pause }
+  return { ...next, forgetsFrom: now + sweepDelay }
 }

@@ -1,7 +1,7 @@
 /**
- * The runners of the cluster, and the locks of its shards. Both expire, by the clock of the cluster.
+ * Handlers for runner registration and shard locks. Both expire in cluster time.
  *
- * What the commands call the address of a runner is the name of its process: see `processNames.ts`.
+ * The `address` in these commands is the runner's process name: see `processNames.ts`.
  */
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
@@ -10,16 +10,16 @@ import type { Payload } from "./mailboxesApi.ts"
 import type { MailboxesState } from "./mailboxesState.ts"
 import { addressOf } from "./processNames.ts"
 
-/** Effect makes ids from the number of a machine, which has ten bits. */
+/** Effect's message IDs contain a 10-bit machine ID. */
 const machines = 1024
 
-/** How long a silent runner's machine keeps its number, in milliseconds: it may be paused, and still make ids. */
-const patience = 86_400_000
+/** How long an unresponsive runner keeps its machine ID, in milliseconds. It may be paused and later generate IDs. */
+const machineIdRetention = 86_400_000
 
 export const ownerOf = (state: MailboxesState, shard: string, now: number): string | undefined =>
   Option.getOrUndefined(Option.filter(HashMap.get(state.locks, shard), ({ until }) => until > now))?.owner
 
-/** Returns the first number that no other runner has. */
+/** Returns the lowest unused machine ID. */
 const freeMachine = (runners: MailboxesState["runners"]): number => {
   const taken = new Set(Array.from(HashMap.values(runners), ({ machine }) => machine))
   let machine = 1
@@ -29,13 +29,13 @@ const freeMachine = (runners: MailboxesState["runners"]): number => {
 
 export const register = (state: MailboxesState, request: Payload<"Register">, now: number) => {
   const { address, isHealthy, millis, once, text } = request
-  const known = HashMap.filter(state.runners, ({ until }, each) => each === address || until > now - patience)
+  const known = HashMap.filter(state.runners, ({ until }, each) => each === address || until > now - machineIdRetention)
   const before = Option.getOrUndefined(HashMap.get(known, address))
   const machine = before?.machine ?? freeMachine(known)
-  // Others may have set its health since.
-  const isWell = Deduplication.isRepeated(state, once) ? before?.isHealthy ?? isHealthy : isHealthy
-  const runners = HashMap.set(known, address, { text, isHealthy: isWell, machine, until: now + millis })
-  return [Deduplication.note({ ...state, runners }, once, now), machine] as const
+  // A retry must not overwrite a health status that was set since.
+  const health = Deduplication.isDuplicate(state, once) ? before?.isHealthy ?? isHealthy : isHealthy
+  const runners = HashMap.set(known, address, { text, isHealthy: health, machine, until: now + millis })
+  return [Deduplication.record({ ...state, runners }, once, now), machine] as const
 }
 
 export const unregister = (state: MailboxesState, address: string): MailboxesState => ({
@@ -43,7 +43,7 @@ export const unregister = (state: MailboxesState, address: string): MailboxesSta
   runners: HashMap.remove(state.runners, address)
 })
 
-/** The runner was silent when its `until` was asked. It may have come back since. */
+/** Evicts a runner that was unresponsive when `until` was read, unless it has renewed since. */
 export const evict = (state: MailboxesState, { address, until }: Payload<"Evict">): MailboxesState =>
   Option.exists(HashMap.get(state.runners, address), (runner) => runner.until === until)
     ? unregister(release(state, { address, shard: null }), address)
@@ -54,25 +54,25 @@ export const setHealth = (
   { address, isHealthy, once }: Payload<"SetHealth">,
   now: number
 ): MailboxesState =>
-  Deduplication.isRepeated(state, once) ? state : {
-    ...Deduplication.note(state, once, now),
+  Deduplication.isDuplicate(state, once) ? state : {
+    ...Deduplication.record(state, once, now),
     runners: HashMap.modify(state.runners, address, (runner) => ({ ...runner, isHealthy }))
   }
 
-/** The runners that were heard lately. */
-export const living = ({ runners }: MailboxesState, now: number) =>
+/** The runners whose registration has not expired. */
+export const liveRunners = ({ runners }: MailboxesState, now: number) =>
   [...HashMap.values(runners)]
     .filter(({ until }) => until > now)
     .sort((left, right) => left.machine - right.machine)
     .map(({ isHealthy, text }) => ({ isHealthy, text }))
 
-/** The processes that run under an address. More than one is a mistake, or all but one have died. */
+/** The processes registered under an address. Several mean a misconfiguration, or that all but one have died. */
 export const processes = ({ runners }: MailboxesState, { address }: Payload<"Processes">, now: number) =>
   Array.from(runners).flatMap(([name, { until }]) =>
     addressOf(name) === address ? [{ name, until, left: until - now }] : []
   )
 
-/** Gives the runner those of the locks that `isAllowed`, until the time of the lease is over. */
+/** Grants the runner the locks that pass `isAllowed`, for the duration of the lease. */
 const lease = (
   state: MailboxesState,
   { address, millis, shards }: Payload<"Acquire">,

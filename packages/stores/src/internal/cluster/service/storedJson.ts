@@ -1,10 +1,10 @@
-/** Reads what the mailboxes keep as texts, which `JSON.stringify` has made of the same types. */
+/** Parses the JSON strings stored in `Mailboxes`, which `JSON.stringify` produced from the same types. */
 import type { EntityAddress } from "effect/cluster/EntityAddress"
 import type * as Envelope from "effect/cluster/Envelope"
 import type * as Reply from "effect/cluster/Reply"
 import * as Option from "effect/Option"
 import { shardOf } from "../messages/encodeEnvelopes.ts"
-import type { Letter } from "./readHandlers.ts"
+import type { StoredMessage } from "./readHandlers.ts"
 
 export const readReply = (text: string): Reply.Encoded => JSON.parse(text)
 
@@ -16,8 +16,8 @@ export const readRequest = (text: string): Envelope.PartialRequestEncoded => {
 
 const readEnvelope = (text: string): Envelope.Encoded => JSON.parse(text)
 
-export const readLetters = (letters: ReadonlyArray<Letter>) =>
-  letters.map(({ last, place, text }) => ({
+export const readMessages = (messages: ReadonlyArray<StoredMessage>) =>
+  messages.map(({ last, place, text }) => ({
     place,
     envelope: readEnvelope(text),
     lastSentReply: Option.map(Option.fromNullOr(last), readReply)

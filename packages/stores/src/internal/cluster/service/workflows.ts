@@ -1,19 +1,19 @@
-/** How Effect's workflows and cron jobs appear among the requests. */
+/** Classifies the requests that belong to Effect's workflows and cron jobs. */
 
 const workflow = "Workflow/"
 
-/** The entities of the durable clocks. One has the name of the workflow that it wakes. */
+/** The entity type of durable clocks. Each entity is named after the workflow that it wakes. */
 export const timers = "Workflow/-/DurableClock"
 
-interface Called {
+interface Target {
   readonly type: string
   readonly tag: string
 }
 
-/** Everything of one workflow: the run, its activities, its timers, and what it waits for. */
-export const isOfWorkflow = ({ type }: Pick<Called, "type">): boolean => type.startsWith(workflow)
+/** Matches any request of a workflow: the run, its activities, its timers and the events that it awaits. */
+export const isOfWorkflow = ({ type }: Pick<Target, "type">): boolean => type.startsWith(workflow)
 
-/** The workflow itself. Its result is the reply. */
-export const isRun = ({ tag, type }: Called): boolean => type.startsWith(workflow) && type !== timers && tag === "run"
+/** Matches the workflow's `run` request, whose reply is the workflow's result. */
+export const isRun = ({ tag, type }: Target): boolean => type.startsWith(workflow) && type !== timers && tag === "run"
 
-export const isOfCronJob = ({ type }: Pick<Called, "type">): boolean => type.startsWith("ClusterCron/")
+export const isOfCronJob = ({ type }: Pick<Target, "type">): boolean => type.startsWith("ClusterCron/")

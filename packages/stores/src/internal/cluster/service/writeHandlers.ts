@@ -1,28 +1,27 @@
-/** Stores messages and replies. */
+/** Command handlers that store messages and replies. */
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Deduplication from "../../deduplication.ts"
-import { nameOf } from "../../digest.ts"
-import { file, find, idsOf } from "./indexes.ts"
+import { deduplicationIdOf } from "../../digest.ts"
+import { find, idsOf, putRequest } from "./indexes.ts"
 import { AlreadyAnswered, Full, IdTaken, LockLost, type Payload } from "./mailboxesApi.ts"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
-import { lastOf } from "./readHandlers.ts"
+import { lastReplyOf } from "./readHandlers.ts"
 import { keepUntil } from "./retention.ts"
 import { ownerOf } from "./runnerHandlers.ts"
 
-/** Finds the request that has a key, and its last reply. */
+/** Looks up a request and its last reply by primary key. */
 export const byKey = ({ keys, requests }: MailboxesState, key: string) =>
   Option.getOrNull(Option.flatMap(
     HashMap.get(keys, key),
-    (original) => Option.map(HashMap.get(requests, original), (request) => ({ original, last: lastOf(request) }))
+    (original) => Option.map(HashMap.get(requests, original), (request) => ({ original, last: lastReplyOf(request) }))
   ))
 
 /**
- * Returns the place of a new message, and the state in which it is taken. It is the index of the command, unless
- * messages that came together have that place.
+ * Assigns a position to a new message. This is the command's log index, unless a batch has already used that position.
  */
-const takePlace = (state: MailboxesState, index: number): readonly [MailboxesState, number] => {
+const assignPosition = (state: MailboxesState, index: number): readonly [MailboxesState, number] => {
   if (state.placed === undefined) return [state, index]
   const place = Math.max(index, state.placed + 1)
   return [{ ...state, placed: place }, place]
@@ -32,27 +31,29 @@ type Saved = readonly [MailboxesState, ReturnType<typeof byKey>] | Result.Result
 
 export const save = (state: MailboxesState, { id, limit, ...request }: Payload<"Save">, index: number): Saved => {
   const known = find(state, id)
-  // The same request comes twice when its sender has had no answer.
+  // A retry after a lost response.
   if (known?.text === request.text) return [state, null]
   const saved = request.key === null ? null : byKey(state, request.key)
   if (saved !== null) return [state, saved]
-  // It was stored, and deleted before its sender came again.
-  if (Deduplication.has(state, nameOf({ id, text: request.text }))) return [state, { original: id, last: null }]
+  // The request was stored and then deleted before this retry.
+  if (Deduplication.has(state, deduplicationIdOf({ id, text: request.text }))) {
+    return [state, { original: id, last: null }]
+  }
   if (known !== undefined) return Result.fail(new IdTaken({ id }))
   if (limit !== null && HashMap.size(state.requests) >= limit) return Result.fail(new Full({ limit }))
-  const [next, place] = takePlace(state, index)
-  return [file(next, id, { ...request, place, replies: [], notes: [], keepUntil: null }), null]
+  const [next, place] = assignPosition(state, index)
+  return [putRequest(next, id, { ...request, place, replies: [], notes: [], keepUntil: null }), null]
 }
 
 export const saveAll = (state: MailboxesState, requests: Payload<"SaveAll">["requests"], index: number) => {
   let next: MailboxesState = { placed: index - 1, ...state }
-  const answers = requests.map((request) => {
+  const results = requests.map((request) => {
     const saved = save(next, request, index)
     if (Result.isResult(saved)) return Result.merge(saved)
     next = saved[0]
     return saved[1]
   })
-  return [next, answers] as const
+  return [next, results] as const
 }
 
 interface Sent {
@@ -60,10 +61,11 @@ interface Sent {
   readonly text: string
 }
 
-/** Whether this has come for the last run of a request already. Its sender has had no answer. */
-const isEarlier = ({ earlier }: Request, sent: Sent): boolean => earlier?.includes(nameOf(sent)) === true
+/** Whether this is a retry of a message from the request's previous run. */
+const isFromPreviousRun = ({ earlier }: Request, sent: Sent): boolean =>
+  earlier?.includes(deduplicationIdOf(sent)) === true
 
-/** An acknowledgement takes the place of the one before. */
+/** Stores an interrupt or acknowledgement. An acknowledgement replaces the previous one. */
 export const note = (
   state: MailboxesState,
   { id, isOnce, reply, request: to, text }: Payload<"Note">,
@@ -71,7 +73,7 @@ export const note = (
 ) => {
   const request = find(state, to)
   const known = request?.notes.find((other) => other.id === id)
-  if (request === undefined || known?.text === text || isEarlier(request, { id, text })) {
+  if (request === undefined || known?.text === text || isFromPreviousRun(request, { id, text })) {
     return [state, undefined] as const
   }
   const isAcked = request.replies.some((each) => each.id === reply && each.isAcked)
@@ -79,35 +81,35 @@ export const note = (
   if (known !== undefined) return Result.fail(new IdTaken({ id }))
   const isInterrupt = reply === null
   const notes = request.notes.filter((other) => isInterrupt || other.isInterrupt)
-  const [next, place] = takePlace(state, index)
-  const noted = file(next, to, {
+  const [next, place] = assignPosition(state, index)
+  const updated = putRequest(next, to, {
     ...request,
     notes: [...notes, { id, text, place, isInterrupt, isAnswered: false }],
     replies: request.replies.map((each) => each.id === reply ? { ...each, isAcked: true } : each)
   })
-  return [noted, undefined] as const
+  return [updated, undefined] as const
 }
 
 type NewReply = Payload<"Reply">["replies"][number]
 
-const answer = (request: Request, { at, id, isFinal, sequence, text }: NewReply, forgetAt: number): Request => {
+const withReply = (request: Request, { at, id, isFinal, sequence, text }: NewReply, expiresAt: number): Request => {
   const replies = [...request.replies, { id, text, sequence, at, isAcked: false }]
   if (sequence !== null) return { ...request, replies }
   const notes = request.notes.map((each) => ({ ...each, isAnswered: true }))
-  return { ...request, replies, notes, keepUntil: keepUntil(request, isFinal, forgetAt) }
+  return { ...request, replies, notes, keepUntil: keepUntil(request, isFinal, expiresAt) }
 }
 
-/** Stores all replies or none. What was deleted meanwhile needs no reply. */
+/** Stores all replies or none. Replies to deleted requests are ignored. */
 export const reply = (state: MailboxesState, { replies, retention, runner }: Payload<"Reply">, now: number) => {
   let next = state
-  let refused: string | undefined
+  let rejected: string | undefined
   for (const each of replies) {
     const request = find(next, each.request)
     const known = request?.replies.find(({ id }) => id === each.id)
-    // The same reply comes twice when its runner has had no answer.
-    if (request === undefined || known?.text === each.text || isEarlier(request, each)) continue
+    // An identical reply is a retry after a lost response.
+    if (request === undefined || known?.text === each.text || isFromPreviousRun(request, each)) continue
     if (known !== undefined) {
-      refused = each.request
+      rejected = each.request
       continue
     }
     const owner = ownerOf(state, request.shard, now)
@@ -115,18 +117,18 @@ export const reply = (state: MailboxesState, { replies, retention, runner }: Pay
     if (request.replies.some(({ sequence }) => sequence === each.sequence)) {
       return Result.fail(new AlreadyAnswered({ request: each.request }))
     }
-    next = file(next, each.request, answer(request, each, now + retention))
+    next = putRequest(next, each.request, withReply(request, each, now + retention))
   }
-  // Members of earlier releases store the others of these replies.
-  if (refused !== undefined && next === state) return Result.fail(new AlreadyAnswered({ request: refused }))
+  // Older versions store the remaining replies of the batch, so fail only if nothing was stored.
+  if (rejected !== undefined && next === state) return Result.fail(new AlreadyAnswered({ request: rejected }))
   return [next, undefined] as const
 }
 
-/** Interrupts that the request has had its exit for are done with. Later ones count for the next run. */
+/** Interrupts that preceded the exit are consumed. Later ones apply to the next run. */
 const isForNextRun = ({ isAnswered, isInterrupt }: Request["notes"][number]): boolean => isInterrupt && !isAnswered
 
-const begin = (state: MailboxesState, id: string, request: Request): MailboxesState =>
-  file(state, id, { ...request, notes: request.notes.filter(isForNextRun), replies: [], keepUntil: null })
+const restart = (state: MailboxesState, id: string, request: Request): MailboxesState =>
+  putRequest(state, id, { ...request, notes: request.notes.filter(isForNextRun), replies: [], keepUntil: null })
 
 export const clearReplies = (
   state: MailboxesState,
@@ -134,7 +136,7 @@ export const clearReplies = (
 ): MailboxesState => {
   const request = find(state, id)
   const isExpected = expected === null || request?.replies.at(-1)?.id === expected
-  return request !== undefined && isExpected ? begin(state, id, request) : state
+  return request !== undefined && isExpected ? restart(state, id, request) : state
 }
 
 export const runAgain = (state: MailboxesState, { expected, request: id }: Payload<"RunAgain">): MailboxesState => {
@@ -142,21 +144,21 @@ export const runAgain = (state: MailboxesState, { expected, request: id }: Paylo
   const last = request?.replies.at(-1)
   if (request === undefined || last?.id !== expected) return state
   const earlier = [last, ...request.notes.filter((note) => !isForNextRun(note))]
-  return begin(state, id, { ...request, earlier: earlier.map(nameOf) })
+  return restart(state, id, { ...request, earlier: earlier.map(deduplicationIdOf) })
 }
 
-const placesOf = (state: MailboxesState, { entity, type }: Payload<"LastPlace">) =>
+const positionsOf = (state: MailboxesState, { entity, type }: Payload<"LastPlace">) =>
   idsOf(state, entity, type).map((id) => ({ id, place: find(state, id)?.place ?? 0 }))
 
 export const lastPlace = (state: MailboxesState, address: Payload<"LastPlace">): number | null => {
-  const places = placesOf(state, address).map(({ place }) => place)
-  return places.length === 0 ? null : places.reduce((one, other) => Math.max(one, other))
+  const positions = positionsOf(state, address).map(({ place }) => place)
+  return positions.length === 0 ? null : positions.reduce((one, other) => Math.max(one, other))
 }
 
 export const clearAddress = (state: MailboxesState, request: Payload<"ClearAddress">, now: number): MailboxesState => {
   const { last = Infinity, millis, ...address } = request
-  return placesOf(state, address).reduce(
-    (next, { id, place }) => place > last ? next : file(next, id, undefined),
+  return positionsOf(state, address).reduce(
+    (next, { id, place }) => place > last ? next : putRequest(next, id, undefined),
     Deduplication.refresh(state, now, millis)
   )
 }
