@@ -58,7 +58,7 @@ export const misfit = (recovered: Recovered, write: StorageWrite): string | unde
     return `cannot truncate after ${truncateAfter}: the log spans ${log.boundary.index + 1} to ${log.last}`
   }
   if (write.isRepaired === true && write.hardState === undefined) {
-    return "a write with isRepaired must include the term and vote"
+    return "a write with isRepaired has no term and vote"
   }
   const kept = truncateAfter === undefined ? log : Log.truncateAfter(log, truncateAfter)
   if (entries !== undefined) {
