@@ -189,7 +189,13 @@ const distance = (left: string, right: string): number => {
 const isMisspelt = (name: string, known: string): boolean =>
   4 * distance(normalize(name), normalize(known)) <= normalize(known).length
 
+/** The conventional spelling of a name: `RAFT_TCP_clientSecret` becomes `RAFT_TCP_CLIENT_SECRET`. */
+const upperCase = (name: string): string => name.replaceAll(/([a-z0-9])([A-Z])/g, "$1_$2").toUpperCase()
+
 const pathOf = (prefix: Path, name: string): Path => [...prefix, ...name.split("_")]
+
+/** Suggests `name` in the style of the name that the user wrote. */
+const asWritten = (given: string, name: string): string => given === given.toUpperCase() ? upperCase(name) : name
 
 /** Fails if the setting at `path` would be ignored. */
 const checkName = Effect.fnUntraced(function*(
@@ -208,11 +214,19 @@ const checkName = Effect.fnUntraced(function*(
   if (known !== undefined) {
     if (isEmpty) return yield* fail(`${given} is empty: set a value, or remove it`)
     // A provider may map names, so that the value is also found under the known name.
-    if ((yield* load(pathOf(prefix, known))) !== undefined) return
-    return yield* fail(`${given} is not a known setting: use ${pathOf(prefix, known).join("_")}`)
+    const preferred = yield* load(pathOf(prefix, known))
+    const name = pathOf(prefix, known).join("_")
+    if (preferred !== undefined) {
+      if (preferred.value === found.value) return
+      return yield* Effect.logWarning(`${given} is ignored, because ${name} is also set: remove one of them`)
+    }
+    if (given === upperCase(name)) return
+    return yield* fail(`${given} is not a known setting: use ${asWritten(given, name)}`)
   }
   const near = names.find((name) => isMisspelt(rest, name))
-  if (near !== undefined) return yield* fail(`${given} is not a known setting: use ${pathOf(prefix, near).join("_")}`)
+  if (near !== undefined) {
+    return yield* fail(`${given} is not a known setting: use ${asWritten(given, pathOf(prefix, near).join("_"))}`)
+  }
   if (isShared || rest === "" || platformSuffixes.includes(path[prefix.length] ?? "")) return
   return yield* fail(`${given} is not a known setting: the valid names are ${names.join(", ")}`)
 })
@@ -226,9 +240,28 @@ const checkName = Effect.fnUntraced(function*(
  */
 export const clean = (text: string): string => text.trim().replace(/^(["'])(.*)\1$/s, "$2").trim()
 
+const nested = <A>(name: string, config: Config.Config<A>): Config.Config<A> =>
+  name.split("_").reduceRight((inner, segment) => Config.nested(inner, segment), config)
+
+const isSet = (name: string): Config.Config<boolean> =>
+  Config.withDefault(Config.map(nested(name, Config.String()), () => true), false)
+
 /**
- * Creates a `Config` that reads one setting by its full name, such as `RAFT_TCP_listen`. Underscores separate the
- * segments of the config path. Unless the kind is secret, the value passes through `clean` before it is parsed.
+ * The spelling under which `setting` reads a name: its upper-case form if only that is set, and otherwise the name
+ * itself. Use it in error messages.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const spellingOf = (name: string): Config.Config<string> =>
+  Config.map(
+    Config.all([isSet(name), isSet(upperCase(name))]),
+    ([exact, upper]) => upper && !exact ? upperCase(name) : name
+  )
+
+/**
+ * Creates a `Config` that reads one setting by its full name, such as `RAFT_TCP_clientSecret`, or else by the
+ * upper-case form of that name, `RAFT_TCP_CLIENT_SECRET`. Underscores separate the segments of the config path. Unless the kind is secret, the value passes through `clean` before it is parsed.
  *
  * The setting is required; use `Config.withDefault` to make it optional. An invalid value fails with a message that
  * includes the name, the value and what was expected.
@@ -237,16 +270,18 @@ export const clean = (text: string): string => text.trim().replace(/^(["'])(.*)\
  * @since 0.1.0
  */
 export const setting = <A>(name: string, { expected, isSecret, parse, why }: Kind<A>): Config.Config<A> => {
-  const read = (given: string) => {
+  const read = (spelling: string, given: string) => {
     const text = isSecret === true ? given : clean(given)
     const value = parse(text)
     if (value !== undefined) return Config.succeed(value)
     const reason = why?.(text)
-    const message = `${name} is ${JSON.stringify(text)}, but must be ${expected}${reason ? `: ${reason}` : ""}`
+    const message = `${spelling} is ${JSON.stringify(text)}, but must be ${expected}${reason ? `: ${reason}` : ""}`
     return Config.fail(new ConfigProvider.SourceError({ message }))
   }
-  const found: Config.Config<A> = Config.flatMap(Config.String(), read)
-  return name.split("_").reduceRight((config, part) => Config.nested(config, part), found)
+  return Config.flatMap(
+    spellingOf(name),
+    (spelling) => nested<A>(spelling, Config.flatMap(Config.String(), (given) => read(spelling, given)))
+  )
 }
 
 /**

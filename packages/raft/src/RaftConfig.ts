@@ -13,6 +13,7 @@ import * as Schema from "effect/Schema"
 import * as Struct from "effect/Struct"
 import * as Settings from "./engine/data/Settings.ts"
 import * as Environment from "./Environment.ts"
+import * as Millis from "./shared/Millis.ts"
 
 /**
  * The timeouts and limits of a node. Durations are in milliseconds, and must be the same on all nodes of a cluster.
@@ -65,6 +66,27 @@ export interface Options extends Settings.Settings {
    */
   readonly shutdownTimeout?: number
 }
+
+/**
+ * The settings to override. A timeout, interval or delay is a `Duration.Input`, such as `"2 seconds"` or a number of
+ * milliseconds.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type Input = Partial<Millis.WithDurations<Options, (typeof durations)[number]>>
+
+const durations = [
+  "electionTimeout",
+  "heartbeatInterval",
+  "quietHeartbeatInterval",
+  "commitDelay",
+  "maxDiskStall",
+  "requestTimeout",
+  "shutdownTimeout"
+] as const
+
+const isDuration = (field: keyof Options): boolean => durations.some((name) => name === field)
 
 /**
  * The default value of every setting.
@@ -131,8 +153,11 @@ export const RaftConfig = Context.Reference<Options>("effect-raft/RaftConfig", {
  * @category constructors
  * @since 0.1.0
  */
-export const make = (options: Partial<Options>): Effect.Effect<Options, ConfigError> => {
-  const config = Record.map(defaults, (limit, field) => options[field] ?? limit)
+export const make = (options: Input): Effect.Effect<Options, ConfigError> => {
+  const config = Record.map(defaults, (limit, field) => {
+    const value = options[field] ?? limit
+    return isDuration(field) ? Millis.of(value) : typeof value === "number" ? value : Number.NaN
+  })
   for (const field of fields) {
     const value = config[field]
     const minimum = mayBeZero.includes(field) ? 0 : 1
@@ -182,12 +207,11 @@ const messageBytesLimit = 64 * 1024 * 1024
  * @category layers
  * @since 0.1.0
  */
-export const layer = (options: Partial<Options>): Layer.Layer<never, ConfigError> =>
-  Layer.effect(RaftConfig, make(options))
+export const layer = (options: Input): Layer.Layer<never, ConfigError> => Layer.effect(RaftConfig, make(options))
 
 const kindOf = (field: keyof Options): Environment.Kind<number> => {
   if (field.endsWith("Bytes")) return Environment.bytes
-  return /(Timeout|Interval|Delay|Stall)$/.test(field) ? Environment.time(defaults[field]) : Environment.number
+  return isDuration(field) ? Environment.time(defaults[field]) : Environment.number
 }
 
 /** A `Config` for each setting. */
@@ -197,12 +221,15 @@ const settings = Record.map(
 )
 
 /** Adds the setting's full name, as the user wrote it, to the error. */
-const withSettingName = ({ expected, field, value }: ConfigError): ConfigError =>
-  new ConfigError({ field, value, expected, setting: `RAFT_${field}` })
+const failWithSettingName = ({ expected, field, value }: ConfigError) =>
+  Effect.flatMap(
+    Environment.spellingOf(`RAFT_${field}`),
+    (setting) => new ConfigError({ field, value, expected, setting })
+  )
 
 /**
  * A layer that reads the configuration from environment variables or another `ConfigProvider`. Each setting has the
- * prefix `RAFT_`, as in `RAFT_electionTimeout`. An empty, misspelt or invalid setting is an error. `Raft.layerConfig`
+ * prefix `RAFT_`, as in `RAFT_ELECTION_TIMEOUT` or `RAFT_electionTimeout`. An empty, misspelt or invalid setting is an error. `Raft.layerConfig`
  * also reads the node's identity.
  *
  * @category layers
@@ -212,6 +239,6 @@ export const layerConfig: Layer.Layer<never, ConfigError | Config.ConfigError> =
   RaftConfig,
   Effect.andThen(
     Environment.check(["RAFT"], fields, true),
-    Effect.flatMap(Config.all(settings), (options) => Effect.mapError(make(options), withSettingName))
+    Effect.flatMap(Config.all(settings), (options) => Effect.catch(make(options), failWithSettingName))
   )
 )

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import * as Deadlines from "../src/internal/primitives/deadlines.ts"
-import { checkTime, RetryPolicy } from "../src/internal/remote/client/retryPolicy.ts"
+import { timeoutOf, RetryPolicy } from "../src/internal/remote/client/retryPolicy.ts"
 import { nowOf } from "../src/shared/Monotonic.ts"
 import { setBack } from "./SetClock.ts"
 
@@ -38,7 +38,7 @@ it.live("deadlines come in time although somebody sets the clock back", () =>
 it.effect("an option that is no time to wait is named", () =>
   Effect.gen(function*() {
     for (const wrong of [Number("5s"), 0, -1]) {
-      assert.include(String(yield* Effect.exit(checkTime("requestTimeout", wrong))), `requestTimeout is ${wrong}`)
+      assert.include(String(yield* Effect.exit(timeoutOf("requestTimeout", wrong))), `requestTimeout is ${wrong}`)
     }
-    yield* checkTime("requestTimeout", Number.POSITIVE_INFINITY)
+    yield* timeoutOf("requestTimeout", Number.POSITIVE_INFINITY)
   }))

@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+import * as Millis from "effect-raft/shared/Millis"
 import * as Effect from "effect/Effect"
 import * as Record from "effect/Record"
 import * as Redacted from "effect/Redacted"
@@ -86,6 +87,16 @@ export interface TcpOptions {
   readonly backoffMax: number
 }
 
+/**
+ * The options to override. A timeout or backoff is a `Duration.Input`, such as `"2 seconds"` or a number of milliseconds.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type Input = Partial<
+  Millis.WithDurations<TcpOptions, "handshakeTimeout" | "idleTimeout" | "backoffMin" | "backoffMax">
+>
+
 const day = 86_400_000
 
 /** The integer options, each with its default, minimum and maximum. */
@@ -166,8 +177,15 @@ export class TcpOptionsError extends Schema.TaggedError<TcpOptionsError>()("TcpO
  * @category constructors
  * @since 0.1.0
  */
-export const make = (given: Partial<TcpOptions>): Effect.Effect<TcpOptions, TcpOptionsError> => {
-  const options = { ...defaults, ...given }
+export const make = (given: Input): Effect.Effect<TcpOptions, TcpOptionsError> => {
+  const options = {
+    ...defaults,
+    ...given,
+    handshakeTimeout: Millis.of(given.handshakeTimeout ?? defaults.handshakeTimeout),
+    idleTimeout: Millis.of(given.idleTimeout ?? defaults.idleTimeout),
+    backoffMin: Millis.of(given.backoffMin ?? defaults.backoffMin),
+    backoffMax: Millis.of(given.backoffMax ?? defaults.backoffMax)
+  }
   const error = validateNumbers(options) ?? validateSecrets(options)
   return error === undefined ? Effect.succeed(options) : Effect.fail(error)
 }

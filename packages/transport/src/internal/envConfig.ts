@@ -73,8 +73,14 @@ export const options: Effect.Effect<TcpOptions, Config.ConfigError> = Effect.gen
 /**
  * Adds the user-facing setting name to an option error. `secret` names the setting that supplied the `secret` option.
  */
-export const bySetting = ({ expected, field, value }: TcpOptionsError, secret = "secret"): TcpOptionsError => {
+export const failWithSettingName = (
+  { expected, field, value }: TcpOptionsError,
+  secret = "secret"
+): Effect.Effect<never, TcpOptionsError | Config.ConfigError> => {
   const [, file, problem] = field === "tls" ? /^(certificate|key|authority): (.*)$/s.exec(String(value)) ?? [] : []
   const name = file === undefined ? field === "secret" ? secret : field : `tls_${file}`
-  return new TcpOptionsError({ field, value: problem ?? value, expected, setting: `RAFT_TCP_${name}` })
+  return Effect.flatMap(
+    Environment.spellingOf(`RAFT_TCP_${name}`),
+    (setting) => new TcpOptionsError({ field, value: problem ?? value, expected, setting })
+  )
 }

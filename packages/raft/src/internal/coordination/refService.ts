@@ -63,7 +63,7 @@ export const Service =
         Stay: (state, { ticket }, _, now) => [RefState.keepAlive(state, ticket, now), undefined],
         Leave: (state, { ticket }, _, now) => [RefState.leave(state, ticket, now), undefined],
         // The selector keeps changes to the wait queue from rerunning watches of the value.
-        Get: Replicated.ofPart(({ value }) => value, (value) => value),
+        Get: Replicated.select(({ value }) => value, (value) => value),
         Read: (state, { ticket }) => ({
           value: state.value,
           write: state.write,

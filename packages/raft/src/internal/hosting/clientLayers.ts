@@ -8,6 +8,7 @@
  * @since 0.1.0
  */
 import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
@@ -20,7 +21,7 @@ import * as Deadlines from "../primitives/deadlines.ts"
 import type { Endpoints } from "../remote/client/failover.ts"
 import * as HttpEndpoints from "../remote/client/httpEndpoints.ts"
 import * as RemoteClient from "../remote/client/remoteClient.ts"
-import { checkTime } from "../remote/client/retryPolicy.ts"
+import { timeoutOf } from "../remote/client/retryPolicy.ts"
 import * as TransportEndpoints from "../remote/client/transportEndpoints.ts"
 import { readRequest } from "../remote/protocol/clientMessages.ts"
 import type { RequestServer } from "../remote/server/clientServer.ts"
@@ -32,14 +33,14 @@ import * as NodeAccess from "./nodeAccess.ts"
 type Services = ReadonlyArray<Context.Key<unknown, unknown>>
 
 /**
- * Options shared by all remote clients.
+ * Options shared by all remote clients. Functions accept any `Duration.Input` as `Time`.
  *
  * @category models
  * @since 0.1.0
  */
-export interface RequestOptions {
-  /** How long a caller waits for a response, in milliseconds. Default: 5000. */
-  readonly requestTimeout?: number | undefined
+export interface RequestOptions<Time extends Duration.Input = number> {
+  /** How long a caller waits for a response. Default: 5 seconds. */
+  readonly requestTimeout?: Time | undefined
 }
 
 /**
@@ -48,7 +49,7 @@ export interface RequestOptions {
  * @category models
  * @since 0.1.0
  */
-export interface ClientOptions extends RequestOptions {
+export interface ClientOptions<Time extends Duration.Input = number> extends RequestOptions<Time> {
   /** One or more members of the cluster. The client discovers the rest. */
   readonly members: ReadonlyArray<Member>
   /** The cluster name, which must match that of the nodes. Default: `"raft"`. */
@@ -61,7 +62,7 @@ export interface ClientOptions extends RequestOptions {
  * @category models
  * @since 0.1.0
  */
-export interface HttpClientOptions extends RequestOptions {
+export interface HttpClientOptions<Time extends Duration.Input = number> extends RequestOptions<Time> {
   /**
    * The URL of each member's client route (`ClientRoute`, or a route that calls `answer`). One URL is enough if the
    * members are behind a proxy.
@@ -81,11 +82,11 @@ const defaultTimeout = 5000
 const layerOf = <const S extends Services, E, R>(
   services: S,
   endpoints: Effect.Effect<Endpoints, E, R>,
-  { requestTimeout = defaultTimeout }: RequestOptions
+  { requestTimeout = defaultTimeout }: RequestOptions<Duration.Input>
 ): Layer.Layer<S[number]["Identifier"], E, Exclude<R, Scope.Scope>> =>
   Layer.effectContext(Effect.gen(function*() {
-    yield* checkTime("requestTimeout", requestTimeout)
-    const clientOf = yield* RemoteClient.make(yield* endpoints, requestTimeout)
+    const timeout = yield* timeoutOf("requestTimeout", requestTimeout)
+    const clientOf = yield* RemoteClient.make(yield* endpoints, timeout)
     const all = services.map((service) => [service.key, clientOf(Registry.find(service))] as const)
     return Context.makeUnsafe<S[number]["Identifier"]>(new Map(all))
   }))
@@ -102,7 +103,7 @@ const layerOf = <const S extends Services, E, R>(
  */
 export const client = <const S extends Services>(
   services: S,
-  options: ClientOptions
+  options: ClientOptions<Duration.Input>
 ): Layer.Layer<S[number]["Identifier"], TransportError, Transport> => {
   const endpoints = Effect.gen(function*() {
     const transport = yield* Transport
@@ -127,7 +128,7 @@ export const client = <const S extends Services>(
  */
 export const clientHttp = <const S extends Services>(
   services: S,
-  options: HttpClientOptions
+  options: HttpClientOptions<Duration.Input>
 ): Layer.Layer<S[number]["Identifier"]> =>
   layerOf(
     services,

@@ -3,6 +3,7 @@
  * Re-exported by `Replicated`.
  */
 import type * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Result from "effect/Result"
@@ -139,7 +140,7 @@ type ErrorOf<O extends Command> = O extends { readonly error: infer E extends Co
 export type { RequestError }
 
 /** Consistency options for a query; see `Raft.ReadOptions`. */
-export type QueryOptions = Raft.ReadOptions
+export type QueryOptions<Time extends Duration.Input = number> = Raft.ReadOptions<Time>
 
 /**
  * The typed client of a service, with one function per command and query. A payload without required fields may be
@@ -160,11 +161,11 @@ export type Client<D extends Definition> =
   & {
     readonly [T in keyof D["queries"]]: {} extends PayloadOf<D["queries"][T]> ? (
         payload?: PayloadOf<D["queries"][T]>,
-        options?: QueryOptions
+        options?: QueryOptions<Duration.Input>
       ) => Effect.Effect<ReplyOf<D["queries"][T]>, RequestError>
       : (
         payload: PayloadOf<D["queries"][T]>,
-        options?: QueryOptions
+        options?: QueryOptions<Duration.Input>
       ) => Effect.Effect<ReplyOf<D["queries"][T]>, RequestError>
   }
 
@@ -255,17 +256,26 @@ export interface EarlierState<out State> {
  *
  * ```ts
  * Counter.toLayer({ total: 0, count: 0 }, handlers, {
- *   earlier: [Replicated.earlierState(Schema.Int, (total) => ({ total, count: 0 }))]
+ *   earlier: [Replicated.migrateFrom(Schema.Int, (total) => ({ total, count: 0 }))]
  * })
  * ```
  *
  * @category constructors
  * @since 0.1.0
  */
-export const earlierState = <S extends Codec, State>(
+export const migrateFrom = <S extends Codec, State>(
   schema: S,
   migrate: (earlier: S["Type"]) => State
 ): EarlierState<State> => ({ schema, migrate })
+
+/**
+ * The former name of `migrateFrom`.
+ *
+ * @deprecated Use `migrateFrom`.
+ * @category constructors
+ * @since 0.1.0
+ */
+export const earlierState: typeof migrateFrom = migrateFrom
 
 /**
  * Options of `toLayer`: timed state changes and state migrations.
@@ -342,8 +352,8 @@ export interface ServiceClass<Self, Id extends string, D extends Definition>
 }
 
 /** The arguments of `watch` after the query name. A payload without required fields may be omitted. */
-export type WatchArguments<Payload> = {} extends Payload ? [payload?: Payload, options?: QueryOptions]
-  : [payload: Payload, options?: QueryOptions]
+export type WatchArguments<Payload> = {} extends Payload ? [payload?: Payload, options?: QueryOptions<Duration.Input>]
+  : [payload: Payload, options?: QueryOptions<Duration.Input>]
 
 /**
  * An event in a service's change stream.

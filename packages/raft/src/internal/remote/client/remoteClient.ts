@@ -1,10 +1,10 @@
 /** Builds the typed client of a service for use from outside the cluster. */
 import * as Effect from "effect/Effect"
+import * as Millis from "../../../shared/Millis.ts"
 import * as CallSpans from "../../observability/tracing/callSpans.ts"
 import type { Described } from "../../service/registry.ts"
 import * as ClientStreams from "../../service/watch/clientStreams.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
-import type { RunQueries } from "../protocol/clientMessages.ts"
 import * as Operations from "../protocol/payloadCodecs.ts"
 import * as CommandQueue from "./commandQueue.ts"
 import * as Failover from "./failover.ts"
@@ -14,7 +14,7 @@ import * as ReplyDecoder from "./replyDecoder.ts"
 import { RetryPolicy } from "./retryPolicy.ts"
 import * as Streams from "./streams.ts"
 
-type Options = Pick<RunQueries, "consistency" | "maxAge">
+type Options = Watched["options"]
 type Operate = (payload?: unknown, options?: Options) => Effect.Effect<unknown, unknown>
 
 /** The interval between refreshes of the member list, in milliseconds. */
@@ -57,11 +57,14 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
           (resume) => command([described.id, tag, operation.payload.encode(payload)], resume, read)
         )
     }
-    const requestOf = ({ options: { consistency, maxAge } = {}, payload = {}, tag }: Watched) => ({
-      see: [described.id, tag, queries.get(tag)?.payload.encode(payload)] as const,
-      ...(consistency !== undefined && { consistency }),
-      ...(maxAge !== undefined && Number.isFinite(maxAge) && { maxAge: Math.floor(maxAge) })
-    })
+    const requestOf = ({ options = {}, payload = {}, tag }: Watched) => {
+      const [{ consistency }, maxAge] = [options, Millis.ofMaxAge(options.maxAge)]
+      return {
+        see: [described.id, tag, queries.get(tag)?.payload.encode(payload)] as const,
+        ...(consistency !== undefined && { consistency }),
+        ...(Number.isFinite(maxAge) && { maxAge: Math.floor(maxAge) })
+      }
+    }
     for (const [tag, operation] of queries) {
       const call = callOf(tag)
       const read = ReplyDecoder.decoder(operation)

@@ -1,13 +1,21 @@
 /** Attempt timeouts and exponential backoff, shared by clients and operators. */
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
+import * as Millis from "../../../shared/Millis.ts"
 import * as Backoff from "../../primitives/backoff.ts"
 
-/** Dies if an option is not a positive duration, for example because the string "5s" was converted to a number. */
-export const checkTime = (option: string, millis: number): Effect.Effect<void> =>
-  typeof millis === "number" && millis > 0
-    ? Effect.void
-    : Effect.die(new RangeError(`${option} is ${millis}, but must be a number of milliseconds above 0`))
+/** Converts a timeout option to milliseconds. An invalid one is a defect. */
+export const timeoutOf = (option: string, duration: Duration.Input): Effect.Effect<number> => {
+  const millis = Millis.of(duration)
+  return millis > 0
+    ? Effect.succeed(millis)
+    : Effect.die(
+      new RangeError(
+        `${option} is ${String(duration)}, but must be a number of milliseconds above 0, or such a duration`
+      )
+    )
+}
 
 /** The time allowed beyond a request's `wait`, in milliseconds. */
 const grace = 500

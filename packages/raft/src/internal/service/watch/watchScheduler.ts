@@ -8,6 +8,7 @@
  * `remaining` is empty. Long rounds are split into time slices, so watchers can join and leave mid-round.
  */
 import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Exit from "effect/Exit"
@@ -22,7 +23,7 @@ import { noResult, type QueryRequest, type QueryResult, type Rerun, RerunBatch }
 
 export interface Options {
   readonly consistency?: ReadOptions["consistency"] | undefined
-  readonly maxAge?: number | undefined
+  readonly maxAge?: Duration.Input | undefined
 }
 
 /** The node functions that a watch needs. `read` accepts a `RerunBatch` for the state machine of a typed service. */

@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Stream from "effect/Stream"
+import * as Millis from "../../../shared/Millis.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import type { QueryRequest } from "../localQueries.ts"
 import * as WatchScheduler from "./watchScheduler.ts"
@@ -34,7 +35,7 @@ export const results = (
   { options = {}, payload = {}, tag }: Watched
 ): Stream.Stream<unknown, RequestError> => {
   const request = { tag, payload }
-  const { maxAge = Number.POSITIVE_INFINITY } = options
+  const maxAge = Millis.ofMaxAge(options.maxAge)
   const scheduler = watches ?? new WatchScheduler.WatchScheduler(node)
   const nextResult = (
     last: WatchScheduler.VersionedResult
