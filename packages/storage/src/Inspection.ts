@@ -1,8 +1,8 @@
 /**
- * Offline inspection of a node's directory or database: reports its contents and verifies every checksum. Detects
+ * Read-only inspection of a node's directory or database: reports its contents and verifies every checksum. Detects
  * whether `FileStorage` or `SqliteStorage` wrote the data.
  *
- * An inspection is read-only and ignores the lock, so the node may be running. Tests and benchmarks can end with one:
+ * An inspection ignores the lock, so the node may be running. Tests and benchmarks can end with one:
  *
  * ```ts
  * const report = yield* Inspection.inspect("data/n1")

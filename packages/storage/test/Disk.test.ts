@@ -471,7 +471,7 @@ describe("a storage", () => {
           )
       )
 
-      assert.match(`${defect}`, /entries begin at 3, but the log ends at 1/)
+      assert.match(`${defect}`, /entries start at 3, but the log ends at 1/)
       assert.strictEqual((yield* open({ directory })).log.last, 0)
     }))
 

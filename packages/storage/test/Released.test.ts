@@ -131,7 +131,7 @@ for (const kind of ["FileStorage", "SqliteStorage"] as const) {
           cpSync(directory, copy, { recursive: true })
 
           assert.deepStrictEqual(runReleased(kind, directory, 5), {
-            refusal: "UnsupportedFormat",
+            error: "UnsupportedFormat",
             version: kind === "FileStorage" ? 5 : 2
           })
 

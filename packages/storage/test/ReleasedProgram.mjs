@@ -21,6 +21,6 @@ const program = Effect.gen(function*() {
   return { last }
 })
 
-const reportError = ({ reason: { _tag: refusal, version } }) => Effect.succeed({ refusal, version })
+const reportError = ({ reason: { _tag: error, version } }) => Effect.succeed({ error, version })
 
 console.log(JSON.stringify(await Effect.runPromise(Effect.catch(Effect.provide(program, layer), reportError))))

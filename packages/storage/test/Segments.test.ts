@@ -157,7 +157,7 @@ describe("corruption in one segment", () => {
         ...WalRecord.encode(seed, Number(second.slice(0, 16)), 0, write({}), { term: 9, last: 0, lastTerm: 0 }).buffers
       ])
 
-      yield* assertRejected(directory, replaced(disk.state, second, foreign), second, 0, /incarnation 8/)
+      yield* assertRejected(directory, replaced(disk.state, second, foreign), second, 0, /disk ID 8/)
     }))
 })
 

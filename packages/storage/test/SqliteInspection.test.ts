@@ -107,13 +107,13 @@ describe("an inspection of a SQLite file", () => {
       const [early, late] = [yield* filled, yield* filled]
       const offsets = [breakPage(early, "entries"), breakPage(late, "sqlite_autoindex_facts_1")]
 
-      const [refused, hidden] = [yield* inspect(early), yield* inspect(late)]
+      const [fatal, hidden] = [yield* inspect(early), yield* inspect(late)]
 
       assert.deepStrictEqual(
-        [new Set(kinds(refused)), new Set(kinds(hidden))],
+        [new Set(kinds(fatal)), new Set(kinds(hidden))],
         [new Set(["Refused"]), new Set(["Hidden"])]
       )
-      assert.deepStrictEqual([refused, hidden].map(({ damage }) => damage[0]?.offset), offsets)
+      assert.deepStrictEqual([fatal, hidden].map(({ damage }) => damage[0]?.offset), offsets)
       const found = yield* reason(live(early, () => Effect.void))
       assert.isTrue(found._tag === "Corrupt" && found.offset === offsets[0])
       const writing = live(late, (storage) => storage.write([write({ hardState: { term: 2, votedFor: undefined } })]))

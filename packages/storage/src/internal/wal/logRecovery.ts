@@ -91,7 +91,7 @@ const assertOneDisk = Effect.fnUntraced(function*([oldest, ...others]: ReadonlyA
   for (const { file, header } of others) {
     const found = header.identity.incarnation
     if (found === incarnation) continue
-    const detail = `the segment has disk ID (incarnation) ${found}, but earlier segments have ${incarnation}`
+    const detail = `the segment has disk ID ${found}, but earlier segments have ${incarnation}`
     return yield* LogScan.corrupt(file.path, 0, detail)
   }
 })
