@@ -88,7 +88,7 @@ const continueLog = (
   const isNext = previous.index === draft.log.last && previous.term === Log.lastTerm(draft.log)
   if (!isNext || term !== draft.term || from !== draft.leader) return false
   if (memberships.length > 0) return false
-  if (!isConsistent(message) || MessageFilter.hasDiskMismatch(draft, receive) || ClusterId.isNews(draft, receive)) {
+  if (!isConsistent(message) || MessageFilter.hasDiskMismatch(draft, receive) || ClusterId.isRelevant(draft, receive)) {
     return false
   }
   if (receive.now > draft.now) draft.now = receive.now
@@ -151,7 +151,7 @@ const recordAcceptance = (draft: Leading, receive: Receive, reply: AppendReply):
   const member = Progress.find(role.progress, reply.from)
   if (
     !isValid || member === undefined || MessageFilter.hasDiskMismatch(draft, receive) ||
-    ClusterId.isNews(draft, receive)
+    ClusterId.isRelevant(draft, receive)
   ) {
     return false
   }

@@ -135,23 +135,23 @@ const truncatesWhatIsLonger: Reduce = (state, inputs) => {
 /** Serves reads before the engine has confirmed them. */
 const servingReads =
   (
-    isAnswered: (state: State.State<State.Leader>, read: Input.Read) => boolean
+    isServed: (state: State.State<State.Leader>, read: Input.Read) => boolean
   ): Reduce =>
   (state, inputs) => {
     const reads = inputs.filter((input): input is Input.Read => input._tag === "Read")
     if (!State.isLeader(state) || reads.length === 0) return Engine.stepAll(state, inputs)
-    const answered = reads.filter((read) => isAnswered(state, read))
+    const served = reads.filter((read) => isServed(state, read))
     const [after, outputs] = Engine.stepAll(
       state,
-      inputs.filter((input) => !answered.some((read) => read === input))
+      inputs.filter((input) => !served.some((read) => read === input))
     )
-    const answers = answered.map(({ read }): Output.Output => ({
+    const readOutputs = served.map(({ read }): Output.Output => ({
       _tag: "ReadReady",
       read,
       index: state.commit,
       validUntil: Number.POSITIVE_INFINITY
     }))
-    return [after, [...outputs, ...answers]]
+    return [after, [...outputs, ...readOutputs]]
   }
 
 const readsWithoutQuorum = servingReads(() => true)
@@ -255,13 +255,13 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "grants a vote before it is durable",
     reduce: votesBeforeTheDisk,
     where: Configurations.electionOnSlowDisks,
-    violation: /vote|undo/
+    violation: /vote|term is durable/
   },
   {
     bug: "counts votes from older terms",
     reduce: countsOldVotes,
     where: Configurations.candidates,
-    violation: /one leader|share a position/
+    violation: /one leader|same index and term/
   },
   {
     bug: "compares logs by length only",
@@ -275,7 +275,7 @@ export const engines: ReadonlyArray<Broken> = [
     where: Configurations.pair,
     violation: /acknowledged/
   },
-  { bug: "commits entries without a quorum", reduce: commitsAlone, where: Configurations.pair, violation: /majority/ },
+  { bug: "commits entries without a quorum", reduce: commitsAlone, where: Configurations.pair, violation: /quorum/ },
   {
     bug: "commits entries from older terms by counting replicas",
     reduce: commitsOlderTerms,
@@ -286,7 +286,7 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "counts its own non-durable entries",
     reduce: countsWhatIsNotDurable,
     where: Configurations.durability,
-    violation: /majority/
+    violation: /quorum/
   },
   {
     bug: "commits beyond the last matching entry",
@@ -298,49 +298,49 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "acknowledges its whole log",
     reduce: acknowledgesWholeLog,
     where: Configurations.divergence,
-    violation: /what the leader has/
+    violation: /match the leader's log/
   },
   {
     bug: "truncates entries on a reordered message",
     reduce: truncatesWhatIsLonger,
     where: Configurations.replicationInDisorder,
-    violation: /committed|majority/
+    violation: /committed|quorum/
   },
   {
     bug: "serves reads without confirming leadership",
     reduce: readsWithoutQuorum,
     where: Configurations.reads,
-    violation: /a read sees/
+    violation: /a read includes/
   },
   {
     bug: "has a lease that never expires",
     reduce: leasesForEver,
     where: Configurations.leases,
-    violation: /a read sees/
+    violation: /a read includes/
   },
   {
     bug: "starts its lease at the response",
     reduce: leasesFromResponse,
     where: Configurations.leases,
-    violation: /a read sees/
+    violation: /a read includes/
   },
   {
     bug: "keeps its lease during a leadership transfer",
     reduce: leasesDuringTransfers,
     where: Configurations.leasesInTransfers,
-    violation: /a read sees/
+    violation: /a read includes/
   },
   {
     bug: "changes the voters in one step",
     reduce: changesInOneStep,
     where: Configurations.replacement,
-    violation: /have a node in common/
+    violation: /memberships intersect/
   },
   {
     bug: "installs a snapshot below the commit index",
     reduce: installsOldSnapshots,
     where: Configurations.snapshotsInDisorder,
-    violation: /set back|committed/
+    violation: /rolls back|committed/
   },
   {
     bug: "restores a snapshot before it is durable",
@@ -352,30 +352,30 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "reports a snapshot chunk as stored before it is durable",
     reduce: storesBeforeTheDisk,
     where: Configurations.snapshotsOnSlowDisks,
-    violation: /stored/
+    violation: /acknowledged snapshot bytes/
   },
   {
     bug: "applies uncommitted entries",
     reduce: appliesWhatIsNotCommitted,
     where: Configurations.pair,
-    violation: /(apply|hold) what is committed/
+    violation: /(apply|contain) only the committed entries/
   },
   {
     bug: "resolves a proposal by index only",
     reduce: resolvesByIndexAlone,
     where: Configurations.replication,
-    violation: /resolved is committed/
+    violation: /resolved proposal is committed/
   },
   {
     bug: "waits forever for the candidate it voted for",
     reduce: waitsForCandidateForever,
     where: Configurations.election,
-    violation: /after all has healed/
+    violation: /liveness violated after healing/
   },
   {
     bug: "never probes after a rejection",
     reduce: ignoresRejections,
     where: Configurations.olderTerms,
-    violation: /after all has healed/
+    violation: /liveness violated after healing/
   }
 ]

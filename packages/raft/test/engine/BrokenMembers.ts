@@ -64,7 +64,7 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "writes a cluster ID that a member cannot read",
     reduce: readsEverything,
     where: Configurations.upgrade,
-    violation: /can read what it stores/
+    violation: /a node stores only .* can read/
   },
   {
     bug: "grants any vote as a witness",
@@ -82,7 +82,7 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "treats two of five as a quorum",
     reduce: takesTwoForAMajority,
     where: Configurations.fiveNodes,
-    violation: /majority/
+    violation: /quorum/
   },
   {
     bug: "treats a corrupted log as complete",
@@ -100,7 +100,7 @@ export const engines: ReadonlyArray<Broken> = [
     bug: "never resends acknowledged entries",
     reduce: ignoresLostEntries,
     where: Configurations.tornDisk,
-    violation: /after all has healed/
+    violation: /liveness violated after healing/
   },
   {
     bug: "accepts a node with a different disk ID",

@@ -10,11 +10,11 @@ import {
   type State
 } from "effect-raft/engine"
 import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
-import { accepted, flushed, granted, hear, leading, membership, node, standing } from "../Nodes.ts"
+import { accepted, flushed, granted, receiveMessage, leading, membership, node, campaigning } from "../Nodes.ts"
 
 export const follower = node({ terms: [1, 1, 1], commit: 1 })
-export const candidate = flushed(standing(node()))[0]
-export const leader = hear(leading(), accepted("n2", 1, 1))[0]
+export const candidate = flushed(campaigning(node()))[0]
+export const leader = receiveMessage(leading(), accepted("n2", 1, 1))[0]
 
 const role = <R extends State.Role["_tag"]>(state: State.State, tag: R): Extract<State.Role, { readonly _tag: R }> => {
   const isRole = (role: State.Role): role is Extract<State.Role, { readonly _tag: R }> => role._tag === tag

@@ -117,7 +117,7 @@ describe("an explanation", () => {
 
   it("shows how to add a new node to an existing cluster", () => {
     assert.deepStrictEqual(reasons(Engine.meet(initialMember(), peer("n9", 99, 4321), true)), [
-      "n9 already belongs to a cluster, and the log of n1 is empty. Add n1 to it: `addVoter({ id: \"n1\", … })`. If it was a" +
+      "n9 already belongs to a cluster, and the log of n1 is empty. Add n1 to it: `addVoter({ id: \"n1\", … })`. If it was a " +
       "member before, its disk is lost: remove it first, then add it under a new id."
     ])
   })

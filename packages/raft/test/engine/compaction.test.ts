@@ -6,14 +6,14 @@ import {
   behind,
   described,
   flushed,
-  got,
-  hear,
+  snapshotReply,
+  receiveMessage,
   leading,
   node,
   type Options,
   step,
   timer,
-  told
+  outputLines
 } from "../Nodes.ts"
 
 const terms = (count: number): ReadonlyArray<number> => Array.from({ length: count }, () => 1)
@@ -39,7 +39,7 @@ const request = (state: State.State, request: number) =>
 /** A follower of n2 with `last` durable entries, committed up to `commit` and none applied. */
 const following = (last: number, commit: number, options: Options = {}) => {
   const state = { ...node({ terms: terms(last), settings, ...options }), commit: 0, handed: 0, applied: 0 }
-  return hear(state, append("n2", 1, [last, 1], [], commit))
+  return receiveMessage(state, append("n2", 1, [last, 1], [], commit))
 }
 
 /** Leader n2 sends and commits the entry after `at`, with the given size. */
@@ -53,7 +53,7 @@ const receive = (state: State.State, at: number, bytes: number) =>
   })
 
 const linesWith = (outputs: ReadonlyArray<Output.Output>, word: string): ReadonlyArray<string> =>
-  told(outputs).filter((line) => line.includes(word))
+  outputLines(outputs).filter((line) => line.includes(word))
 
 it("no snapshot is due while both thresholds are disabled", () => {
   const settings = { snapshotEntries: 0, snapshotBytes: 0 }
@@ -74,9 +74,9 @@ describe("a snapshot is due", () => {
   it("at multiples of the entry threshold regardless of batching, so that all nodes take the same snapshots", () => {
     const [requested, outputs] = following(7, 7)
     const [early, none] = following(7, 3)
-    const [, late] = hear(early, append("n2", 1, [7, 1], [], 7))
+    const [, late] = receiveMessage(early, append("n2", 1, [7, 1], [], 7))
 
-    assert.deepStrictEqual(told(outputs).slice(1), ["apply 1-4", "take a snapshot at 4"])
+    assert.deepStrictEqual(outputLines(outputs).slice(1), ["apply 1-4", "take a snapshot at 4"])
     assert.deepStrictEqual(linesWith(none, "snapshot"), [])
     assert.deepStrictEqual(linesWith(late, "snapshot"), ["take a snapshot at 4"])
     assert.deepStrictEqual([requested.snapshotting?.index, requested.snapshotting?.write], [4, undefined])
@@ -85,7 +85,7 @@ describe("a snapshot is due", () => {
   it("without pausing the state machine: further entries are dispatched in the next step", () => {
     const [after, outputs] = applied(following(7, 7)[0], 2)
 
-    assert.deepStrictEqual(told(outputs), ["apply 5-7"])
+    assert.deepStrictEqual(outputLines(outputs), ["apply 5-7"])
     assert.strictEqual(after.snapshotting?.index, 4)
   })
 
@@ -100,7 +100,7 @@ describe("a snapshot is due", () => {
   it("at the next multiple if one was skipped during another snapshot", () => {
     const going = through(following(13, 11)[0], 11)
     const [kept, none] = flushed(taken(going, 4)[0])
-    const [, outputs] = hear(kept, append("n2", 1, [13, 1], [], 13))
+    const [, outputs] = receiveMessage(kept, append("n2", 1, [13, 1], [], 13))
 
     assert.deepStrictEqual([going.handed, linesWith(none, "take")], [11, []])
     assert.deepStrictEqual(linesWith(outputs, "take"), ["take a snapshot at 12"])
@@ -134,7 +134,7 @@ describe("a snapshot is due", () => {
     const [two] = request(one, 9)
     const [first, done] = flushed(taken(two, 3)[0])
 
-    assert.deepStrictEqual(told(outputs), ["take a snapshot at 3"])
+    assert.deepStrictEqual(outputLines(outputs), ["take a snapshot at 3"])
     assert.deepStrictEqual(linesWith(done, "snapshot #"), ["snapshot #8 is done at 3", "snapshot #9 is done at 3"])
     assert.isUndefined(first.snapshotting)
   })
@@ -142,7 +142,7 @@ describe("a snapshot is due", () => {
   // The second caller may have seen entries that the snapshot in progress does not include.
   it("again for a request made during a snapshot, if there are new entries by then", () => {
     const [started] = request(applied(following(3, 3)[0], 3)[0], 8)
-    const [more] = hear(flushed(hear(started, append("n2", 1, [3, 1], [1]), 1)[0])[0], append("n2", 1, [4, 1], [], 4))
+    const [more] = receiveMessage(flushed(receiveMessage(started, append("n2", 1, [3, 1], [1]), 1)[0])[0], append("n2", 1, [4, 1], [], 4))
     const [requested] = request(more, 9)
     const [, outputs] = flushed(taken(requested, 3)[0])
 
@@ -152,8 +152,8 @@ describe("a snapshot is due", () => {
   it("only if there are new entries", () => {
     const [kept] = flushed(taken(applied(following(4, 4)[0], 4)[0], 4)[0])
 
-    assert.deepStrictEqual(told(request(kept, 8)[1]), ["snapshot #8 is done at 4"])
-    assert.deepStrictEqual(told(request(node(), 8)[1]), ["snapshot #8 is done at 0"])
+    assert.deepStrictEqual(outputLines(request(kept, 8)[1]), ["snapshot #8 is done at 4"])
+    assert.deepStrictEqual(outputLines(request(node(), 8)[1]), ["snapshot #8 is done at 0"])
   })
 
   it("on request without new entries, and completes only once the existing snapshot is durable", () => {
@@ -163,8 +163,8 @@ describe("a snapshot is due", () => {
     const [installed] = step(following(3, 3)[0], { _tag: "Receive", now: 0, message, batch: 1 })
     const [requested, nothing] = request(installed, 8)
 
-    assert.deepStrictEqual(told(nothing), [])
-    assert.include(told(flushed(requested)[1]), "snapshot #8 is done at 9")
+    assert.deepStrictEqual(outputLines(nothing), [])
+    assert.include(outputLines(flushed(requested)[1]), "snapshot #8 is done at 9")
   })
 })
 
@@ -174,7 +174,7 @@ describe("a snapshot that was taken", () => {
   it("compacts the log in one write, keeping some entries before it", () => {
     const [after, outputs] = taken(going, 4)
 
-    assert.deepStrictEqual(told(outputs), ["write 1: snapshot=4@1 size=10 boundary=3@1 members=n1,n2,n3"])
+    assert.deepStrictEqual(outputLines(outputs), ["write 1: snapshot=4@1 size=10 boundary=3@1 members=n1,n2,n3"])
     assert.strictEqual(
       Describe.state(after),
       "n1@1 follower last=7@1 commit=7 snapshot=4@1 first=4 vote=- leader=n2"
@@ -192,7 +192,7 @@ describe("a snapshot that was taken", () => {
   it("has the term and membership of its last included entry", () => {
     const joint = { ...described({ n1: {}, n2: {} }), outgoing: ["n1", "n2", "n3"] }
     const moving = { ...append("n2", 2, [5, 1], [2], 6), memberships: [{ index: 6, membership: joint }] }
-    const [longer] = flushed(hear(following(5, 5)[0], moving, 1)[0])
+    const [longer] = flushed(receiveMessage(following(5, 5)[0], moving, 1)[0])
     const [after] = taken(through(longer, 5), 4)
 
     assert.deepStrictEqual([after.snapshot.term, after.snapshot.membership.voters], [1, ["n1", "n2", "n3"]])
@@ -211,7 +211,7 @@ describe("a snapshot that was taken", () => {
     const all = through(following(7, 7, { settings: { snapshotEntries: 4, entriesKept: 100 } })[0], 7)
     const [after, outputs] = taken(all, 4)
 
-    assert.deepStrictEqual(told(outputs), ["write 1: snapshot=4@1 size=10 boundary=0@0 members=n1,n2,n3"])
+    assert.deepStrictEqual(outputLines(outputs), ["write 1: snapshot=4@1 size=10 boundary=0@0 members=n1,n2,n3"])
     assert.deepStrictEqual([after.log.boundary.index, after.snapshot.index], [0, 4])
   })
 })
@@ -257,8 +257,8 @@ describe("while a leader sends a snapshot", () => {
     size: 100,
     settings: { snapshotEntries: 9, entriesKept: 1 }
   })
-  const sending = hear(leader, rejected)[0]
-  const busy = hear(sending, accepted("n2", 2, 9))
+  const sending = receiveMessage(leader, rejected)[0]
+  const busy = receiveMessage(sending, accepted("n2", 2, 9))
 
   it("it takes no new snapshot, which would restart the transfer", () => {
     assert.strictEqual(busy[0].handed, 9)
@@ -278,31 +278,31 @@ describe("while a leader sends a snapshot", () => {
   } as const
 
   it("the next snapshot waits only for a member that makes progress", () => {
-    const alive = hear({ ...busy[0], now: busy[0].now + 1999 }, nothing)
-    const late = hear({ ...alive[0], now: busy[0].now + 2000 }, accepted("n2", 2, 9))
+    const alive = receiveMessage({ ...busy[0], now: busy[0].now + 1999 }, nothing)
+    const late = receiveMessage({ ...alive[0], now: busy[0].now + 2000 }, accepted("n2", 2, 9))
 
     assert.deepStrictEqual(linesWith(alive[1], "take"), [])
     assert.deepStrictEqual(linesWith(late[1], "take"), ["take a snapshot at 9"])
   })
 
   it("the next snapshot does not wait for an unresponsive member", () => {
-    const [, outputs] = hear({ ...busy[0], now: busy[0].now + 500 }, accepted("n2", 2, 9))
+    const [, outputs] = receiveMessage({ ...busy[0], now: busy[0].now + 500 }, accepted("n2", 2, 9))
 
     assert.deepStrictEqual(linesWith(outputs, "take"), ["take a snapshot at 9"])
   })
 
   it("the next snapshot keeps waiting if the member has stored more bytes", () => {
-    const [requested] = hear({ ...busy[0], now: busy[0].now + 1000 }, got("n3", 2, 7, 0))
-    const [moved] = hear(requested, got("n3", 2, 7, 50))
-    const [waiting, nothing] = hear({ ...moved, now: busy[0].now + 2999 }, got("n3", 2, 7, 50))
-    const [, outputs] = hear({ ...waiting, now: busy[0].now + 3000 }, accepted("n2", 2, 9))
+    const [requested] = receiveMessage({ ...busy[0], now: busy[0].now + 1000 }, snapshotReply("n3", 2, 7, 0))
+    const [moved] = receiveMessage(requested, snapshotReply("n3", 2, 7, 50))
+    const [waiting, nothing] = receiveMessage({ ...moved, now: busy[0].now + 2999 }, snapshotReply("n3", 2, 7, 50))
+    const [, outputs] = receiveMessage({ ...waiting, now: busy[0].now + 3000 }, accepted("n2", 2, 9))
 
     assert.deepStrictEqual(linesWith(nothing, "take"), [])
     assert.deepStrictEqual(linesWith(outputs, "take"), ["take a snapshot at 9"])
   })
 
   it("the next snapshot starts as soon as the transfer completes", () => {
-    const [, outputs] = hear(busy[0], { ...accepted("n3", 2, 7) })
+    const [, outputs] = receiveMessage(busy[0], { ...accepted("n3", 2, 7) })
 
     assert.deepStrictEqual(linesWith(outputs, "take"), ["take a snapshot at 9"])
   })

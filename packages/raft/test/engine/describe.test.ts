@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, type Input, Log, type Message, type Output } from "effect-raft/engine"
-import { append, chunk, described, got, log, membership, node } from "../Nodes.ts"
+import { append, chunk, described, snapshotReply, log, membership, node } from "../Nodes.ts"
 
 const snapshot: Log.Snapshot = { index: 5, term: 2, membership: membership(["n1", "n2"]), size: 10, checksum: 7 }
 
@@ -33,8 +33,8 @@ const lines: ReadonlyArray<readonly [Message.Message, string]> = [
   ],
   [chunk("n2", 2, snapshot, 4, 3), "InstallSnapshot snapshot=5@2 members=n1,n2 bytes=4-6 of 10 round=1"],
   [chunk("n2", 2, snapshot, 4, 0, 3), "InstallSnapshot snapshot=5@2 members=n1,n2 at=4 of 10 round=3"],
-  [got("n2", 2, 5, 6), "SnapshotReply snapshot=5 has=6 round=1"],
-  [got("n2", 2, 5, 6, { stored: 4 }), "SnapshotReply snapshot=5 has=6 stored=4 round=1"],
+  [snapshotReply("n2", 2, 5, 6), "SnapshotReply snapshot=5 has=6 round=1"],
+  [snapshotReply("n2", 2, 5, 6, { stored: 4 }), "SnapshotReply snapshot=5 has=6 stored=4 round=1"],
   [{ _tag: "TimeoutNow", from: "n2", term: 1, last: { index: 5, term: 1 } }, "TimeoutNow last=5@1"],
   [{ _tag: "RequestRead", from: "n2", term: 1, read: 8, round: 7, isLease: false }, "RequestRead #8"],
   [{ _tag: "RequestRead", from: "n2", term: 1, read: 8, round: 7, isLease: true }, "RequestRead #8 by lease"],
@@ -66,7 +66,7 @@ const outputLines: ReadonlyArray<readonly [Output.Output, string]> = [
     "write 3: term=2 vote=- keep=4"
   ],
   [
-    { _tag: "Send", to: "n2", message: got("n1", 2, 5, 6), after: 3 },
+    { _tag: "Send", to: "n2", message: snapshotReply("n1", 2, 5, 6), after: 3 },
     "→ n2 SnapshotReply snapshot=5 has=6 round=1 (after write 3)"
   ],
   [{ _tag: "Accepted", batch: 1, from: 3, to: 4, term: 2 }, "accepted #1 as 3-4@2"],

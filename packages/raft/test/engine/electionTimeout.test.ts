@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, Settings, type State } from "effect-raft/engine"
-import { accepted, append, flushed, hear, leading, membership, node, step, timer } from "../Nodes.ts"
+import { accepted, append, flushed, receiveMessage, leading, membership, node, step, timer } from "../Nodes.ts"
 
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 
@@ -15,7 +15,7 @@ const drawn: NonNullable<State.State["identity"]> = {
 }
 
 /** A leader that has committed the first entry of its term. */
-const committed = (): State.State => hear(leading(), accepted("n2", 1, 1, 1))[0]
+const committed = (): State.State => receiveMessage(leading(), accepted("n2", 1, 1, 1))[0]
 
 const readResults = (state: State.State, now: number): ReadonlyArray<string> =>
   step(state, { _tag: "Read", now, read: 9, isLease: true })[1]
@@ -27,7 +27,7 @@ describe("the agreed election timeout", () => {
 
   it("overrides a follower's shorter setting as soon as the follower receives it", () => {
     const message = { ...append("n2", 1, [0, 0], [1]), memberships: [{ index: 1, membership: agreed }] }
-    const [received] = hear(node({ term: 1 }), message, 1)
+    const [received] = receiveMessage(node({ term: 1 }), message, 1)
     const [woken] = timer(received, 2 * electionTimeout)
 
     assert.isTrue(isQuiet(woken))
@@ -48,9 +48,9 @@ describe("the agreed election timeout", () => {
     assert.strictEqual(Log.membership(written.log).electionTimeout, electionTimeout)
 
     const round = written.role._tag === "Leader" ? written.role.sequence : 0
-    const [lagging] = hear(written, accepted("n2", 1, 1, round))
+    const [lagging] = receiveMessage(written, accepted("n2", 1, 1, round))
     assert.deepStrictEqual(readResults(lagging, lagging.now), [])
-    const [acknowledged] = hear(written, accepted("n2", 1, 2, round))
+    const [acknowledged] = receiveMessage(written, accepted("n2", 1, 2, round))
     assert.strictEqual(readResults(acknowledged, acknowledged.now).length, 1)
   })
 
@@ -64,7 +64,7 @@ describe("the agreed election timeout", () => {
     const reported = (times: Readonly<Record<string, number>>) => {
       const readers = ["n1", "n2", "n3"].map((id) => ({ id, format: 1, electionTimeout: times[id] }))
       const leader = leading({ terms: [1], membership: agreed, settings: { electionTimeout: 9000 } })
-      const [opened] = hear({ ...leader, identity: { ...drawn, readers } }, accepted("n2", 2, 2, 1))
+      const [opened] = receiveMessage({ ...leader, identity: { ...drawn, readers } }, accepted("n2", 2, 2, 1))
       return Log.membership(opened.log).electionTimeout
     }
 

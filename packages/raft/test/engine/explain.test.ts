@@ -1,12 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Explain, Membership } from "effect-raft/engine"
-import { accepted, described, flushed, got, hear, leading, node, step, timer } from "../Nodes.ts"
+import { accepted, described, flushed, snapshotReply, receiveMessage, leading, node, step, timer } from "../Nodes.ts"
 
 describe("the explanation of a missing leader", () => {
   it("lists the nodes that denied their vote, granted it or did not respond", () => {
     const [preCandidate] = timer(node({ term: 1 }))
     const round = preCandidate.role._tag === "PreCandidate" ? preCandidate.role.round : 0
-    const [rejected] = hear(preCandidate, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: false })
+    const [rejected] = receiveMessage(preCandidate, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: false })
 
     const { reasons } = Explain.explain({ ...rejected, now: rejected.now + 40 })
 
@@ -52,15 +52,15 @@ describe("the explanation of an uncommitted entry", () => {
   })
 
   it("reports that the entry is committed or does not exist", () => {
-    const [leader] = hear(leading(), accepted("n2", 1, 1, 1))
+    const [leader] = receiveMessage(leading(), accepted("n2", 1, 1, 1))
     assert.include(Explain.explain(leader).reasons, "entry 1 is committed")
     assert.include(Explain.explain(leader, 7).reasons, "there is no entry 7: the log ends at 1")
   })
 
   it("lists a node whose disk has lost acknowledged entries", () => {
-    const [acknowledged] = hear(leading({ terms: [1] }), accepted("n2", 2, 2, 1))
+    const [acknowledged] = receiveMessage(leading({ terms: [1] }), accepted("n2", 2, 2, 1))
     const [preCandidate] = step(acknowledged, { _tag: "Timer", now: acknowledged.now + 75 })
-    const [leader] = hear(preCandidate, {
+    const [leader] = receiveMessage(preCandidate, {
       ...accepted("n2", 2, 2, 2),
       accepted: false,
       last: 1,
@@ -74,7 +74,7 @@ describe("the explanation of an uncommitted entry", () => {
   })
 
   it("shows the progress of each member", () => {
-    const [leader] = hear(leading(), accepted("n2", 1, 1, 1))
+    const [leader] = receiveMessage(leading(), accepted("n2", 1, 1, 1))
     assert.deepStrictEqual(
       Explain.explain(leader).members.map(({ behind, id, isVoter, match }) => ({ behind, id, isVoter, match })),
       [{ id: "n2", isVoter: true, match: 1, behind: 0 }, { id: "n3", isVoter: true, match: 0, behind: 1 }]
@@ -141,8 +141,8 @@ describe("the explanation of a snapshot transfer", () => {
     Explain.explain(state).members.find((each) => each.id === id)
 
   it("shows how many bytes the member has stored", () => {
-    const [probed] = hear(leading(compacted), rejected)
-    const [sending] = hear(probed, got("n2", 2, 5, 300_000, { stored: 262_144 }))
+    const [probed] = receiveMessage(leading(compacted), rejected)
+    const [sending] = receiveMessage(probed, snapshotReply("n2", 2, 5, 300_000, { stored: 262_144 }))
 
     assert.deepStrictEqual(viewOf(sending, "n2")?.snapshot, { stored: 262_144, size: 600_000 })
     assert.strictEqual(viewOf(sending, "n2")?.mode, "snapshot")
@@ -150,7 +150,7 @@ describe("the explanation of a snapshot transfer", () => {
   })
 
   it("shows the entry that the member rejected", () => {
-    const [probed] = hear(leading(compacted), rejected)
+    const [probed] = receiveMessage(leading(compacted), rejected)
 
     assert.deepStrictEqual(viewOf({ ...probed, now: probed.now + 30 }, "n2")?.refused, { index: 5, ago: 30 })
   })
@@ -180,7 +180,7 @@ describe("the explanation of why a node starts no election", () => {
 
 describe("a stalled disk", () => {
   it("makes a leader transfer leadership once, to the member with the longest log", () => {
-    const [one] = hear(leading(), accepted("n2", 1, 1, 1))
+    const [one] = receiveMessage(leading(), accepted("n2", 1, 1, 1))
     const [stalled, outputs] = step(one, { _tag: "DiskStalled", now: one.now, isStalled: true })
 
     assert.strictEqual(stalled.transfer?.to, "n2")

@@ -3,7 +3,7 @@ import * as Walk from "@effect-raft/testing/Walk"
 import { assert, describe, it } from "@effect/vitest"
 import { type Input, Log, Membership, type State, Step } from "effect-raft/engine"
 import * as FastPath from "../../src/engine/FastPath.ts"
-import { append, hear, node } from "../Nodes.ts"
+import { append, receiveMessage, node } from "../Nodes.ts"
 import * as Seeds from "../Seeds.ts"
 import * as BusyCluster from "./BusyCluster.ts"
 
@@ -17,7 +17,7 @@ const isAlike = (left: unknown, right: unknown): boolean => {
   const keys = Object.keys(left)
   const others = Object.keys(right)
   return keys.length === others.length
-    && keys.every((key, place) => key === others[place] && isAlike(left[key], right[key]))
+    && keys.every((key, i) => key === others[i] && isAlike(left[key], right[key]))
 }
 
 /** The steps that the fast path is designed for. */
@@ -55,7 +55,7 @@ class Comparison {
   readonly left = new Map<string, number>()
   steps = 0
 
-  readonly look = (before: State.State, inputs: ReadonlyArray<Input.Input>): void => {
+  readonly check = (before: State.State, inputs: ReadonlyArray<Input.Input>): void => {
     const short = FastPath.step(before, inputs)
     for (const [name, matches] of Object.entries(unusual)) {
       if (!matches(before)) continue
@@ -89,8 +89,8 @@ describe("the fast path", () => {
     const comparison = new Comparison()
     let committed = 0
     const clusters = Seeds.amount(25, 150)
-    for (let place = 0; place < clusters; place++) {
-      committed += BusyCluster.run(Seeds.first + place, 2000, comparison.look)
+    for (let i = 0; i < clusters; i++) {
+      committed += BusyCluster.run(Seeds.first + i, 2000, comparison.check)
     }
     task.meta.counts = { steps: comparison.steps, committed }
 
@@ -101,7 +101,7 @@ describe("the fast path", () => {
   it("falls back on unusual steps and matches the rules on random walks", ({ task }) => {
     const comparison = new Comparison()
     const observe = (event: EngineCluster.Event): void => {
-      if (event._tag === "Moved") comparison.look(event.before, event.inputs)
+      if (event._tag === "Moved") comparison.check(event.before, event.inputs)
     }
     const walks = Seeds.amount(30, 150)
     for (let seed = Seeds.first; seed < Seeds.first + walks; seed++) {
@@ -114,18 +114,18 @@ describe("the fast path", () => {
   })
 
   it("falls back on entries that do not extend the log", () => {
-    const [follower] = hear(node({ terms: [1, 1] }), append("n2", 2, [2, 1], []))
-    const inputsFor = (term: number) =>
+    const [follower] = receiveMessage(node({ terms: [1, 1] }), append("n2", 2, [2, 1], []))
+    const stepWith = (term: number) =>
       FastPath.step(follower, [
         { _tag: "Receive", now: follower.now, message: append("n2", 2, [2, term], [2]), batch: 1 }
       ])
 
-    assert.isDefined(inputsFor(1))
-    assert.isUndefined(inputsFor(2))
+    assert.isDefined(stepWith(1))
+    assert.isUndefined(stepWith(2))
   })
 
   it("falls back on every step of a node under repair", () => {
-    const [follower] = hear(node(), append("n2", 1, [0, 0], [1, 1]))
+    const [follower] = receiveMessage(node(), append("n2", 1, [0, 0], [1, 1]))
     const written = { _tag: "Persisted", now: follower.now, write: follower.durability.issued } as const
 
     assert.isDefined(FastPath.step(follower, [written]))

@@ -7,14 +7,14 @@ import {
   described,
   flushed,
   granted,
-  hear,
+  receiveMessage,
   leading,
   messages,
   node,
-  standing,
+  campaigning,
   step,
   timer,
-  told
+  outputLines
 } from "../Nodes.ts"
 
 /** Delivers a message from a node with the given disk ID. */
@@ -51,7 +51,7 @@ describe("the members' disk IDs", () => {
 
     assert.deepStrictEqual([disks(oneResponded), oneResponded.log.last], ["n1:- n2:- n3:-", 1])
     assert.strictEqual(disks(recording), "n1:11 n2:22 n3:33")
-    assert.include(told(outputs), "write 3: append=2@1 members=2:n1,n2,n3")
+    assert.include(outputLines(outputs), "write 3: append=2@1 members=2:n1,n2,n3")
   })
 
   it("are recorded at the second heartbeat if some members have not responded", () => {
@@ -105,7 +105,7 @@ describe("a membership change while disk IDs are being recorded", () => {
     const [waiting, nothing] = change(recording, remove)
     const after = agreed(waiting)
 
-    assert.deepStrictEqual(told(nothing), [])
+    assert.deepStrictEqual(outputLines(nothing), [])
     assert.strictEqual(Describe.members(Log.membership(waiting.log)), "n1,n2,n3")
     assert.strictEqual(Describe.members(Log.membership(after.log)), "n1,n2,n3 & n1,n2")
   })
@@ -114,7 +114,7 @@ describe("a membership change while disk IDs are being recorded", () => {
     const [waiting] = change(recording, remove)
     const [, outputs] = change(waiting, { _tag: "Remove", id: "n2" })
 
-    assert.deepStrictEqual(told(outputs), ["change #7 refused: Pending, another change is in progress"])
+    assert.deepStrictEqual(outputLines(outputs), ["change #7 refused: Pending, another change is in progress"])
   })
 
   it("matches the expected membership, because no member has changed", () => {
@@ -122,7 +122,7 @@ describe("a membership change while disk IDs are being recorded", () => {
     const [, rejected] = change(recorded, remove, 1)
 
     assert.strictEqual(Describe.members(Log.membership(started.log)), "n1,n2,n3 & n1,n2")
-    assert.deepStrictEqual(told(rejected), [
+    assert.deepStrictEqual(outputLines(rejected), [
       "change #7 refused: Stale, the current membership is from entry 0"
     ])
   })
@@ -149,24 +149,24 @@ describe("a membership change while disk IDs are being recorded", () => {
     }))
     const [, outputs] = change({ ...recorded, log: { ...recorded.log, memberships: moved } }, remove, 0)
 
-    assert.deepStrictEqual(told(outputs), [
+    assert.deepStrictEqual(outputLines(outputs), [
       "change #7 refused: Stale, the current membership is from entry 2"
     ])
   })
 
   it("fails without effect if the leader steps down before it starts", () => {
     const [waiting] = change(recording, remove)
-    const [, outputs] = hear(waiting, append("n2", 2, [1, 1]))
+    const [, outputs] = receiveMessage(waiting, append("n2", 2, [1, 1]))
 
-    assert.include(told(outputs), "change #7 refused: NotLeader, this node is not the leader")
+    assert.include(outputLines(outputs), "change #7 refused: NotLeader, this node is not the leader")
   })
 
   it("is rejected if it has become invalid or expected a different membership", () => {
     const invalid = receiveFrom(flushed(change(recording, { _tag: "Remove", id: "n9" })[0])[0], accepted("n2", 1, 2), 22)
     const stale = receiveFrom(flushed(change(recording, remove, 1)[0])[0], accepted("n2", 1, 2), 22)
 
-    assert.include(told(invalid[1]), "change #7 refused: Invalid, n9 is not a member")
-    assert.include(told(stale[1]), "change #7 refused: Stale, the current membership is from entry 0")
+    assert.include(outputLines(invalid[1]), "change #7 refused: Invalid, n9 is not a member")
+    assert.include(outputLines(stale[1]), "change #7 refused: Stale, the current membership is from entry 0")
     assert.isUndefined(stale[0].role._tag === "Leader" ? stale[0].role.wanted : "no leader")
   })
 
@@ -197,10 +197,10 @@ describe("a node with a member's ID and a different disk", () => {
   it("gets no vote, and its own vote does not count", () => {
     const voter = node({ terms: [1], membership: known })
     const vote = { _tag: "RequestVote", from: "n3", term: 9, last: { index: 1, term: 1 }, isTransfer: true } as const
-    const candidate = flushed(standing(node({ membership: known, incarnation: 11 })))[0]
+    const candidate = flushed(campaigning(node({ membership: known, incarnation: 11 })))[0]
 
     const [requested, silence] = receiveFrom(voter, vote, 99)
-    assert.deepStrictEqual([requested.term, requested.votedFor, told(silence)], [1, undefined, []])
+    assert.deepStrictEqual([requested.term, requested.votedFor, outputLines(silence)], [1, undefined, []])
     assert.strictEqual(receiveFrom(candidate, granted("n3", 1), 99)[0].role._tag, "Candidate")
     assert.strictEqual(receiveFrom(candidate, granted("n3", 1), 33)[0].role._tag, "Leader")
   })
@@ -212,8 +212,8 @@ describe("a node with a member's ID and a different disk", () => {
     const request = { _tag: "RequestPreVote", from: "n3", term: 1, last: { index: 1, term: 1 }, round } as const
     const response = { _tag: "PreVoteReply", from: "n3", term: 0, round, granted: true } as const
 
-    assert.deepStrictEqual(told(receiveFrom(voter, request, 99)[1]), [])
-    assert.deepStrictEqual(told(receiveFrom(voter, request, 33)[1]), ["→ n3 PreVoteReply granted"])
+    assert.deepStrictEqual(outputLines(receiveFrom(voter, request, 99)[1]), [])
+    assert.deepStrictEqual(outputLines(receiveFrom(voter, request, 33)[1]), ["→ n3 PreVoteReply granted"])
     assert.strictEqual(receiveFrom(preCandidate, response, 99)[0].role._tag, "PreCandidate")
     assert.strictEqual(receiveFrom(preCandidate, response, 33)[0].role._tag, "Candidate")
   })
@@ -230,7 +230,7 @@ describe("a node with a member's ID and a different disk", () => {
   })
 
   it("is notified only by the leader", () => {
-    const follower = hear(node({ terms: [1], membership: known }), append("n2", 1, [1, 1]))[0]
+    const follower = receiveMessage(node({ terms: [1], membership: known }), append("n2", 1, [1, 1]))[0]
 
     assert.deepStrictEqual(receiveFrom(follower, accepted("n3", 1, 1), 99)[1], [])
     assert.deepStrictEqual(receiveFrom(follower, append("n3", 7, [1, 1]), 99)[0].term, 1)
@@ -242,7 +242,7 @@ describe("a node with a member's ID and a different disk", () => {
     const second = receiveFrom(later(first, 40), accepted("n3", 1, 1), 99)[0]
 
     assert.deepStrictEqual(second.strangers, [{ id: "n3", incarnation: 99, at: 40 }])
-    const reason = "n3 connected with a different disk (99) 5 ms ago and is ignored. The new disk lacks its votes and"
+    const reason = "n3 connected with a different disk (99) 5 ms ago and is ignored. The new disk lacks its votes and "
       + "acknowledged entries. Remove n3 and add the node under a new id"
     assert.include(Explain.explain(later(second, 5)).reasons, reason)
   })
@@ -250,17 +250,17 @@ describe("a node with a member's ID and a different disk", () => {
   it("stops only if the notice has its own disk ID", () => {
     const wiped = node({ id: "n3", incarnation: 99, voters: [] })
 
-    assert.throws(() => hear(wiped, disowned(99)), /n2 has a different disk ID for n3, .* use another id/)
-    assert.strictEqual(hear(wiped, disowned(98))[0].role._tag, "Follower")
-    assert.strictEqual(hear(node({ id: "n3", voters: [] }), disowned(99))[0].role._tag, "Follower")
+    assert.throws(() => receiveMessage(wiped, disowned(99)), /n2 has a different disk ID for n3, .* use another id/)
+    assert.strictEqual(receiveMessage(wiped, disowned(98))[0].role._tag, "Follower")
+    assert.strictEqual(receiveMessage(node({ id: "n3", voters: [] }), disowned(99))[0].role._tag, "Follower")
   })
 
   it("stops in any role", () => {
-    const candidate = standing(node({ incarnation: 99 }))
+    const candidate = campaigning(node({ incarnation: 99 }))
 
-    assert.throws(() => hear(leading({ incarnation: 99 }), disowned(99)), /has a different disk ID/)
-    assert.throws(() => hear(candidate, disowned(99)), /has a different disk ID/)
-    assert.throws(() => hear(timer(node({ incarnation: 99 }))[0], disowned(99)), /has a different disk ID/)
+    assert.throws(() => receiveMessage(leading({ incarnation: 99 }), disowned(99)), /has a different disk ID/)
+    assert.throws(() => receiveMessage(candidate, disowned(99)), /has a different disk ID/)
+    assert.throws(() => receiveMessage(timer(node({ incarnation: 99 }))[0], disowned(99)), /has a different disk ID/)
   })
 })
 
@@ -271,7 +271,7 @@ describe("a member whose disk ID is not recorded yet", () => {
     const vote = { _tag: "RequestVote", from: "n2", term: 2, last: { index: 1, term: 1 }, isTransfer: false } as const
 
     assert.strictEqual(receiveFrom(voter, vote, 99)[0].votedFor, "n2")
-    assert.strictEqual(hear(node({ terms: [1], membership: half }), { ...vote, from: "n3" })[0].votedFor, "n3")
+    assert.strictEqual(receiveMessage(node({ terms: [1], membership: half }), { ...vote, from: "n3" })[0].votedFor, "n3")
   })
 
   it("is accepted only with the first disk that the leader saw, which has acknowledged entries", () => {
@@ -310,6 +310,6 @@ describe("a former member", () => {
 > run 1000`
 
     assert.notInclude(Script.run(scenario("restart")), "✗")
-    assert.include(Script.run(scenario("wipe")), "✗ not so: a leader holds everything that was committed before")
+    assert.include(Script.run(scenario("wipe")), "✗ invariant violated: a leader has all previously committed entries")
   })
 })

@@ -17,15 +17,15 @@ import {
   described,
   flushed,
   granted,
-  hear,
+  receiveMessage,
   leading,
   membership,
   messages,
   node,
-  standing,
+  campaigning,
   step,
   timer,
-  told
+  outputLines
 } from "../Nodes.ts"
 
 const epoch = 2 ** 32
@@ -245,7 +245,7 @@ describe("a quorum that cannot elect a leader", () => {
 describe("a survivor's summary", () => {
   it("includes only durable entries", () => {
     const state = node({ terms: [1, 1, 2], commit: 1 })
-    const [written] = hear({ ...state, term: 2 }, append("n2", 2, [3, 2], [2, 2]), 1)
+    const [written] = receiveMessage({ ...state, term: 2 }, append("n2", 2, [3, 2], [2, 2]), 1)
 
     assert.deepStrictEqual(LastResort.summarize(written), {
       id: "n1",
@@ -269,7 +269,7 @@ describe("a survivor's summary", () => {
     const three = membership(["n1", "n2", "n3"])
     const other = { ...three, members: [...three.members, { id: "n4", address: "n4" }] }
     const moving = { ...append("n2", 1, [1, 1], [1]), memberships: [{ index: 2, membership: other }] }
-    const [written] = hear(node({ terms: [1] }), moving, 1)
+    const [written] = receiveMessage(node({ terms: [1] }), moving, 1)
 
     assert.strictEqual(LastResort.summarize(written).membership.members.length, 3)
     assert.strictEqual(LastResort.summarize(flushed(written)[0]).membership.members.length, 4)
@@ -284,7 +284,7 @@ const leader = flushed(forced[0])[0]
 
 describe("a forced membership", () => {
   it("takes effect immediately, in the same write as the term and vote", () => {
-    assert.deepStrictEqual(told(forced[1]), [`write 1: term=${epoch} vote=n1 append=3@${epoch} members=3:n1`])
+    assert.deepStrictEqual(outputLines(forced[1]), [`write 1: term=${epoch} vote=n1 append=3@${epoch} members=3:n1`])
     assert.strictEqual(Describe.state(forced[0]), `n1@${epoch} leader last=3@${epoch} durable=2 commit=1 vote=n1`)
   })
 
@@ -292,8 +292,8 @@ describe("a forced membership", () => {
     const [after, outputs] = flushed(forced[0])
 
     assert.strictEqual(after.commit, 3)
-    assert.include(told(outputs), "change #7 is done with entry 3")
-    assert.include(told(outputs), "apply 2-3")
+    assert.include(outputLines(outputs), "change #7 is done with entry 3")
+    assert.include(outputLines(outputs), "apply 2-3")
   })
 
   it("survives a restart unchanged", () => {
@@ -313,15 +313,15 @@ describe("a forced membership", () => {
       [after.role._tag, after.commit, after.lost, after.lacks],
       ["Leader", 3, undefined, undefined]
     )
-    assert.match(told(outputs).join("\n"), /repaired/)
+    assert.match(outputLines(outputs).join("\n"), /repaired/)
   })
 
   it("lets the other survivors catch up and then vote", () => {
     const two = later(node({ terms: [1, 1], membership: five }), 600)
     const pair = planned(LastResort.summarize(two), { ...LastResort.summarize(two), id: "n4" })
     const [alone] = flushed(force(two, pair)[0])
-    const [joint] = hear(alone, accepted("n4", epoch, 3))
-    const [voting] = hear(flushed(joint)[0], accepted("n4", epoch, 4))
+    const [joint] = receiveMessage(alone, accepted("n4", epoch, 3))
+    const [voting] = receiveMessage(flushed(joint)[0], accepted("n4", epoch, 4))
 
     assert.strictEqual(Describe.members(Log.membership(alone.log)), "n1 learners=n4+")
     assert.strictEqual(Describe.members(Log.membership(joint.log)), "n1 & n1,n4")
@@ -346,7 +346,7 @@ describe("applying a plan", () => {
     ],
     [
       "fails while a leader is active",
-      hear(survivor, append("n2", 1, [2, 1]))[0],
+      receiveMessage(survivor, append("n2", 1, [2, 1]))[0],
       plan,
       /a leader was active within the last election timeout/
     ],
@@ -367,7 +367,7 @@ describe("applying a plan", () => {
     it(`${when}`, () => {
       const [after, outputs] = force(state, plan)
 
-      assert.match(told(outputs).join("\n"), new RegExp(`^change #7 refused: Invalid, .*${why.source}`))
+      assert.match(outputLines(outputs).join("\n"), new RegExp(`^change #7 refused: Invalid, .*${why.source}`))
       assert.strictEqual(after.log, state.log)
       assert.strictEqual(after.term, state.term)
     })
@@ -378,12 +378,12 @@ describe("applying a plan", () => {
     const leads = leading({ terms: [1, 1], term: 1 })
     const [after, outputs] = force(leads, planned(LastResort.summarize(leads)))
 
-    assert.match(told(outputs).join("\n"), /refused: Invalid, a leader was active/)
+    assert.match(outputLines(outputs).join("\n"), /refused: Invalid, a leader was active/)
     assert.strictEqual(after.term, leads.term)
   })
 
   it("succeeds after an election timeout without leader contact", () => {
-    const withLeader = hear(survivor, append("n2", 1, [2, 1]))[0]
+    const withLeader = receiveMessage(survivor, append("n2", 1, [2, 1]))[0]
     const deposed = timer(leading({ terms: [1], term: 1 }), 2000)[0]
     const remaining = planned(LastResort.summarize(deposed))
 
@@ -408,7 +408,7 @@ describe("a node that returns after a forced removal", () => {
     reason: "Epoch",
     incarnation: undefined
   }
-  const [fenced] = flushed(hear(returning, epochReply)[0])
+  const [fenced] = flushed(receiveMessage(returning, epochReply)[0])
 
   it("receives the leader's term in response to any message", () => {
     const request: Message.RequestPreVote = {
@@ -419,7 +419,7 @@ describe("a node that returns after a forced removal", () => {
       round: 1
     }
     for (const message of [request, vote("n2", 2), append("n2", 1, [2, 1], [1], 3), accepted("n2", 1, 2)]) {
-      const [after, outputs] = hear(leader, message)
+      const [after, outputs] = receiveMessage(leader, message)
 
       assert.deepStrictEqual(messages(outputs), [epochReply])
       assert.strictEqual(after, leader)
@@ -430,9 +430,9 @@ describe("a node that returns after a forced removal", () => {
     const two = later(node({ terms: [1, 1], membership: five }), 600)
     const pair = planned(LastResort.summarize(two), { ...LastResort.summarize(two), id: "n4" })
     const [alone] = flushed(force(two, pair)[0])
-    const [, outputs] = hear(alone, vote("n4", 2))
+    const [, outputs] = receiveMessage(alone, vote("n4", 2))
 
-    assert.deepStrictEqual(told(outputs), ["→ n4 VoteReply refused"])
+    assert.deepStrictEqual(outputLines(outputs), ["→ n4 VoteReply refused"])
   })
 
   it("then starts no elections and grants no votes", () => {
@@ -441,10 +441,10 @@ describe("a node that returns after a forced removal", () => {
     const request = { _tag: "RequestPreVote", from: "n3", term: epoch, last: { index: 9, term: 1 }, round: 1 } as const
 
     assert.deepStrictEqual([fenced.term, waited.role._tag, nothing], [epoch, "Follower", []])
-    assert.deepStrictEqual(told(hear(voter, vote("n3", epoch + 1))[1]).at(-1), "→ n3 VoteReply refused (after write 2)")
-    assert.deepStrictEqual(told(hear(voter, request)[1]), ["→ n3 PreVoteReply refused"])
+    assert.deepStrictEqual(outputLines(receiveMessage(voter, vote("n3", epoch + 1))[1]).at(-1), "→ n3 VoteReply refused (after write 2)")
+    assert.deepStrictEqual(outputLines(receiveMessage(voter, request)[1]), ["→ n3 PreVoteReply refused"])
     assert.strictEqual(
-      hear(voter, { _tag: "TimeoutNow", from: "n3", term: epoch, last: { index: 2, term: 1 } })[0].role
+      receiveMessage(voter, { _tag: "TimeoutNow", from: "n3", term: epoch, last: { index: 2, term: 1 } })[0].role
         ._tag,
       "Follower"
     )
@@ -468,14 +468,14 @@ describe("a node that returns after a forced removal", () => {
   })
 
   it("abandons an election in progress", () => {
-    const candidate = standing(node({ id: "n2", terms: [1, 1] }))
+    const candidate = campaigning(node({ id: "n2", terms: [1, 1] }))
 
-    assert.strictEqual(hear(candidate, epochReply)[0].role._tag, "Follower")
-    assert.strictEqual(hear(timer(returning)[0], epochReply)[0].role._tag, "Follower")
+    assert.strictEqual(receiveMessage(candidate, epochReply)[0].role._tag, "Follower")
+    assert.strictEqual(receiveMessage(timer(returning)[0], epochReply)[0].role._tag, "Follower")
   })
 
   it("participates again once a leader has replicated an entry from the new epoch", () => {
-    const [caughtUp] = flushed(hear(fenced, append("n1", epoch, [2, 1], [epoch]), 1)[0])
+    const [caughtUp] = flushed(receiveMessage(fenced, append("n1", epoch, [2, 1], [epoch]), 1)[0])
 
     assert.strictEqual(timer(caughtUp)[0].role._tag, "PreCandidate")
   })
@@ -513,7 +513,7 @@ describe("a node that joins in a later epoch", () => {
       { index: 5, membership: membership(["n1", "n6"]) }
     ]
   }
-  const [caughtUp] = flushed(hear(installed, joining, 2)[0])
+  const [caughtUp] = flushed(receiveMessage(installed, joining, 2)[0])
 
   it("participates after installing a snapshot from an earlier epoch and the entries after it", () => {
     assert.strictEqual(timer(installed)[0].role._tag, "Follower")
@@ -521,9 +521,9 @@ describe("a node that joins in a later epoch", () => {
   })
 
   it("can be elected by the nodes of its epoch", () => {
-    const candidate = flushed(standing(caughtUp))[0]
+    const candidate = flushed(campaigning(caughtUp))[0]
 
     assert.strictEqual(candidate.term, epoch + 1)
-    assert.strictEqual(hear(candidate, granted("n1", epoch + 1))[0].role._tag, "Leader")
+    assert.strictEqual(receiveMessage(candidate, granted("n1", epoch + 1))[0].role._tag, "Leader")
   })
 })

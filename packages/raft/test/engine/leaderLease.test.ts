@@ -1,12 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, Settings, type State } from "effect-raft/engine"
-import { accepted, append, flushed, hear, leading, membership, node, step, timer } from "../Nodes.ts"
+import { accepted, append, flushed, receiveMessage, leading, membership, node, step, timer } from "../Nodes.ts"
 
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 const lease = electionTimeout * 0.9
 
 /** A leader whose first entry was committed by a response to its first round. */
-const committed = (): State.State => hear(leading(), accepted("n2", 1, 1, 1))[0]
+const committed = (): State.State => receiveMessage(leading(), accepted("n2", 1, 1, 1))[0]
 
 const readAt = (state: State.State, now: number) => step(state, { _tag: "Read", now, read: 9, isLease: true })
 
@@ -27,17 +27,17 @@ describe("a lease (§6.4.1)", () => {
     const beating = timer(committed(), roundStart + heartbeatInterval)[0]
     const late = { ...beating, now: roundStart + 300 }
 
-    const [acknowledged] = hear(late, accepted("n2", 1, 1, 2))
+    const [acknowledged] = receiveMessage(late, accepted("n2", 1, 1, 2))
 
     const end = roundStart + heartbeatInterval + lease
     assert.deepStrictEqual(readResults(acknowledged, roundStart + 300), [`read #9 may be answered at 1 until ${end}`])
   })
 
   it("serves a read that arrives in the same step as a membership change", () => {
-    const [leader] = hear(committed(), accepted("n3", 1, 1, 1))
+    const [leader] = receiveMessage(committed(), accepted("n3", 1, 1, 1))
     const now = leader.now + heartbeatInterval
     // n3 does not acknowledge the next round.
-    const [responded] = hear(timer(leader, now)[0], accepted("n2", 1, 1, 2))
+    const [responded] = receiveMessage(timer(leader, now)[0], accepted("n2", 1, 1, 2))
 
     const [changed, outputs] = Engine.stepAll(responded, [
       { _tag: "Read", now, read: 9, isLease: true },
@@ -57,14 +57,14 @@ describe("a lease (§6.4.1)", () => {
 
   it("needs a quorum: one response from four followers is not enough", () => {
     const five = leading({ voters: ["n1", "n2", "n3", "n4", "n5"] })
-    const [one] = hear(five, accepted("n2", 1, 1, 1))
+    const [one] = receiveMessage(five, accepted("n2", 1, 1, 1))
     assert.deepStrictEqual(readResults(one, one.now), [])
-    const [two] = hear(one, accepted("n3", 1, 1, 1))
+    const [two] = receiveMessage(one, accepted("n3", 1, 1, 1))
     assert.strictEqual(readResults(two, two.now).length, 1)
   })
 
   it("is invalid until an entry from the leader's own term is committed", () => {
-    const [responded] = hear(leading({ terms: [1, 1], term: 1 }), accepted("n2", 2, 2, 1))
+    const [responded] = receiveMessage(leading({ terms: [1, 1], term: 1 }), accepted("n2", 2, 2, 1))
     assert.isBelow(responded.commit, 3)
     assert.deepStrictEqual(readResults(responded, responded.now), [])
   })
@@ -82,12 +82,12 @@ describe("a lease (§6.4.1)", () => {
     assert.deepStrictEqual(readResults(transferring, transferring.now), [])
 
     const [given] = step(transferring, { _tag: "Timer", now: leader.now + 100 })
-    const [responded] = hear(given, accepted("n3", 1, 1, 2))
+    const [responded] = receiveMessage(given, accepted("n3", 1, 1, 2))
     assert.strictEqual(given.transfer, undefined)
     assert.deepStrictEqual(readResults(responded, responded.now), [])
 
     const [proposed] = step(responded, { _tag: "Propose", now: responded.now, batch: 1, count: 1 })
-    const [later] = hear(flushed(proposed)[0], accepted("n3", 1, 2, 2))
+    const [later] = receiveMessage(flushed(proposed)[0], accepted("n3", 1, 2, 2))
     assert.strictEqual(later.commit, 2)
     assert.strictEqual(readResults(later, later.now).length, 1)
   })
@@ -99,7 +99,7 @@ describe("a lease (§6.4.1)", () => {
     const [changed] = step(leader, { ...add, change: { _tag: "AddLearner", member } })
     assert.deepStrictEqual(readResults(changed, changed.now), [])
 
-    const [acknowledged] = hear(flushed(changed)[0], accepted("n2", 1, 2, 2))
+    const [acknowledged] = receiveMessage(flushed(changed)[0], accepted("n2", 1, 2, 2))
     assert.strictEqual(readResults(acknowledged, acknowledged.now).length, 1)
   })
 
@@ -110,7 +110,7 @@ describe("a lease (§6.4.1)", () => {
   })
 
   it("is honored by nodes that receive a later term from a node other than the candidate", () => {
-    const [follower] = hear(node({ terms: [1] }), append("n2", 5, [1, 1]))
+    const [follower] = receiveMessage(node({ terms: [1] }), append("n2", 5, [1, 1]))
     const rejection = { _tag: "PreVoteReply", from: "n2", term: 6, round: 0, granted: false } as const
     const request = {
       _tag: "RequestVote",
@@ -119,7 +119,7 @@ describe("a lease (§6.4.1)", () => {
       last: { index: 9, term: 5 },
       isTransfer: false
     } as const
-    const [requested] = hear(hear(follower, rejection)[0], request)
+    const [requested] = receiveMessage(receiveMessage(follower, rejection)[0], request)
 
     assert.deepStrictEqual([requested.term, requested.votedFor], [6, undefined])
   })
@@ -135,8 +135,8 @@ describe("a lease (§6.4.1)", () => {
       isTransfer: false
     } as const
 
-    assert.deepStrictEqual(hear(again, request)[1], [])
-    const [, outputs] = hear({ ...again, now: 1000 + electionTimeout }, request)
+    assert.deepStrictEqual(receiveMessage(again, request)[1], [])
+    const [, outputs] = receiveMessage({ ...again, now: 1000 + electionTimeout }, request)
     assert.include(outputs.map(Describe.output).join("\n"), "granted")
   })
 })

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Membership, Message } from "effect-raft/engine"
-import { chunk, got, membership, node } from "../Nodes.ts"
+import { chunk, snapshotReply, membership, node } from "../Nodes.ts"
 
 const entries = (fields: Partial<Message.AppendEntries>): Message.AppendEntries => ({
   _tag: "AppendEntries",
@@ -40,8 +40,8 @@ const aboutSnapshots: Record<string, Message.Message> = {
   "has a negative offset": chunk("n2", 3, snapshot, -1, 1),
   "has a negative length": chunk("n2", 3, snapshot, 5, -1),
   "extends past the snapshot": chunk("n2", 3, snapshot, 8, 3),
-  "has more bytes stored than received": got("n2", 3, 5, 2, { stored: 3 }),
-  "has a negative stored count": got("n2", 3, 5, 2, { stored: -1 })
+  "has more bytes stored than received": snapshotReply("n2", 3, 5, 2, { stored: 3 }),
+  "has a negative stored count": snapshotReply("n2", 3, 5, 2, { stored: -1 })
 }
 
 describe("an inconsistent message", () => {
@@ -60,7 +60,7 @@ describe("an inconsistent message", () => {
     assert.isTrue(Message.isConsistent(chunk("n2", 3, snapshot, 0, 0)))
     assert.isTrue(Message.isConsistent(chunk("n2", 3, snapshot, 8, 2)))
     assert.isTrue(Message.isConsistent(chunk("n2", 3, { ...snapshot, size: 0 }, 0, 0)))
-    assert.isTrue(Message.isConsistent(got("n2", 3, 5, 2, { stored: 2 })))
+    assert.isTrue(Message.isConsistent(snapshotReply("n2", 3, 5, 2, { stored: 2 })))
     for (const [what, message] of Object.entries(aboutSnapshots)) {
       assert.isFalse(Message.isConsistent(message), what)
     }

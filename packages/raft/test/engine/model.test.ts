@@ -24,12 +24,12 @@ describe("the unmodified engine", () => {
 })
 
 describe("an engine that", () => {
-  for (const { bug: mistake, reduce, violation: sentence, where } of [...BrokenEngines.engines, ...BrokenMembers.engines]) {
+  for (const { bug, reduce, violation, where } of [...BrokenEngines.engines, ...BrokenMembers.engines]) {
     it(`${bug} is caught with a replayable counterexample`, () => {
       const { counterexample } = ModelCheck.check(where, { states: maxStatesPerBug, reduce })
       const script = counterexample?.script ?? ""
 
-      assert.match(counterexample?.sentence ?? "nothing was found", sentence)
+      assert.match(counterexample?.sentence ?? "nothing was found", violation)
       assert.match(script, /^✗ |^\S+ halts: /m)
       assert.strictEqual(Script.run(script, reduce), script, "the script replays exactly on that engine")
     })
@@ -76,7 +76,7 @@ describe("a search", () => {
   it("reports an invalid setup", () => {
     const { counterexample, states } = ModelCheck.check({ ...three, setup: ["node n1", "drop n1→n2"] }, { states: 10 })
 
-    assert.match(counterexample?.sentence ?? "", /no message is n1→n2/)
+    assert.match(counterexample?.sentence ?? "", /no message matches n1→n2/)
     assert.strictEqual(states, 0)
   })
 })

@@ -1,9 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, type Input, Log, type Membership, type Output, type State } from "effect-raft/engine"
-import { accepted, append, flushed, hear, leading, membership, node, step, timer } from "../Nodes.ts"
+import { accepted, append, flushed, receiveMessage, leading, membership, node, step, timer } from "../Nodes.ts"
 
 /** The leader of n1, n2, n3 with everything committed. */
-const leader = hear(hear(leading(), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
+const leader = receiveMessage(receiveMessage(leading(), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
 
 const change = (state: State.State, change: Membership.Change, request = 7, expected?: number) =>
   step(state, { _tag: "ChangeMembership", now: state.now, request, change, expected })
@@ -14,16 +14,16 @@ const later = (state: State.State, milliseconds: number): State.State => ({ ...s
 const caughtUp = (state: State.State, ...ids: ReadonlyArray<string>) => {
   const outputs: Array<Output.Output> = []
   let current = state
-  const take = ([after, told]: readonly [State.State, ReadonlyArray<Output.Output>]) => {
+  const take = ([after, describeAll]: readonly [State.State, ReadonlyArray<Output.Output>]) => {
     current = after
-    outputs.push(...told)
+    outputs.push(...describeAll)
   }
   take(flushed(current))
-  for (const id of ids) take(hear(current, accepted(id, current.term, current.log.last)))
+  for (const id of ids) take(receiveMessage(current, accepted(id, current.term, current.log.last)))
   return [current, outputs] as const
 }
 
-const told = (outputs: ReadonlyArray<Output.Output>) => outputs.map(Describe.output)
+const describeAll = (outputs: ReadonlyArray<Output.Output>) => outputs.map(Describe.output)
 const members = (state: State.State): string => Describe.members(Log.membership(state.log))
 const tags = (outputs: ReadonlyArray<Output.Output>) => outputs.map(({ _tag }) => _tag)
 
@@ -35,7 +35,7 @@ describe("a membership change", () => {
     const [after, outputs] = change(leader, remove("n3"))
 
     assert.strictEqual(members(after), "n1,n2,n3 & n1,n2")
-    assert.include(told(outputs), "write 3: append=2@1 members=2:n1,n2,n3 & n1,n2")
+    assert.include(describeAll(outputs), "write 3: append=2@1 members=2:n1,n2,n3 & n1,n2")
   })
 
   it("continues once both majorities have it, and completes when the new configuration commits", () => {
@@ -45,7 +45,7 @@ describe("a membership change", () => {
 
     assert.strictEqual(members(joint), "n1,n2")
     assert.notInclude(tags(one), "ChangeDone")
-    assert.include(told(two), "change #7 is done with entry 3")
+    assert.include(describeAll(two), "change #7 is done with entry 3")
     assert.strictEqual(after.commit, 3)
   })
 
@@ -54,19 +54,19 @@ describe("a membership change", () => {
     const [after, outputs] = caughtUp(started, "n2")
 
     assert.strictEqual(members(after), "n1,n2,n3 learners=n4")
-    assert.include(told(outputs), "change #7 is done with entry 2")
+    assert.include(describeAll(outputs), "change #7 is done with entry 2")
   })
 
   it("is rejected by a non-leader", () => {
     const [, outputs] = change(node(), remove("n3"))
 
-    assert.deepStrictEqual(told(outputs), ["change #7 refused: NotLeader, this node is not the leader"])
+    assert.deepStrictEqual(describeAll(outputs), ["change #7 refused: NotLeader, this node is not the leader"])
   })
 
   it("is rejected without a write if it is invalid", () => {
     const [after, outputs] = change(leader, remove("n9"))
 
-    assert.deepStrictEqual(told(outputs), ["change #7 refused: Invalid, n9 is not a member"])
+    assert.deepStrictEqual(describeAll(outputs), ["change #7 refused: Invalid, n9 is not a member"])
     assert.strictEqual(after.log, leader.log)
   })
 
@@ -74,15 +74,15 @@ describe("a membership change", () => {
     const [stale] = [change(leader, remove("n3"), 7, 1)[1]]
     const [fresh] = change(leader, remove("n3"), 7, 0)
 
-    assert.deepStrictEqual(told(stale), ["change #7 refused: Stale, the current membership is from entry 0"])
+    assert.deepStrictEqual(describeAll(stale), ["change #7 refused: Stale, the current membership is from entry 0"])
     assert.strictEqual(members(fresh), "n1,n2,n3 & n1,n2")
   })
 
   it("has an unknown outcome if the leader is deposed", () => {
     const [started] = change(leader, remove("n3"))
-    const [after, outputs] = hear(started, append("n2", 2, [1, 1]))
+    const [after, outputs] = receiveMessage(started, append("n2", 2, [1, 1]))
 
-    assert.include(told(outputs), "change #7 may happen or not")
+    assert.include(describeAll(outputs), "change #7 may happen or not")
     assert.strictEqual(after.role._tag, "Follower")
   })
 })
@@ -99,16 +99,16 @@ describe("a new voter", () => {
   })
 
   it("is promoted after finishing a catch-up round within an election timeout", () => {
-    const [after] = hear(later(waiting, 499), accepted("n4", 1, 2))
+    const [after] = receiveMessage(later(waiting, 499), accepted("n4", 1, 2))
 
     assert.strictEqual(members(after), "n1,n2,n3 & n1,n2,n3,n4")
   })
 
   it("starts a new round up to the current last index if one took too long", () => {
-    const alive = ["n2", "n3"].reduce((state, id) => hear(state, accepted(id, 1, 2))[0], later(waiting, 400))
+    const alive = ["n2", "n3"].reduce((state, id) => receiveMessage(state, accepted(id, 1, 2))[0], later(waiting, 400))
     const [proposed] = step(alive, { _tag: "Propose", now: alive.now, batch: 8, count: 3 })
-    const [late] = hear(later(proposed, 100), accepted("n4", 1, 2))
-    const [inTime] = hear(later(late, 400), accepted("n4", 1, 5))
+    const [late] = receiveMessage(later(proposed, 100), accepted("n4", 1, 2))
+    const [inTime] = receiveMessage(later(late, 400), accepted("n4", 1, 5))
 
     assert.strictEqual(members(late), "n1,n2,n3 learners=n4+")
     assert.strictEqual(members(caughtUp(inTime, "n2", "n3")[0]), "n1,n2,n3,n4")
@@ -116,10 +116,10 @@ describe("a new voter", () => {
 
   // It had the whole log before the others did, and has not responded since.
   it("is not promoted after an election timeout without a response, even if it caught up", () => {
-    const [first] = hear(flushed(change(leader, addVoter("n4"))[0])[0], accepted("n4", 1, 2))
-    const alive = ["n2", "n3"].reduce((state, id) => hear(state, accepted(id, 1, 1))[0], later(first, 400))
-    const [silent] = hear(later(alive, 200), accepted("n2", 1, 2))
-    const [acknowledged] = hear(silent, accepted("n4", 1, 2))
+    const [first] = receiveMessage(flushed(change(leader, addVoter("n4"))[0])[0], accepted("n4", 1, 2))
+    const alive = ["n2", "n3"].reduce((state, id) => receiveMessage(state, accepted(id, 1, 1))[0], later(first, 400))
+    const [silent] = receiveMessage(later(alive, 200), accepted("n2", 1, 2))
+    const [acknowledged] = receiveMessage(silent, accepted("n4", 1, 2))
 
     assert.deepStrictEqual([silent, acknowledged].map(members), ["n1,n2,n3 learners=n4+", "n1,n2,n3 & n1,n2,n3,n4"])
   })
@@ -127,12 +127,12 @@ describe("a new voter", () => {
   it("yields to another change, and its own outcome is reported as unknown", () => {
     const [after, outputs] = change(waiting, remove("n3"), 9)
 
-    assert.include(told(outputs), "change #7 may happen or not")
+    assert.include(describeAll(outputs), "change #7 may happen or not")
     assert.strictEqual(members(after), "n1,n2,n3 & n1,n2 learners=n4+")
   })
 
   it("counts as contacted when it is added, however old the leader's term is", () => {
-    const alive = ["n2", "n3"].reduce((state, id) => hear(state, accepted(id, 1, 1))[0], later(leader, 9000))
+    const alive = ["n2", "n3"].reduce((state, id) => receiveMessage(state, accepted(id, 1, 1))[0], later(leader, 9000))
     const replaced = membership(["n1", "n4", "n5"])
     const [started] = change(alive, { _tag: "Replace", members: replaced.members, voters: replaced.voters })
 
@@ -162,28 +162,28 @@ describe("a leader that is removed", () => {
   const leaving = flushed(joint)[0]
 
   it("keeps leading without counting itself", () => {
-    const [after] = hear(leaving, accepted("n2", 1, 3))
+    const [after] = receiveMessage(leaving, accepted("n2", 1, 3))
 
     assert.strictEqual(members(leaving), "n2,n3")
     assert.deepStrictEqual([after.role._tag, after.commit], ["Leader", 2])
   })
 
   it("announces the commit of its removal and steps down", () => {
-    const [one] = hear(leaving, accepted("n2", 1, 3))
-    const [after, outputs] = hear(one, accepted("n3", 1, 3))
+    const [one] = receiveMessage(leaving, accepted("n2", 1, 3))
+    const [after, outputs] = receiveMessage(one, accepted("n3", 1, 3))
 
     assert.strictEqual(after.role._tag, "Follower")
-    assert.include(told(outputs), "change #7 is done with entry 3")
-    assert.include(told(outputs), "→ n2 AppendEntries previous=3@1 commit=3 round=3")
+    assert.include(describeAll(outputs), "change #7 is done with entry 3")
+    assert.include(describeAll(outputs), "→ n2 AppendEntries previous=3@1 commit=3 round=3")
   })
 
   it("may serve a read in its last step", () => {
     const [requested] = step(leaving, { _tag: "Read", now: leaving.now, read: 9, isLease: false })
-    const [one] = hear(requested, accepted("n2", 1, 3, 4))
-    const [after, outputs] = hear(one, accepted("n3", 1, 3, 4))
+    const [one] = receiveMessage(requested, accepted("n2", 1, 3, 4))
+    const [after, outputs] = receiveMessage(one, accepted("n3", 1, 3, 4))
 
     assert.strictEqual(after.role._tag, "Follower")
-    assert.include(told(outputs), "read #9 may be answered at 2")
+    assert.include(describeAll(outputs), "read #9 may be answered at 2")
   })
 })
 
@@ -195,25 +195,25 @@ describe("a removed member", () => {
   const propose = (state: State.State) => step(state, { _tag: "Propose", now: state.now, batch: 8, count: 1 })
 
   it("is replicated to for an election timeout after its removal commits", () => {
-    const alive = hear(later(removed, 499), accepted("n2", 1, 3))[0]
-    const gone = hear(later(alive, 1), accepted("n2", 1, 3))[0]
+    const alive = receiveMessage(later(removed, 499), accepted("n2", 1, 3))[0]
+    const gone = receiveMessage(later(alive, 1), accepted("n2", 1, 3))[0]
 
     assert.include(sentTo(timer(alive, alive.now)[1]), "n3")
     assert.deepStrictEqual(sentTo(propose(gone)[1]), ["n2"])
   })
 
   it("is replicated to while its removal is uncommitted", () => {
-    const alive = hear(later(joint, 600), accepted("n2", 1, 2))[0]
+    const alive = receiveMessage(later(joint, 600), accepted("n2", 1, 2))[0]
 
     assert.include(sentTo(timer(alive, alive.now)[1]), "n3")
   })
 
   it("does not count toward a quorum", () => {
     const [proposed] = propose(removed)
-    const [after] = hear(flushed(proposed)[0], accepted("n3", 1, 4))
+    const [after] = receiveMessage(flushed(proposed)[0], accepted("n3", 1, 4))
 
     assert.strictEqual(after.commit, 3)
-    assert.deepStrictEqual(hear(after, accepted("n9", 1, 4))[0].commit, 3)
+    assert.deepStrictEqual(receiveMessage(after, accepted("n9", 1, 4))[0].commit, 3)
   })
 })
 
@@ -234,8 +234,8 @@ describe("the next leader", () => {
     const [preCandidate] = timer(recovered())
     if (preCandidate.role._tag !== "PreCandidate") return preCandidate
     const { round } = preCandidate.role
-    const [candidate] = hear(preCandidate, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: true })
-    return hear(flushed(candidate)[0], { _tag: "VoteReply", from: "n2", term: 2, granted: true })[0]
+    const [candidate] = receiveMessage(preCandidate, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: true })
+    return receiveMessage(flushed(candidate)[0], { _tag: "VoteReply", from: "n2", term: 2, granted: true })[0]
   }
 
   it("completes a change in its log once it commits with an entry from its own term", () => {

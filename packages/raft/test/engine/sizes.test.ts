@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Log, Sizes, type State } from "effect-raft/engine"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Schema from "effect/Schema"
-import { accepted, flushed, hear, leading, step } from "../Nodes.ts"
+import { accepted, flushed, receiveMessage, leading, step } from "../Nodes.ts"
 
 /** A model log with the exact size of each entry after `first`, and its `Sizes` estimate. */
 interface Counted {
@@ -146,8 +146,8 @@ describe("a leader's state", () => {
     while (state.log.last < entries) {
       const bytes = batch * 100
       const [proposed] = step(state, { _tag: "Propose", now: state.now, batch: 1, count: batch, bytes })
-      const [committed] = hear(flushed(proposed)[0], accepted("n2", 1, proposed.log.last))
-      const [both] = hear(committed, accepted("n3", 1, proposed.log.last))
+      const [committed] = receiveMessage(flushed(proposed)[0], accepted("n2", 1, proposed.log.last))
+      const [both] = receiveMessage(committed, accepted("n3", 1, proposed.log.last))
       state = step(both, { _tag: "Applied", now: both.now, index: both.handed })[0]
     }
     return state
@@ -157,7 +157,7 @@ describe("a leader's state", () => {
     const counts = [1_000, 10_000, 100_000, 1_000_000]
     const states: Array<State.State> = []
     for (const count of counts) {
-      states.push(grow(states.at(-1) ?? hear(leading({ settings }), accepted("n2", 1, 1))[0], count))
+      states.push(grow(states.at(-1) ?? receiveMessage(leading({ settings }), accepted("n2", 1, 1))[0], count))
     }
     const sizes = states.map((state) => JSON.stringify(state).length)
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, type Message, type State } from "effect-raft/engine"
-import { append, chunk, flushed, hear, leading, membership, messages, node, step, timer, told } from "../Nodes.ts"
+import { append, chunk, flushed, receiveMessage, leading, membership, messages, node, step, timer, outputLines } from "../Nodes.ts"
 
 /** A six-byte snapshot up to entry 5 of term 2, whose membership includes n4. */
 const snapshot: Log.Snapshot = {
@@ -39,11 +39,11 @@ describe("a snapshot chunk", () => {
   })
 
   it("is acknowledged with the received byte count once it is durable", () => {
-    assert.deepStrictEqual(told(first[1]), [
+    assert.deepStrictEqual(outputLines(first[1]), [
       "write 1: chunk=0-1",
       "→ n2 SnapshotReply snapshot=5 has=2 round=1 (after write 1)"
     ])
-    assert.deepStrictEqual(told(second[1]), [
+    assert.deepStrictEqual(outputLines(second[1]), [
       "write 2: chunk=2-3",
       "→ n2 SnapshotReply snapshot=5 has=4 round=1 (after write 2)"
     ])
@@ -52,21 +52,21 @@ describe("a snapshot chunk", () => {
   it("is ignored if out of order, and the reply shows where to resume", () => {
     const [after, outputs] = deliver(first[0], chunkAt(4))
 
-    assert.deepStrictEqual(told(outputs), ["→ n2 SnapshotReply snapshot=5 has=2 stored=0 round=1"])
+    assert.deepStrictEqual(outputLines(outputs), ["→ n2 SnapshotReply snapshot=5 has=2 stored=0 round=1"])
     assert.deepStrictEqual(after.receiving, first[0].receiving)
   })
 
   it("is ignored if it is a duplicate", () => {
     const [after, outputs] = deliver(second[0], chunkAt(0))
 
-    assert.deepStrictEqual(told(outputs), ["→ n2 SnapshotReply snapshot=5 has=4 stored=0 round=1"])
+    assert.deepStrictEqual(outputLines(outputs), ["→ n2 SnapshotReply snapshot=5 has=4 stored=0 round=1"])
     assert.deepStrictEqual(after.receiving, second[0].receiving)
   })
 
   it("is ignored if its bytes are missing", () => {
-    const [after, outputs] = hear(first[0], chunkAt(2))
+    const [after, outputs] = receiveMessage(first[0], chunkAt(2))
 
-    assert.deepStrictEqual(told(outputs), ["→ n2 SnapshotReply snapshot=5 has=2 stored=0 round=1"])
+    assert.deepStrictEqual(outputLines(outputs), ["→ n2 SnapshotReply snapshot=5 has=2 stored=0 round=1"])
     assert.strictEqual(after.receiving?.received, 2)
   })
 
@@ -93,11 +93,11 @@ describe("the reply to an empty chunk", () => {
   it("distinguishes received bytes from durable bytes", () => {
     const [half] = persisted(second[0], 1)
 
-    assert.deepStrictEqual(told(deliver(second[0], emptyChunk())[1]), [
+    assert.deepStrictEqual(outputLines(deliver(second[0], emptyChunk())[1]), [
       "→ n2 SnapshotReply snapshot=5 has=4 stored=0 round=1"
     ])
-    assert.deepStrictEqual(told(deliver(half, emptyChunk(2))[1]), ["→ n2 SnapshotReply snapshot=5 has=4 stored=2 round=2"])
-    assert.deepStrictEqual(told(deliver(flushed(second[0])[0], emptyChunk())[1]), [
+    assert.deepStrictEqual(outputLines(deliver(half, emptyChunk(2))[1]), ["→ n2 SnapshotReply snapshot=5 has=4 stored=2 round=2"])
+    assert.deepStrictEqual(outputLines(deliver(flushed(second[0])[0], emptyChunk())[1]), [
       "→ n2 SnapshotReply snapshot=5 has=4 round=1"
     ])
   })
@@ -106,7 +106,7 @@ describe("the reply to an empty chunk", () => {
     const other = { ...snapshot, checksum: 98 }
     const [after, outputs] = deliver(second[0], emptyChunk(1, other))
 
-    assert.deepStrictEqual(told(outputs), ["→ n2 SnapshotReply snapshot=5 has=0 round=1"])
+    assert.deepStrictEqual(outputLines(outputs), ["→ n2 SnapshotReply snapshot=5 has=0 round=1"])
     assert.deepStrictEqual(after.receiving, { snapshot: other, received: 0, writes: [] })
   })
 
@@ -114,7 +114,7 @@ describe("the reply to an empty chunk", () => {
     const [polled, outputs] = deliver(flushed(second[0])[0], chunk("n3", 3, snapshot, 0, 0))
     const [after] = deliver(polled, chunk("n3", 3, snapshot, 4, 2))
 
-    assert.include(told(outputs).join("\n"), "→ n3 SnapshotReply snapshot=5 has=4 round=1")
+    assert.include(outputLines(outputs).join("\n"), "→ n3 SnapshotReply snapshot=5 has=4 round=1")
     assert.strictEqual(after.snapshot.index, 5)
   })
 
@@ -124,19 +124,19 @@ describe("the reply to an empty chunk", () => {
     for (let offset = 0; offset < 900; offset += 2) state = flushed(deliver(state, chunkAt(offset, 2, long))[0])[0]
 
     assert.deepStrictEqual(state.receiving?.writes.length, 2)
-    assert.deepStrictEqual(told(deliver(state, emptyChunk(1, long))[1]), ["→ n2 SnapshotReply snapshot=5 has=900 round=1"])
+    assert.deepStrictEqual(outputLines(deliver(state, emptyChunk(1, long))[1]), ["→ n2 SnapshotReply snapshot=5 has=900 round=1"])
   })
 
   it("reports 0 bytes after a restart", () => {
     const again = node({ terms: [1, 1, 1], term: 2 })
 
-    assert.deepStrictEqual(told(deliver(again, emptyChunk())[1]), ["→ n2 SnapshotReply snapshot=5 has=0 round=1"])
+    assert.deepStrictEqual(outputLines(deliver(again, emptyChunk())[1]), ["→ n2 SnapshotReply snapshot=5 has=0 round=1"])
   })
 })
 
 describe("the last chunk of a snapshot", () => {
   it("replaces the log in one write and then restores the state machine", () => {
-    assert.deepStrictEqual(told(whole[1]), [
+    assert.deepStrictEqual(outputLines(whole[1]), [
       "write 3: chunk=4-5 snapshot=5@2 size=6 boundary=5@2 members=n1,n2,n3,n4 keep=2",
       "restore 5@2 (after write 3)",
       "→ n2 AppendReply match=5 round=1 obstacle=Work (after write 3)"
@@ -160,10 +160,10 @@ describe("the last chunk of a snapshot", () => {
 
   it("lets later entries be appended immediately", () => {
     const more = { ...append("n2", 2, [5, 2], [2, 2], 7) }
-    const [longer, outputs] = hear(whole[0], more, 8)
+    const [longer, outputs] = receiveMessage(whole[0], more, 8)
 
     assert.deepStrictEqual([longer.commit, longer.handed], [7, 7])
-    assert.include(told(outputs), "apply 6-7")
+    assert.include(outputLines(outputs), "apply 6-7")
   })
 
   it("may also be the first chunk", () => {
@@ -175,27 +175,27 @@ describe("the last chunk of a snapshot", () => {
     const [after, outputs] = deliver(follower, emptyChunk(1, empty))
     const [, later] = deliver(flushed(after)[0], emptyChunk(2, empty))
 
-    assert.deepStrictEqual(told(outputs), [
+    assert.deepStrictEqual(outputLines(outputs), [
       "write 1: snapshot=5@2 size=0 boundary=5@2 members=n1,n2,n3,n4 keep=2",
       "restore 5@2 (after write 1)",
       "→ n2 AppendReply match=2 round=1 obstacle=Work"
     ])
-    assert.deepStrictEqual(told(later), ["→ n2 AppendReply match=5 round=2 obstacle=Work"])
+    assert.deepStrictEqual(outputLines(later), ["→ n2 AppendReply match=5 round=2 obstacle=Work"])
   })
 
   it("is acknowledged again with the durable index if the reply is lost", () => {
     const [, waiting] = deliver(whole[0], emptyChunk(2))
     const [, done] = deliver(flushed(whole[0])[0], emptyChunk(3))
 
-    assert.deepStrictEqual(told(waiting), ["→ n2 AppendReply match=2 round=2 obstacle=Work"])
-    assert.deepStrictEqual(told(done), ["→ n2 AppendReply match=5 round=3 obstacle=Work"])
+    assert.deepStrictEqual(outputLines(waiting), ["→ n2 AppendReply match=2 round=2 obstacle=Work"])
+    assert.deepStrictEqual(outputLines(done), ["→ n2 AppendReply match=5 round=3 obstacle=Work"])
   })
 
   it("makes the outcome unknown only for the proposals that it covers", () => {
     const waiters = [{ batch: 1, from: 3, to: 4, term: 1 }, { batch: 2, from: 5, to: 7, term: 2 }]
     const [after, outputs] = deliver({ ...second[0], waiters }, chunkAt(4))
 
-    assert.includeMembers([...told(outputs)], ["indeterminate #1 3-4", "indeterminate #2 5"])
+    assert.includeMembers([...outputLines(outputs)], ["indeterminate #1 3-4", "indeterminate #2 5"])
     assert.deepStrictEqual(after.waiters, [{ batch: 2, from: 6, to: 7, term: 2 }])
   })
 
@@ -205,8 +205,8 @@ describe("the last chunk of a snapshot", () => {
     const [after, outputs] = flushed(installed)
     const [late] = step(after, { _tag: "SnapshotTaken", now: after.now, index: 2, size: 9, checksum: 9 })
 
-    assert.notInclude(told(nothing).join("\n"), "is done at")
-    assert.deepStrictEqual(told(outputs), ["snapshot #1 is done at 5", "snapshot #2 is done at 5"])
+    assert.notInclude(outputLines(nothing).join("\n"), "is done at")
+    assert.deepStrictEqual(outputLines(outputs), ["snapshot #1 is done at 5", "snapshot #2 is done at 5"])
     assert.deepStrictEqual([after.snapshotting, late.snapshot], [undefined, snapshot])
   })
 })
@@ -216,15 +216,15 @@ describe("a snapshot that is not needed", () => {
     const holding = node({ terms: [1, 2, 2, 2, 2, 2], term: 2, commit: 1 })
     const [after, outputs] = deliver(holding, chunkAt(0))
 
-    assert.deepStrictEqual(told(outputs), ["→ n2 AppendReply match=5 round=1", "apply 2-5"])
+    assert.deepStrictEqual(outputLines(outputs), ["→ n2 AppendReply match=5 round=1", "apply 2-5"])
     assert.deepStrictEqual([after.log, after.snapshot.index, after.receiving], [holding.log, 0, undefined])
   })
 
   it("is acknowledged once that entry is durable", () => {
-    const [written] = hear(follower, append("n2", 2, [3, 1], [2, 2]), 1)
+    const [written] = receiveMessage(follower, append("n2", 2, [3, 1], [2, 2]), 1)
 
-    assert.include(told(deliver(written, chunkAt(0))[1]), "→ n2 AppendReply match=5 round=1 (after write 1)")
-    assert.include(told(deliver(written, emptyChunk())[1]), "→ n2 AppendReply match=3 round=1")
+    assert.include(outputLines(deliver(written, chunkAt(0))[1]), "→ n2 AppendReply match=5 round=1 (after write 1)")
+    assert.include(outputLines(deliver(written, emptyChunk())[1]), "→ n2 AppendReply match=3 round=1")
   })
 
   // The state machine is past the snapshot and would not apply the entries in between again.
@@ -232,14 +232,14 @@ describe("a snapshot that is not needed", () => {
     const ahead = node({ terms: [1, 2, 2, 2, 2, 2, 2], term: 2, commit: 7 })
     const [after, outputs] = deliver(ahead, chunkAt(0, 6))
 
-    assert.deepStrictEqual(told(outputs), ["→ n2 AppendReply match=5 round=1"])
+    assert.deepStrictEqual(outputLines(outputs), ["→ n2 AppendReply match=5 round=1"])
     assert.deepStrictEqual([after.commit, after.applied, after.log], [7, 7, ahead.log])
   })
 
   it("is acknowledged if it is older than the local snapshot and its term cannot be checked", () => {
     const compacted = node({ terms: [1, 2, 2, 2, 2, 2, 2], term: 2, boundary: 6 })
 
-    assert.deepStrictEqual(told(deliver(compacted, chunkAt(0))[1]), ["→ n2 AppendReply match=5 round=1"])
+    assert.deepStrictEqual(outputLines(deliver(compacted, chunkAt(0))[1]), ["→ n2 AppendReply match=5 round=1"])
   })
 
   it("stops the node if it conflicts with a committed entry", () => {
@@ -264,15 +264,15 @@ describe("a node that starts with a snapshot", () => {
   it("restores it and starts with its index as the commit index", () => {
     const [state, outputs] = started()
 
-    assert.deepStrictEqual(told(outputs), ["restore 5@2"])
+    assert.deepStrictEqual(outputLines(outputs), ["restore 5@2"])
     assert.deepStrictEqual([state.commit, state.handed, state.applied], [5, 5, 0])
   })
 
   it("dispatches the entries after it", () => {
     const [state] = started()
-    const [, outputs] = hear(step(state, { _tag: "Applied", now: 0, index: 5 })[0], append("n2", 2, [6, 2], [], 6))
+    const [, outputs] = receiveMessage(step(state, { _tag: "Applied", now: 0, index: 5 })[0], append("n2", 2, [6, 2], [], 6))
 
-    assert.include(told(outputs), "apply 6")
+    assert.include(outputLines(outputs), "apply 6")
   })
 })
 
@@ -280,17 +280,17 @@ describe("a compacted log", () => {
   const compacted = node({ terms: [1, 1, 2, 2, 2, 2], term: 3, boundary: 4 })
 
   it("passes the consistency check below its boundary, where all entries are committed", () => {
-    const [after, outputs] = hear(compacted, append("n2", 3, [2, 1], [2, 2, 2, 2, 3]), 1)
-    const [, older] = hear(compacted, append("n2", 3, [0, 0], [1, 1]), 1)
+    const [after, outputs] = receiveMessage(compacted, append("n2", 3, [2, 1], [2, 2, 2, 2, 3]), 1)
+    const [, older] = receiveMessage(compacted, append("n2", 3, [0, 0], [1, 1]), 1)
 
-    assert.deepStrictEqual(told(outputs), ["write 1: append=7@3", "→ n2 AppendReply match=7 round=1 (after write 1)"])
+    assert.deepStrictEqual(outputLines(outputs), ["write 1: append=7@3", "→ n2 AppendReply match=7 round=1 (after write 1)"])
     assert.strictEqual(Describe.runs(after.log.runs, after.log.last), "5-6@2 7@3")
-    assert.deepStrictEqual(told(older), ["→ n2 AppendReply match=4 round=1"])
+    assert.deepStrictEqual(outputLines(older), ["→ n2 AppendReply match=4 round=1"])
   })
 
   it("is checked at its boundary, where a conflict stops the node", () => {
-    assert.deepStrictEqual(told(hear(compacted, append("n2", 3, [4, 2]))[1]), ["→ n2 AppendReply match=4 round=1"])
-    assert.throws(() => hear(compacted, append("n2", 3, [4, 1])), /contradicts what is committed at 4/)
+    assert.deepStrictEqual(outputLines(receiveMessage(compacted, append("n2", 3, [4, 2]))[1]), ["→ n2 AppendReply match=4 round=1"])
+    assert.throws(() => receiveMessage(compacted, append("n2", 3, [4, 1])), /contradicts what is committed at 4/)
   })
 
   it("reports the outcome of a compacted entry as unknown", () => {

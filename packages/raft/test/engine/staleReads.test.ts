@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, Log, type State } from "effect-raft/engine"
-import { accepted, append, chunk, flushed, hear, leading, membership, node, step, timer } from "../Nodes.ts"
+import { accepted, append, chunk, flushed, receiveMessage, leading, membership, node, step, timer } from "../Nodes.ts"
 
 const later = (state: State.State, milliseconds: number): State.State => ({ ...state, now: state.now + milliseconds })
 
@@ -9,7 +9,7 @@ const applied = (state: State.State, index: number) => step(state, { _tag: "Appl
 /** A follower of n2, which leads term 1 with commit index 3. All entries are durable and none is applied. */
 const following = (commit = 3): State.State => {
   const behind = { ...node({ terms: [1, 1, 1] }), commit: 3, handed: 3 }
-  return hear(later(behind, 100), append("n2", 1, [3, 1], [], commit))[0]
+  return receiveMessage(later(behind, 100), append("n2", 1, [3, 1], [], commit))[0]
 }
 
 describe("the age of a follower's state", () => {
@@ -31,7 +31,7 @@ describe("the age of a follower's state", () => {
 
   it("is measured from the last message once everything is applied", () => {
     const fresh = applied(following(), 3)
-    const [again] = hear(later(fresh, 75), append("n2", 1, [3, 1], [], 3))
+    const [again] = receiveMessage(later(fresh, 75), append("n2", 1, [3, 1], [], 3))
 
     assert.strictEqual(Engine.age(later(fresh, 75)), 75)
     assert.strictEqual(Engine.age(again), 0)
@@ -39,14 +39,14 @@ describe("the age of a follower's state", () => {
 
   it("is measured from an earlier message while a later one is unapplied, so it stays bounded under load", () => {
     const received = following(2)
-    const [more] = hear(later(received, 50), append("n2", 1, [3, 1], [], 3))
+    const [more] = receiveMessage(later(received, 50), append("n2", 1, [3, 1], [], 3))
 
     assert.strictEqual(Engine.age(applied(more, 2)), 50)
   })
 
   it("is unknown until an entry from the leader's own term commits, because its commit index may be stale", () => {
-    const received = hear(later(node({ terms: [1, 1, 2], term: 2, commit: 1 }), 100), append("n2", 2, [3, 2], [], 1))[0]
-    const [updated] = hear(received, append("n2", 2, [3, 2], [], 3))
+    const received = receiveMessage(later(node({ terms: [1, 1, 2], term: 2, commit: 1 }), 100), append("n2", 2, [3, 2], [], 1))[0]
+    const [updated] = receiveMessage(received, append("n2", 2, [3, 2], [], 3))
 
     assert.strictEqual(Engine.age(received), Number.POSITIVE_INFINITY)
     assert.strictEqual(Engine.age(applied(updated, 3)), 0)
@@ -64,11 +64,11 @@ describe("the age of a follower's state", () => {
 })
 
 describe("the age of a leader's state", () => {
-  const leader = applied(hear(leading(), accepted("n2", 1, 1))[0], 1)
+  const leader = applied(receiveMessage(leading(), accepted("n2", 1, 1))[0], 1)
 
   it("is measured from the start of the last round acknowledged by a quorum", () => {
     const [beating] = timer(leader, leader.now + 75)
-    const [acknowledged] = hear(later(beating, 25), accepted("n3", 1, 1, 2))
+    const [acknowledged] = receiveMessage(later(beating, 25), accepted("n3", 1, 1, 2))
 
     assert.strictEqual(Engine.age(timer(beating, beating.now + 25)[0]), 100)
     assert.strictEqual(Engine.age(timer(acknowledged, acknowledged.now)[0]), 25)
@@ -76,7 +76,7 @@ describe("the age of a leader's state", () => {
 
   it("is unknown until an entry from its own term is committed", () => {
     const elected = leading({ terms: [1, 1], term: 1 })
-    const [followed] = hear(elected, accepted("n2", 2, 2))
+    const [followed] = receiveMessage(elected, accepted("n2", 2, 2))
     const [idle] = timer(later(followed, 10), followed.now + 10)
 
     assert.strictEqual(idle.commit, 0)
@@ -84,7 +84,7 @@ describe("the age of a leader's state", () => {
   })
 
   it("is unknown until it has applied its committed entries", () => {
-    const [committed] = hear(leading(), accepted("n2", 1, 1))
+    const [committed] = receiveMessage(leading(), accepted("n2", 1, 1))
 
     assert.strictEqual(Engine.age(timer(committed, committed.now)[0]), Number.POSITIVE_INFINITY)
     assert.strictEqual(Log.lastPosition(committed.log).index, 1)

@@ -2,9 +2,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Explain, type Membership, type Message, type Output, type State } from "effect-raft/engine"
 import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
-import { accepted, append, applied, described, hear, leading, node, step, timer } from "../Nodes.ts"
+import { accepted, append, applied, described, receiveMessage, leading, node, step, timer } from "../Nodes.ts"
 
-const told = (outputs: ReadonlyArray<Output.Output>) => outputs.map(Describe.output)
+const describeAll = (outputs: ReadonlyArray<Output.Output>) => outputs.map(Describe.output)
 
 /** A reply that includes the member's status. */
 const ready = (from: string, match: number, done = match, obstacle?: FollowerStatus.Obstacle): Message.AppendReply => ({
@@ -18,7 +18,7 @@ const after = (
   membership?: Membership.Membership
 ): State.State<State.Leader> => {
   const first = leading(membership && { membership })
-  const updated = applied(replies.reduce((state, reply) => hear(state, reply)[0], first))
+  const updated = applied(replies.reduce((state, reply) => receiveMessage(state, reply)[0], first))
   return updated.role._tag === "Leader" ? { ...updated, role: updated.role } : assert.fail("the node is not the leader")
 }
 
@@ -32,7 +32,7 @@ describe("the transfer target", () => {
     assert.isUndefined(Engine.successor(after([])))
     assert.strictEqual(Engine.successor(after([ready("n3", 1)])), "n3")
     const early = after([ready("n2", 1)])
-    assert.strictEqual(Engine.successor(hear({ ...early, now: early.now + 500 }, ready("n3", 1))[0]), "n3")
+    assert.strictEqual(Engine.successor(receiveMessage({ ...early, now: early.now + 500 }, ready("n3", 1))[0]), "n3")
   })
 
   it("is neither blocked on a version nor busy", () => {
@@ -68,11 +68,11 @@ describe("the transfer target", () => {
 describe("a leader that cannot serve requests", () => {
   it("transfers to the best member immediately, and to the next best if that fails", () => {
     const [transferring, outputs] = block(after([ready("n2", 1, 1), ready("n3", 1, 0)]))
-    assert.include(told(outputs), "→ n2 TimeoutNow last=1@1")
+    assert.include(describeAll(outputs), "→ n2 TimeoutNow last=1@1")
 
-    const [updated] = hear(timer(transferring, transferring.now + 400)[0], ready("n2", 1))
+    const [updated] = receiveMessage(timer(transferring, transferring.now + 400)[0], ready("n2", 1))
     const [ignored] = timer(updated, updated.now + 100)
-    assert.include(told(hear(ignored, ready("n3", 1))[1]), "→ n3 TimeoutNow last=1@1")
+    assert.include(describeAll(receiveMessage(ignored, ready("n3", 1))[1]), "→ n3 TimeoutNow last=1@1")
   })
 
   it("backs off exponentially from a member that ignored a transfer, and resets after a long quiet period", () => {
@@ -80,8 +80,8 @@ describe("a leader that cannot serve requests", () => {
     const sent: Array<number> = []
     for (let now = state.now; now < 20_000; now += 20) {
       const [later, early] = timer(state, now)
-      const [updated, late] = hear(later, ready("n2", 1))
-      if (told([...early, ...late]).some((line) => line.includes("TimeoutNow"))) sent.push(now)
+      const [updated, late] = receiveMessage(later, ready("n2", 1))
+      if (describeAll([...early, ...late]).some((line) => line.includes("TimeoutNow"))) sent.push(now)
       state = updated
     }
     const delays = sent.slice(1).map((at, i) => at - (sent[i] ?? 0))
@@ -93,14 +93,14 @@ describe("a leader that cannot serve requests", () => {
     const [waiting, outputs] = block(after([ready("n2", 1, 1, "Release"), ready("n3", 1, 1, "Work")]))
     assert.deepStrictEqual([outputs, waiting.transfer], [[], undefined])
     const [working] = block(waiting, false)
-    assert.isUndefined(hear(working, ready("n3", 1))[0].transfer)
+    assert.isUndefined(receiveMessage(working, ready("n3", 1))[0].transfer)
   })
 
   it("transfers while replaying its log if another member has applied more", () => {
     const replaying = { ...after([]), applied: 0, tidings: { term: 1, commit: 1, at: 0 }, now: 500 }
-    assert.isUndefined(hear(replaying, ready("n2", 1, 0))[0].transfer)
-    assert.isUndefined(hear({ ...replaying, now: 499 }, ready("n2", 1))[0].transfer)
-    assert.strictEqual(hear(replaying, ready("n2", 1))[0].transfer?.to, "n2")
+    assert.isUndefined(receiveMessage(replaying, ready("n2", 1, 0))[0].transfer)
+    assert.isUndefined(receiveMessage({ ...replaying, now: 499 }, ready("n2", 1))[0].transfer)
+    assert.strictEqual(receiveMessage(replaying, ready("n2", 1))[0].transfer?.to, "n2")
   })
 })
 
@@ -111,22 +111,22 @@ describe("a transfer requested by an operator", () => {
   it("waits for a busy target while the leader keeps accepting commands", () => {
     const [waiting, nothing] = transfer(after([ready("n3", 1, 0, "Work")]), "n3")
     assert.deepStrictEqual([nothing, Engine.takesCommands(waiting)], [[], true])
-    assert.include(told(hear(waiting, ready("n3", 1))[1]), "→ n3 TimeoutNow last=1@1")
+    assert.include(describeAll(receiveMessage(waiting, ready("n3", 1))[1]), "→ n3 TimeoutNow last=1@1")
   })
 
   it("blocks commands for at most an election timeout if the target never catches up", () => {
     const [longer] = step(after([ready("n3", 1)]), { _tag: "Propose", now: 0, batch: 8, count: 1 })
     const [waiting] = transfer(longer, "n3")
     const at = (millis: number) =>
-      Engine.takesCommands(hear({ ...waiting, now: waiting.now + millis }, ready("n3", 1))[0])
+      Engine.takesCommands(receiveMessage({ ...waiting, now: waiting.now + millis }, ready("n3", 1))[0])
     assert.deepStrictEqual([at(0), at(499), at(500)], [false, false, true])
   })
 })
 
 describe("a node that receives TimeoutNow", () => {
   const sent = (state: State.State) =>
-    hear(state, { _tag: "TimeoutNow", from: "n2", term: 1, last: { index: 2, term: 1 } })[0]
-  const following = hear(node({ terms: [1, 1], commit: 2 }), append("n2", 1, [2, 1], [], 2))[0]
+    receiveMessage(state, { _tag: "TimeoutNow", from: "n2", term: 1, last: { index: 2, term: 1 } })[0]
+  const following = receiveMessage(node({ terms: [1, 1], commit: 2 }), append("n2", 1, [2, 1], [], 2))[0]
 
   it("ignores it while busy", () => {
     const [stalled] = step(following, { _tag: "DiskStalled", now: following.now, isStalled: true })
@@ -188,7 +188,7 @@ describe("a leaderless node that cannot serve requests", () => {
 })
 
 it("a leader accepts commands once it has applied the first entry of its term", () => {
-  const elected = hear(leading(), accepted("n2", 1, 1))[0]
+  const elected = receiveMessage(leading(), accepted("n2", 1, 1))[0]
   assert.deepStrictEqual([elected, applied(elected), node()].map(Engine.takesCommands), [false, true, false])
   assert.isTrue(Engine.awaitsMachine(elected), "the driver must report that immediately")
   assert.isFalse(Engine.awaitsMachine(applied(elected)))

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, Log, Membership, Settings, type State, Step } from "effect-raft/engine"
-import { accepted, append, flushed, hear, leading, messages, node, step, timer } from "../Nodes.ts"
+import { accepted, append, flushed, receiveMessage, leading, messages, node, step, timer } from "../Nodes.ts"
 import { walked } from "./WalkedSteps.ts"
 
 const states = walked(40).map(({ after }) => after)
@@ -17,20 +17,20 @@ describe("a node's deadline", () => {
   })
 
   it("is the commit delay first, then the next heartbeat", () => {
-    const [leader] = hear(leading({ settings: { commitDelay: 5 } }), accepted("n2", 1, 1))
-    const [told, outputs] = timer(leader)
-    const heartbeat = Engine.deadline(told)
+    const [leader] = receiveMessage(leading({ settings: { commitDelay: 5 } }), accepted("n2", 1, 1))
+    const [announced, outputs] = timer(leader)
+    const heartbeat = Engine.deadline(announced)
 
     assert.strictEqual(Engine.deadline(leader), leader.now + 5)
     assert.deepStrictEqual(messages(outputs).map((message) => message._tag === "AppendEntries" && message.commit), [1])
     assert.strictEqual(heartbeat, leader.now + leader.settings.heartbeatInterval)
-    assert.isEmpty(timer(told, heartbeat - 1)[1], "nothing is sent twice")
+    assert.isEmpty(timer(announced, heartbeat - 1)[1], "nothing is sent twice")
   })
 
   it("is later while all members are caught up, but at least three times per election timeout", () => {
     const intervalOf = (settings: Partial<Settings.Settings>, ...holders: ReadonlyArray<string>): number => {
       const start = leading({ settings })
-      const leader = holders.reduce((state, id) => hear(state, accepted(id, 1, 1))[0], start)
+      const leader = holders.reduce((state, id) => receiveMessage(state, accepted(id, 1, 1))[0], start)
       const [beating] = timer(leader, leader.now + Settings.defaults.heartbeatInterval)
       return Engine.deadline(beating) - beating.now
     }
@@ -81,7 +81,7 @@ describe("a node that does not wait for its disk", () => {
   })
 
   it("is a follower, or a leader whose followers alone form a quorum", () => {
-    const [written] = hear(node(), append("n2", 1, [0, 0], [1, 1]))
+    const [written] = receiveMessage(node(), append("n2", 1, [0, 0], [1, 1]))
     const leader = leading()
 
     assert.isFalse(Engine.awaitsDisk(written))
@@ -110,7 +110,7 @@ describe("a node that does not wait for its state machine", () => {
 
   it("has dispatched all committed entries", () => {
     const state = node({ terms: [1, 1, 1], settings: { maxEntriesApplying: 2 } })
-    const [busy] = hear(state, append("n2", 1, [3, 1], [], 3))
+    const [busy] = receiveMessage(state, append("n2", 1, [3, 1], [], 3))
     const [free] = step(busy, { _tag: "Applied", now: busy.now, index: 2 })
 
     assert.isTrue(Engine.awaitsMachine(busy), "the third entry exceeds the dispatch limit")
@@ -133,7 +133,7 @@ describe("a leader that does not wait for a response", () => {
     assert.isAbove(free.length, 200)
     for (const { reply, state } of free) {
       const [, otherwise] = step(state, { _tag: "Applied", now: state.now, index: state.applied })
-      assert.deepStrictEqual(hear(state, reply)[1], otherwise)
+      assert.deepStrictEqual(receiveMessage(state, reply)[1], otherwise)
     }
   })
 })

@@ -6,13 +6,13 @@ import {
   described,
   flushed,
   granted,
-  hear,
+  receiveMessage,
   leading,
   node,
-  standing,
+  campaigning,
   step,
   timer,
-  told
+  outputLines
 } from "../Nodes.ts"
 
 /** n1 and n2 are full members. n3 is a witness: it stores only terms, and votes. */
@@ -31,25 +31,25 @@ describe("a witness", () => {
 
   it("votes and counts toward the commit quorum", () => {
     const vote = { _tag: "RequestVote", from: "n1", term: 2, last: { index: 2, term: 1 }, isTransfer: false } as const
-    const candidate = flushed(standing(node({ membership: three })))[0]
-    const leader = hear(candidate, granted("n3", 1))[0]
+    const candidate = flushed(campaigning(node({ membership: three })))[0]
+    const leader = receiveMessage(candidate, granted("n3", 1))[0]
 
-    assert.strictEqual(hear(witness, vote)[0].votedFor, "n1")
+    assert.strictEqual(receiveMessage(witness, vote)[0].votedFor, "n1")
     assert.strictEqual(leader.role._tag, "Leader")
-    assert.strictEqual(hear(flushed(leader)[0], accepted("n3", 1, 1))[0].commit, 1)
+    assert.strictEqual(receiveMessage(flushed(leader)[0], accepted("n3", 1, 1))[0].commit, 1)
   })
 
   it("does not vote for a less up-to-date log", () => {
     const vote = { _tag: "RequestVote", from: "n1", term: 2, last: { index: 1, term: 1 }, isTransfer: false } as const
 
-    assert.isUndefined(hear(witness, vote)[0].votedFor)
+    assert.isUndefined(receiveMessage(witness, vote)[0].votedFor)
   })
 
   it("appends entries without their payloads", () => {
-    const [after, outputs] = hear(witness, append("n1", 1, [2, 1], [1, 1], 1))
+    const [after, outputs] = receiveMessage(witness, append("n1", 1, [2, 1], [1, 1], 1))
 
     assert.strictEqual(after.log.last, 4)
-    assert.include(told(outputs), "→ n1 AppendReply match=4 round=1 (after write 1)")
+    assert.include(outputLines(outputs), "→ n1 AppendReply match=4 round=1 (after write 1)")
   })
 
   it("never starts an election, however long there is no leader", () => {
@@ -60,7 +60,7 @@ describe("a witness", () => {
   })
 
   it("ignores TimeoutNow", () => {
-    const requested = hear(witness, { _tag: "TimeoutNow", from: "n1", term: 1, last: { index: 2, term: 1 } })[0]
+    const requested = receiveMessage(witness, { _tag: "TimeoutNow", from: "n1", term: 1, last: { index: 2, term: 1 } })[0]
 
     assert.strictEqual(requested.role._tag, "Follower")
   })
@@ -75,18 +75,18 @@ describe("a witness", () => {
 })
 
 describe("leadership", () => {
-  const leader = hear(hear(leading({ membership: three }), accepted("n3", 1, 1))[0], accepted("n2", 1, 1))[0]
+  const leader = receiveMessage(receiveMessage(leading({ membership: three }), accepted("n3", 1, 1))[0], accepted("n2", 1, 1))[0]
   const transfer = (state: State.State, to: string) =>
     step(state, { _tag: "TransferLeadership", now: state.now, request: 5, to, deadline: state.now + 500 })
 
   it("is not transferred to a witness", () => {
-    assert.deepStrictEqual(told(transfer(leader, "n3")[1]), ["transfer #5 failed: NotVoter"])
+    assert.deepStrictEqual(outputLines(transfer(leader, "n3")[1]), ["transfer #5 failed: NotVoter"])
     assert.strictEqual(transfer(leader, "n2")[0].transfer?.to, "n2")
   })
 
   it("is not transferred to a witness on a disk stall, even if the witness has the longest log", () => {
     const [proposed] = step(leader, { _tag: "Propose", now: leader.now, batch: 1, count: 1 })
-    const [ahead] = hear(proposed, accepted("n3", 1, 2))
+    const [ahead] = receiveMessage(proposed, accepted("n3", 1, 2))
     const [stalled] = step(ahead, { _tag: "DiskStalled", now: ahead.now, isStalled: true })
 
     assert.strictEqual(stalled.transfer?.to, "n2")
@@ -197,7 +197,7 @@ describe("a priority", () => {
   it("of 0 does not prevent an election after TimeoutNow", () => {
     const never = node({ id: "n4", terms: [1], membership: priorities })
     const [waited] = timer(never)
-    const [requested] = hear(never, { _tag: "TimeoutNow", from: "n1", term: 1, last: { index: 1, term: 1 } })
+    const [requested] = receiveMessage(never, { _tag: "TimeoutNow", from: "n1", term: 1, last: { index: 1, term: 1 } })
 
     assert.deepStrictEqual([waited.role._tag, requested.role._tag], ["Follower", "Candidate"])
     assert.match(Explain.explain(waited).reasons[0] ?? "", /n4 has priority 0, so it does not start elections/)
@@ -212,11 +212,11 @@ describe("a priority", () => {
       isTransfer: true
     }
 
-    assert.strictEqual(hear(node({ terms: [1], membership: priorities }), vote)[0].votedFor, "n4")
+    assert.strictEqual(receiveMessage(node({ terms: [1], membership: priorities }), vote)[0].votedFor, "n4")
   })
 
   it("can be changed with immediate effect", () => {
-    const leader = hear(leading(), accepted("n2", 1, 1))[0]
+    const leader = receiveMessage(leading(), accepted("n2", 1, 1))[0]
     const { members, voters } = described({ n1: { priority: 5 }, n2: {}, n3: {} })
     const [after] = step(leader, {
       _tag: "ChangeMembership",

@@ -95,8 +95,8 @@ const isOwnOrigin = (
 export const learnPast = (state: State, id: NodeId, incarnation: number | undefined, { origin }: Past): State => {
   const { met, told } = identityOf(state)
   if (isEmpty(state)) return origin === 0 || met !== undefined ? state : update(state, { met: { id, at: state.now } })
-  const isNews = origin > unknownOrigin && origin !== told && confirmedOrigin(state.log) === undefined
-  return isNews && isOwnOrigin(state, origin, id, incarnation) ? update(state, { told: origin }) : state
+  const isRelevant = origin > unknownOrigin && origin !== told && confirmedOrigin(state.log) === undefined
+  return isRelevant && isOwnOrigin(state, origin, id, incarnation) ? update(state, { told: origin }) : state
 }
 
 const fromLeadersAndCandidates: ReadonlyArray<Message["_tag"]> = [
@@ -131,7 +131,7 @@ export const learnFrom = (state: State, { incarnation, message, past }: Receive)
 }
 
 /** Whether `isAccepted` or `learnFrom` may affect this message. Almost never true once the cluster ID is confirmed. */
-export const isNews = (state: State, { past }: Receive): boolean => {
+export const isRelevant = (state: State, { past }: Receive): boolean => {
   if (past === undefined) return false
   const origin = confirmedOrigin(state.log)
   return origin === undefined ? past.origin > unknownOrigin || isEmpty(state) : past.origin !== origin

@@ -55,19 +55,19 @@ const isDiskExpected = (state: State): boolean =>
 const electionTimeoutOfAll = (state: State): number => {
   const { electionTimeout: agreed, members } = Log.membership(state.log)
   const { readers } = identityOf(state)
-  const told = members.map(({ id }) =>
+  const reported = members.map(({ id }) =>
     id === state.id ? state.settings.electionTimeout : readers.find((reader) => reader.id === id)?.electionTimeout
   )
-  const known = [state.settings.electionTimeout, ...told.filter((each) => each !== undefined)]
-  return Math.min(...known, ...(agreed !== undefined && told.includes(undefined) ? [agreed] : []))
+  const known = [state.settings.electionTimeout, ...reported.filter((each) => each !== undefined)]
+  return Math.min(...known, ...(agreed !== undefined && reported.includes(undefined) ? [agreed] : []))
 }
 
 /** Whether the agreed election timeout must change. Checked on every step and almost always false. */
 const isElectionTimeoutNew = (state: State): boolean => {
   const { electionTimeout } = Log.membership(state.log)
   let isSame = state.settings.electionTimeout === electionTimeout
-  for (const { electionTimeout: told = electionTimeout } of identityOf(state).readers) {
-    isSame &&= told === electionTimeout
+  for (const { electionTimeout: reported = electionTimeout } of identityOf(state).readers) {
+    isSame &&= reported === electionTimeout
   }
   return !isSame && electionTimeoutOfAll(state) !== electionTimeout
 }
@@ -87,10 +87,10 @@ export const isUpgradeDue = (state: State): boolean => {
  * report, or else the one that this node generated.
  */
 export const upgradedMembership = (state: State): Membership.Membership => {
-  const { drawn, told } = identityOf(state)
+  const { drawn, told: reported } = identityOf(state)
   const membership = Log.membership(state.log)
   const disks = new Map(membership.members.map((member) => [member.id, diskOf(state, member)]))
-  const origin = confirmedOrigin(state.log) ?? membership.origin ?? (told > 0 ? told : drawn)
+  const origin = confirmedOrigin(state.log) ?? membership.origin ?? (reported > 0 ? reported : drawn)
   const electionTimeout = electionTimeoutOfAll(state)
   return { ...Membership.record(membership, (id) => disks.get(id)), format: 1, origin, electionTimeout }
 }

@@ -43,24 +43,24 @@ const conflictWith = (state: State, peer: Handshake, isDialled: boolean): string
 
 /** The recorded rejections that still apply after any removals or bootstrap since then. */
 export const currentRejections = (state: State): ReadonlyArray<string> =>
-  identityOf(state).objections.flatMap(({ sentence, told }) =>
-    told === undefined ? sentence : conflictWith(state, told.peer, told.isDialled) ?? []
+  identityOf(state).objections.flatMap(({ sentence: reason, told }) =>
+    told === undefined ? reason : conflictWith(state, told.peer, told.isDialled) ?? []
   )
 
 /** Records a peer's handshake, whether or not `validatePeer` rejects the peer. */
 export const recordPeer = (state: State, peer: Peer, isDialled: boolean): State => {
   const { id, incarnation, past } = peer
   const rejection = validatePeer(state, peer, isDialled)
-  const sentence = conflictWith(state, peer, isDialled)
+  const reason = conflictWith(state, peer, isDialled)
   const { objections } = identityOf(state)
   const known = objections.find((each) => each.id === id)
   const others = objections.filter((each) => each.id !== id).slice(-maxRejections)
-  const recorded = known?.sentence === sentence
+  const recorded = known?.sentence === reason
     ? state
     : update(state, {
-      objections: sentence === undefined
+      objections: reason === undefined
         ? others
-        : [...others, { id, sentence, told: { peer: { id, incarnation, past }, isDialled } }]
+        : [...others, { id, sentence: reason, told: { peer: { id, incarnation, past }, isDialled } }]
     })
   const withDisk = rememberDisk(recorded, peer)
   return rejection !== undefined || past === undefined || !isDialled
