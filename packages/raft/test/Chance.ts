@@ -8,7 +8,7 @@ export class Chance {
     this.#seed = seed
   }
 
-  /** A whole number from `low` up to, but not including, `high`. */
+  /** An integer from `low` (inclusive) to `high` (exclusive). */
   between(low: number, high: number): number {
     const [value, next] = Engine.between(this.#seed, low, high)
     this.#seed = next
@@ -19,7 +19,7 @@ export class Chance {
     return this.between(0, 2) === 0
   }
 
-  /** A number that is small in most cases, and otherwise a limit of the wire format. */
+  /** Usually a small number, otherwise a boundary value of the wire format. */
   number(): number {
     const edges = [0, 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER]
     return this.between(0, 4) > 0 ? this.between(0, 1000) : this.pick(edges)

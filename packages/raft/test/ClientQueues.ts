@@ -1,4 +1,4 @@
-/** The queues of a client, with functions that return effects. */
+/** Effect-returning wrappers around the remote client's command and query queues. */
 import { Effect } from "effect"
 import * as CommandQueue from "../src/internal/remote/client/commandQueue.ts"
 import type { Read } from "../src/internal/remote/client/pendingCalls.ts"

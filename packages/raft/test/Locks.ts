@@ -1,4 +1,4 @@
-/** Locks that expire. */
+/** A test service of locks that expire. */
 import { HashMap, Option, Result, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 

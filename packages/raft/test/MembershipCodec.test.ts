@@ -4,18 +4,18 @@ import * as MembershipCodec from "effect-raft/MembershipCodec"
 
 const plain = Membership.make([{ id: "n1", address: "a:1" }, { id: "n2", address: "a:2" }])
 
-const unsound: Record<string, Membership.Membership> = {
-  "a voter that is no member": { ...plain, voters: ["n1", "n9"] },
-  "a voter named twice": { ...plain, voters: ["n1", "n1"] },
-  "an outgoing voter that nobody can reach": { ...plain, outgoing: ["n9"] },
+const invalid: Record<string, Membership.Membership> = {
+  "a voter that is not a member": { ...plain, voters: ["n1", "n9"] },
+  "a duplicate voter": { ...plain, voters: ["n1", "n1"] },
+  "an outgoing voter without an address": { ...plain, outgoing: ["n9"] },
   "a member that is also departing": { ...plain, departing: [{ id: "n1", address: "a:1" }] },
-  "a promotion of nobody": { ...plain, promoting: ["n9"] },
-  "a replacement by nobody": { ...plain, replacement: { members: ["n1"], voters: [] } },
-  "a replacement by a node that is no member": { ...plain, replacement: { members: ["n9"], voters: ["n9"] } }
+  "a promotion of an unknown node": { ...plain, promoting: ["n9"] },
+  "a replacement without voters": { ...plain, replacement: { members: ["n1"], voters: [] } },
+  "a replacement with a node that is not a member": { ...plain, replacement: { members: ["n9"], voters: ["n9"] } }
 }
 
-describe("the payload of a membership", () => {
-  it("is decoded to the same membership", () => {
+describe("an encoded membership", () => {
+  it("round-trips", () => {
     const waiting = Membership.begin(plain, { _tag: "Replace", members: [{ id: "n3", address: "ü" }], voters: ["n3"] })
     const joint = Membership.begin(plain, { _tag: "Remove", id: "n2" })
     assert.isTrue(typeof waiting !== "string" && typeof joint !== "string")
@@ -25,7 +25,7 @@ describe("the payload of a membership", () => {
     }
   })
 
-  it("is what 8e6ccef writes, unless it has a format", () => {
+  it("matches the encoding of 8e6ccef unless it has a format", () => {
     const membership = Membership.make([{ id: "n1", address: "a:1", priority: 2, incarnation: 7 }])
     const text = (each: Membership.Membership) => new TextDecoder().decode(MembershipCodec.encode(each))
     const plain =
@@ -38,7 +38,7 @@ describe("the payload of a membership", () => {
     )
   })
 
-  it("keeps the format and the origin of a cluster", () => {
+  it("preserves the log format and the cluster ID", () => {
     for (const cluster of [{ format: 1 }, { format: 1, origin: 2 }, { format: 1, origin: Number.MAX_SAFE_INTEGER }]) {
       for (const membership of [{ ...plain, ...cluster }, { ...Membership.none, ...cluster }]) {
         assert.deepStrictEqual(MembershipCodec.decode(MembershipCodec.encode(membership)), membership)
@@ -46,27 +46,27 @@ describe("the payload of a membership", () => {
     }
   })
 
-  it("keeps the entry of the last change", () => {
+  it("preserves the index of the last change", () => {
     for (const cluster of [{}, { format: 1, origin: 2 }]) {
       const membership = { ...plain, ...cluster, lastChange: 7 }
       assert.deepStrictEqual(MembershipCodec.decode(MembershipCodec.encode(membership)), membership)
     }
   })
 
-  it("is refused if its format or origin is invalid", () => {
+  it("is rejected if its format or cluster ID is invalid", () => {
     const membership = new TextDecoder().decode(MembershipCodec.encode(plain))
     for (const cluster of [`"format":2`, `"format":1,"origin":1`, `"format":1,"origin":1.5`, `"origin":4711`]) {
       assert.isUndefined(MembershipCodec.decode(new TextEncoder().encode(`{${cluster},"membership":${membership}}`)))
     }
   })
 
-  it("is refused if it names unknown nodes, or a node twice", () => {
-    for (const [what, membership] of Object.entries(unsound)) {
+  it("is rejected if it lists unknown or duplicate nodes", () => {
+    for (const [what, membership] of Object.entries(invalid)) {
       assert.isUndefined(MembershipCodec.decode(MembershipCodec.encode(membership)), what)
     }
   })
 
-  it("is refused if it is not a membership", () => {
+  it("is rejected if it is malformed", () => {
     for (const bytes of [new Uint8Array(), Uint8Array.of(255, 254), new TextEncoder().encode(`{"members":1}`)]) {
       assert.isUndefined(MembershipCodec.decode(bytes))
     }

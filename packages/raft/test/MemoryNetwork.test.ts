@@ -14,7 +14,7 @@ TransportTest.suite(
 )
 
 TransportTest.suite(
-  "a network of the first release, without what has become optional since,",
+  "a network of the first version, without the optional features added since,",
   Effect.sync(() => {
     const network = MemoryNetwork.make()
     const join: Transport["Service"]["join"] = ({ attributes, cluster, incarnation, node }, receive) =>
@@ -33,96 +33,96 @@ const vote = (from: string, term: number): Envelope => ({
   entries: undefined
 })
 
-/** Joins nodes that list each other. Each collects the terms of the messages that it receives. */
-const company = Effect.fnUntraced(function*(network: MemoryNetwork.MemoryNetwork["Service"], ...ids: Array<string>) {
+/** Joins nodes that list each other as members. Each records the terms of the messages it receives. */
+const joinAll = Effect.fnUntraced(function*(network: MemoryNetwork.MemoryNetwork["Service"], ...ids: Array<string>) {
   const members = ids.map((id) => ({ id, address: id }))
   return yield* Effect.forEach(ids, (id) =>
     Effect.gen(function*() {
-      const heard: Array<number> = []
-      const connection = yield* network.join(self(id), ({ message }) => void heard.push(message.term))
+      const received: Array<number> = []
+      const connection = yield* network.join(self(id), ({ message }) => void received.push(message.term))
       yield* connection.setMembers(members)
-      return { ...connection, id, heard }
+      return { ...connection, id, received }
     }))
 })
 
 const settle = TestClock.adjust("10 seconds")
 
 /** Sends a thousand messages from `a`, and returns what `b` receives. */
-const thousand = Effect.fnUntraced(function*(options: Partial<MemoryNetwork.Options>) {
-  const [a, b] = yield* company(MemoryNetwork.make(options), "a", "b")
+const sendThousand = Effect.fnUntraced(function*(options: Partial<MemoryNetwork.Options>) {
+  const [a, b] = yield* joinAll(MemoryNetwork.make(options), "a", "b")
   for (let term = 1; term <= 1000; term++) a?.send("b", vote("a", term))
   yield* settle
-  return b?.heard ?? []
+  return b?.received ?? []
 })
 
 const ascending = (terms: ReadonlyArray<number>) =>
-  terms.every((term, place) => place === 0 || term > (terms[place - 1] ?? 0))
+  terms.every((term, index) => index === 0 || term > (terms[index - 1] ?? 0))
 
 describe("faults", () => {
   it.effect("off: all messages arrive, in order", () =>
     Effect.gen(function*() {
-      const heard = yield* thousand({})
+      const received = yield* sendThousand({})
 
-      assert.strictEqual(heard.length, 1000)
-      assert.isTrue(ascending(heard))
+      assert.strictEqual(received.length, 1000)
+      assert.isTrue(ascending(received))
     }))
 
-  it.effect("the same seed causes the same faults, and another seed others", () =>
+  it.effect("the same seed injects the same faults, and a different seed injects different ones", () =>
     Effect.gen(function*() {
       const faults = { loss: 0.2, duplication: 0.2, reorder: 0.2, delay: [0, 9] } as const
 
       const [first, second, other] = [
-        yield* thousand({ seed: 1, ...faults }),
-        yield* thousand({ seed: 1, ...faults }),
-        yield* thousand({ seed: 2, ...faults })
+        yield* sendThousand({ seed: 1, ...faults }),
+        yield* sendThousand({ seed: 1, ...faults }),
+        yield* sendThousand({ seed: 2, ...faults })
       ]
 
       assert.deepStrictEqual(first, second)
       assert.notDeepEqual(first, other)
     }))
 
-  it.effect("loss: the given share of messages is lost", () =>
+  it.effect("loss: the configured fraction of messages is dropped", () =>
     Effect.gen(function*() {
-      const heard = yield* thousand({ loss: 0.3 })
+      const received = yield* sendThousand({ loss: 0.3 })
 
-      assert.isTrue(heard.length > 600 && heard.length < 800, `${heard.length}`)
-      assert.isTrue(ascending(heard))
+      assert.isTrue(received.length > 600 && received.length < 800, `${received.length}`)
+      assert.isTrue(ascending(received))
     }))
 
-  it.effect("duplication: no message is lost, and the given share arrives twice", () =>
+  it.effect("duplication: no message is lost, and the configured fraction arrives twice", () =>
     Effect.gen(function*() {
-      const heard = yield* thousand({ duplication: 0.3 })
+      const received = yield* sendThousand({ duplication: 0.3 })
 
-      assert.strictEqual(new Set(heard).size, 1000)
-      assert.isTrue(heard.length > 1200 && heard.length < 1400, `${heard.length}`)
+      assert.strictEqual(new Set(received).size, 1000)
+      assert.isTrue(received.length > 1200 && received.length < 1400, `${received.length}`)
     }))
 
-  it.effect("reorder: all messages arrive, and some overtake others", () =>
+  it.effect("reorder: all messages arrive, some out of order", () =>
     Effect.gen(function*() {
-      const heard = yield* thousand({ reorder: 0.1 })
+      const received = yield* sendThousand({ reorder: 0.1 })
 
-      assert.strictEqual(new Set(heard).size, 1000)
-      assert.isFalse(ascending(heard))
+      assert.strictEqual(new Set(received).size, 1000)
+      assert.isFalse(ascending(received))
     }))
 
-  it.effect("delay: each message arrives between the shortest and the longest delay", () =>
+  it.effect("delay: each message arrives between the minimum and maximum delay", () =>
     Effect.gen(function*() {
-      const [a, b] = yield* company(MemoryNetwork.make({ delay: [10, 20] }), "a", "b")
+      const [a, b] = yield* joinAll(MemoryNetwork.make({ delay: [10, 20] }), "a", "b")
       for (let term = 1; term <= 100; term++) a?.send("b", vote("a", term))
 
       yield* TestClock.adjust(9)
-      assert.strictEqual(b?.heard.length, 0)
+      assert.strictEqual(b?.received.length, 0)
       yield* TestClock.adjust(6)
-      const halfway = b?.heard.length ?? 0
+      const halfway = b?.received.length ?? 0
       assert.isTrue(halfway > 0 && halfway < 100, `${halfway}`)
       yield* TestClock.adjust(5)
-      assert.strictEqual(b?.heard.length, 100)
+      assert.strictEqual(b?.received.length, 100)
     }))
 
-  it.effect("apply to messages that are sent after they were changed", () =>
+  it.effect("a new setting applies to messages sent after the change", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make()
-      const [a, b] = yield* company(network, "a", "b")
+      const [a, b] = yield* joinAll(network, "a", "b")
 
       yield* network.change({ loss: 1 })
       a?.send("b", vote("a", 1))
@@ -130,48 +130,48 @@ describe("faults", () => {
       a?.send("b", vote("a", 2))
       yield* settle
 
-      assert.deepStrictEqual(b?.heard, [2])
+      assert.deepStrictEqual(b?.received, [2])
     }))
 })
 
 describe("cutting", () => {
   /** Sends a message from each node to every other, and returns how many each received. */
-  const talk = Effect.fnUntraced(function*(actors: ReadonlyArray<Effect.Success<ReturnType<typeof company>>[number]>) {
-    const before = actors.map(({ heard }) => heard.length)
-    for (const from of actors) for (const to of actors) from.send(to.id, vote(from.id, 1))
+  const broadcast = Effect.fnUntraced(function*(nodes: ReadonlyArray<Effect.Success<ReturnType<typeof joinAll>>[number]>) {
+    const before = nodes.map(({ received }) => received.length)
+    for (const from of nodes) for (const to of nodes) from.send(to.id, vote(from.id, 1))
     yield* settle
-    return actors.map(({ heard }, place) => heard.length - (before[place] ?? 0))
+    return nodes.map(({ received }, index) => received.length - (before[index] ?? 0))
   })
 
   it.effect("a partition keeps groups apart until it is healed", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make()
-      const actors = yield* company(network, "a", "b", "c", "d")
+      const nodes = yield* joinAll(network, "a", "b", "c", "d")
 
       yield* network.partition([["a"], ["b", "c"]])
-      assert.deepStrictEqual(yield* talk(actors), [0, 1, 1, 0])
+      assert.deepStrictEqual(yield* broadcast(nodes), [0, 1, 1, 0])
       yield* network.partition([["a", "b"]])
-      assert.deepStrictEqual(yield* talk(actors), [1, 1, 1, 1])
+      assert.deepStrictEqual(yield* broadcast(nodes), [1, 1, 1, 1])
       yield* network.heal
-      assert.deepStrictEqual(yield* talk(actors), [3, 3, 3, 3])
+      assert.deepStrictEqual(yield* broadcast(nodes), [3, 3, 3, 3])
     }))
 
-  it.effect("an isolated node neither hears nor is heard until it is healed", () =>
+  it.effect("an isolated node neither sends nor receives until the network is healed", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make()
-      const actors = yield* company(network, "a", "b", "c")
+      const nodes = yield* joinAll(network, "a", "b", "c")
 
       yield* network.isolate("b")
 
-      assert.deepStrictEqual(yield* talk(actors), [1, 0, 1])
+      assert.deepStrictEqual(yield* broadcast(nodes), [1, 0, 1])
       yield* network.heal
-      assert.deepStrictEqual(yield* talk(actors), [2, 2, 2])
+      assert.deepStrictEqual(yield* broadcast(nodes), [2, 2, 2])
     }))
 
-  it.effect("a cut stops one direction, and loses the messages under way", () =>
+  it.effect("a cut blocks one direction and drops the messages in flight", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make({ delay: [5, 5] })
-      const [a, b] = yield* company(network, "a", "b")
+      const [a, b] = yield* joinAll(network, "a", "b")
 
       assert.isTrue(a?.send("b", vote("a", 1)))
       yield* network.cut("a", "b")
@@ -179,14 +179,14 @@ describe("cutting", () => {
       b?.send("a", vote("b", 3))
       yield* settle
 
-      assert.deepStrictEqual([a?.heard, b?.heard], [[3], []])
+      assert.deepStrictEqual([a?.received, b?.received], [[3], []])
     }))
 
   it.effect("nodes that cannot reach each other do not learn each other's attributes", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make()
       yield* network.cut("b", "a")
-      const [a, b] = yield* company(network, "a", "b")
+      const [a, b] = yield* joinAll(network, "a", "b")
       assert.isFalse(a?.send("b", vote("a", 1)))
       assert.deepStrictEqual(yield* b?.peers ?? Effect.succeed([]), [])
 
@@ -197,9 +197,9 @@ describe("cutting", () => {
 })
 
 describe("bounds", () => {
-  it.effect("the number of messages under way to one node is bounded", () =>
+  it.effect("the number of messages in flight to one node is bounded", () =>
     Effect.gen(function*() {
-      const [a, b] = yield* company(MemoryNetwork.make({ delay: [1, 1], maxInFlight: 3 }), "a", "b")
+      const [a, b] = yield* joinAll(MemoryNetwork.make({ delay: [1, 1], maxInFlight: 3 }), "a", "b")
 
       const sent = [1, 2, 3, 4].map((term) => a?.send("b", vote("a", term)))
       assert.deepStrictEqual(sent, [true, true, true, false])
@@ -207,16 +207,16 @@ describe("bounds", () => {
 
       assert.isTrue(a?.send("b", vote("a", 5)))
       yield* settle
-      assert.deepStrictEqual(b?.heard, [1, 2, 3, 5])
+      assert.deepStrictEqual(b?.received, [1, 2, 3, 5])
     }))
 
-  it.effect("messages under way to a node that leaves are lost, even if it joins again", () =>
+  it.effect("messages in flight to a node that leaves are lost, even if it rejoins", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make({ delay: [5, 5] })
-      const [a] = yield* company(network, "a")
+      const [a] = yield* joinAll(network, "a")
       yield* a?.setMembers([{ id: "b", address: "b" }]) ?? Effect.void
-      const heard: Array<number> = []
-      const receive = ({ message }: Envelope) => void heard.push(message.term)
+      const received: Array<number> = []
+      const receive = ({ message }: Envelope) => void received.push(message.term)
       const scope = yield* Scope.make()
       yield* Scope.provide(network.join(self("b"), receive), scope)
       assert.isTrue(a?.send("b", vote("a", 1)))
@@ -226,16 +226,16 @@ describe("bounds", () => {
       a?.send("b", vote("a", 2))
       yield* settle
 
-      assert.deepStrictEqual(heard, [2])
+      assert.deepStrictEqual(received, [2])
     }))
 
-  it.effect("messages under way name the disk that their sender had, even if it joins again with another", () =>
+  it.effect("messages in flight keep the sender's disk ID, even if the sender rejoins with another disk", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make({ delay: [10, 10] })
-      const told: Array<readonly [term: number, incarnation: number]> = []
+      const received: Array<readonly [term: number, incarnation: number]> = []
       const b = yield* network.join(
         self("b"),
-        ({ message }, incarnation) => void told.push([message.term, incarnation])
+        ({ message }, incarnation) => void received.push([message.term, incarnation])
       )
       yield* b.setMembers([{ id: "a", address: "a" }])
       const early = yield* network.join({ ...self("a"), incarnation: 3 }, () => {})
@@ -246,10 +246,10 @@ describe("bounds", () => {
       late.send("b", vote("a", 2))
       yield* settle
 
-      assert.deepStrictEqual(told, [[1, 3], [2, 4]])
+      assert.deepStrictEqual(received, [[1, 3], [2, 4]])
     }))
 
-  it.effect("two clusters may use the same names", () =>
+  it.effect("two clusters may use the same node IDs", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make()
       yield* network.join(self("a", "one"), () => {})
@@ -262,7 +262,7 @@ describe("bounds", () => {
 })
 
 describe("layers", () => {
-  it.effect("nodes with the same network reach each other", () =>
+  it.effect("nodes on the same network reach each other", () =>
     Effect.gen(function*() {
       const transport = yield* Transport
       const network = yield* MemoryNetwork.MemoryNetwork
@@ -277,14 +277,14 @@ describe("layers", () => {
 })
 
 describe("a client", () => {
-  it.effect("exchanges notes with the nodes that it lists, and no messages", () =>
+  it.effect("exchanges side-channel messages with the nodes it lists, but no Raft messages", () =>
     Effect.gen(function*() {
       const network = MemoryNetwork.make()
-      const judge = () => "clients are not judged"
-      const heard: Array<readonly [by: string, note: number, from: string, isClient: boolean]> = []
+      const judge = () => "clients must not be checked"
+      const received: Array<readonly [by: string, note: number, from: string, isClient: boolean]> = []
       const join = Effect.fnUntraced(function*(id: string, other: Partial<Self>) {
-        const connection = yield* network.join({ ...self(id), ...other }, () => assert.fail("a message has arrived"))
-        connection.notes?.listen((note, from, isClient) => heard.push([id, note[0] ?? 0, from, isClient]))
+        const connection = yield* network.join({ ...self(id), ...other }, () => assert.fail("received a Raft message"))
+        connection.notes?.listen((note, from, isClient) => received.push([id, note[0] ?? 0, from, isClient]))
         return connection
       })
       const [a, client] = [yield* join("a", { judge }), yield* join("c", { isClient: true, judge })]
@@ -297,13 +297,13 @@ describe("a client", () => {
       assert.deepStrictEqual([client.send("a", vote("c", 1)), a.send("c", vote("a", 1))], [false, false])
       yield* settle
 
-      assert.sameDeepMembers(heard, [["a", 1, "c", true], ["c", 2, "a", false]])
+      assert.sameDeepMembers(received, [["a", 1, "c", true], ["c", 2, "a", false]])
       assert.deepStrictEqual([yield* a.peers, yield* other.peers], [[], []])
       assert.deepStrictEqual((yield* client.peers).map(({ id }) => id), ["a"])
     }))
 })
 
-describe("a node that is refused", () => {
+describe("a rejected connection", () => {
   it.effect("is logged once by both nodes, with the reason", () =>
     Effect.gen(function*() {
       const lines: Array<unknown> = []
@@ -313,13 +313,13 @@ describe("a node that is refused", () => {
       })
       const network = MemoryNetwork.make()
       yield* Effect.gen(function*() {
-        yield* network.join({ ...self("a"), judge: () => "b is of another cluster" }, () => {})
+        yield* network.join({ ...self("a"), judge: () => "b belongs to another cluster" }, () => {})
         const b = yield* network.join(self("b"), () => {})
         yield* b.setMembers([{ id: "a", address: "a" }])
         yield* settle
       }).pipe(Effect.provide(Logger.layer([logger])))
 
-      const expected = ["Origin", "b is of another cluster"]
+      const expected = ["Origin", "b belongs to another cluster"]
       assert.sameDeepMembers(lines, [["a", "b", ...expected], ["b", "a", ...expected]])
     }))
 })

@@ -33,9 +33,9 @@ const entry = (index: number) => ({
   boundary: undefined
 })
 
-describe("a disk in memory", () => {
+describe("an in-memory disk", () => {
   for (const done of [0, 1, 2, 3]) {
-    it.effect(`keeps the ${done} changes that were carried out before the node died, and no later ones`, () =>
+    it.effect(`keeps the ${done} writes that completed before the node crashed, and no later ones`, () =>
       Effect.gen(function*() {
         const disk = MemoryStorage.makeDisk()
         const stuck = yield* Deferred.make<void>()
@@ -59,7 +59,7 @@ describe("a disk in memory", () => {
       }))
   }
 
-  it.effect("frees the payloads before the log's boundary", () =>
+  it.effect("frees the payloads of compacted entries", () =>
     Effect.gen(function*() {
       const disk = MemoryStorage.makeDisk()
       const storage = yield* MemoryStorage.make(disk)
@@ -73,7 +73,7 @@ describe("a disk in memory", () => {
       assert.deepStrictEqual(disk.slabs, [Entries.noop(3, 3)])
     }))
 
-  it.effect("begins its log after the snapshot, if an entry that the snapshot covers is damaged", () =>
+  it.effect("starts its log after the snapshot if an entry covered by the snapshot is corrupt", () =>
     Effect.gen(function*() {
       const disk = MemoryStorage.makeDisk()
       const snapshot = { index: 3, term: 3, membership: Membership.none, size: 0, checksum: 0 }
@@ -92,7 +92,7 @@ describe("a disk in memory", () => {
       assert.strictEqual(disk.recovered.log.last, 4)
     }))
 
-  it.effect("is lost with its layer, if the layer made it", () =>
+  it.effect("is discarded with the layer that created it", () =>
     Effect.gen(function*() {
       const last = Effect.scoped(Effect.gen(function*() {
         const storage = Context.get(yield* Layer.build(Layer.fresh(MemoryStorage.layer)), Storage)
@@ -104,7 +104,7 @@ describe("a disk in memory", () => {
       assert.deepStrictEqual([yield* last, yield* last], [0, 0])
     }))
 
-  it.effect("dies of a write that does not fit its log, and keeps nothing of it", () =>
+  it.effect("dies on a non-contiguous write and stores none of it", () =>
     Effect.gen(function*() {
       const disk = MemoryStorage.makeDisk()
       const storage = yield* MemoryStorage.make(disk)
@@ -112,7 +112,7 @@ describe("a disk in memory", () => {
 
       const defect = yield* Effect.catchDefect(Effect.as(storage.write([entry(2)]), undefined), Effect.succeed)
 
-      assert.match(`${defect}`, /entries begin at 2, but the log ends at 0/)
+      assert.match(`${defect}`, /entries start at 2, but the log ends at 0/)
       assert.strictEqual(disk.recovered.hardState.term, 0)
     }))
 })

@@ -1,6 +1,4 @@
-/**
- * Makes nodes in a given state, and runs steps of the engine on them, to test single rules.
- */
+/** Builds engine states and runs engine steps on them, to test individual rules. */
 import {
   Describe,
   Engine,
@@ -18,14 +16,14 @@ export interface Options {
   readonly voters?: ReadonlyArray<string>
   readonly term?: number
   readonly vote?: string
-  /** The terms of the entries, beginning with the first one. */
+  /** The term of each entry, starting at index 1. */
   readonly terms?: ReadonlyArray<number>
   readonly commit?: number
   readonly seed?: number
   readonly settings?: Partial<Settings.Settings>
-  /** The membership, if `voters` does not say enough. */
+  /** The full membership, if `voters` is not enough. */
   readonly membership?: Membership.Membership
-  /** The entry before the first one in the log. A snapshot contains everything up to it, or up to `snapshot`. */
+  /** The last compacted entry. The snapshot covers the log up to this index, or up to `snapshot`. */
   readonly boundary?: number
   readonly snapshot?: number
   /** The size of the snapshot in bytes. */
@@ -36,10 +34,10 @@ export interface Options {
 export const membership = (voters: ReadonlyArray<string>): Membership.Membership =>
   Membership.make(voters.map((id) => ({ id, address: id })))
 
-const entries = (terms: ReadonlyArray<number>, founders: Membership.Membership): Log.Log =>
+const entries = (terms: ReadonlyArray<number>, initial: Membership.Membership): Log.Log =>
   terms.reduce(
-    (log, term, place) => Log.append(log, [{ start: place + 1, term }], place + 1, []),
-    Log.empty(founders)
+    (log, term, offset) => Log.append(log, [{ start: offset + 1, term }], offset + 1, []),
+    Log.empty(initial)
   )
 
 export const log = (terms: ReadonlyArray<number>, voters: ReadonlyArray<string> = []): Log.Log =>
@@ -47,13 +45,13 @@ export const log = (terms: ReadonlyArray<number>, voters: ReadonlyArray<string> 
 
 const threeVoters = ["n1", "n2", "n3"]
 
-const place = (log: Log.Log, index: number): Log.Boundary => {
+const boundaryAt = (log: Log.Log, index: number): Log.Boundary => {
   const boundary = Log.boundaryAt(log, index)
   if (boundary === undefined) throw new Error(`the log has no entry ${index}`)
   return boundary
 }
 
-/** What the node finds on its disk. */
+/** The state that the node recovers from disk. */
 const recovered = (options: Options): State.Recovered => {
   const { boundary = 0, size = 0, snapshot = boundary, terms = [], voters = threeVoters } = options
   const hardState = { term: options.term ?? terms.at(-1) ?? 0, votedFor: options.vote }
@@ -61,12 +59,12 @@ const recovered = (options: Options): State.Recovered => {
   if (snapshot === 0) return { hardState, log: whole }
   return {
     hardState,
-    log: Log.beginAt(whole, place(whole, boundary)),
-    snapshot: { ...place(whole, snapshot), size, checksum: size }
+    log: Log.beginAt(whole, boundaryAt(whole, boundary)),
+    snapshot: { ...boundaryAt(whole, snapshot), size, checksum: size }
   }
 }
 
-/** A follower at time 0 that has heard from no node. */
+/** A follower at time 0 that has not received any message. */
 export const node = (options: Options = {}): State.State => {
   const { id = "n1", incarnation, seed = 1 } = options
   const settings = { ...Settings.defaults, commitDelay: 0, ...options.settings }
@@ -85,12 +83,12 @@ export const node = (options: Options = {}): State.State => {
 
 export const step = (state: State.State, input: Input.Input) => Engine.step(state, input)
 
-export const hear = (state: State.State, message: Message.Message, batch?: number) =>
+export const receiveMessage = (state: State.State, message: Message.Message, batch?: number) =>
   Engine.step(state, { _tag: "Receive", now: state.now, message, batch })
 
 export const timer = (state: State.State, now = Engine.deadline(state)) => Engine.step(state, { _tag: "Timer", now })
 
-/** Reports that all writes are on the disk. */
+/** Reports that all writes are durable. */
 export const flushed = (state: State.State) =>
   Engine.step(state, { _tag: "Persisted", now: state.now, write: state.durability.issued })
 
@@ -106,27 +104,27 @@ const othersOf = ({ id, log }: State.State): ReadonlyArray<string> =>
   Log.membership(log).voters.filter((voter) => voter !== id)
 
 /** Grants the node's own pre-vote, so that it becomes a candidate. */
-export const standing = (state: State.State): State.State => {
-  const [asking] = timer(state)
-  if (asking.role._tag !== "PreCandidate") return asking
-  const { round } = asking.role
-  return othersOf(asking).reduce(
-    (current, from) => hear(current, { _tag: "PreVoteReply", from, term: state.term, round, granted: true })[0],
-    asking
+export const campaigning = (state: State.State): State.State => {
+  const [preCandidate] = timer(state)
+  if (preCandidate.role._tag !== "PreCandidate") return preCandidate
+  const { round } = preCandidate.role
+  return othersOf(preCandidate).reduce(
+    (current, from) => receiveMessage(current, { _tag: "PreVoteReply", from, term: state.term, round, granted: true })[0],
+    preCandidate
   )
 }
 
-/** Makes the node win the next election with all votes. All its writes are on the disk. */
+/** Makes the node win the next election unanimously, with all its writes durable. */
 export const leading = (options: Options = {}): State.State => {
-  const candidate = flushed(standing(node(options)))[0]
+  const candidate = flushed(campaigning(node(options)))[0]
   const winner = othersOf(candidate).reduce(
-    (current, from) => hear(current, granted(from, candidate.term))[0],
+    (current, from) => receiveMessage(current, granted(from, candidate.term))[0],
     candidate
   )
   return flushed(winner)[0]
 }
 
-/** Reports that the state machine has applied all that it was given. */
+/** Reports that the state machine has applied every entry passed to it. */
 export const applied = (state: State.State): State.State =>
   Engine.step(state, { _tag: "Applied", now: state.now, index: state.handed })[0]
 
@@ -141,17 +139,17 @@ export const accepted = (from: string, term: number, match: number, sequence = 1
   runs: []
 })
 
-/** Tells the leader that the log of a member agrees with its own up to `last`. */
+/** Reports to the leader that a member's log matches its own up to `last`. */
 export const behind = (leader: State.State, from: string, last: number): State.State => {
-  const refused = {
+  const rejection = {
     ...accepted(from, leader.term, leader.log.last - 1),
     accepted: false,
     ...Log.hint(leader.log, last)
   }
-  return hear(hear(leader, refused)[0], accepted(from, leader.term, last))[0]
+  return receiveMessage(receiveMessage(leader, rejection)[0], accepted(from, leader.term, last))[0]
 }
 
-/** Entries of the given terms, directly after `previous`. */
+/** An `AppendEntries` message with entries of the given terms, directly after `previous`. */
 export const append = (
   from: string,
   term: number,
@@ -162,8 +160,8 @@ export const append = (
   const [index, previousTerm] = previous
   const runs = terms.flatMap((
     each,
-    place
-  ) => (terms[place - 1] === each ? [] : [{ start: index + place + 1, term: each }]))
+    offset
+  ) => (terms[offset - 1] === each ? [] : [{ start: index + offset + 1, term: each }]))
   return {
     _tag: "AppendEntries",
     from,
@@ -177,7 +175,7 @@ export const append = (
   }
 }
 
-/** A chunk of a snapshot. Without bytes, the leader asks how much the member has. */
+/** A snapshot chunk. An empty chunk probes how many bytes the member has. */
 export const chunk = (
   from: string,
   term: number,
@@ -187,8 +185,8 @@ export const chunk = (
   sequence = 1
 ): Message.InstallSnapshot => ({ _tag: "InstallSnapshot", from, term, snapshot, offset, length, sequence })
 
-/** The answer that so much of the snapshot at `index` is on the member's disk. */
-export const got = (
+/** A reply that `received` bytes of the snapshot at `index` are on the member's disk. */
+export const snapshotReply = (
   from: string,
   term: number,
   index: number,
@@ -210,8 +208,8 @@ export const got = (
 export const described = (members: Readonly<Record<string, Partial<Membership.Member>>>): Membership.Membership =>
   Membership.make(Object.entries(members).map(([id, fields]) => ({ id, address: id, ...fields })))
 
-/** The outputs as lines of text. */
-export const told = (outputs: ReadonlyArray<Output.Output>): ReadonlyArray<string> => outputs.map(Describe.output)
+/** Formats each output as a line. */
+export const outputLines = (outputs: ReadonlyArray<Output.Output>): ReadonlyArray<string> => outputs.map(Describe.output)
 
 export const messages = (outputs: ReadonlyArray<Output.Output>): ReadonlyArray<Message.Message> =>
   outputs.flatMap((output) => (output._tag === "Send" ? [output.message] : []))

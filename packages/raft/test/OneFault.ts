@@ -1,4 +1,4 @@
-/** A client of a service that once meets a fault: one request is refused, or its answer is lost. */
+/** Wraps a service client to inject one fault: a request is rejected or lost, or its response is lost. */
 import { Effect } from "effect"
 import { Busy, NotLeader, Unknown } from "effect-raft/RaftError"
 
@@ -6,16 +6,16 @@ const unknown = Effect.fail(new Unknown({ position: undefined }))
 
 type Request = (...request: ReadonlyArray<never>) => Effect.Effect<unknown, unknown>
 
-/** What becomes of the request, by what the caller hears. */
+/** The faults that can be injected, by description. */
 export const ways = {
-  "is refused without a leader": () => Effect.fail(new NotLeader({ leader: undefined })),
-  "is refused by a busy node": () => Effect.fail(new Busy({ retryAfter: 20 })),
+  "is rejected without a leader": () => Effect.fail(new NotLeader({ leader: undefined })),
+  "is rejected by a busy node": () => Effect.fail(new Busy({ retryAfter: 20 })),
   "is lost": () => unknown,
-  "loses its answer": (request: Effect.Effect<unknown, unknown>) => Effect.andThen(request, unknown)
+  "loses its response": (request: Effect.Effect<unknown, unknown>) => Effect.andThen(request, unknown)
 }
 export type Way = keyof typeof ways
 
-/** Returns the client, and whether the fault has happened. */
+/** Returns the wrapped client and a flag that records whether the fault was injected. */
 export const make = <Client extends object>(client: Client, tag: keyof Client & string, way: Way) => {
   const fault = { hasHappened: false }
   const request = client[tag] as Request

@@ -1,19 +1,19 @@
 /**
- * The seed of tests that draw what they do, and how much they try.
+ * The seed and the iteration count of randomized tests.
  *
- * Without `SEED`, tests use the same few seeds every time and end within seconds. `pnpm torture` sets `SEED` to another
- * number in each run. Then tests begin with that seed and try many times as much.
+ * Without `SEED`, tests use the same few seeds every time and finish within seconds. `pnpm torture` sets a different
+ * `SEED` in each run; tests then start from that seed and run many more iterations.
  */
 const given = process.env["SEED"]
 
 export const isGiven = given !== undefined
 
-/** Tests that need several seeds take this one and those that follow it. */
+/** The first seed. Tests that need several use consecutive seeds. */
 export const first = Number(given ?? 1)
 
-/** Picks how much a test tries: `usual` without `SEED`, `thorough` with it. */
+/** Selects an iteration count: `usual` without `SEED`, `thorough` with it. */
 export const amount = (usual: number, thorough: number): number => isGiven ? thorough : usual
 
-/** So many seeds, from `first` on. */
+/** Consecutive seeds, starting at `first`. */
 export const several = (usual: number, thorough: number): ReadonlyArray<number> =>
-  Array.from({ length: amount(usual, thorough) }, (_, place) => first + place)
+  Array.from({ length: amount(usual, thorough) }, (_, index) => first + index)

@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 
-/** The clock of a machine whose time somebody sets back again and again. Its monotonic clock goes on. */
+/** A clock whose wall time moves backwards on every read. Its monotonic time still advances. */
 export const setBack: Effect.Effect<Clock.Clock> = Effect.map(Clock.Clock, (clock) => {
   let wall = 1_000_000_000
   const read = () => wall -= 1000

@@ -1,9 +1,9 @@
 /**
- * Runs five nodes, each of which may become a member. Members are added, promoted, demoted and removed, the leadership
- * is transferred, and nodes are killed, all under one seed.
+ * Simulates membership changes on five nodes, deterministically from one seed. Members are added, promoted, demoted and
+ * removed, leadership is transferred, and nodes are killed.
  *
- * The operator sends each request to the leader and does not repeat it. Many requests are refused, and some are never
- * answered.
+ * The operator sends each request to the leader and does not retry. Many requests are rejected, and some never get a
+ * response.
  */
 import { Effect, Random } from "effect"
 import type { Membership } from "effect-raft/engine"
@@ -16,11 +16,11 @@ const member = (id: string) => ({ id, address: id })
 
 /** Picks one element at random. */
 const oneOf = <A>(first: A, ...others: ReadonlyArray<A>) =>
-  Effect.map(Random.nextIntBetween(0, others.length), (place) => [first, ...others][place] ?? first)
+  Effect.map(Random.nextIntBetween(0, others.length), (index) => [first, ...others][index] ?? first)
 
 const anyNode = oneOf("n1", "n2", "n3", "n4", "n5")
 
-/** Three voters, and perhaps the other nodes as learners. */
+/** Three voters, sometimes with a learner. */
 const replacement = Effect.gen(function*() {
   const shuffled = yield* Random.shuffle(all)
   const voters = shuffled.slice(0, 3)
@@ -41,22 +41,22 @@ const anyChange = Effect.gen(function*() {
   )
 })
 
-/** Sends a request to the leader, if there is one, and ignores failures. Notes what succeeded. */
+/** Sends a random request to the leader and ignores failures. Records successes in `done`. */
 const operate = Effect.fnUntraced(function*(cluster: Cluster, done: Array<string>) {
   const leader = yield* cluster.leader
   const change = yield* anyChange
   const to = yield* anyNode
-  const wanted = yield* oneOf<readonly [string, Effect.Effect<unknown, unknown>]>(
+  const request = yield* oneOf<readonly [string, Effect.Effect<unknown, unknown>]>(
     [change._tag, leader.raft.changeMembership(change)],
     [change._tag, leader.raft.changeMembership(change)],
     ["Transfer", leader.raft.transfer(to)]
   )
-  const outcome = yield* Effect.option(Effect.timeout(wanted[1], 2500))
-  if (outcome._tag === "Some") done.push(wanted[0])
+  const outcome = yield* Effect.option(Effect.timeout(request[1], 2500))
+  if (outcome._tag === "Some") done.push(request[0])
 })
 
-/** Changes the members, or sometimes kills a node during a change. */
-const disturb = Effect.fnUntraced(function*(cluster: Cluster, done: Array<string>) {
+/** Makes a membership change, and sometimes kills a node during it. */
+const injectFault = Effect.fnUntraced(function*(cluster: Cluster, done: Array<string>) {
   if ((yield* Random.nextIntBetween(0, 2)) > 0) return yield* operate(cluster, done)
   const victim = yield* oneOf((yield* cluster.leader).id, yield* anyNode)
   const operator = yield* Effect.forkChild(operate(cluster, done))
@@ -67,14 +67,14 @@ const disturb = Effect.fnUntraced(function*(cluster: Cluster, done: Array<string
   operator.interruptUnsafe()
 })
 
-/** Changes members twenty times. Also returns which changes succeeded. */
+/** Attempts twenty membership changes. Also returns the ones that succeeded. */
 export const scenario = Effect.gen(function*() {
   const cluster = yield* SimulatedCluster.make(["n4", "n5"])
   const done: Array<string> = []
   const faults = Effect.gen(function*() {
     for (let round = 0; round < 20; round++) {
       yield* SimulatedCluster.progress(cluster, 2)
-      yield* disturb(cluster, done)
+      yield* injectFault(cluster, done)
     }
   })
   return { ...yield* SimulatedCluster.run(cluster, faults), done }

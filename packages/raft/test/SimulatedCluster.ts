@@ -1,9 +1,8 @@
 /**
- * Runs three nodes and their clients under one seed, in virtual time.
+ * Runs three nodes and their clients in virtual time, deterministically from one seed.
  *
- * The nodes are processes of a simulation. After a kill nothing of the node runs any more, and unfinished writes never
- * reach its disk. Clients know only what `Raft` answers. If a node dies, its clients get no answer, and give up after a
- * while.
+ * Each node is a simulated process. Killing it stops all its fibers, and its pending writes never reach the disk.
+ * Clients see only what `Raft` returns. If a node crashes, its clients get no response and time out.
  */
 import * as History from "@effect-raft/testing/History"
 import type * as Models from "@effect-raft/testing/Models"
@@ -11,7 +10,7 @@ import { Context, Effect, HashMap, Option, Random, References, Schedule, Schema 
 import * as Replicated from "effect-raft/Replicated"
 import { type Running, SimulatedCluster } from "../../testing/src/internal/testCluster/simulatedCluster.ts"
 
-/** The state machine: registers by name. */
+/** The state machine: a map of named registers. */
 export class Registers extends Replicated.Service<Registers>()("test/Registers", {
   state: Schema.HashMap(Schema.String, Schema.String),
   commands: {
@@ -33,21 +32,21 @@ type Action = Models.KeyValueAction<string>
 type Result = Models.RegisterResult<string>
 type Node = Running<Registers>
 
-/** The founders. */
+/** The initial members. */
 export const ids = ["n1", "n2", "n3"]
 
-/** Makes a cluster of the founders. The nodes in `others` join without a membership, and wait until they are added. */
+/** Creates a cluster of the initial members. The nodes in `others` start without a membership and wait to be added. */
 export const make = Effect.fnUntraced(function*(others: ReadonlyArray<string> = []) {
   const seed = yield* Random.nextIntBetween(0, 0x7fff_ffff)
-  const chance = (most: number) => Effect.map(Random.nextIntBetween(0, 100), (percent) => (percent / 100) * most)
+  const randomUpTo = (max: number) => Effect.map(Random.nextIntBetween(0, 100), (percent) => (percent / 100) * max)
   const noise = {
-    loss: yield* chance(0.1),
-    duplication: yield* chance(0.1),
-    reorder: yield* chance(0.2),
+    loss: yield* randomUpTo(0.1),
+    duplication: yield* randomUpTo(0.1),
+    reorder: yield* randomUpTo(0.2),
     delay: [0, yield* Random.nextIntBetween(0, 15)] as const
   }
   const slowest = yield* Random.nextIntBetween(0, 10)
-  // Small limits: nodes take snapshots often, and send them in several chunks.
+  // Small limits, so that nodes take snapshots often and send them in several chunks.
   const config = {
     requestTimeout: 2000,
     snapshotEntries: yield* Random.nextIntBetween(5, 100),
@@ -70,7 +69,7 @@ export const make = Effect.fnUntraced(function*(others: ReadonlyArray<string> = 
 
   /** Waits for the leader of the newest term. */
   const leader: Effect.Effect<Node> = Effect.gen(function*() {
-    for (let turn = 0; turn < 2000; turn++) {
+    for (let iteration = 0; iteration < 2000; iteration++) {
       const found = yield* arena.leader
       if (found !== undefined) return found
       yield* Effect.sleep(20)
@@ -83,8 +82,8 @@ export const make = Effect.fnUntraced(function*(others: ReadonlyArray<string> = 
 
 export type Cluster = Effect.Success<ReturnType<typeof make>>
 
-/** Sends a request to a random node, as a client does that does not know the leader, and gives up after a while. */
-const ask = Effect.fnUntraced(
+/** Sends a request to a random node, like a client that has no leader hint, with a timeout. */
+const send = Effect.fnUntraced(
   function*<A, E>(cluster: Cluster, request: (registers: Registers["Service"]) => Effect.Effect<A, E>) {
     const all = [...cluster.arena.nodes.values()]
     const chosen = all[yield* Random.nextIntBetween(0, Math.max(0, all.length - 1))]
@@ -102,21 +101,21 @@ const classify = History.classify<string | boolean, unknown, Result>({
   }
 })
 
-/** Writes keys that belong to this client, each once, and also writes and reads keys that all clients share. */
+/** Writes each of this client's own keys once, and also writes and reads keys shared by all clients. */
 export const client = Effect.fnUntraced(function*(cluster: Cluster, name: string) {
-  const write = (key: string, value: string) => ask(cluster, (registers) => registers.Write({ key, value }))
+  const write = (key: string, value: string) => send(cluster, (registers) => registers.Write({ key, value }))
   const read = Effect.fnUntraced(function*(key: string) {
     const consistency = (yield* Random.nextIntBetween(0, 2)) === 0 ? "lease" : "linearizable"
-    return yield* ask(cluster, (registers) => registers.Read({ key }, { consistency }))
+    return yield* send(cluster, (registers) => registers.Read({ key }, { consistency }))
   })
-  for (let turn = 0;; turn++) {
-    const own = `own-${name}-${turn}`
-    if (Option.isSome(yield* Effect.option(write(own, `${turn}`)))) cluster.kept.set(own, `${turn}`)
-    const key = `shared-${turn % 3}`
-    const value = `${name}-${turn}`
+  for (let iteration = 0;; iteration++) {
+    const own = `own-${name}-${iteration}`
+    if (Option.isSome(yield* Effect.option(write(own, `${iteration}`)))) cluster.kept.set(own, `${iteration}`)
+    const key = `shared-${iteration % 3}`
+    const value = `${name}-${iteration}`
     yield* Effect.ignore(cluster.history.record(name, { _tag: "Write", key, value }, write(key, value), classify))
-    const looked = `shared-${(turn + 1) % 3}`
-    yield* Effect.ignore(cluster.history.record(name, { _tag: "Read", key: looked }, read(looked), classify))
+    const readKey = `shared-${(iteration + 1) % 3}`
+    yield* Effect.ignore(cluster.history.record(name, { _tag: "Read", key: readKey }, read(readKey), classify))
     yield* Effect.sleep(yield* Random.nextIntBetween(0, 30))
   }
 })
@@ -124,23 +123,23 @@ export const client = Effect.fnUntraced(function*(cluster: Cluster, name: string
 /** Waits until `count` more writes are acknowledged. */
 export const progress = Effect.fnUntraced(function*({ kept }: Cluster, count: number) {
   const goal = kept.size + count
-  for (let turn = 0; kept.size < goal; turn++) {
-    if (turn > 6000) return yield* Effect.die(new Error("no progress in a minute"))
+  for (let iteration = 0; kept.size < goal; iteration++) {
+    if (iteration > 6000) return yield* Effect.die(new Error("no progress in a minute"))
     yield* Effect.sleep(10)
   }
 })
 
 /** Returns the acknowledged writes that a linearizable read does not find. */
 export const missing = Effect.fnUntraced(function*(cluster: Cluster) {
-  const all = yield* ask(cluster, (registers) => registers.All()).pipe(
+  const all = yield* send(cluster, (registers) => registers.All()).pipe(
     Effect.retry({ schedule: Schedule.spaced(20), times: 1000 })
   )
   return [...cluster.kept].filter(([key, value]) => all[key] !== value)
 })
 
 /**
- * Lets clients write during `faults`, and kills all nodes at once in the end. Returns the acknowledged writes that are
- * missing before and after that, and what the nodes contradict each other about.
+ * Runs clients during `faults`, then kills and restarts all nodes. Returns the acknowledged writes that are missing
+ * before and after the restart, and any inconsistency between the nodes.
  */
 export const run = Effect.fnUntraced(function*<E, R>(cluster: Cluster, faults: Effect.Effect<void, E, R>) {
   const { arena, history, kept, leader } = cluster

@@ -1,8 +1,8 @@
 /**
- * Whole nodes in one process, for tests: the real driver on disks and a network in memory, in virtual time.
+ * Complete nodes in one process: the real driver on in-memory disks and an in-memory network, in virtual time.
  *
- * Each node's state machine is the list of the commands it has applied, so what two nodes have done can be
- * compared word by word. A node that is no founder joins without a membership, and waits to be added.
+ * Each node's state machine is the list of commands it has applied, so two nodes can be compared command by command. A
+ * node that is not an initial member starts without a membership and waits to be added.
  */
 import { Context, Effect, Exit, Fiber, Layer, Option, Random, Scope } from "effect"
 import type { Membership } from "effect-raft/engine"
@@ -21,34 +21,34 @@ export interface Node {
   readonly disk: MemoryStorage.MemoryDisk
   readonly scope: Scope.Closeable
   readonly raft: Raft.Raft["Service"]
-  /** What it has applied, in order. */
+  /** The commands it has applied, in order. */
   readonly applied: ReadonlyArray<string>
 }
 
 export interface Options {
-  /** The founders. */
+  /** The initial members. */
   readonly ids?: ReadonlyArray<string>
-  /** A node that is stopped leaves at once, like one that has crashed, unless this has a `shutdownTimeout`. */
+  /** Unless this sets `shutdownTimeout`, a stopped node exits immediately, as in a crash. */
   readonly config?: Partial<RaftConfig.Options>
-  /** Whether nodes send commands to the leader. */
+  /** Whether nodes forward commands to the leader. */
   readonly forwards?: boolean
-  /** What differs from `config` on one node, each time that it starts. */
+  /** Per-node overrides of `config`, evaluated on each start. */
   readonly configOf?: (id: string) => Partial<RaftConfig.Options>
-  /** What stands between a node and its disk. */
+  /** Wraps a node's storage. */
   readonly storage?: (id: string, storage: Storage["Service"]) => Storage["Service"]
-  /** What stands between a node and the network; `disk` is the node's own. */
+  /** Wraps a node's transport; `disk` is that node's disk. */
   readonly transport?: (
     id: string,
     disk: MemoryStorage.MemoryDisk,
     transport: Transport["Service"]
   ) => Transport["Service"]
-  /** What stands between a node and its state machine. */
+  /** Wraps a node's state machine. */
   readonly machine?: (id: string, machine: StateMachine.StateMachine["Service"]) => StateMachine.StateMachine["Service"]
-  /** What applying a command does besides noting it. */
+  /** Runs when a command is applied. */
   readonly onApply?: (id: string, command: string) => void
-  /** Runs before a snapshot is written down. */
+  /** Runs before a snapshot is taken. */
   readonly onSnapshot?: () => void
-  /** Founders that keep no payloads, and the priorities of those that have one. */
+  /** The initial members that are witnesses, and the election priorities by node ID. */
   readonly witnesses?: ReadonlyArray<string>
   readonly priorities?: Readonly<Record<string, number>>
 }
@@ -60,24 +60,24 @@ export const member = (id: string): Membership.Member => ({ id, address: id })
 
 export const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "nodes")
 
-/** The result of an effect that needs time to pass. */
+/** Runs an effect while advancing virtual time by `millis`, and returns its exit. */
 export const elapse = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E, R>, millis: number) {
   const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
   yield* TestClock.adjust(millis)
   return yield* Fiber.await(fiber)
 })
 
-/** Lets time pass until the condition holds, for at most twenty seconds. */
+/** Advances virtual time until the condition holds, for at most twenty seconds. */
 export const until = Effect.fnUntraced(function*<A, E, R>(condition: Effect.Effect<Option.Option<A>, E, R>) {
-  for (let turn = 0; turn < 2000; turn++) {
+  for (let attempt = 0; attempt < 2000; attempt++) {
     const found = yield* condition
     if (Option.isSome(found)) return found.value
     yield* VirtualTime.pass(10)
   }
-  return yield* Effect.die(new Error("it did not come to that in twenty seconds"))
+  return yield* Effect.die(new Error("the condition did not hold within twenty seconds"))
 })
 
-/** The result of an effect, after as much time as it takes. */
+/** Runs an effect, advancing virtual time until it completes, and returns its exit. */
 export const result = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E, R>) {
   const fiber = yield* Effect.forkChild(effect, { startImmediately: true })
   return yield* until(Effect.sync(() => Option.fromUndefinedOr(fiber.pollUnsafe())))
@@ -91,7 +91,7 @@ const machine = (id: string, applied: Array<string>, { onApply, onSnapshot }: Op
       return applied.length
     },
     read: (query) => {
-      if (query !== "count") throw new Error("this is not a question")
+      if (query !== "count") throw new Error("unknown query")
       return applied.length
     },
     snapshot: () => {
@@ -101,7 +101,7 @@ const machine = (id: string, applied: Array<string>, { onApply, onSnapshot }: Op
     restore: (snapshot) => void applied.splice(0, applied.length, ...JSON.parse(text(snapshot)))
   })
 
-/** The node that leads and whose lead a majority of its voters follows; none while that is open. */
+/** The leader that a quorum of its voters follows, if there is one. */
 const leaderAmong = Effect.fnUntraced(function*(nodes: ReadonlyMap<string, Node>) {
   const all = yield* Effect.forEach([...nodes.values()], (node) => node.raft.status)
   const followed = all.find(({ id, members, role }) => {
@@ -127,22 +127,25 @@ export const make = Effect.fnUntraced(function*(options: Options = {}) {
   const nodes = new Map<string, Node>()
   const outer = yield* Effect.scope
 
-  /** Starts a node on its disk. A founder names the founders, or these instead; any other node names nobody. */
-  const start = Effect.fnUntraced(function*(id: string, founders?: ReadonlyArray<Membership.Member>) {
+  /**
+   * Starts a node on its disk. `initialMembers` overrides the bootstrap list, which only initial members get by
+   * default.
+   */
+  const start = Effect.fnUntraced(function*(id: string, initialMembers?: ReadonlyArray<Membership.Member>) {
     const disk = disks.get(id) ?? MemoryStorage.makeDisk()
     disks.set(id, disk)
     const scope = yield* Scope.fork(outer)
     const applied: Array<string> = []
-    const wrap = options.storage ?? ((_, storage) => storage)
-    const slowed = options.machine ?? ((_, machine) => machine)
-    const between = options.transport ?? ((_, __, transport) => transport)
-    const named = founders ?? (ids.includes(id) ? members : undefined)
+    const wrapStorage = options.storage ?? ((_, storage) => storage)
+    const wrapMachine = options.machine ?? ((_, machine) => machine)
+    const wrapTransport = options.transport ?? ((_, __, transport) => transport)
+    const named = initialMembers ?? (ids.includes(id) ? members : undefined)
     const bootstrap = named === undefined ? undefined : { members: named }
     const { forwards = false } = options
     const layer = Raft.layer({ id, bootstrap, forwards, attributes: { name: `node ${id}` } }).pipe(
-      Layer.provide(Layer.succeed(StateMachine.StateMachine, slowed(id, machine(id, applied, options)))),
-      Layer.provide(Layer.effect(Storage, Effect.map(MemoryStorage.make(disk), (storage) => wrap(id, storage)))),
-      Layer.provide(Layer.succeed(Transport, between(id, disk, Transport.of({ join: network.join })))),
+      Layer.provide(Layer.succeed(StateMachine.StateMachine, wrapMachine(id, machine(id, applied, options)))),
+      Layer.provide(Layer.effect(Storage, Effect.map(MemoryStorage.make(disk), (storage) => wrapStorage(id, storage)))),
+      Layer.provide(Layer.succeed(Transport, wrapTransport(id, disk, Transport.of({ join: network.join })))),
       Layer.provide(RaftConfig.layer({ shutdownTimeout: 0, ...options.config, ...options.configOf?.(id) }))
     )
     const raft = Context.get(yield* Layer.buildWithScope(layer, scope), Raft.Raft)

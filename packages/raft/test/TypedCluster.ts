@@ -1,4 +1,4 @@
-/** Nodes that run releases of a service, with its client, on disks that outlive them. */
+/** A cluster whose nodes can run different versions of a service, on disks that survive restarts. */
 import { Context, Effect, Exit, Layer, Schedule, Scope } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
@@ -23,15 +23,15 @@ export const make = Effect.fnUntraced(function*(config: Partial<RaftConfig.Optio
       return node === undefined ? Effect.void : Scope.close(node.scope, Exit.void)
     })
 
-  /** Starts the node with this release, and stops the one that it runs. Returns what the layer provides. */
+  /** Starts or restarts the node with this version. Returns the services that the layer provides. */
   const start = Effect.fnUntraced(function*<Self>(
     id: string,
-    release: (options: Raft.Options) => ReturnType<Replicated.NodeLayer<Self>>
+    version: (options: Raft.Options) => ReturnType<Replicated.NodeLayer<Self>>
   ) {
     yield* stop(id)
     const scope = yield* Scope.fork(outer)
     const disk = disks.get(id) ?? MemoryStorage.makeDisk()
-    const layer = release({ id, bootstrap: { members } }).pipe(
+    const layer = version({ id, bootstrap: { members } }).pipe(
       Layer.provide(Layer.effect(Storage, MemoryStorage.make(disk))),
       Layer.provide(MemoryNetwork.layerTransport),
       Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, network)),
@@ -42,7 +42,7 @@ export const make = Effect.fnUntraced(function*(config: Partial<RaftConfig.Optio
     return services
   })
 
-  /** Makes a node lead, however long that takes. */
+  /** Transfers leadership to a node, retrying until it succeeds. */
   const lead = (id: string) =>
     Effect.suspend(() => Effect.firstSuccessOf([...running.values()].map(({ raft }) => raft.transfer(id)))).pipe(
       Effect.retry(Schedule.spaced("50 millis")),

@@ -5,17 +5,17 @@ import { Effect, Logger } from "effect"
 import type * as Replicated from "effect-raft/Replicated"
 import * as TestNodes from "./TestNodes.ts"
 
-/** Any service. Nodes choose their release of it when they start. */
-export interface Release {
+/** One version of any service. Each node selects a version when it starts. */
+export interface Version {
   readonly machine: Replicated.NodeLayer<unknown>["machine"]
 }
 
-/** Starts three nodes. `releaseOf` gives the release that a node runs, each time that it starts. */
-export const make = (releaseOf: (id: string) => Release, options: TestNodes.Options = {}) =>
+/** Starts three nodes. `versionOf` selects the version that a node runs, on each start. */
+export const make = (versionOf: (id: string) => Version, options: TestNodes.Options = {}) =>
   TestNodes.make({
     ...options,
     machine: (id) => {
-      const machine = Effect.runSync(releaseOf(id).machine)
+      const machine = Effect.runSync(versionOf(id).machine)
       return options.machine?.(id, machine) ?? machine
     }
   })

@@ -4,10 +4,10 @@ import { readFile } from "node:fs/promises"
 import * as TestNodes from "./TestNodes.ts"
 import { settle } from "./VirtualTime.ts"
 
-/** Node's own program is large enough to take many turns of the event loop. */
+/** The Node binary is large enough that reading it takes many event loop iterations. */
 const readLargeFile = Effect.promise(() => readFile(process.execPath))
 
-it.effect("virtual time stands still while a test waits for a file", () =>
+it.effect("virtual time is paused while a test waits for file I/O", () =>
   Effect.gen(function*() {
     yield* TestNodes.result(readLargeFile)
     yield* settle(readLargeFile, 10)

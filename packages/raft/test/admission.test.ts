@@ -1,4 +1,4 @@
-/** Tests that a command meets the same checks by whichever way it comes to the log. */
+/** Tests that a command passes the same admission check on every path to the log. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Context, Effect, Exit, Schema } from "effect"
@@ -11,7 +11,7 @@ import * as TypedCluster from "./TypedCluster.ts"
 const success = Schema.Int
 const queries = { Total: Replicated.query({ success }) }
 
-/** The release that the nodes run. */
+/** The version that the nodes run. */
 class Nodes extends Replicated.Service<Nodes>()("app/Notes", {
   state: Schema.Int,
   commands: { Add: Replicated.command({ payload: { note: Schema.Json }, success }) },
@@ -23,30 +23,30 @@ class Nodes extends Replicated.Service<Nodes>()("app/Notes", {
 const maxCommandBytes = 10_000
 const deep = (levels: number): unknown => JSON.parse(`${"[".repeat(levels)}${"]".repeat(levels)}`)
 
-/** What must not come into the log, and what each caller hears. */
-const refusals = [
+/** Commands that must not enter the log, and the error that each caller gets. */
+const rejections = [
   [
     "a command that is too large",
     "Add",
     { note: "x".repeat(maxCommandBytes) },
     "Die",
-    /a command of 1\d{4} bytes exceeds maxCommandBytes, which is 10000 here/
+    /a command of 1\d{4} bytes exceeds maxCommandBytes, which is 10000 on this node/
   ],
   ["a payload that is nested too deeply", "Add", { note: deep(2000) }, "Die", /nested more than 1000 levels/],
-  ["a payload that does not fit its schema", "Add", { text: 1 }, "Die", /does not fit its schema/],
-  ["a field that no member knows", "Add", { note: 1, isLoud: true }, "Busy", /isLoud/],
-  ["a command that no member knows", "Clear", {}, "Busy", /no command .*Clear/]
+  ["a payload that does not match its schema", "Add", { text: 1 }, "Die", /does not match its schema/],
+  ["a field that no member supports", "Add", { note: 1, isLoud: true }, "Busy", /isLoud/],
+  ["a command that no member supports", "Clear", {}, "Busy", /no command .*Clear/]
 ] as const
 
-/** What a member answers to a client, in the words of a caller on a node. */
-const told = (response: string): readonly [tag: string, text: string] => {
+/** Converts a member's response to a remote client into the error that a local caller would get. */
+const errorOf = (response: string): readonly [tag: string, text: string] => {
   const { outcomes: [outcome] } = JSON.parse(response)
   return "died" in outcome ? ["Die", outcome.died] : ["Busy", outcome.absent ?? outcome.reason]
 }
 
-describe("a command that must not come into the log is refused", () => {
-  for (const [what, tag, payload, expected, text] of refusals) {
-    it.effect(`${what}, to a caller on a node and to a client`, () =>
+describe("the admission check rejects", () => {
+  for (const [what, tag, payload, expected, text] of rejections) {
+    it.effect(`${what}, from a local caller and from a remote client`, () =>
       Effect.gen(function*() {
         const cluster = yield* TypedCluster.make({ maxCommandBytes })
         const nodes = yield* Effect.forEach(TypedCluster.ids, (id) => cluster.start(id, Nodes.layer))
@@ -64,7 +64,7 @@ describe("a command that must not come into the log is refused", () => {
             wait: 1000,
             speaks: 2
           }
-          const [tagToClient, textToClient] = told(
+          const [tagToClient, textToClient] = errorOf(
             yield* Effect.provide(Replicated.answer(JSON.stringify(request)), node)
           )
           assert.strictEqual(tagToClient, expected)
@@ -75,17 +75,17 @@ describe("a command that must not come into the log is refused", () => {
   }
 })
 
-it("a door says why a command has to wait, to its caller and in the log", () => {
+it("the admission check reports why a command must wait, both to the caller and in the log", () => {
   const reason = "n3 has no command Add"
   const logged: Array<string> = []
   const checkFor = () => ({ isUniform: false, obstacle: () => ({ reason }) })
-  const door = new Admission({ maxCommandBytes, checkFor, others: () => [], onBusy: (line) => void logged.push(line) })
-  assert.deepStrictEqual(door.rejectionOf("[\"Add\",{}]", 10, true), new Busy({ retryAfter: 1000, reason }))
+  const admission = new Admission({ maxCommandBytes, checkFor, others: () => [], onBusy: (line) => void logged.push(line) })
+  assert.deepStrictEqual(admission.rejectionOf("[\"Add\",{}]", 10, true), new Busy({ retryAfter: 1000, reason }))
   assert.deepStrictEqual(logged, [reason])
 })
 
-it("a command that its node has encoded is looked at no more while all members know the same ones", () => {
-  const checkFor = () => ({ isUniform: true, obstacle: () => assert.fail("it is looked at") })
-  const door = new Admission({ maxCommandBytes, checkFor, others: () => [], onBusy: () => {} })
-  assert.isUndefined(door.rejectionOf("[\"Add\",{}]", 10, true))
+it("a locally encoded command is not checked again while all members support the same commands", () => {
+  const checkFor = () => ({ isUniform: true, obstacle: () => assert.fail("the command was checked") })
+  const admission = new Admission({ maxCommandBytes, checkFor, others: () => [], onBusy: () => {} })
+  assert.isUndefined(admission.rejectionOf("[\"Add\",{}]", 10, true))
 })

@@ -9,10 +9,10 @@ const others = (nodes: TestNodes.TestNodes, leader: TestNodes.Node): ReadonlyArr
   nodes.running().filter(({ id }) => id !== leader.id)
 
 const follower = (nodes: TestNodes.TestNodes, leader: TestNodes.Node): TestNodes.Node =>
-  others(nodes, leader)[0] ?? assert.fail("there is nobody else")
+  others(nodes, leader)[0] ?? assert.fail("there is no follower")
 
 describe("a read on a follower", () => {
-  it.effect("sees all acknowledged writes, even if the follower does not know yet that they are committed", () =>
+  it.effect("sees all acknowledged writes, even if the follower has not yet received the commit index", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -26,7 +26,7 @@ describe("a read on a follower", () => {
       }
     })))
 
-  it.effect("waits until the follower has the entries on its disk and has applied them", () =>
+  it.effect("waits until the follower has persisted and applied the entries", () =>
     seeded(Effect.gen(function*() {
       const slow = new Set<string>()
       const nodes = yield* TestNodes.make({
@@ -47,7 +47,7 @@ describe("a read on a follower", () => {
       slow.clear()
     })))
 
-  it.effect("is sent to the next leader if the first one dies", () =>
+  it.effect("is sent to the next leader if the first one crashes", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -59,11 +59,11 @@ describe("a read on a follower", () => {
       yield* nodes.stop(leader.id)
       yield* nodes.network.heal
 
-      const answer = yield* nodes.until(Effect.sync(() => Option.fromUndefinedOr(read.pollUnsafe())))
-      assert.deepStrictEqual(answer, Exit.succeed(1))
+      const exit = yield* nodes.until(Effect.sync(() => Option.fromUndefinedOr(read.pollUnsafe())))
+      assert.deepStrictEqual(exit, Exit.succeed(1))
     })))
 
-  it.effect("is sent again if the request was lost", () =>
+  it.effect("is retried if the request was lost", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -79,7 +79,7 @@ describe("a read on a follower", () => {
       assert.deepStrictEqual(yield* elapse(Fiber.join(read), 300), Exit.succeed(1))
     })))
 
-  it.effect("fails with an error that says that there is no leader", () =>
+  it.effect("fails with NotLeader if there is no leader", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -94,26 +94,26 @@ describe("a read on a follower", () => {
 })
 
 describe("a stale read", () => {
-  it.effect("with a maximum age is answered by a follower that hears the leader, and refused by one that was cut off", () =>
+  it.effect("with a maximum age is served by a connected follower and rejected by a partitioned one", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
       yield* result(leader.raft.propose(bytes("a")))
       const node = follower(nodes, leader)
-      const ask = (maxAge: number) => node.raft.read("count", { consistency: "stale", maxAge })
+      const staleRead = (maxAge: number) => node.raft.read("count", { consistency: "stale", maxAge })
       yield* TestClock.adjust(500)
-      assert.deepStrictEqual(yield* result(ask(200)), Exit.succeed(1))
+      assert.deepStrictEqual(yield* result(staleRead(200)), Exit.succeed(1))
 
       yield* nodes.network.isolate(node.id)
       yield* TestClock.adjust(300)
 
-      assert.deepStrictEqual(yield* result(ask(1000)), Exit.succeed(1))
-      const error = yield* result(Effect.flip(ask(200)))
+      assert.deepStrictEqual(yield* result(staleRead(1000)), Exit.succeed(1))
+      const error = yield* result(Effect.flip(staleRead(200)))
       assert.isTrue(Exit.isSuccess(error) && error.value._tag === "NotLeader")
       assert.deepStrictEqual(yield* result(node.raft.read("count", { consistency: "stale" })), Exit.succeed(1))
     })))
 
-  it.effect("with a maximum age is answered as soon as the follower has applied what it knows", () =>
+  it.effect("with a maximum age is served as soon as the follower has applied up to the last known commit index", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { electionTimeout: 20_000, heartbeatInterval: 5000 } })
       yield* TestClock.adjust(45_000)
@@ -121,37 +121,37 @@ describe("a stale read", () => {
       const { id, raft } = follower(nodes, leader)
       yield* result(leader.raft.propose(bytes("a")))
       yield* TestClock.adjust(100)
-      // The leader cannot answer for it.
+      // The follower cannot fall back to the leader.
       yield* nodes.network.isolate(id)
-      const asked = raft.read("count", { consistency: "stale", maxAge: 1000 })
-      assert.deepStrictEqual(yield* TestNodes.elapse(asked, 10), Exit.succeed(1))
+      const read = raft.read("count", { consistency: "stale", maxAge: 1000 })
+      assert.deepStrictEqual(yield* TestNodes.elapse(read, 10), Exit.succeed(1))
     })))
 
-  it.effect("with any maximum age is answered by the leader", () =>
+  it.effect("with any maximum age is served by the leader", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
       yield* result(leader.raft.propose(bytes("a")))
 
-      for (let turn = 0; turn < 20; turn++) {
+      for (let round = 0; round < 20; round++) {
         yield* TestClock.adjust(7)
-        const answer = yield* result(leader.raft.read("count", { consistency: "stale", maxAge: turn % 2 }))
-        assert.deepStrictEqual(answer, Exit.succeed(1))
+        const exit = yield* result(leader.raft.read("count", { consistency: "stale", maxAge: round % 2 }))
+        assert.deepStrictEqual(exit, Exit.succeed(1))
       }
     })))
 
-  it.effect("with a maximum age is refused by a leader without a majority", () =>
+  it.effect("with a maximum age is rejected by a leader without a quorum", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
       yield* TestClock.adjust(500)
-      const ask = leader.raft.read("count", { consistency: "stale", maxAge: 200 })
-      assert.isTrue(Exit.isSuccess(yield* result(ask)))
+      const staleRead = leader.raft.read("count", { consistency: "stale", maxAge: 200 })
+      assert.isTrue(Exit.isSuccess(yield* result(staleRead)))
 
       yield* nodes.network.isolate(leader.id)
       yield* TestClock.adjust(300)
 
       assert.strictEqual((yield* leader.raft.status).role, "leader")
-      assert.isTrue(Exit.isFailure(yield* result(ask)))
+      assert.isTrue(Exit.isFailure(yield* result(staleRead)))
     })))
 })

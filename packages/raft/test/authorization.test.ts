@@ -1,4 +1,4 @@
-/** Tests that a route for pages gives away nothing but what it allows, whatever the request looks like. */
+/** Tests that a route for browser clients exposes only what it allows, for every form of request. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
@@ -6,14 +6,14 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 
-const texts = Schema.Array(Schema.String)
+const strings = Schema.Array(Schema.String)
 
 class Events extends Replicated.Service<Events>()("app/Events", {
-  state: texts,
+  state: strings,
   commands: { Open: Replicated.command({ payload: { title: Schema.String } }) },
   queries: {
-    All: Replicated.query({ success: texts }),
-    Of: Replicated.query({ payload: { user: Schema.String }, success: texts })
+    All: Replicated.query({ success: strings }),
+    Of: Replicated.query({ payload: { user: Schema.String }, success: strings })
   }
 }) {
   static readonly layer = Events.toLayer([], {
@@ -23,11 +23,11 @@ class Events extends Replicated.Service<Events>()("app/Events", {
   })
 }
 
-/** Runs behind the first service, and has a query with the name of the stream. */
+/** The second service. It has a query with the same name as the change stream. */
 class Notes extends Replicated.Service<Notes>()("app/Notes", {
-  state: texts,
+  state: strings,
   commands: { Write: Replicated.command({ payload: { text: Schema.String } }) },
-  queries: { changes: Replicated.query({ success: texts }) }
+  queries: { changes: Replicated.query({ success: strings }) }
 }) {
   static readonly layer = Notes.toLayer([], {
     Write: (all, { text }) => [[...all, text], undefined],
@@ -41,7 +41,7 @@ const node = Replicated.node([Events.layer, Notes.layer], {
 }).pipe(Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]), Layer.provide(MemoryNetwork.layer()))
 
 const secret = "secret"
-const begin = Effect.gen(function*() {
+const writeSecrets = Effect.gen(function*() {
   yield* (yield* Events).Open({ title: secret })
   yield* (yield* Notes).Write({ text: secret })
 })
@@ -66,28 +66,28 @@ const commandOf = (...call: ReadonlyArray<unknown>) => ({
 })
 const open = commandOf("app/Events", "Open", { title: "spam" })
 const write = commandOf("app/Notes", "Write", { text: "spam" })
-const changes = (tell: string) => ({ tell, wait: 100 })
+const changes = (service: string) => ({ tell: service, wait: 100 })
 
-/** Every way to a query, a command and the changes of both services. */
+/** Every form of request that reads the state or the changes of either service. */
 const requests = {
   "a query": all,
-  "a query behind another": { ...queryOf("app/Events", "Of", { user: "bob" }), more: [all.see, notes.see] },
+  "a batched query": { ...queryOf("app/Events", "Of", { user: "bob" }), more: [all.see, notes.see] },
   "a stale query": { ...all, consistency: "stale" },
   "a watched query": { ...all, unlike: "" },
   "all changes": changes("app/Events"),
   "the changes of the second service": changes("app/Notes"),
-  "several at once": {
+  "a multiplexed long poll": {
     any: [{ ...notes, unlike: "" }, { ...all, unlike: "" }, changes("app/Notes")],
     poll: "p",
     wait: 100
   }
 }
 
-describe("a route for pages", () => {
+describe("a route for browser clients", () => {
   for (const [name, request] of Object.entries(requests)) {
-    it.live(`tells nothing by ${name} unless it may`, () =>
+    it.live(`exposes nothing through ${name} unless allowed`, () =>
       Effect.gen(function*() {
-        yield* begin
+        yield* writeSecrets
         assert.include(yield* send(undefined)(request), secret)
         assert.include(yield* send(["app/Events", "app/Notes"])(request), secret)
         assert.include(yield* send(() => true)(request), secret)
@@ -98,20 +98,20 @@ describe("a route for pages", () => {
       }).pipe(Effect.provide(node)))
   }
 
-  it.live("names what it refuses, and a name in its list that means nothing", () =>
+  it.live("names the rejected call, and any unknown name in its allow list", () =>
     Effect.gen(function*() {
-      const refused = yield* send(["app/Events.Al"])(all)
+      const rejection = yield* send(["app/Events.Al"])(all)
       assert.include(
-        refused,
-        "pages may not use app/Events.All. The route allows app/Events.Al, which this node does not"
+        rejection,
+        "browser clients may not use app/Events.All. The route allows app/Events.Al, which this node does not"
       )
-      assert.include(yield* send(["app/Events.Of"])(open), "pages may not use app/Events.Open\"")
+      assert.include(yield* send(["app/Events.Of"])(open), "browser clients may not use app/Events.Open\"")
     }).pipe(Effect.provide(node)))
 
-  it.live("runs no command unless it may, and opens no session for one", () =>
+  it.live("runs no command and opens no session unless allowed", () =>
     Effect.gen(function*() {
       const raft = yield* Raft.Raft
-      yield* begin
+      yield* writeSecrets
       const before = yield* raft.status
       for (const request of [open, write, { ...open, do: [] }, { ...open, do: [...write.do, ...open.do] }]) {
         yield* send(["app/Events.All", "app/Notes.changes"])(request)
@@ -126,32 +126,32 @@ describe("a route for pages", () => {
       )
     }).pipe(Effect.provide(node)))
 
-  it.live("takes the name of a query for the query, and not for the stream of changes", () =>
+  it.live("resolves a name to the query, not to the change stream of the same name", () =>
     Effect.gen(function*() {
-      yield* begin
-      const ask = send(["app/Notes.changes", "app/Events.changes"])
-      assert.include(yield* ask(notes), secret)
-      assert.notInclude(yield* ask(changes("app/Notes")), secret)
-      assert.include(yield* ask(changes("app/Events")), secret)
+      yield* writeSecrets
+      const call = send(["app/Notes.changes", "app/Events.changes"])
+      assert.include(yield* call(notes), secret)
+      assert.notInclude(yield* call(changes("app/Notes")), secret)
+      assert.include(yield* call(changes("app/Events")), secret)
     }).pipe(Effect.provide(node)))
 
-  it.live("asks a function for each call, with the payload as the handler gets it", () =>
+  it.live("calls a predicate for each call, with the payload as the handler receives it", () =>
     Effect.gen(function*() {
-      yield* begin
-      const asked: Array<Replicated.Use> = []
-      const ask = send((use) => {
-        asked.push(use)
+      yield* writeSecrets
+      const uses: Array<Replicated.Use> = []
+      const call = send((use) => {
+        uses.push(use)
         return JSON.stringify(use.payload).includes("ann")
       })
       const of = (user: string) => queryOf("app/Events", "Of", { user, more: 1 })
-      assert.include(yield* ask(of("ann")), secret)
-      assert.include(yield* ask(of("bob")), "pages may not use app/Events.Of")
-      assert.deepStrictEqual(asked[0], {
+      assert.include(yield* call(of("ann")), secret)
+      assert.include(yield* call(of("bob")), "browser clients may not use app/Events.Of")
+      assert.deepStrictEqual(uses[0], {
         kind: "query",
         service: "app/Events",
         name: "app/Events.Of",
         payload: { user: "ann" }
       })
-      assert.include(yield* ask(write), "pages may not use app/Notes.Write")
+      assert.include(yield* call(write), "browser clients may not use app/Notes.Write")
     }).pipe(Effect.provide(node)))
 })

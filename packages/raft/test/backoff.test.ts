@@ -1,11 +1,11 @@
 import { assert, it } from "@effect/vitest"
 import { Backoff } from "../src/internal/primitives/backoff.ts"
 
-it("a pause grows with each failure in a row, and is short again after a success or a calm time", () => {
-  const pause = new Backoff({ first: 100, longest: 500 })
+it("the delay grows with consecutive failures, and resets after a success or a quiet period", () => {
+  const backoff = new Backoff({ first: 100, longest: 500 })
   let now = 0
   const fail = () => {
-    const millis = pause.failed(now)
+    const millis = backoff.failed(now)
     now += millis
     return millis
   }
@@ -14,6 +14,6 @@ it("a pause grows with each failure in a row, and is short again after a success
   assert.strictEqual(fail(), 500)
   now += 500
   assert.deepStrictEqual([1, 2].map(fail), [100, 200])
-  pause.succeeded()
-  assert.strictEqual(pause.millis, 100)
+  backoff.succeeded()
+  assert.strictEqual(backoff.millis, 100)
 })

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { BatchSize } from "../src/internal/remote/client/batchSize.ts"
 
-it("a request never becomes larger because a server has refused a single call", () => {
+it("the batch size never grows because a server rejected a single call", () => {
   const batches = new BatchSize()
   const calls = [{ size: 300_000 }, { size: 300_000 }]
   assert.lengthOf(batches.first(calls), 1)

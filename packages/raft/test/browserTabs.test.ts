@@ -1,4 +1,4 @@
-/** Tests how the tabs of a browser share its few connections. */
+/** Tests how browser tabs share the browser's limited connections. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Scope } from "effect"
 import * as BrowserTabs from "../src/internal/remote/client/browserTabs.ts"
@@ -34,7 +34,7 @@ const open = Effect.fnUntraced(function*(locks: BrowserTabs.Page["locks"]) {
 })
 
 describe("a tab", () => {
-  it.effect("keeps a request open if it is visible, and one of four", () =>
+  it.effect("keeps a request open if it is visible and holds one of the four locks", () =>
     Effect.gen(function*() {
       const locks = makeLocks()
       const [a, b, c, ...others] = [
@@ -45,8 +45,8 @@ describe("a tab", () => {
         yield* open(locks),
         yield* open(locks)
       ]
-      const pausesOf = Effect.forEach(({ delay: pause }: BrowserTabs.BrowserTabs) => pause)
-      assert.deepStrictEqual(yield* pausesOf([a, b, c, ...others]), [
+      const delaysOf = Effect.forEach(({ delay }: BrowserTabs.BrowserTabs) => delay)
+      assert.deepStrictEqual(yield* delaysOf([a, b, c, ...others]), [
         undefined,
         undefined,
         undefined,
@@ -58,7 +58,7 @@ describe("a tab", () => {
       assert.strictEqual(yield* a.delay, 15_000)
       yield* b.close
       yield* Effect.yieldNow
-      assert.deepStrictEqual(yield* pausesOf(others), [undefined, undefined, undefined])
+      assert.deepStrictEqual(yield* delaysOf(others), [undefined, undefined, undefined])
       yield* a.show("visible")
       assert.strictEqual(yield* a.delay, 2000)
       yield* c.leave
@@ -79,7 +79,7 @@ describe("a tab", () => {
       assert.strictEqual(yield* tab.delay, 15_000)
     }))
 
-  it.effect("leaves no place taken if it is closed while it takes one", () =>
+  it.effect("does not leak a lock if it is closed while acquiring one", () =>
     Effect.gen(function*() {
       const locks = makeLocks()
       const request: typeof locks.request = async (...lock) => {
@@ -93,7 +93,7 @@ describe("a tab", () => {
       assert.strictEqual(locks.held.size, 0)
     }))
 
-  it.effect("keeps no request open if the browser refuses its page the locks", () =>
+  it.effect("keeps no request open if the browser denies access to locks", () =>
     Effect.gen(function*() {
       const tab = yield* open({ request: () => Promise.reject(new Error("SecurityError")) })
       assert.strictEqual(yield* tab.delay, 2000)

@@ -21,26 +21,26 @@ class Key {
 const found = (kind: Kind, before: unknown, after: unknown) => [...changesOf(kind, before, after) ?? assert.fail()]
 
 describe("the new elements of a collection", () => {
-  it("are those that commands have put into a hash map, and few others", () => {
-    const chance = new Chance(7)
+  it("include every entry that commands set in a hash map, and few others", () => {
+    const random = new Chance(7)
     let map = HashMap.empty<unknown, number>()
-    let looked = 0
-    for (let turn = 0; turn < 3000; turn++) {
+    let extra = 0
+    for (let round = 0; round < 3000; round++) {
       const changed = new Map<unknown, number>()
       let next = map
-      for (let each = 0; each < chance.pick([1, 1, 1, 2, 40]); each++) {
-        const key = chance.happens() ? chance.between(0, 2000) : `${chance.between(0, 2000)}`
-        if (chance.between(0, 4) === 0) {
+      for (let each = 0; each < random.pick([1, 1, 1, 2, 40]); each++) {
+        const key = random.happens() ? random.between(0, 2000) : `${random.between(0, 2000)}`
+        if (random.between(0, 4) === 0) {
           next = HashMap.remove(next, key)
           changed.delete(key)
         } else {
-          next = HashMap.set(next, key, turn)
-          changed.set(key, turn)
+          next = HashMap.set(next, key, round)
+          changed.set(key, round)
         }
       }
       const changes = found("HashMap", map, next)
-      const told = new Map(changes.map(([, after]) => after as [unknown, number]))
-      for (const [key, value] of changed) assert.strictEqual(told.get(key), value, `${turn}: ${String(key)}`)
+      const reported = new Map(changes.map(([, after]) => after as [unknown, number]))
+      for (const [key, value] of changed) assert.strictEqual(reported.get(key), value, `${round}: ${String(key)}`)
       for (
         const [before, after] of changes as ReadonlyArray<
           readonly [readonly [unknown, unknown], readonly [unknown, unknown]]
@@ -48,15 +48,15 @@ describe("the new elements of a collection", () => {
       ) {
         assert.deepStrictEqual(Option.fromUndefinedOr(before[1]), HashMap.get(map, after[0]))
       }
-      looked += changes.length - changed.size
+      extra += changes.length - changed.size
       map = next
     }
     assert.isAbove(HashMap.size(map), 1000)
-    assert.isBelow(looked, 300)
+    assert.isBelow(extra, 300)
   })
 
   it("are found in large changes and in new maps", () => {
-    const many = HashMap.fromIterable(Array.from({ length: 20_000 }, (_, place) => [place, place] as const))
+    const many = HashMap.fromIterable(Array.from({ length: 20_000 }, (_, index) => [index, index] as const))
 
     assert.strictEqual(found("HashMap", undefined, many).length, 20_000)
     assert.strictEqual(found("HashMap", many, HashMap.map(many, (each) => each + 1)).length, 20_000)
@@ -66,8 +66,8 @@ describe("the new elements of a collection", () => {
 
   it("are found among keys with the same hash", () => {
     const few = HashMap.fromIterable([1, 2].map((name) => [new Key(name), "old"]))
-    const told = found("HashMap", few, HashMap.set(few, new Key(3), "new"))
-    assert.deepInclude(told, [[new Key(3), undefined], [new Key(3), "new"]])
+    const reported = found("HashMap", few, HashMap.set(few, new Key(3), "new"))
+    assert.deepInclude(reported, [[new Key(3), undefined], [new Key(3), "new"]])
   })
 
   it("are found in every other kind of collection", () => {

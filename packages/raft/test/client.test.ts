@@ -14,7 +14,7 @@ class Empty extends Schema.TaggedError<Empty>()("Empty", { total: Schema.Int }) 
 class Counter extends Replicated.Service<Counter>()("app/Counter", {
   state: Schema.Int,
   commands: {
-    // On the way they have another form.
+    // The wire encoding differs from the decoded type.
     Add: Replicated.command({ payload: { amount: Schema.FiniteFromString }, success: Schema.FiniteFromString }),
     Take: Replicated.command({ payload: { amount: Schema.Int }, success: Schema.Int, error: Empty })
   },
@@ -49,7 +49,7 @@ const start = Effect.gen(function*() {
   return { network, nodes, client }
 })
 
-/** Serves `answer` of a node over HTTP, and returns the address. */
+/** Serves a node's `Replicated.answer` over HTTP, and returns the URL. */
 const route = (raft: Raft.Raft["Service"]) =>
   Effect.acquireRelease(
     Effect.callback<Server>((resume) => {
@@ -65,7 +65,7 @@ const route = (raft: Raft.Raft["Service"]) =>
     return typeof address === "object" && address !== null ? `http://127.0.0.1:${address.port}/` : assert.fail()
   }))
 
-/** Stops the leader alone. It hands over meanwhile, so the next one may lead at once. */
+/** Stops only the leader. It transfers leadership during shutdown, so a new leader may exist immediately. */
 const stopLeader = Effect.fnUntraced(function*(nodes: Effect.Success<typeof start>["nodes"]) {
   for (const { raft, scope } of nodes.values()) {
     if ((yield* raft.status).role === "leader") return yield* Scope.close(scope, Exit.void)
@@ -74,8 +74,8 @@ const stopLeader = Effect.fnUntraced(function*(nodes: Effect.Success<typeof star
 
 const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "clients")
 
-describe("a client outside of the cluster", () => {
-  it.effect("has the functions of the service, with their own errors", () =>
+describe("a remote client", () => {
+  it.effect("exposes the service's methods with their typed errors", () =>
     seeded(Effect.gen(function*() {
       const { client } = yield* start
       const counter = yield* client
@@ -87,26 +87,26 @@ describe("a client outside of the cluster", () => {
       }
     })))
 
-  it.effect("counts once while members die and messages get lost", () =>
+  it.effect("has each command applied exactly once despite member failures and message loss", () =>
     seeded(Effect.gen(function*() {
       const { client, network, nodes } = yield* start
       const counter = yield* client
       assert.strictEqual(yield* settle(counter.Add({ amount: 0 })), 0)
       yield* network.change({ loss: 0.05, duplication: 0.1 })
-      const asked: Array<Fiber.Fiber<number, unknown>> = []
+      const pending: Array<Fiber.Fiber<number, unknown>> = []
       for (let count = 0; count < 60; count++) {
-        asked.push(yield* Effect.forkChild(counter.Add({ amount: 1 }), { startImmediately: true }))
+        pending.push(yield* Effect.forkChild(counter.Add({ amount: 1 }), { startImmediately: true }))
         yield* TestClock.adjust(5)
         if (count !== 30) continue
         yield* stopLeader(nodes)
       }
       yield* TestClock.adjust(6000)
-      const replies = yield* Effect.forEach(asked, Fiber.join)
-      assert.deepStrictEqual(replies, asked.map((_, place) => place + 1))
+      const replies = yield* Effect.forEach(pending, Fiber.join)
+      assert.deepStrictEqual(replies, pending.map((_, index) => index + 1))
       assert.strictEqual(yield* settle(counter.Total()), 60)
     })))
 
-  it.effect("is told when an answer changes, also when the member that it had asked is gone", () =>
+  it.effect("receives watch updates, even after the member that it was polling stops", () =>
     seeded(Effect.gen(function*() {
       const { client, nodes } = yield* start
       const counter = yield* client
@@ -128,7 +128,7 @@ describe("a client outside of the cluster", () => {
       assert.deepStrictEqual(seen, [1, 2, 3])
     })))
 
-  it.effect("gets every command that takes effect, in order and once, while members die", () =>
+  it.effect("receives every applied command once and in order, despite member failures", () =>
     seeded(Effect.gen(function*() {
       const { client, nodes } = yield* start
       const counter = yield* client
@@ -148,10 +148,10 @@ describe("a client outside of the cluster", () => {
         yield* stopLeader(nodes)
       }
       yield* TestClock.adjust("11 seconds")
-      assert.deepStrictEqual(seen, Array.from({ length: 20 }, (_, place) => ["Add", 1, place + 1]))
+      assert.deepStrictEqual(seen, Array.from({ length: 20 }, (_, index) => ["Add", 1, index + 1]))
     })))
 
-  it.effect("answers all callers when it ends", () =>
+  it.effect("fails all pending calls when it is closed", () =>
     seeded(Effect.gen(function*() {
       const { client, network } = yield* start
       const scope = yield* Scope.make()
@@ -159,20 +159,20 @@ describe("a client outside of the cluster", () => {
       yield* settle(counter.Add({ amount: 1 }))
       yield* network.change({ loss: 1 })
       const calls = [counter.Add({ amount: 1 }), counter.Add({ amount: 1 }), counter.Total()]
-      const asked = yield* Effect.forEach(
+      const pending = yield* Effect.forEach(
         calls,
         (call) => Effect.tap(Effect.forkChild(Effect.flip(call), { startImmediately: true }), TestClock.adjust(10))
       )
-      assert.isTrue(asked.every((fiber) => fiber.pollUnsafe() === undefined))
+      assert.isTrue(pending.every((fiber) => fiber.pollUnsafe() === undefined))
       yield* Scope.close(scope, Exit.void)
       const errors = yield* Effect.forEach(
-        [...asked, yield* Effect.forkChild(Effect.flip(counter.Total()))],
+        [...pending, yield* Effect.forkChild(Effect.flip(counter.Total()))],
         Fiber.join
       )
       assert.deepStrictEqual(errors.map(({ _tag }) => _tag), ["Unknown", "NotLeader", "Unknown", "Unknown"])
     })))
 
-  it.live("can use HTTP, and go on when an address does not answer", () =>
+  it.live("works over HTTP, and fails over when a URL is unreachable", () =>
     Effect.gen(function*() {
       const { nodes } = yield* start
       const urls = yield* Effect.forEach([...nodes.values()], ({ raft }) => route(raft))
@@ -187,7 +187,7 @@ describe("a client outside of the cluster", () => {
       assert.strictEqual(yield* counter.Total({}, { consistency: "stale", maxAge: 10_000 }), 6)
     }))
 
-  it.live("hears what became of a command that a proxy has sent twice, although it was refused once", () =>
+  it.live("gets the outcome of a command that a proxy sent twice, although one attempt was rejected", () =>
     Effect.gen(function*() {
       const { nodes } = yield* start
       const [node] = nodes.values()
@@ -209,7 +209,7 @@ describe("a client outside of the cluster", () => {
       const counter = Context.get(yield* Layer.build(layer), Counter)
       assert.strictEqual(yield* counter.Add({ amount: 3 }), 3)
       isAllowed = false
-      assert.match(String(yield* Effect.exit(counter.Add({ amount: 3 }))), /pages may not use app.Counter.Add/)
+      assert.match(String(yield* Effect.exit(counter.Add({ amount: 3 }))), /browser clients may not use app.Counter.Add/)
       isAllowed = true
       assert.strictEqual(yield* counter.Add({ amount: 1 }), 4)
     }))

@@ -3,37 +3,37 @@ import { Effect, Exit } from "effect"
 import * as Failover from "../src/internal/remote/client/failover.ts"
 import { makeCommands } from "./ClientQueues.ts"
 
-/** A client of members that say what became of a command. Returns the outcome, and who was asked. */
+/** Sends a command to members that return the given outcomes. Returns the result and the members contacted. */
 const outcomeFrom = Effect.fnUntraced(function*(members: Readonly<Record<string, object>>) {
-  const asked: Array<string> = []
-  const exchange = Failover.make({
+  const contacted: Array<string> = []
+  const failover = Failover.make({
     members: () => Object.keys(members),
     request: (member, text) =>
       Effect.sync(() => {
-        // The members are of an earlier release, which opens no session before the first command.
+        // The members run an older version, which opens no session before the first command.
         if (text.includes("\"do\":[]")) return JSON.stringify({ seen: 9 })
-        asked.push(member)
+        contacted.push(member)
         return JSON.stringify({ outcomes: [members[member]], session: 3, seen: 9, leader: "n1" })
       })
   })
-  const ask = yield* makeCommands({ failover: exchange, requestTimeout: 5000 })
-  return { outcome: yield* Effect.exit(ask(["app/Counter", "Add", {}])), asked }
+  const send = yield* makeCommands({ failover, requestTimeout: 5000 })
+  return { outcome: yield* Effect.exit(send(["app/Counter", "Add", {}])), contacted }
 })
 
-describe("a command that has counted", () => {
-  it.effect("is answered by the member that still has the reply", () =>
+describe("a command that was applied", () => {
+  it.effect("gets its reply from the member that still caches it", () =>
     Effect.gen(function*() {
-      const { asked, outcome } = yield* outcomeFrom({ n1: { lost: true }, n2: { lost: true }, n3: { ok: 7 } })
+      const { contacted, outcome } = yield* outcomeFrom({ n1: { lost: true }, n2: { lost: true }, n3: { ok: 7 } })
 
       assert.deepStrictEqual(outcome, Exit.succeed(7))
-      assert.deepStrictEqual(asked, ["n1", "n2", "n3"])
+      assert.deepStrictEqual(contacted, ["n1", "n2", "n3"])
     }))
 
-  it.effect("fails with Unknown once every member was asked and none has the reply", () =>
+  it.effect("fails with Unknown once every member was tried and none has the reply", () =>
     Effect.gen(function*() {
-      const { asked, outcome } = yield* outcomeFrom({ n1: { lost: true }, n2: { lost: true }, n3: { lost: true } })
+      const { contacted, outcome } = yield* outcomeFrom({ n1: { lost: true }, n2: { lost: true }, n3: { lost: true } })
 
       assert.include(String(outcome), "Unknown")
-      assert.deepStrictEqual(asked, ["n1", "n2", "n3"])
+      assert.deepStrictEqual(contacted, ["n1", "n2", "n3"])
     }))
 })

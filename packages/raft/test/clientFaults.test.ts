@@ -1,4 +1,4 @@
-/** Tests that a client tells its callers the truth, whatever becomes of its requests on the way. */
+/** Tests that a remote client reports correct outcomes to its callers under any network fault. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, type Fiber } from "effect"
 import { TestClock } from "effect/testing"
@@ -8,49 +8,49 @@ import { Chance } from "./Chance.ts"
 import { makeCommands } from "./ClientQueues.ts"
 import * as Seeds from "./Seeds.ts"
 
-/** What the members of a cluster know of the sessions of clients. */
-class Ledger {
-  /** The numbers that have counted, in this order. */
-  readonly counted: Array<number> = []
+/** A model of the cluster's session table. */
+class SessionTable {
+  /** The payloads of the applied commands, in order. */
+  readonly applied: Array<number> = []
   private readonly sessions = new Map<string, { readonly name: number; next: number; replies: Map<number, number> }>()
   private names = 0
-  private readonly chance: Chance
+  private readonly random: Chance
 
-  constructor(chance: Chance) {
-    this.chance = chance
+  constructor(random: Chance) {
+    this.random = random
   }
 
-  answer({ do: calls, first, key, session: name }: RunCommands): string {
+  handle({ do: calls, first, key, session: name }: RunCommands): string {
     const known = this.sessions.get(key)
     if (name !== undefined && known?.name !== name) return write({ not: "session", seen: 1 })
     const session = known ?? { name: ++this.names, next: 1, replies: new Map<number, number>() }
     this.sessions.set(key, session)
-    const outcomes = calls.map(([, , payload], place): Outcome => {
-      const number = first + place
+    const outcomes = calls.map(([, , payload], offset): Outcome => {
+      const number = first + offset
       if (number >= session.next) {
         session.next = number + 1
-        this.counted.push(Number(payload))
+        this.applied.push(Number(payload))
         session.replies.set(number, Number(payload))
       }
       // Each member keeps only the newest replies.
-      const reply = this.chance.between(0, 12) === 0 ? undefined : session.replies.get(number)
+      const reply = this.random.between(0, 12) === 0 ? undefined : session.replies.get(number)
       return reply === undefined ? { lost: true } : { ok: reply }
     })
     return write({ outcomes, session: session.name, origin: 7, seen: 1 })
   }
 
-  /** Other clients have taken the places of all sessions. */
-  forget(): void {
+  /** Evicts all sessions, as if other clients had filled the table. */
+  evictAll(): void {
     this.sessions.clear()
   }
 }
 
-/** Members that can be reached only at times. */
-const endpointsOf = (ledger: Ledger, chance: Chance): Failover.Endpoints => {
+/** Members that are reachable only intermittently. */
+const endpointsOf = (table: SessionTable, random: Chance): Failover.Endpoints => {
   const late: Array<RunCommands> = []
   const lost = (isCertain: boolean) => Failover.failureOf("n1", "Absent", "lost", isCertain)
-  const happen = (request: RunCommands): string | Failover.Failure => {
-    switch (chance.between(0, 9)) {
+  const deliver = (request: RunCommands): string | Failover.Failure => {
+    switch (random.between(0, 9)) {
       case 0:
         return lost(true)
       case 1:
@@ -58,22 +58,22 @@ const endpointsOf = (ledger: Ledger, chance: Chance): Failover.Endpoints => {
       case 2:
         return lost(false)
       case 3:
-        // It arrives after the client has given it up.
+        // The request arrives after the client has timed out.
         late.push(request)
         return { ...lost(false), isTimeout: true }
       case 4:
-        ledger.answer(request)
+        table.handle(request)
         return lost(false)
       case 5:
         return write({ not: "now", seen: 1 })
       case 6:
-        for (const each of late.splice(0)) ledger.answer(each)
+        for (const each of late.splice(0)) table.handle(each)
         return lost(true)
       case 7:
-        if (chance.between(0, 8) === 0) ledger.forget()
-        return ledger.answer(request)
+        if (random.between(0, 8) === 0) table.evictAll()
+        return table.handle(request)
       default:
-        return ledger.answer(request)
+        return table.handle(request)
     }
   }
   return {
@@ -84,10 +84,10 @@ const endpointsOf = (ledger: Ledger, chance: Chance): Failover.Endpoints => {
       const send = Effect.suspend(() => {
         if (!maySend()) return Effect.succeed(Failover.cancelled("n1"))
         onSend()
-        return Effect.delay(Effect.sync(() => happen(request)), chance.between(1, 60))
+        return Effect.delay(Effect.sync(() => deliver(request)), random.between(1, 60))
       })
-      // It may take a while to connect, or to renew a token.
-      return chance.between(0, 5) === 0 ? Effect.delay(send, chance.between(1, 200)) : send
+      // Connecting or renewing a token may take a while.
+      return random.between(0, 5) === 0 ? Effect.delay(send, random.between(1, 200)) : send
     }
   }
 }
@@ -95,45 +95,45 @@ const endpointsOf = (ledger: Ledger, chance: Chance): Failover.Endpoints => {
 type Caller = Fiber.Fiber<unknown, unknown>
 
 const run = Effect.fnUntraced(function*(seed: number) {
-  const chance = new Chance(seed)
-  const ledger = new Ledger(chance)
-  const exchange = Failover.make(endpointsOf(ledger, chance))
-  const ask = yield* makeCommands({ failover: exchange, requestTimeout: 300 })
+  const random = new Chance(seed)
+  const table = new SessionTable(random)
+  const failover = Failover.make(endpointsOf(table, random))
+  const send = yield* makeCommands({ failover, requestTimeout: 300 })
   const callers: Array<Caller> = []
   for (let number = 0; number < 100; number++) {
-    callers.push(yield* Effect.forkChild(ask(["app/Counter", "Add", number]), { startImmediately: true }))
-    if (chance.happens()) yield* TestClock.adjust(chance.between(1, 60))
+    callers.push(yield* Effect.forkChild(send(["app/Counter", "Add", number]), { startImmediately: true }))
+    if (random.happens()) yield* TestClock.adjust(random.between(1, 60))
   }
   yield* TestClock.adjust(2000)
 
-  const { counted } = ledger
-  assert.strictEqual(new Set(counted).size, counted.length, `seed ${seed}: a command has counted twice`)
-  assert.deepStrictEqual(counted, [...counted].sort((one, other) => one - other), `seed ${seed}: the order is wrong`)
-  const told = { ok: 0, refused: 0, unknown: 0 }
+  const { applied } = table
+  assert.strictEqual(new Set(applied).size, applied.length, `seed ${seed}: a command was applied twice`)
+  assert.deepStrictEqual(applied, [...applied].sort((one, other) => one - other), `seed ${seed}: the order is wrong`)
+  const counts = { ok: 0, rejected: 0, unknown: 0 }
   for (const [number, caller] of callers.entries()) {
-    const exit = caller.pollUnsafe() ?? assert.fail(`seed ${seed}: ${number} has no answer`)
+    const exit = caller.pollUnsafe() ?? assert.fail(`seed ${seed}: command ${number} has no outcome`)
     if (Exit.isSuccess(exit)) {
-      told.ok++
+      counts.ok++
       assert.strictEqual(exit.value, number)
-      assert.include(counted, number, `seed ${seed}: it was told a success, and did not count`)
-    } else if (String(exit).includes("Unknown")) told.unknown++
+      assert.include(applied, number, `seed ${seed}: reported as successful, but not applied`)
+    } else if (String(exit).includes("Unknown")) counts.unknown++
     else {
-      told.refused++
-      assert.notInclude(counted, number, `seed ${seed}: it was told that it did not happen`)
+      counts.rejected++
+      assert.notInclude(applied, number, `seed ${seed}: reported as rejected, but applied`)
     }
   }
-  return told
+  return counts
 })
 
-it.effect("a command counts once, in order, and as its caller is told", () =>
+it.effect("a command is applied at most once, in order, and consistently with its reported outcome", () =>
   Effect.gen(function*() {
-    const sums = { ok: 0, refused: 0, unknown: 0 }
+    const sums = { ok: 0, rejected: 0, unknown: 0 }
     for (let seed = Seeds.first; seed < Seeds.first + Seeds.amount(40, 400); seed++) {
-      const { ok, refused, unknown } = yield* Effect.scoped(run(seed))
+      const { ok, rejected, unknown } = yield* Effect.scoped(run(seed))
       sums.ok += ok
-      sums.refused += refused
+      sums.rejected += rejected
       sums.unknown += unknown
     }
-    // The faults have led to each of the three.
-    assert.isAbove(Math.min(sums.ok, sums.refused, sums.unknown), 50, JSON.stringify(sums))
+    // The faults produced all three outcomes.
+    assert.isAbove(Math.min(sums.ok, sums.rejected, sums.unknown), 50, JSON.stringify(sums))
   }))

@@ -1,4 +1,4 @@
-/** Tests that clients outlive the members that they were given. */
+/** Tests that a remote client keeps working after the members it was configured with are replaced. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Context, Effect, Exit, Layer, Random, Schema, Scope, Stream } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
@@ -38,7 +38,7 @@ const makeNetwork = Effect.gen(function*() {
       Layer.build(Layer.provide(Replicated.client([Counter], { members: [first], ...options }), transport)),
       (services) => Context.get(services, Counter)
     )
-  /** Lets another node take the place of the only member. Makes the request in between. */
+  /** Replaces the only member with another node, and runs `meanwhile` while both are members. */
   const replace = Effect.fnUntraced(function*<A, E>(
     [old, id]: readonly [string, string],
     { raft }: { readonly raft: Raft.Raft["Service"] },
@@ -57,8 +57,8 @@ const makeNetwork = Effect.gen(function*() {
 
 const replacements = [["n1", "n2"], ["n2", "n3"]] as const
 
-describe("a client outside of the cluster", () => {
-  it.effect("goes on after all members were replaced, although it asked for nothing meanwhile", () =>
+describe("a remote client", () => {
+  it.effect("keeps working after all members were replaced while it was idle", () =>
     Random.withSeed(
       Effect.gen(function*() {
         const { client, replace, start } = yield* makeNetwork
@@ -77,7 +77,7 @@ describe("a client outside of the cluster", () => {
       "replaced"
     ))
 
-  it.effect("goes on after all members were replaced within a minute, if it asks for something meanwhile", () =>
+  it.effect("keeps working after all members were replaced within a minute, if it was active meanwhile", () =>
     Random.withSeed(
       Effect.gen(function*() {
         const { client, replace, start } = yield* makeNetwork
@@ -94,7 +94,7 @@ describe("a client outside of the cluster", () => {
       "replaced quickly"
     ))
 
-  it.effect("goes on after the cluster began anew, also with a stale query and with a watch", () =>
+  it.effect("keeps working after the cluster was recreated, including stale queries and watches", () =>
     Random.withSeed(
       Effect.gen(function*() {
         const { client, start } = yield* makeNetwork
@@ -115,14 +115,14 @@ describe("a client outside of the cluster", () => {
         yield* TestClock.adjust("1 second")
         assert.strictEqual(yield* settle(counter.Total({}, { consistency: "stale" })), 0)
         assert.strictEqual(yield* settle(counter.Add({ amount: 5 })), 5)
-        // A member that is gone answers no more, which the client notices after ten seconds here.
+        // A stopped member never responds, which the client detects after ten seconds here.
         yield* TestClock.adjust("11 seconds")
         assert.deepStrictEqual([seen[0], seen.at(-1)], [20, 5])
       }),
       "restored"
     ))
 
-  it.effect("is not taken for another one that draws the same random numbers", () =>
+  it.effect("is not confused with another client that has the same random seed", () =>
     Effect.gen(function*() {
       const { client, start } = yield* makeNetwork
       yield* start("n1")
@@ -131,7 +131,7 @@ describe("a client outside of the cluster", () => {
       assert.strictEqual(yield* settle(other.Add({ amount: 10 })), 11)
     }))
 
-  it.effect("finds the cluster that it names", () =>
+  it.effect("connects only to the configured cluster", () =>
     Effect.gen(function*() {
       const { client, clientOf, start } = yield* makeNetwork
       yield* start("n1", "orders")
@@ -139,20 +139,20 @@ describe("a client outside of the cluster", () => {
       assert.strictEqual((yield* settle(Effect.flip((yield* client).Add({ amount: 1 }))))._tag, "NotLeader")
     }))
 
-  it.effect("says why no member was reached, and that nothing has happened", () =>
+  it.effect("fails with NotLeader and the reason if no member is reachable", () =>
     Effect.gen(function*() {
       const { client } = yield* makeNetwork
       const counter = yield* client
       for (const call of [counter.Add({ amount: 1 }), counter.Total()]) {
-        const begin = yield* Clock.currentTimeMillis
+        const startedAt = yield* Clock.currentTimeMillis
         const error = yield* settle(Effect.flip(call))
-        assert.approximately((yield* Clock.currentTimeMillis) - begin, 5000, 10)
+        assert.approximately((yield* Clock.currentTimeMillis) - startedAt, 5000, 10)
         assert.strictEqual(error._tag, "NotLeader")
-        assert.include(error.message, "n1 cannot be asked: n1 is not connected")
+        assert.include(error.message, "request to n1 failed: n1 is not connected")
       }
     }))
 
-  it.effect("says at once that it was given no member", () =>
+  it.effect("fails immediately if it has no members", () =>
     Effect.gen(function*() {
       const transport = Layer.succeed(Transport, Transport.of({ join: MemoryNetwork.make().join }))
       const layers = [
@@ -163,14 +163,14 @@ describe("a client outside of the cluster", () => {
         const counter = Context.get(yield* Layer.build(layer), Counter)
         const watch = Effect.provideService(Stream.runDrain(Replicated.watch(Counter, "Total")), Counter, counter)
         for (const call of [counter.Add({ amount: 1 }), counter.Total(), watch]) {
-          const asked = yield* Effect.forkChild(Effect.flip(call), { startImmediately: true })
+          const pending = yield* Effect.forkChild(Effect.flip(call), { startImmediately: true })
           yield* TestClock.adjust(10)
-          assert.include(JSON.stringify(asked.pollUnsafe()), "no member is known")
+          assert.include(JSON.stringify(pending.pollUnsafe()), "no member is known")
         }
       }
     }))
 
-  it.effect("refuses a time that is no number, by its name", () =>
+  it.effect("rejects a NaN timeout and names the option", () =>
     Effect.gen(function*() {
       const layer = Replicated.clientHttp([Counter], { urls: ["/raft"], requestTimeout: Number("5s") })
       assert.include(String(yield* Effect.exit(Layer.build(layer))), "requestTimeout is NaN")

@@ -1,6 +1,4 @@
-/**
- * What released clients and members write to each other. Do not change a text here: clusters are upgraded node by node.
- */
+/** The wire format of released clients and members. Do not change these strings: rolling upgrades depend on them. */
 import { assert, describe, it } from "@effect/vitest"
 import { readRequest, readResponse, write } from "../src/internal/remote/protocol/clientMessages.ts"
 
@@ -24,23 +22,23 @@ const responses = [
   `{"seen":9,"members":[{"id":"n1","address":"127.0.0.1:7101"}]}`
 ]
 
-describe("clients and members of earlier releases", () => {
-  it.each(requests)("are understood when they ask %s", (text) => {
+describe("clients and members of older versions", () => {
+  it.each(requests)("have their request decoded: %s", (text) => {
     assert.deepStrictEqual(
-      JSON.parse(write(readRequest(text) ?? assert.fail("nobody understands it"))),
+      JSON.parse(write(readRequest(text) ?? assert.fail("decoding failed"))),
       JSON.parse(text)
     )
   })
 
-  it.each(responses)("are understood when they answer %s", (text) => {
+  it.each(responses)("have their response decoded: %s", (text) => {
     assert.deepStrictEqual(
-      JSON.parse(write(readResponse(text) ?? assert.fail("nobody understands it"))),
+      JSON.parse(write(readResponse(text) ?? assert.fail("decoding failed"))),
       JSON.parse(text)
     )
   })
 })
 
-describe("what is no message", () => {
+describe("a malformed message", () => {
   const call = `["app/Counter","Add",{}]`
   const calls = Array(257).fill(call).join()
 
@@ -53,7 +51,7 @@ describe("what is no message", () => {
     `{"see":${call},"more":[${calls}],"seen":7,"wait":1000}`,
     `{"see":${call},"seen":7,"wait":-1}`,
     `{"see":${call},"seen":0.5,"wait":1000}`
-  ])("is not taken for a request: %.60s", (text) => assert.isUndefined(readRequest(text)))
+  ])("is not accepted as a request: %.60s", (text) => assert.isUndefined(readRequest(text)))
 
   it.each([
     `null`,
@@ -71,5 +69,5 @@ describe("what is no message", () => {
       `{"busy":7,"reason":7}`,
       `{"absent":true}`
     ].map((outcome) => `{"outcomes":[${outcome}],"seen":9}`)
-  ])("is not taken for a response: %s", (text) => assert.isUndefined(readResponse(text)))
+  ])("is not accepted as a response: %s", (text) => assert.isUndefined(readResponse(text)))
 })

@@ -13,10 +13,10 @@ import * as Registry from "../src/internal/service/registry.ts"
 import { makeQueries } from "./ClientQueues.ts"
 import { settle } from "./VirtualTime.ts"
 
-/** A client of one member, which answers each query with its payload after 10 ms. It answers only so many at once. */
-const start = Effect.fnUntraced(function*(atOnce: number) {
+/** A client of one member, which echoes the payloads of at most `perResponse` queries after 10 ms. */
+const start = Effect.fnUntraced(function*(perResponse: number) {
   const requests: Array<RunQueries> = []
-  const underWay = { now: 0, most: 0 }
+  const inFlight = { now: 0, max: 0 }
   const endpoints: Failover.Endpoints = {
     members: () => ["n1"],
     request: (_, text) =>
@@ -24,63 +24,63 @@ const start = Effect.fnUntraced(function*(atOnce: number) {
         const request = readRequest(text)
         if (request === undefined || !("see" in request)) return assert.fail(text)
         requests.push(request)
-        underWay.most = Math.max(underWay.most, ++underWay.now)
+        inFlight.max = Math.max(inFlight.max, ++inFlight.now)
         const outcomes = [request.see, ...request.more ?? []].map(([, , payload]) => ({ ok: payload }))
         return Effect.sync(() => {
-          underWay.now--
-          return write({ outcomes: outcomes.slice(0, atOnce), seen: 1 })
+          inFlight.now--
+          return write({ outcomes: outcomes.slice(0, perResponse), seen: 1 })
         }).pipe(Effect.delay(10))
       })
   }
-  const ask = yield* makeQueries({ failover: Failover.make(endpoints), requestTimeout: 5000 })
+  const query = yield* makeQueries({ failover: Failover.make(endpoints), requestTimeout: 5000 })
   const sizes = () => requests.splice(0).map(({ more = [] }) => 1 + more.length)
   return {
-    ask: (payload: number, options = {}) => ask(["app/Counter", "Total", payload], options),
+    query: (payload: number, options = {}) => query(["app/Counter", "Total", payload], options),
     requests,
     sizes,
-    underWay
+    inFlight
   }
 })
 
-/** Asks all queries at once. */
-const together = (count: number, ask: (payload: number) => Effect.Effect<unknown, unknown>) =>
-  settle(Effect.forEach(numbers(count), ask, { concurrency: "unbounded" }))
+/** Runs `count` queries concurrently. */
+const concurrently = (count: number, query: (payload: number) => Effect.Effect<unknown, unknown>) =>
+  settle(Effect.forEach(numbers(count), query, { concurrency: "unbounded" }))
 
-const numbers = (count: number) => Array.from({ length: count }, (_, place) => place)
+const numbers = (count: number) => Array.from({ length: count }, (_, index) => index)
 
-describe("queries of a client outside of the cluster", () => {
-  it.effect("share a request if they are asked together", () =>
+describe("the queries of a remote client", () => {
+  it.effect("share a request if they are concurrent", () =>
     Effect.gen(function*() {
-      const { ask, sizes } = yield* start(256)
-      assert.deepStrictEqual(yield* together(60, (each) => ask(each)), numbers(60))
+      const { query, sizes } = yield* start(256)
+      assert.deepStrictEqual(yield* concurrently(60, (each) => query(each)), numbers(60))
       assert.deepStrictEqual(sizes(), [60])
     }))
 
-  it.effect("share two requests if they are many, and as many as they need if they are more", () =>
+  it.effect("are split into two requests if there are many, and into more above the batch limit", () =>
     Effect.gen(function*() {
-      const { ask, sizes } = yield* start(256)
-      assert.deepStrictEqual(yield* together(100, (each) => ask(each)), numbers(100))
+      const { query, sizes } = yield* start(256)
+      assert.deepStrictEqual(yield* concurrently(100, (each) => query(each)), numbers(100))
       assert.deepStrictEqual(sizes(), [64, 36])
-      assert.deepStrictEqual(yield* together(300, (each) => ask(each)), numbers(300))
+      assert.deepStrictEqual(yield* concurrently(300, (each) => query(each)), numbers(300))
       assert.deepStrictEqual(sizes(), [150, 150])
-      assert.deepStrictEqual(yield* together(600, (each) => ask(each)), numbers(600))
+      assert.deepStrictEqual(yield* concurrently(600, (each) => query(each)), numbers(600))
       assert.deepStrictEqual(sizes(), [256, 256, 88])
     }))
 
-  it.effect("wait for the next request while four are under way", () =>
+  it.effect("are batched into the next request while four are in flight", () =>
     Effect.gen(function*() {
-      const { ask, sizes } = yield* start(256)
-      const asked: Array<Fiber.Fiber<unknown, unknown>> = []
+      const { query, sizes } = yield* start(256)
+      const pending: Array<Fiber.Fiber<unknown, unknown>> = []
       for (const each of numbers(9)) {
-        asked.push(yield* Effect.forkChild(ask(each), { startImmediately: true }))
+        pending.push(yield* Effect.forkChild(query(each), { startImmediately: true }))
         yield* TestClock.adjust(1)
       }
       yield* TestClock.adjust(20)
-      assert.deepStrictEqual(yield* Effect.forEach(asked, Fiber.join), numbers(9))
+      assert.deepStrictEqual(yield* Effect.forEach(pending, Fiber.join), numbers(9))
       assert.deepStrictEqual(sizes(), [1, 1, 1, 1, 5])
     }))
 
-  it.effect("fail in time if no member answers", () =>
+  it.effect("time out if no member responds", () =>
     Effect.gen(function*() {
       const endpoints: Failover.Endpoints = {
         members: () => ["n1"],
@@ -91,74 +91,74 @@ describe("queries of a client outside of the cluster", () => {
             return Effect.delay(Effect.succeed(silent), limit)
           })
       }
-      const ask = yield* makeQueries({ failover: Failover.make(endpoints), requestTimeout: 5000 })
-      const asked = yield* Effect.forkChild(Effect.flip(ask(["app/Counter", "Total", 1], {})), {
+      const query = yield* makeQueries({ failover: Failover.make(endpoints), requestTimeout: 5000 })
+      const pending = yield* Effect.forkChild(Effect.flip(query(["app/Counter", "Total", 1], {})), {
         startImmediately: true
       })
       yield* TestClock.adjust(4900)
-      assert.isUndefined(asked.pollUnsafe())
+      assert.isUndefined(pending.pollUnsafe())
       yield* TestClock.adjust(200)
-      assert.instanceOf(yield* Fiber.join(asked), Unknown)
+      assert.instanceOf(yield* Fiber.join(pending), Unknown)
     }))
 
-  it.effect("fail if the client ends", () =>
+  it.effect("fail when the client is closed", () =>
     Effect.gen(function*() {
       const scope = yield* Scope.make()
-      const { ask } = yield* Scope.provide(start(256), scope)
-      const asked = yield* Effect.forkChild(Effect.flip(ask(1)), { startImmediately: true })
+      const { query } = yield* Scope.provide(start(256), scope)
+      const pending = yield* Effect.forkChild(Effect.flip(query(1)), { startImmediately: true })
       yield* TestClock.adjust(5)
       yield* Scope.close(scope, Exit.void)
       yield* TestClock.adjust(5)
-      assert.deepStrictEqual(asked.pollUnsafe(), Exit.succeed(new Unknown({ position: undefined })))
-      const later = yield* Effect.forkChild(Effect.flip(ask(2)), { startImmediately: true })
+      assert.deepStrictEqual(pending.pollUnsafe(), Exit.succeed(new Unknown({ position: undefined })))
+      const later = yield* Effect.forkChild(Effect.flip(query(2)), { startImmediately: true })
       assert.deepStrictEqual(later.pollUnsafe(), Exit.succeed(new Unknown({ position: undefined })))
     }))
 
-  it.effect("do not share a request if they want different answers", () =>
+  it.effect("do not share a request if their consistency options differ", () =>
     Effect.gen(function*() {
-      const { ask, requests, sizes } = yield* start(256)
+      const { query, requests, sizes } = yield* start(256)
       const options = [{}, { consistency: "stale" }, { consistency: "stale", maxAge: 5 }, {}] as const
-      assert.deepStrictEqual(yield* together(4, (each) => ask(each, options[each])), numbers(4))
+      assert.deepStrictEqual(yield* concurrently(4, (each) => query(each, options[each])), numbers(4))
       assert.deepStrictEqual(requests.map(({ consistency, maxAge }) => [consistency, maxAge]), [
         [undefined, undefined],
         ["stale", undefined],
         ["stale", 5]
       ])
       assert.deepStrictEqual(sizes(), [2, 1, 1])
-      // It says which words it understands. From now on no answer may be older than what it has seen.
-      yield* together(1, (each) => ask(each))
+      // The request carries the protocol version, and the index that later results must not be older than.
+      yield* concurrently(1, (each) => query(each))
       assert.deepInclude(requests[0], { seen: 1, speaks: 2 })
     }))
 
-  it.effect("have at most 256 requests under way, however different the answers are that they want", () =>
+  it.effect("have at most 256 requests in flight, even if all their options differ", () =>
     Effect.gen(function*() {
-      const { ask, underWay } = yield* start(256)
-      assert.deepStrictEqual(yield* together(300, (maxAge) => ask(maxAge, { maxAge })), numbers(300))
-      assert.deepStrictEqual(underWay, { now: 0, most: 256 })
+      const { query, inFlight } = yield* start(256)
+      assert.deepStrictEqual(yield* concurrently(300, (maxAge) => query(maxAge, { maxAge })), numbers(300))
+      assert.deepStrictEqual(inFlight, { now: 0, max: 256 })
     }))
 
-  it.effect("are asked no more once nobody waits for the answer", () =>
+  it.effect("are not retried once the caller is interrupted", () =>
     Effect.gen(function*() {
-      const { ask, sizes } = yield* start(0)
-      const asked = yield* Effect.forkChild(ask(1), { startImmediately: true })
+      const { query, sizes } = yield* start(0)
+      const pending = yield* Effect.forkChild(query(1), { startImmediately: true })
       yield* TestClock.adjust(5)
-      yield* Fiber.interrupt(asked)
+      yield* Fiber.interrupt(pending)
       sizes()
       yield* TestClock.adjust(1000)
       assert.deepStrictEqual(sizes(), [])
     }))
 
-  it.effect("are asked again together if the member has answered some of them", () =>
+  it.effect("are retried as a batch if the member returned only some results", () =>
     Effect.gen(function*() {
-      const { ask, sizes } = yield* start(4)
-      assert.deepStrictEqual(yield* together(10, (each) => ask(each)), numbers(10))
+      const { query, sizes } = yield* start(4)
+      assert.deepStrictEqual(yield* concurrently(10, (each) => query(each)), numbers(10))
       assert.deepStrictEqual(sizes(), [10, 6, 2])
     }))
 
-  it.effect("are asked one by one if the member answers one at a time, as earlier releases do", () =>
+  it.effect("are sent one by one if the member returns one result at a time, as older versions do", () =>
     Effect.gen(function*() {
-      const { ask, sizes } = yield* start(1)
-      assert.deepStrictEqual(yield* together(5, (each) => ask(each)), numbers(5))
+      const { query, sizes } = yield* start(1)
+      assert.deepStrictEqual(yield* concurrently(5, (each) => query(each)), numbers(5))
       assert.deepStrictEqual(sizes(), [5, 1, 1, 1, 1])
     }))
 })
@@ -171,15 +171,15 @@ class Doubler extends Replicated.Service<Doubler>()("app/Doubler", {
   }
 }) {}
 
-/** A member whose state machine answers when the test says so. */
+/** A member whose queries are completed manually by the test. */
 const member = Effect.fnUntraced(function*(requests: ReadonlyArray<number>) {
-  const questions: Array<ReadRequest> = []
+  const reads: Array<ReadRequest> = []
   const described = Registry.find(Doubler)
   const options: QueryHandler.Options = {
     deadlines: yield* Deadlines.make,
     reads: {
-      submit: (question) => void questions.push(question),
-      cancel: (question) => void (question.answer = undefined)
+      submit: (read) => void reads.push(read),
+      cancel: (read) => void (read.answer = undefined)
     },
     applied: () => 1,
     services: new Map([[described.id, { described, ...Operations.of(described) }]])
@@ -187,61 +187,61 @@ const member = Effect.fnUntraced(function*(requests: ReadonlyArray<number>) {
   const [see, ...more] = requests.map((of) => ["app/Doubler", "Twice", { of }] as const)
   const request = see === undefined ? assert.fail() : { see, more, seen: 1, wait: 1000, speaks: 2 }
   const answer = yield* Effect.forkChild(QueryHandler.handle(options, request, 1000), { startImmediately: true })
-  return { answer: Fiber.join(answer), questions }
+  return { answer: Fiber.join(answer), reads }
 })
 
-describe("a member that is asked several queries in one request", () => {
-  it.effect("answers once it has answered all", () =>
+describe("a member that receives several queries in one request", () => {
+  it.effect("responds once all have completed", () =>
     Effect.gen(function*() {
-      const { answer, questions } = yield* member([1, 2, 3])
-      questions.forEach((question, place) => question.answer?.(Exit.succeed(place)))
+      const { answer, reads } = yield* member([1, 2, 3])
+      reads.forEach((read, index) => read.answer?.(Exit.succeed(index)))
       assert.deepStrictEqual(yield* answer, { outcomes: [{ ok: 0 }, { ok: 1 }, { ok: 2 }] })
     }))
 
-  it.effect("answers the first ones if the others take long, and gives the others up", () =>
+  it.effect("returns the first results and cancels the rest if they are slow", () =>
     Effect.gen(function*() {
-      const { answer, questions } = yield* member([1, 2, 3, 4])
-      questions[0]?.answer?.(Exit.succeed(0))
+      const { answer, reads } = yield* member([1, 2, 3, 4])
+      reads[0]?.answer?.(Exit.succeed(0))
       yield* TestClock.adjust(100)
-      questions[1]?.answer?.(Exit.succeed(1))
+      reads[1]?.answer?.(Exit.succeed(1))
       assert.deepStrictEqual(yield* answer, { outcomes: [{ ok: 0 }, { ok: 1 }] })
-      assert.deepStrictEqual(questions.map((question) => question.answer), [undefined, undefined, undefined, undefined])
+      assert.deepStrictEqual(reads.map((read) => read.answer), [undefined, undefined, undefined, undefined])
     }))
 
-  it.effect("gives the others up once an answer fills the response", () =>
+  it.effect("cancels the remaining queries once a result fills the response", () =>
     Effect.gen(function*() {
-      const { answer, questions } = yield* member([1, 2])
-      questions[0]?.answer?.(Exit.succeed("x".repeat(2 ** 21)))
-      assert.isUndefined(questions[1]?.answer)
+      const { answer, reads } = yield* member([1, 2])
+      reads[0]?.answer?.(Exit.succeed("x".repeat(2 ** 21)))
+      assert.isUndefined(reads[1]?.answer)
       assert.lengthOf((yield* answer).outcomes ?? [], 1)
     }))
 
-  it.effect("answers the others if one of them makes no sense", () =>
+  it.effect("returns the other results if one query is invalid", () =>
     Effect.gen(function*() {
-      const { answer, questions } = yield* member([1, 0.5])
-      questions[0]?.answer?.(Exit.succeed(0))
+      const { answer, reads } = yield* member([1, 0.5])
+      reads[0]?.answer?.(Exit.succeed(0))
       const { outcomes = [] } = yield* answer
       assert.deepStrictEqual(outcomes.map((outcome) => Object.keys(outcome)), [["ok"], ["died"]])
     }))
 
-  it.effect("gives no answer to the wrong query if the first one takes longest", () =>
+  it.effect("does not attribute a result to the wrong query if the first one is slowest", () =>
     Effect.gen(function*() {
-      const { answer, questions } = yield* member([1, 2])
-      questions[1]?.answer?.(Exit.succeed(7))
+      const { answer, reads } = yield* member([1, 2])
+      reads[1]?.answer?.(Exit.succeed(7))
       yield* TestClock.adjust(1000)
       assert.deepStrictEqual(yield* answer, { outcomes: [{ open: true }] })
     }))
 
-  it.effect("answers the others if an answer does not fit its schema", () =>
+  it.effect("returns the other results if one result does not match its schema", () =>
     Effect.gen(function*() {
-      const { answer, questions } = yield* member([1, 2])
-      for (const [place, value] of [0.5, 7].entries()) questions[place]?.answer?.(Exit.succeed(value))
+      const { answer, reads } = yield* member([1, 2])
+      for (const [index, value] of [0.5, 7].entries()) reads[index]?.answer?.(Exit.succeed(value))
       const { outcomes: [first, second] = [] } = yield* answer
       assert.isTrue(first !== undefined && "died" in first)
       assert.deepStrictEqual(second, { ok: 7 })
     }))
 
-  it.effect("says why it cannot answer, so that the client asks another member", () =>
+  it.effect("reports why it cannot serve them, so that the client fails over", () =>
     Effect.gen(function*() {
       for (
         const [exit, response] of [
@@ -251,13 +251,13 @@ describe("a member that is asked several queries in one request", () => {
           [Exit.die(new Error("it threw")), { outcomes: [{ died: "it threw" }, { died: "it threw" }] }]
         ] as const
       ) {
-        const { answer, questions } = yield* member([1, 2])
-        for (const question of questions) question.answer?.(exit)
+        const { answer, reads } = yield* member([1, 2])
+        for (const read of reads) read.answer?.(exit)
         assert.deepStrictEqual(yield* answer, response)
       }
     }))
 
-  it.effect("says that it has no answer yet", () =>
+  it.effect("reports them as pending at the deadline", () =>
     Effect.gen(function*() {
       const { answer } = yield* member([1, 2])
       yield* TestClock.adjust(1000)

@@ -1,4 +1,4 @@
-/** A node that is closed in good order: it costs the others no time without a leader, and no caller an answer. */
+/** Tests graceful shutdown: the cluster is not left without a leader, and requests in flight complete. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Fiber } from "effect"
 import { TestClock } from "effect/testing"
@@ -8,55 +8,55 @@ const { result, seeded } = TestNodes
 
 const config = { shutdownTimeout: 1000, electionTimeout: 5000, heartbeatInterval: 500 }
 
-describe("a leader that is closed", () => {
-  it.effect("hands over first, so that writes go on at once", () =>
+describe("a leader that shuts down", () => {
+  it.effect("transfers leadership first, so that writes continue immediately", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config })
       const leader = yield* nodes.awaitLeader
       yield* result(leader.raft.propose("a"))
       yield* TestClock.adjust(1000)
 
-      const begin = yield* Clock.currentTimeMillis
+      const startedAt = yield* Clock.currentTimeMillis
       yield* result(nodes.stop(leader.id))
       const next = yield* nodes.awaitLeader
       assert.deepStrictEqual(yield* result(next.raft.propose("b")), Exit.succeed(2))
 
-      assert.isBelow((yield* Clock.currentTimeMillis) - begin, 100)
+      assert.isBelow((yield* Clock.currentTimeMillis) - startedAt, 100)
     })))
 
-  it.effect("hands over to a member that is alive, although another one has as much of the log", () =>
+  it.effect("transfers leadership to a live member, even if a stopped one has an equally long log", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1", "n2", "n3", "n4", "n5"], config })
       const leader = yield* nodes.awaitLeader
       yield* result(leader.raft.propose("a"))
       yield* TestClock.adjust(1000)
-      const first = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("the leader is alone")
+      const first = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is no follower")
       yield* result(nodes.stop(first.id))
       yield* TestClock.adjust(2 * config.electionTimeout)
 
-      const begin = yield* Clock.currentTimeMillis
+      const startedAt = yield* Clock.currentTimeMillis
       yield* result(nodes.stop(leader.id))
       yield* nodes.awaitLeader
 
-      assert.isBelow((yield* Clock.currentTimeMillis) - begin, 100)
+      assert.isBelow((yield* Clock.currentTimeMillis) - startedAt, 100)
     })))
 
-  it.effect("hands over as well when its program is interrupted, as by a signal", () =>
+  it.effect("also transfers leadership when the application is interrupted, as by a signal", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config })
       const leader = yield* nodes.awaitLeader
-      const program = yield* Effect.forkChild(Effect.ensuring(Effect.never, nodes.stop(leader.id)), {
+      const application = yield* Effect.forkChild(Effect.ensuring(Effect.never, nodes.stop(leader.id)), {
         startImmediately: true
       })
 
-      const begin = yield* Clock.currentTimeMillis
-      yield* result(Fiber.interrupt(program))
+      const startedAt = yield* Clock.currentTimeMillis
+      yield* result(Fiber.interrupt(application))
       yield* nodes.awaitLeader
 
-      assert.isBelow((yield* Clock.currentTimeMillis) - begin, 100)
+      assert.isBelow((yield* Clock.currentTimeMillis) - startedAt, 100)
     })))
 
-  it.effect("stops without delay on a clock that stands still", () =>
+  it.effect("stops without delay on a frozen clock", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config })
       const leader = yield* nodes.awaitLeader
@@ -68,7 +68,7 @@ describe("a leader that is closed", () => {
       assert.lengthOf(nodes.running(), 2)
     })))
 
-  it.effect("goes on for no longer than `shutdownTimeout` if nobody can take over", () =>
+  it.effect("stops within `shutdownTimeout` if no member can take over", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config })
       const leader = yield* nodes.awaitLeader
@@ -83,7 +83,7 @@ describe("a leader that is closed", () => {
       assert.strictEqual((yield* Fiber.join(lost))._tag, "Fatal")
     })))
 
-  it.effect("waits no longer for its successor than the others need to elect one by themselves", () =>
+  it.effect("waits for the transfer for at most one election timeout", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { ...config, electionTimeout: 1000, shutdownTimeout: 4000 } })
       const leader = yield* nodes.awaitLeader
@@ -95,7 +95,7 @@ describe("a leader that is closed", () => {
     })))
 })
 
-describe("a node that is closed", () => {
+describe("a node that shuts down", () => {
   const storage: TestNodes.Options["storage"] = (_, usual) => ({
     ...usual,
     write: (writes) => Effect.andThen(Effect.sleep(200), usual.write(writes)),
@@ -109,22 +109,22 @@ describe("a node that is closed", () => {
     [
       ["a command", (raft) => raft.propose("b")],
       ["a read", (raft) => raft.read("count")],
-      ["a request for a snapshot", (raft) => raft.snapshot]
+      ["a snapshot request", (raft) => raft.snapshot]
     ]
 
   it.effect.each(requests)(
-    "answers %s that is under way, and takes no more",
-    ([, ask]) =>
+    "completes %s that is in flight, and rejects new ones",
+    ([, submit]) =>
       seeded(Effect.gen(function*() {
         const nodes = yield* TestNodes.make({ ids: ["n1"], config, machine, storage })
         const { raft } = yield* nodes.awaitLeader
         yield* result(raft.propose("a"))
-        const open = yield* Effect.forkChild(Effect.exit(ask(raft)), { startImmediately: true })
+        const open = yield* Effect.forkChild(Effect.exit(submit(raft)), { startImmediately: true })
         yield* TestClock.adjust(1)
 
         const closing = yield* Effect.forkChild(nodes.stop("n1"), { startImmediately: true })
         yield* TestClock.adjust(10)
-        const late = yield* TestNodes.elapse(Effect.flip(ask(raft)), 0)
+        const late = yield* TestNodes.elapse(Effect.flip(submit(raft)), 0)
         yield* TestClock.adjust(800)
 
         assert.isTrue(Exit.isSuccess(yield* Fiber.join(open)))

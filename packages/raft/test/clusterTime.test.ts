@@ -1,11 +1,11 @@
-/** Tests the clock that leases use: it must never run faster than time itself. */
+/** Tests the cluster clock that leases use: it must never run faster than real time. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
 import { ClusterTime } from "../src/internal/commands/time/clusterTime.ts"
 import * as SetClock from "./SetClock.ts"
 
-/** A node that has just applied an entry with the time 1000, half a second after its start. */
+/** A node that has just applied an entry with timestamp 1000, half a second after starting. */
 const make = Effect.gen(function*() {
   const time = new ClusterTime(yield* SetClock.setBack)
   yield* TestClock.adjust(500)
@@ -13,8 +13,8 @@ const make = Effect.gen(function*() {
   return time
 })
 
-describe("the clock of the cluster", () => {
-  it.effect("begins with its first leader", () =>
+describe("the cluster clock", () => {
+  it.effect("starts with the first leader", () =>
     Effect.gen(function*() {
       const time = new ClusterTime(yield* SetClock.setBack)
       yield* TestClock.adjust(50)
@@ -23,7 +23,7 @@ describe("the clock of the cluster", () => {
       assert.strictEqual(time.now({ term: 1, silence: 0 }), 50)
     }))
 
-  it.effect("runs on while one node leads, however long its commands take to be applied", () =>
+  it.effect("keeps running under one leader, however long its commands take to apply", () =>
     Effect.gen(function*() {
       const time = yield* make
       yield* TestClock.adjust(50)
@@ -33,17 +33,17 @@ describe("the clock of the cluster", () => {
       assert.strictEqual(time.now({ term: 1, silence: 0 }), 1080)
     }))
 
-  it.effect("leaves out the time without a leader, and begins no earlier than the last time in the log", () =>
+  it.effect("excludes time without a leader, and resumes no earlier than the last timestamp in the log", () =>
     Effect.gen(function*() {
       const time = yield* make
       yield* TestClock.adjust(300)
       assert.strictEqual(time.now({ term: 1, silence: 200 }), 1100)
 
-      // The node has applied the last entries long after it heard the leader.
+      // The node applied the last entries long after its last contact with the leader.
       assert.strictEqual((yield* make).now({ term: 2, silence: 5000 }), 1000)
     }))
 
-  it.effect("goes on if the same node wins again, although it has heard no other leader for long", () =>
+  it.effect("continues if the same node is re-elected, despite a long time without contact from another leader", () =>
     Effect.gen(function*() {
       const time = yield* make
       yield* TestClock.adjust(300)
@@ -55,7 +55,7 @@ describe("the clock of the cluster", () => {
       assert.strictEqual(time.now({ term: 3, silence: 50_900 }), 51_100)
     }))
 
-  it.effect("goes by the log if another node has led meanwhile, or leases of that time would end early", () =>
+  it.effect("resumes from the log if another node led in between, so that its leases do not expire early", () =>
     Effect.gen(function*() {
       const time = yield* make
       time.now({ term: 1, silence: 0 })

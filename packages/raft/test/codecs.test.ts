@@ -11,7 +11,7 @@ const codecs = Codecs.make({
 })
 
 describe("a command in the log", () => {
-  it.each(tags)("is JSON and is decoded to the same command, whatever its name: %j", (tag) => {
+  it.each(tags)("is JSON and round-trips, whatever its name: %j", (tag) => {
     const given = { at: new Date(1), words: [",", "]", `"`] }
 
     const text = codecs.encodeCommand(tag, given)
@@ -21,7 +21,7 @@ describe("a command in the log", () => {
     assert.deepStrictEqual(codecs.decodeCommand(JSON.stringify(JSON.parse(text), null, 2)), [tag, given])
   })
 
-  it("has no number that would arrive as a text, and no text that would arrive as a number", () => {
+  it("is rejected if a number would decode as a string, or a string as a number", () => {
     const encode = (value: Schema.Codec<unknown, unknown>) => {
       const { encodeCommand } = Codecs.make({
         state: Schema.Int,
@@ -29,14 +29,14 @@ describe("a command in the log", () => {
       })
       return (given: unknown) => encodeCommand("Put", { value: given })
     }
-    const [textFirst, numberFirst] = [
+    const [stringFirst, numberFirst] = [
       encode(Schema.Union([Schema.String, Schema.Number])),
       encode(Schema.Union([Schema.Number, Schema.String]))
     ]
 
-    assert.throws(() => textFirst(Number.NaN), /not written to the log: .*NaN would come back as a text/)
-    assert.throws(() => numberFirst("NaN"), /not written to the log: .*a text would come back as NaN/)
-    for (const put of [textFirst, numberFirst]) for (const given of [1.5, "1.5", ""]) assert.include(put(given), "Put")
+    assert.throws(() => stringFirst(Number.NaN), /not written to the log: .*NaN would be restored as a string/)
+    assert.throws(() => numberFirst("NaN"), /not written to the log: .*a string would be restored as NaN/)
+    for (const put of [stringFirst, numberFirst]) for (const given of [1.5, "1.5", ""]) assert.include(put(given), "Put")
   })
 
   const json = `{"at":"1970-01-01T00:00:00.001Z","words":[]}`
@@ -52,11 +52,11 @@ describe("a command in the log", () => {
     [`["Add",${json}`, /JSON/],
     [`["Add",${json}}`, /JSON/],
     [`["Add",${json}]]`, /JSON/]
-  ])("is refused if this release cannot read it: %s", (text, error) => {
+  ])("is rejected if this version cannot decode it: %s", (text, error) => {
     assert.throws(() => codecs.decodeCommand(text), error)
   })
 
-  it("makes nodes wait for another release if that could read it, and only then", () => {
+  it("makes nodes wait for a newer version only if one could decode it", () => {
     const Deep = Schema.String.pipe(Schema.decodeTo(
       Schema.String,
       SchemaTransformation.transform<string, string>({
@@ -81,7 +81,7 @@ describe("a command in the log", () => {
   })
 })
 
-describe("a payload that does not survive encoding", () => {
+describe("a payload that does not round-trip", () => {
   const Picky = Schema.String.pipe(Schema.decodeTo(
     Schema.String,
     SchemaTransformation.transform({
@@ -101,14 +101,14 @@ describe("a payload that does not survive encoding", () => {
   it.each([
     ["undefined", "Any", { args: undefined }],
     ["a function", "Any", { args: () => 1 }],
-    ["an object that writes itself as nothing", "Any", { args: { toJSON: () => undefined } }],
-    ["a text that the schema does not read", "Put", { text: "gone" }],
-    ["a text that the schema transforms", "Pick", { text: "gone" }]
-  ])("is refused before it is written: %s", (_, tag, payload) => {
+    ["an object whose toJSON returns undefined", "Any", { args: { toJSON: () => undefined } }],
+    ["a string that the schema cannot decode", "Put", { text: "gone" }],
+    ["a string that the schema transforms", "Pick", { text: "gone" }]
+  ])("is rejected before it is written: %s", (_, tag, payload) => {
     assert.throws(() => codecs.encodeCommand(tag, payload), /was not written to the log/)
   })
 
-  it("is refused", () => {
+  it("is rejected if the command is unknown", () => {
     assert.strictEqual(codecs.encodeCommand("Put", { any: [1], text: "here" }), `["Put",{"any":[1],"text":"here"}]`)
     assert.throws(() => codecs.encodeCommand("Nobody", {}), /no command Nobody/)
   })

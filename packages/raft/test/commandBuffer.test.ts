@@ -1,4 +1,4 @@
-/** Tests that commands come into the log, and out of it, as they would one by one. */
+/** Tests that batched encoding and decoding of commands matches doing it one command at a time. */
 import { assert, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
 import * as Text from "effect-raft/shared/Text"
@@ -11,21 +11,21 @@ import { Chance } from "./Chance.ts"
 
 const characters = ["a", "7", "\"", "\u0001", "\u007f", "é", "語", "🙂", "\ud800", "x".repeat(100)]
 
-/** Texts of ASCII alone in half of the batches, and in some also bytes that are no text. */
-const commandsOf = (chance: Chance): ReadonlyArray<string | Uint8Array> => {
-  const own = characters.slice(0, chance.happens() ? 5 : characters.length)
-  const hasBytes = chance.happens()
-  return Array.from({ length: chance.between(1, 12) }, () =>
-    hasBytes && chance.happens()
-      ? chance.bytes(chance.between(0, 9))
-      : Array.from({ length: chance.between(0, 30) }, () => chance.pick(own)).join(""))
+/** Random commands. Half of the batches have only ASCII strings, and some also contain raw bytes. */
+const commandsOf = (random: Chance): ReadonlyArray<string | Uint8Array> => {
+  const alphabet = characters.slice(0, random.happens() ? 5 : characters.length)
+  const hasBytes = random.happens()
+  return Array.from({ length: random.between(1, 12) }, () =>
+    hasBytes && random.happens()
+      ? random.bytes(random.between(0, 9))
+      : Array.from({ length: random.between(0, 30) }, () => random.pick(alphabet)).join(""))
 }
 
-it("a batch has the entries that its commands would have one by one, and is read back in one go", () => {
+it("a batch has the same entries as its commands written individually, and decodes in one pass", () => {
   const buffer = new CommandBuffer()
   for (let seed = 1; seed <= 100; seed++) {
-    const chance = new Chance(seed)
-    const commands = commandsOf(chance)
+    const random = new Chance(seed)
+    const commands = commandsOf(random)
     const payloads = commands.map((each) => typeof each === "string" ? Text.encode(each) : each)
     for (const each of commands) buffer.add(each)
     assert.strictEqual(buffer.count, commands.length)
@@ -33,13 +33,13 @@ it("a batch has the entries that its commands would have one by one, and is read
     const entries = Entries.commands(5, 2, payloads)
     assert.deepStrictEqual({ bytes, ends }, { bytes: entries.bytes, ends: entries.ends })
 
-    const stamped = chance.happens() ? stamp(entries, 9) : entries
+    const stamped = random.happens() ? stamp(entries, 9) : entries
     const read = Deduplicate.read({ ...entries, ...stamped }, new SessionTable(), false)
     const now = stamped === entries ? 0 : 9
-    const expected = payloads.map((payload, place) => ({ position: { term: 2, index: 5 + place }, payload, now }))
+    const expected = payloads.map((payload, offset) => ({ position: { term: 2, index: 5 + offset }, payload, now }))
     assert.deepStrictEqual(read.commands.toArray(), expected)
     for (const packed of [read.commands, PackedCommands.of(expected)]) {
-      assert.deepStrictEqual(payloads.map((_, place) => packed.decoder()(place)), payloads.map(textOf))
+      assert.deepStrictEqual(payloads.map((_, offset) => packed.decoder()(offset)), payloads.map(textOf))
     }
   }
 })

@@ -10,15 +10,15 @@ import { logged } from "./TypedNodes.ts"
 const Add = Replicated.command({ payload: { amount: Schema.Int }, success: Schema.Int })
 const Double = Replicated.command({ payload: {}, success: Schema.Int })
 
-/** Two releases of one service. The later one has a command more, and a field. */
-class Early extends Replicated.Service<Early>()("app/Counter", {
+/** Two versions of one service. The newer one adds a command and a field. */
+class Older extends Replicated.Service<Older>()("app/Counter", {
   state: Schema.Int,
   commands: { Add },
   queries: {}
 }) {
-  static readonly layer = Early.toLayer(0, { Add: (total, { amount }) => [total + amount, total + amount] })
+  static readonly layer = Older.toLayer(0, { Add: (total, { amount }) => [total + amount, total + amount] })
 }
-class Late extends Replicated.Service<Late>()("app/Counter", {
+class Newer extends Replicated.Service<Newer>()("app/Counter", {
   state: Schema.Int,
   commands: {
     Add: Replicated.command({
@@ -29,18 +29,18 @@ class Late extends Replicated.Service<Late>()("app/Counter", {
   },
   queries: {}
 }) {
-  static readonly layer = Late.toLayer(0, {
+  static readonly layer = Newer.toLayer(0, {
     Add: (total, { amount, times = 1 }) => [total + amount * times, total + amount * times],
     Double: (total) => [2 * total, 2 * total]
   })
 }
 
-/** Asks again while a member lacks the command. */
-const patiently = <A>(effect: Effect.Effect<A, Replicated.RequestError>) =>
+/** Retries while a member lacks the command. */
+const retryWhileBusy = <A>(effect: Effect.Effect<A, Replicated.RequestError>) =>
   Effect.retry(effect, { while: ({ _tag }) => _tag === "Busy", schedule: Schedule.spaced("1 second"), times: 10 })
 
-describe("while the nodes of a cluster run two releases of a service", () => {
-  it.effect("the first command of a service is refused, too", () =>
+describe("while a cluster runs two versions of a service", () => {
+  it.effect("a command is rejected even if the older version has no commands at all", () =>
     Effect.gen(function*() {
       class Silent extends Replicated.Service<Silent>()("app/Counter", {
         state: Schema.Int,
@@ -50,83 +50,83 @@ describe("while the nodes of a cluster run two releases of a service", () => {
         static readonly layer = Silent.toLayer(0, {})
       }
       const cluster = yield* TypedCluster.make()
-      const first = yield* cluster.start("n1", Early.layer)
-      yield* cluster.start("n2", Early.layer)
+      const first = yield* cluster.start("n1", Older.layer)
+      yield* cluster.start("n2", Older.layer)
       yield* cluster.start("n3", Silent.layer)
       yield* cluster.lead("n1")
       yield* Effect.sleep("1 second")
 
-      const error = yield* Effect.flip(Context.get(first, Early).Add({ amount: 1 }))
+      const error = yield* Effect.flip(Context.get(first, Older).Add({ amount: 1 }))
 
-      assert.match(error.message, /app\/Counter\.Add is refused until n3 runs/)
+      assert.match(error.message, /app\/Counter\.Add is rejected until n3 runs/)
     }).pipe(Effect.provide(RunningClock.layer), Effect.scoped))
 
-  it.effect("what one of them does not know is refused: a command, or a field. It works once all have it", () => {
+  it.effect("a command or field that one version lacks is rejected until all members have it", () => {
     const { layer: logger, lines } = logged()
     return Effect.gen(function*() {
       const cluster = yield* TypedCluster.make()
-      const first = yield* cluster.start("n1", Late.layer)
-      yield* cluster.start("n2", Late.layer)
-      yield* cluster.start("n3", Early.layer)
+      const first = yield* cluster.start("n1", Newer.layer)
+      yield* cluster.start("n2", Newer.layer)
+      yield* cluster.start("n3", Older.layer)
       yield* cluster.lead("n1")
-      const counter = Context.get(first, Late)
+      const counter = Context.get(first, Newer)
 
       assert.strictEqual(yield* counter.Add({ amount: 3 }), 3)
-      assert.match((yield* Effect.flip(counter.Double())).message, /app\/Counter\.Double is refused until n3 runs/)
+      assert.match((yield* Effect.flip(counter.Double())).message, /app\/Counter\.Double is rejected until n3 runs/)
       assert.strictEqual((yield* Effect.flip(counter.Add({ amount: 1, times: 3 })))._tag, "Busy")
-      assert.include(lines.join("\n"), "app/Counter.Double is refused until n3")
-      assert.include(lines.join("\n"), "the field times of app/Counter.Add is refused until n3")
+      assert.include(lines.join("\n"), "app/Counter.Double is rejected until n3")
+      assert.include(lines.join("\n"), "the field times of app/Counter.Add is rejected until n3")
 
-      yield* cluster.start("n3", Late.layer)
-      assert.strictEqual(yield* patiently(counter.Double()), 6)
-      assert.strictEqual(yield* patiently(counter.Add({ amount: 1, times: 3 })), 9)
+      yield* cluster.start("n3", Newer.layer)
+      assert.strictEqual(yield* retryWhileBusy(counter.Double()), 6)
+      assert.strictEqual(yield* retryWhileBusy(counter.Add({ amount: 1, times: 3 })), 9)
     }).pipe(Effect.provide([logger, RunningClock.layer]), Effect.scoped)
   })
 })
 
-describe("a check of commands", () => {
-  type Told = Record<string, ReadonlyArray<string> | null>
-  /** `commands` are those of this node. A member of an earlier version of the library `told` what it knows. */
-  const checkOf = (commands: CommandCompatibility.Commands) => (told: Told | undefined) =>
+describe("the command compatibility check", () => {
+  type Advertised = Record<string, ReadonlyArray<string> | null>
+  /** `commands` are this node's; `advertised` are those of a member that runs an older library version. */
+  const checkOf = (commands: CommandCompatibility.Commands) => (advertised: Advertised | undefined) =>
     CommandCompatibility.make({
       first: "app/Counter",
       commands,
       codecs: { acceptPayload: (_, json) => json },
       nameOf: (tag) => tag
-    }, [{ id: "n2", attributes: told === undefined ? {} : { "effect-raft/commands": JSON.stringify(told) } }])
+    }, [{ id: "n2", attributes: advertised === undefined ? {} : { "effect-raft/commands": JSON.stringify(advertised) } }])
   const check = checkOf(CommandCompatibility.commandsOf({
     Add: { payload: Schema.Struct({ amount: Schema.Int }) },
     Double: { payload: Schema.Struct({}) }
   }))
   const add = JSON.stringify(["Add", { amount: 1 }])
 
-  it("passes everything while the members tell the same, or nothing", () => {
-    for (const told of [{ Add: ["amount"], Double: [] }, { Add: null, Double: null }, undefined]) {
-      assert.isTrue(check(told).isUniform, JSON.stringify(told))
-      assert.isUndefined(check(told).obstacle(add))
+  it("accepts everything while the members advertise the same commands, or none", () => {
+    for (const advertised of [{ Add: ["amount"], Double: [] }, { Add: null, Double: null }, undefined]) {
+      assert.isTrue(check(advertised).isUniform, JSON.stringify(advertised))
+      assert.isUndefined(check(advertised).obstacle(add))
     }
   })
 
-  it("refuses what a member does not know, and names the member", () => {
+  it("rejects what a member does not support, and names the member", () => {
     assert.match(check({ Add: [], Double: [] }).obstacle(add)?.reason ?? "", /the field amount of Add .* until n2 runs/)
-    assert.match(check({ Double: [] }).obstacle(add)?.reason ?? "", /^Add is refused until n2 runs/)
-    assert.match(check({ "app/Counter/Add": [], Other: [] }).obstacle(add)?.reason ?? "", /must stay the first/)
+    assert.match(check({ Double: [] }).obstacle(add)?.reason ?? "", /^Add is rejected until n2 runs/)
+    assert.match(check({ "app/Counter/Add": [], Other: [] }).obstacle(add)?.reason ?? "", /must remain the first/)
     assert.isUndefined(check({ Add: [], Double: [] }).obstacle(JSON.stringify(["Add", {}])), "the field is not used")
     const withoutDouble = check({ Add: ["amount"] })
     assert.deepStrictEqual([withoutDouble.isUniform, withoutDouble.obstacle(add)], [false, undefined])
   })
 
-  it("looks at each command while a member knows more than this node", () => {
+  it("inspects each command while a member supports more than this node", () => {
     assert.isFalse(check({ Add: ["amount"], Double: [], Halve: [] }).isUniform)
     assert.isFalse(check({ Add: ["amount", "times"], Double: [] }).isUniform)
   })
 
-  it("tells what is no command from what a later release may know", () => {
+  it("distinguishes a malformed command from one that a newer version may support", () => {
     for (const text of ["", "{}", "[1,2]"]) assert.isTrue(check(undefined).obstacle(text)?.isFinal)
   })
 })
 
-describe("a field that has another name in the code", () => {
+describe("a field whose name in code differs from its JSON name", () => {
   const named = (payload: Schema.Codec<unknown, unknown>) => CommandCompatibility.commandsOf({ Hold: { payload } })
   const seat = Schema.Struct({ guest: Schema.String })
   const [before, after, next] = [
@@ -138,7 +138,7 @@ describe("a field that has another name in the code", () => {
       )
     )
   ]
-  /** Why `own` refuses a command while a member runs `other`; undefined if it does not. */
+  /** Why `own` rejects a command while a member advertises `attributes`, or undefined if it does not. */
   const reason = (
     own: CommandCompatibility.Commands,
     attributes: Readonly<Record<string, string>>,
@@ -149,7 +149,7 @@ describe("a field that has another name in the code", () => {
       [{ id: "n2", attributes }]
     ).obstacle(JSON.stringify(["Hold", json]))?.reason
 
-  it("disturbs nobody, and a new one is known by its name in the JSON", () => {
+  it("causes no rejection, and a new one is identified by its JSON name", () => {
     for (const own of [before, after, next]) {
       for (const other of [before, after, next]) {
         assert.isUndefined(reason(own, CommandCompatibility.withCommands(other)))
@@ -161,7 +161,7 @@ describe("a field that has another name in the code", () => {
     )
   })
 
-  it("is known to members of earlier versions of the library, which tell and ask for the names in the code", () => {
+  it("stays compatible with older library versions, which advertise and check the names in code", () => {
     assert.isUndefined(reason(after, { "effect-raft/commands": `{"Hold":["guest"]}` }))
     assert.include(CommandCompatibility.withCommands(after)["effect-raft/commands"], "guest")
   })
@@ -176,7 +176,7 @@ describe("the fields of a payload", () => {
     prices: Schema.Record(Schema.String, Schema.NullOr(Schema.Struct({ cents: Schema.Int })))
   }))
 
-  it("are found at any depth, and so is whether a value uses them", () => {
+  it("are found at any depth, as is their use in a value", () => {
     const names = ["lines", "lines.*.id", "lines.*.note", "prices", "prices.*.cents"]
     assert.deepStrictEqual(fields.map(nameOf), names)
 
@@ -192,7 +192,7 @@ describe("the fields of a payload", () => {
     assert.deepStrictEqual(used(null), [])
   })
 
-  it("are found in classes, options, maps and schemas that contain themselves", () => {
+  it("are found in classes, options, maps and recursive schemas", () => {
     class Part extends Schema.Class<Part>("Part")({ id: Schema.Int }) {}
     const Tree: Schema.Codec<unknown, unknown> = Schema.Struct({ below: Schema.Array(Schema.suspend(() => Tree)) })
     const names = (schema: Schema.Codec<unknown, unknown>) => [...new Set(jsonOf(schema).map(nameOf))]
@@ -202,16 +202,16 @@ describe("the fields of a payload", () => {
     assert.deepStrictEqual(names(Tree), ["below"])
   })
 
-  it("are left out of what a node tells if they take too much room, and then the commands", () => {
-    const told = (length: number) => {
+  it("are dropped from the peer metadata if it is too large, and then so are the commands", () => {
+    const advertised = (length: number) => {
       const long = "x".repeat(length)
       const attributes = CommandCompatibility.withCommands(new Map([["Add", { inJson: [[long]], inCode: [] }]]), {
         url: "here"
       })
       return Object.values(attributes).map((value) => value.replace(long, "x"))
     }
-    assert.deepStrictEqual(told(1000), ["here", `{"Add":["x"]}`, "json"])
-    assert.deepStrictEqual(told(3000), ["here", `{"Add":null}`, "json"])
+    assert.deepStrictEqual(advertised(1000), ["here", `{"Add":["x"]}`, "json"])
+    assert.deepStrictEqual(advertised(3000), ["here", `{"Add":null}`, "json"])
     assert.deepStrictEqual(
       Object.keys(CommandCompatibility.withCommands(new Map([["x".repeat(3000), { inJson: [], inCode: [] }]]))),
       []

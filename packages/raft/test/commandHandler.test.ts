@@ -1,4 +1,4 @@
-/** Tests in which words a member tells a client what became of its command. */
+/** Tests how a member encodes the outcome of a command for a remote client. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Schema } from "effect"
 import { Busy, Unknown } from "effect-raft/RaftError"
@@ -16,8 +16,8 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
   queries: {}
 }) {}
 
-/** Asks a member whose state machine has this outcome for the command, or whose door refuses it. */
-const answer = Effect.fnUntraced(function*(outcome: Outcome | Busy, speaks?: number, found?: Outcome) {
+/** Sends a command to a member that produces this outcome, or whose admission check rejects it. */
+const handle = Effect.fnUntraced(function*(outcome: Outcome | Busy, speaks?: number, found?: Outcome) {
   const described = Registry.find(Counter)
   const submit: Sessions["submit"] = ({ commands }, receive) => {
     if (commands[0] !== undefined && !(outcome instanceof Busy)) receive(0, outcome)
@@ -45,7 +45,7 @@ const answer = Effect.fnUntraced(function*(outcome: Outcome | Busy, speaks?: num
   return outcomes[0]
 })
 
-it.effect("a member says what became of a command, so that the client knows whether to ask another one", () =>
+it.effect("a member reports a command's outcome, so that the client can decide whether to fail over", () =>
   Effect.gen(function*() {
     const busy = new Busy({ retryAfter: 250, reason: "n2 lacks it" })
     for (
@@ -56,14 +56,14 @@ it.effect("a member says what became of a command, so that the client knows whet
         [Exit.die(new Error("it threw")), { died: "it threw" }],
         [busy, { busy: 250, reason: "n2 lacks it" }]
       ] as const
-    ) assert.deepStrictEqual(yield* answer(outcome, 2), expected)
-    assert.match(JSON.stringify(yield* answer(Exit.succeed("seven"), 2)), /"died":"the reply of Add does not fit/)
-    // Another member may have accepted what this one refuses.
-    const withdrawn = Exit.fail(new Busy({ retryAfter: 1 }))
-    assert.deepStrictEqual(yield* answer(busy, 2, withdrawn), { busy: 250, reason: "n2 lacks it", isWithdrawn: true })
-    assert.deepStrictEqual(yield* answer(busy, 2, Exit.succeed(7)), { ok: 7 })
-    assert.match(JSON.stringify(yield* answer(withdrawn, 2)), /"busy":1,.*"isWithdrawn":true/)
-    assert.deepStrictEqual(yield* answer(withdrawn), { lost: true })
-    // A client of an earlier release does not know the word.
-    assert.deepStrictEqual(yield* answer(busy), { lost: true })
+    ) assert.deepStrictEqual(yield* handle(outcome, 2), expected)
+    assert.match(JSON.stringify(yield* handle(Exit.succeed("seven"), 2)), /"died":"the reply of Add does not match/)
+    // Another member may have accepted the command that this one rejects.
+    const cancelled = Exit.fail(new Busy({ retryAfter: 1 }))
+    assert.deepStrictEqual(yield* handle(busy, 2, cancelled), { busy: 250, reason: "n2 lacks it", isWithdrawn: true })
+    assert.deepStrictEqual(yield* handle(busy, 2, Exit.succeed(7)), { ok: 7 })
+    assert.match(JSON.stringify(yield* handle(cancelled, 2)), /"busy":1,.*"isWithdrawn":true/)
+    assert.deepStrictEqual(yield* handle(cancelled), { lost: true })
+    // A client of an older version does not support the `busy` outcome.
+    assert.deepStrictEqual(yield* handle(busy), { lost: true })
   }))

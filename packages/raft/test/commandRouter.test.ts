@@ -8,8 +8,8 @@ const followersOf = (nodes: TestNodes, leader: string) => nodes.running().filter
 
 const exit = (done: Exit.Exit<unknown, unknown>): unknown => Exit.isSuccess(done) ? done.value : done
 
-describe("a command that a follower is asked for", () => {
-  it.effect("goes to the leader, and is answered by the follower", () =>
+describe("a command proposed on a follower", () => {
+  it.effect("is forwarded to the leader, and the follower returns the reply", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* make({ forwards: true })
       const leader = yield* nodes.awaitLeader
@@ -25,28 +25,28 @@ describe("a command that a follower is asked for", () => {
   it.effect("waits for the first leader", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* make({ forwards: true })
-      const asked = yield* Effect.forEach(
+      const pending = yield* Effect.forEach(
         nodes.running(),
         ({ id, raft }) => Effect.forkChild(raft.propose(id), { startImmediately: true })
       )
       yield* TestClock.adjust(2000)
-      const replies = yield* Effect.forEach(asked, Fiber.join)
+      const replies = yield* Effect.forEach(pending, Fiber.join)
       assert.sameMembers([...replies], [1, 2, 3])
     })))
 
-  it.effect("comes into the log in parts if the leader takes fewer entries at a time than the follower has", () =>
+  it.effect("is appended in several batches if the leader accepts fewer entries at a time than the follower has", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* make({ forwards: true, config: { maxEntriesOutstanding: 200 } })
       const leader = yield* nodes.awaitLeader
       const [one] = followersOf(nodes, leader.id)
       if (one === undefined) return assert.fail("there are no followers")
-      const asked = Effect.forEach(Array.from({ length: 3000 }), () => one.raft.propose("a"), {
+      const pending = Effect.forEach(Array.from({ length: 3000 }), () => one.raft.propose("a"), {
         concurrency: "unbounded"
       })
-      assert.lengthOf(exit(yield* result(asked)) as ReadonlyArray<unknown>, 3000)
+      assert.lengthOf(exit(yield* result(pending)) as ReadonlyArray<unknown>, 3000)
     })))
 
-  it.effect("has no answer if a snapshot brings its effect, and the caller learns that at once", () =>
+  it.effect("fails immediately with Unknown if its effect arrives in a snapshot", () =>
     seeded(Effect.gen(function*() {
       const config = { snapshotEntries: 20, entriesKept: 5, requestTimeout: 60_000 }
       const nodes = yield* make({ forwards: true, config })
@@ -55,7 +55,7 @@ describe("a command that a follower is asked for", () => {
       if (one === undefined) return assert.fail("there are no followers")
       assert.strictEqual(exit(yield* result(one.raft.propose("a"))), 1)
       const { last } = yield* leader.raft.status
-      const asked = yield* Effect.forkChild(Effect.flip(one.raft.propose("b")), { startImmediately: true })
+      const pending = yield* Effect.forkChild(Effect.flip(one.raft.propose("b")), { startImmediately: true })
       while ((yield* leader.raft.status).last === last) yield* TestClock.adjust(1)
       yield* nodes.network.isolate(one.id)
 
@@ -63,11 +63,11 @@ describe("a command that a follower is asked for", () => {
       yield* result(leader.raft.snapshot)
       yield* nodes.network.heal
       yield* until(Effect.sync(() => one.applied.length === 60 ? Option.some(true) : Option.none()))
-      const error = asked.pollUnsafe()
+      const error = pending.pollUnsafe()
       assert.isTrue(error !== undefined && Exit.isSuccess(error) && error.value._tag === "Unknown")
     })))
 
-  it.effect("is refused at once, and referred to the leader, if that speaks an older protocol", () =>
+  it.effect("is rejected immediately with a leader hint if the leader uses an older protocol", () =>
     seeded(Effect.gen(function*() {
       let old = ""
       const nodes = yield* make({
@@ -90,74 +90,74 @@ describe("a command that a follower is asked for", () => {
       if (one === undefined) return assert.fail("there are no followers")
       assert.strictEqual(exit(yield* result(one.raft.propose("a"))), 1)
       old = leader.id
-      const asked = yield* Effect.forkChild(Effect.exit(one.raft.propose("b")), { startImmediately: true })
+      const pending = yield* Effect.forkChild(Effect.exit(one.raft.propose("b")), { startImmediately: true })
       yield* TestClock.adjust(10)
-      assert.deepStrictEqual(asked.pollUnsafe(), Exit.succeed(Exit.fail(new NotLeader({ leader: leader.id }))))
+      assert.deepStrictEqual(pending.pollUnsafe(), Exit.succeed(Exit.fail(new NotLeader({ leader: leader.id }))))
     })))
 
-  it.effect("goes to the next leader when the first one dies, and counts once", () =>
+  it.effect("goes to the next leader when the first one crashes, and is applied exactly once", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* make({ forwards: true })
       const leader = yield* nodes.awaitLeader
       const [one] = followersOf(nodes, leader.id)
       if (one === undefined) return assert.fail("there are no followers")
       const expected: Array<string> = []
-      const asked: Array<Fiber.Fiber<unknown, unknown>> = []
+      const pending: Array<Fiber.Fiber<unknown, unknown>> = []
       for (let count = 0; count < 40; count++) {
         expected.push(`${count}`)
-        asked.push(yield* Effect.forkChild(one.raft.propose(`${count}`), { startImmediately: true }))
+        pending.push(yield* Effect.forkChild(one.raft.propose(`${count}`), { startImmediately: true }))
         yield* TestClock.adjust(1)
         if (count === 20) yield* nodes.stop(leader.id)
       }
       yield* TestClock.adjust(4000)
-      const replies = yield* Effect.forEach(asked, Fiber.join)
-      assert.deepStrictEqual(replies, expected.map((_, place) => place + 1))
+      const replies = yield* Effect.forEach(pending, Fiber.join)
+      assert.deepStrictEqual(replies, expected.map((_, index) => index + 1))
       assert.deepStrictEqual(one.applied, expected)
     })))
 })
 
-describe("a leader that is cut off", () => {
-  it.effect("sends to the next one what it had only in its own log", () =>
+describe("a partitioned leader", () => {
+  it.effect("forwards the commands that only its own log had to the next leader", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* make({ forwards: true })
       const old = yield* nodes.awaitLeader
       yield* nodes.network.isolate(old.id)
-      const asked: Array<Fiber.Fiber<unknown, unknown>> = []
+      const pending: Array<Fiber.Fiber<unknown, unknown>> = []
       for (const name of ["a", "b", "c"]) {
-        asked.push(yield* Effect.forkChild(old.raft.propose(name), { startImmediately: true }))
+        pending.push(yield* Effect.forkChild(old.raft.propose(name), { startImmediately: true }))
         yield* TestClock.adjust(10)
       }
       yield* TestClock.adjust(2000)
       yield* nodes.network.heal
       yield* TestClock.adjust(2000)
-      assert.deepStrictEqual(yield* Effect.forEach(asked, Fiber.join), [1, 2, 3])
+      assert.deepStrictEqual(yield* Effect.forEach(pending, Fiber.join), [1, 2, 3])
       assert.deepStrictEqual(old.applied, ["a", "b", "c"])
     })))
 })
 
-describe("a leader that is replaced", () => {
-  it.effect("keeps the order of its commands while it learns which of them the next leader has", () =>
+describe("a deposed leader", () => {
+  it.effect("keeps its commands in order while it determines which of them the next leader has", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* make({ forwards: true })
       const old = yield* nodes.awaitLeader
       yield* nodes.network.change({ delay: [5, 5] })
       yield* nodes.network.isolate(old.id)
       const expected: Array<string> = []
-      const ask = Effect.gen(function*() {
+      const propose = Effect.gen(function*() {
         expected.push(`${expected.length}`)
         yield* Effect.forkChild(old.raft.propose(`${expected.length - 1}`), { startImmediately: true })
         yield* TestClock.adjust(1)
       })
-      yield* Effect.repeat(ask, { times: 3 })
+      yield* Effect.repeat(propose, { times: 3 })
       yield* TestClock.adjust(1500)
       yield* nodes.network.heal
-      yield* Effect.repeat(ask, { times: 50 })
+      yield* Effect.repeat(propose, { times: 50 })
       yield* TestClock.adjust(2000)
       assert.deepStrictEqual(old.applied, expected)
     })))
 })
 
-describe("a leader of members that cannot read times", () => {
+describe("a leader whose members do not support timestamps", () => {
   it.effect("writes none to the log", () =>
     seeded(Effect.gen(function*() {
       const times: Array<unknown> = []
@@ -180,8 +180,8 @@ describe("a leader of members that cannot read times", () => {
     })))
 })
 
-describe("a leader that gives up a transfer", () => {
-  it.effect("adds the commands at once that have waited meanwhile, on this node and on others", () =>
+describe("a leader that aborts a transfer", () => {
+  it.effect("immediately appends the commands that were waiting, on this node and on others", () =>
     seeded(Effect.gen(function*() {
       const config = { heartbeatInterval: 5000, electionTimeout: 20_000, requestTimeout: 20_000 }
       const nodes = yield* make({ forwards: true, config })
@@ -200,16 +200,16 @@ describe("a leader that gives up a transfer", () => {
       yield* nodes.network.isolate(one.id)
       yield* Effect.forkChild(Effect.exit(leader.raft.transfer(one.id)), { startImmediately: true })
       yield* TestClock.adjust(10)
-      const asked = yield* Effect.forEach(
+      const pending = yield* Effect.forEach(
         [leader, other],
         ({ raft }) => Effect.forkChild(raft.propose("c"), { startImmediately: true })
       )
       yield* TestClock.adjust(10)
-      assert.deepStrictEqual(asked.map((each) => each.pollUnsafe()), [undefined, undefined])
+      assert.deepStrictEqual(pending.map((each) => each.pollUnsafe()), [undefined, undefined])
 
       yield* leader.raft.abortTransfer
-      for (let turn = 0; turn < 10; turn++) yield* TestClock.adjust(10)
-      const exits = asked.map((each) => each.pollUnsafe())
+      for (let step = 0; step < 10; step++) yield* TestClock.adjust(10)
+      const exits = pending.map((each) => each.pollUnsafe())
       assert.sameDeepMembers(exits, [Exit.succeed(3), Exit.succeed(4)])
     })))
 })

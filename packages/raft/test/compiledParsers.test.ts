@@ -2,10 +2,10 @@ import { assert, describe, it } from "@effect/vitest"
 import { DateTime, Effect, HashMap, Option, Schema } from "effect"
 import * as CompiledParsers from "../src/internal/service/codec/compiledParsers.ts"
 
-/** The stack frame of code that was compiled from a text. */
+/** Matches the stack frame of JIT-compiled code. */
 const generated = /eval at .*SchemaJITCompiler/
 
-/** A schema, and whether compiled code checked it last. */
+/** A schema, and whether its last check ran in compiled code. */
 const watched = () => {
   const seen: Array<string> = []
   const schema = Schema.String.check(Schema.makeFilter(() => {
@@ -15,7 +15,7 @@ const watched = () => {
   return { schema: Schema.Struct({ text: schema }), isCompiled: () => generated.test(seen.at(-1) ?? "") }
 }
 
-/** Waits until everyone who asked for the compiler earlier has it. */
+/** Waits until every earlier import of the compiler has resolved. */
 const compiled = Effect.promise(async () => {
   await import("effect/schema/SchemaJITCompiler")
   await new Promise((resolve) => setImmediate(resolve))
@@ -41,7 +41,7 @@ const payload: typeof Payload.Type = {
 }
 
 /** The result of a function, or the message of its error. */
-const told = (parse: (input: unknown) => unknown, input: unknown): unknown => {
+const resultOf = (parse: (input: unknown) => unknown, input: unknown): unknown => {
   try {
     return parse(input)
   } catch (error) {
@@ -49,8 +49,8 @@ const told = (parse: (input: unknown) => unknown, input: unknown): unknown => {
   }
 }
 
-describe("the functions that schemas read and write with", () => {
-  it.effect("are compiled once the compiler is loaded, even if they were made before", () =>
+describe("schema decoders and encoders", () => {
+  it.effect("are compiled once the compiler is loaded, even if they were created before", () =>
     Effect.gen(function*() {
       const { isCompiled, schema } = watched()
       const [decode, encode] = [CompiledParsers.decoder(schema), CompiledParsers.encoder(schema)]
@@ -70,13 +70,13 @@ describe("the functions that schemas read and write with", () => {
         .concat(
           ["name", "amount", "kind", "at", "bytes", "marks"].map((name) => Object.assign({}, json, { [name]: 0 }))
         )
-      const decoded = inputs.map((input) => told(Schema.decodeUnknownSync(Payload), input))
-      const encoded = inputs.map((input) => told(Schema.encodeUnknownSync(Payload), input))
+      const decoded = inputs.map((input) => resultOf(Schema.decodeUnknownSync(Payload), input))
+      const encoded = inputs.map((input) => resultOf(Schema.encodeUnknownSync(Payload), input))
       const [decode, encode] = [CompiledParsers.decoder(Payload), CompiledParsers.encoder(Payload)]
       for (const wait of [Effect.void, compiled]) {
         yield* wait
-        assert.deepStrictEqual(inputs.map((input) => told(decode, input)), decoded)
-        assert.deepStrictEqual(inputs.map((input) => told(encode, input)), encoded)
+        assert.deepStrictEqual(inputs.map((input) => resultOf(decode, input)), decoded)
+        assert.deepStrictEqual(inputs.map((input) => resultOf(encode, input)), encoded)
       }
       assert.throws(() => decode(null), Schema.SchemaError)
     }))

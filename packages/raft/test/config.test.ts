@@ -4,7 +4,7 @@ import { MemoryNetwork, MemoryStorage, Raft, RaftConfig, Replicated } from "effe
 import * as MemberList from "effect-raft/MemberList"
 
 describe("the limits of a node", () => {
-  it.effect("may allow commit news without delay", () =>
+  it.effect("allow a commitDelay of zero", () =>
     Effect.gen(function*() {
       const { commitDelay, heartbeatInterval } = yield* RaftConfig.make({ commitDelay: 0 })
 
@@ -12,30 +12,30 @@ describe("the limits of a node", () => {
       assert.strictEqual(heartbeatInterval, RaftConfig.defaults.heartbeatInterval)
     }))
 
-  it.effect("are refused by name if they are invalid", () =>
+  it.effect("are rejected by name if they are invalid", () =>
     Effect.gen(function*() {
-      const refusalOf = (limits: Partial<RaftConfig.Options>) =>
+      const errorOf = (limits: Partial<RaftConfig.Options>) =>
         Effect.map(Effect.flip(RaftConfig.make(limits)), ({ message }) => message)
 
       const whole = "must be a whole number"
-      assert.strictEqual(yield* refusalOf({ commitDelay: -1 }), `commitDelay is -1, but ${whole}, 0 or more`)
-      assert.strictEqual(yield* refusalOf({ maxInbox: 0 }), `maxInbox is 0, but ${whole}, 1 or more`)
-      assert.strictEqual(yield* refusalOf({ maxRequests: 1.5 }), `maxRequests is 1.5, but ${whole}, 1 or more`)
-      assert.strictEqual(yield* refusalOf({ maxClockDrift: 91 }), "maxClockDrift is 91, but must be at most 90")
+      assert.strictEqual(yield* errorOf({ commitDelay: -1 }), `commitDelay is -1, but ${whole}, 0 or more`)
+      assert.strictEqual(yield* errorOf({ maxInbox: 0 }), `maxInbox is 0, but ${whole}, 1 or more`)
+      assert.strictEqual(yield* errorOf({ maxRequests: 1.5 }), `maxRequests is 1.5, but ${whole}, 1 or more`)
+      assert.strictEqual(yield* errorOf({ maxClockDrift: 91 }), "maxClockDrift is 91, but must be at most 90")
     }))
 })
 
 const withEnvironment = (env: Record<string, string>) =>
   Effect.provideService(ConfigProvider.ConfigProvider, ConfigProvider.fromEnvRecord(env))
 
-/** The limits that the environment gives. */
+/** The limits that are read from these environment variables. */
 const limitsIn = (env: Record<string, string>) =>
   RaftConfig.RaftConfig.pipe(Effect.provide(RaftConfig.layerConfig), withEnvironment(env))
 
-const refusalIn = (env: Record<string, string>) => Effect.map(Effect.flip(limitsIn(env)), ({ message }) => message)
+const errorIn = (env: Record<string, string>) => Effect.map(Effect.flip(limitsIn(env)), ({ message }) => message)
 
 describe("the environment", () => {
-  it.effect("sets limits in the forms in which people write them", () =>
+  it.effect("sets limits from values with units, quotes or stray whitespace", () =>
     Effect.gen(function*() {
       const config = yield* limitsIn({
         RAFT_electionTimeout: "2 s",
@@ -60,32 +60,32 @@ describe("the environment", () => {
   it.effect.each(
     [
       [{ RAFT_electionTimeout: "" }, "RAFT_electionTimeout is empty"],
-      [{ RAFT_ELECTION_TIMEOUT: "700" }, "RAFT_ELECTION_TIMEOUT is no setting: write RAFT_electionTimeout"],
-      [{ raft_electionTimeout: "700" }, "raft_electionTimeout is no setting: write RAFT_electionTimeout"],
-      [{ "\uFEFFRAFT_maxInbox": "1" }, "write RAFT_maxInbox"],
-      [{ RAFT_electonTimeout: "700" }, "RAFT_electonTimeout is no setting: write RAFT_electionTimeout"],
-      [{ RAFT_requestTimeout: "5" }, `RAFT_requestTimeout is "5", but must be a time with its unit`],
+      [{ RAFT_election_timeout: "700" }, "RAFT_election_timeout is not a known setting: use RAFT_electionTimeout"],
+      [{ raft_electionTimeout: "700" }, "raft_electionTimeout is not a known setting: use RAFT_electionTimeout"],
+      [{ "\uFEFFRAFT_maxInbox": "1" }, "use RAFT_maxInbox"],
+      [{ RAFT_electonTimeout: "700" }, "RAFT_electonTimeout is not a known setting: use RAFT_electionTimeout"],
+      [{ RAFT_requestTimeout: "5" }, `RAFT_requestTimeout is "5", but must be a duration with a unit`],
       [{ RAFT_requestTimeout: "5 parsecs" }, `RAFT_requestTimeout is "5 parsecs", but must be`],
       [{ RAFT_maxRequests: "many" }, `RAFT_maxRequests is "many", but must be a whole number`],
       [{ RAFT_maxCommandBytes: "8 miles" }, `RAFT_maxCommandBytes is "8 miles", but must be a number of bytes`],
       [{ RAFT_heartbeatInterval: "400" }, "electionTimeout is 500, but must be at least twice heartbeatInterval (400)"]
     ] as const
   )(
-    "is refused where it would have no effect: %o",
-    ([env, sentence]) => Effect.map(refusalIn(env), (message) => assert.include(message, sentence))
+    "is rejected if a setting is misspelled or invalid: %o",
+    ([env, expected]) => Effect.map(errorIn(env), (message) => assert.include(message, expected))
   )
 
-  it.effect("refuses each limit by its whole name if it is empty or too little", () =>
+  it.effect("rejects an empty or negative limit by its full name", () =>
     Effect.gen(function*() {
       for (const name of Object.keys(RaftConfig.defaults).map((limit) => `RAFT_${limit}`)) {
         for (const value of ["", "  ", `""`, "' '"]) {
-          assert.include(yield* refusalIn({ [name]: value }), `${name} is empty`, JSON.stringify(value))
+          assert.include(yield* errorIn({ [name]: value }), `${name} is empty`, JSON.stringify(value))
         }
-        assert.include(yield* refusalIn({ [name]: "-1" }), `${name} is -1, but must be `)
+        assert.include(yield* errorIn({ [name]: "-1" }), `${name} is -1, but must be `)
       }
     }))
 
-  it.effect("may contain settings of other programs and platforms", () =>
+  it.effect("may contain settings of other applications and platforms", () =>
     limitsIn({
       PATH: "/bin",
       RAFT_DATA_DIR: "/data",
@@ -110,7 +110,7 @@ describe("the environment", () => {
       )
     ).pipe(Effect.flatMap((services) => Context.get(services, Raft.Raft).status), Effect.scoped, withEnvironment(env))
 
-  it.effect("names the node and its members", () =>
+  it.effect("sets the node ID and the members", () =>
     Effect.gen(function*() {
       const { id, members } = yield* statusIn({
         RAFT_id: " n1 ",
@@ -128,7 +128,7 @@ describe("the environment", () => {
       assert.lengthOf(joining.members, 0)
     }))
 
-  it.effect("says whether operators may change the cluster", () =>
+  it.effect("sets whether operators may change the cluster", () =>
     Effect.gen(function*() {
       const read = (env: Record<string, string>) => {
         const given: Array<Raft.Options> = []
@@ -149,26 +149,26 @@ describe("the environment", () => {
       [{ RAFT_id: "" }, "RAFT_id is empty"],
       [{ RAFT_id: "n1", RAFT_cluster: `""` }, "RAFT_cluster is empty"],
       [{ RAFT_id: "n1", RAFT_attributes: " " }, "RAFT_attributes is empty"],
-      [{ RAFT_ID: "n1" }, "RAFT_ID is no setting: write RAFT_id"],
+      [{ RAFT_Id: "n1" }, "RAFT_Id is not a known setting: use RAFT_id"],
       [{ RAFT_id: "n1", RAFT_members: "n1" }, `RAFT_members is "n1", but must be a list of members`],
-      [{ RAFT_id: "n1", RAFT_members: "n1=a:1,n1=a:2" }, "with different names and addresses"],
+      [{ RAFT_id: "n1", RAFT_members: "n1=a:1,n1=a:2" }, "with distinct ids and addresses"],
       [{ RAFT_id: "n1", RAFT_attributes: "zone" }, `RAFT_attributes is "zone", but must be name=value`]
     ] as const
   )(
-    "does not start a node that it does not describe: %o",
-    ([env, sentence]) => Effect.map(Effect.flip(statusIn(env)), ({ message }) => assert.include(message, sentence))
+    "does not start a node if its settings are missing or invalid: %o",
+    ([env, expected]) => Effect.map(Effect.flip(statusIn(env)), ({ message }) => assert.include(message, expected))
   )
 })
 
-describe("a list of members", () => {
-  it("is read in time that grows with its length", () => {
-    const begin = performance.now()
+describe("a member list", () => {
+  it("is parsed in linear time", () => {
+    const startedAt = performance.now()
     for (const blanks of [" ", "\t", ", ", "\n"]) {
       MemberList.parse(`n1=a:1,${blanks.repeat(500_000)}n2=b:2`)
       MemberList.parse(`n1${blanks.repeat(500_000)}n2`)
     }
-    // With a time that grows with the square of the length, this would take an hour.
-    assert.isBelow(performance.now() - begin, 20_000)
+    // A quadratic parser would take an hour.
+    assert.isBelow(performance.now() - startedAt, 20_000)
   })
 
   const members = [{ id: "n1", address: "a:1" }, { id: "n 2", address: "[::1]:2" }]
@@ -180,16 +180,16 @@ describe("a list of members", () => {
     assert.strictEqual(MemberList.format(members), "n1=a:1,n 2=[::1]:2")
   })
 
-  it("is refused with its invalid part", () => {
-    const refusalOf = (text: string) => Object(MemberList.parse(text)).failure
-    assert.include(refusalOf("n1=a:1,n2"), `"n2" is none`)
-    assert.include(refusalOf(""), `"" is none`)
-    assert.strictEqual(refusalOf("n1=a:1,n1=a:2"), "two members are called n1")
-    assert.include(refusalOf(`n1=a:1,"n2"=b:1`), `it has a quotation mark, "`)
-    assert.include(refusalOf("n1=a:1\n- n2=b:1"), "it has a bullet, -")
-    assert.include(refusalOf("n1=a:1,n2=b:1\uff0cn3=c:1"), "it has a full-width character, U+FF0C")
-    assert.include(refusalOf("n1=a:1,\u200bn2=b:1"), "it has an invisible character, U+200B")
-    assert.strictEqual(refusalOf("n1=a:1,n2=a:1"), "two members are at a:1")
+  it("is rejected with the invalid part in the message", () => {
+    const errorOf = (text: string) => Object(MemberList.parse(text)).failure
+    assert.include(errorOf("n1=a:1,n2"), `but got "n2"`)
+    assert.include(errorOf(""), `but got ""`)
+    assert.strictEqual(errorOf("n1=a:1,n1=a:2"), "two members have the id n1")
+    assert.include(errorOf(`n1=a:1,"n2"=b:1`), `it contains a quotation mark, "`)
+    assert.include(errorOf("n1=a:1\n- n2=b:1"), "it contains a bullet, -")
+    assert.include(errorOf("n1=a:1,n2=b:1\uff0cn3=c:1"), "it contains a full-width character, U+FF0C")
+    assert.include(errorOf("n1=a:1,\u200bn2=b:1"), "it contains an invisible character, U+200B")
+    assert.strictEqual(errorOf("n1=a:1,n2=a:1"), "two members have the address a:1")
   })
 })
 
@@ -203,19 +203,19 @@ describe("the environment of a client", () => {
     return Effect.as(Effect.scoped(Layer.build(client)), given).pipe(withEnvironment(env))
   }
 
-  it.effect("has the settings of the nodes", () =>
+  it.effect("uses the same settings as the nodes", () =>
     Effect.gen(function*() {
       const env = { RAFT_members: "n1=a:1, n2=b:2", RAFT_cluster: "kv", RAFT_requestTimeout: "10 s", RAFT_id: "n1" }
       const members = [{ id: "n1", address: "a:1" }, { id: "n2", address: "b:2" }]
       assert.deepStrictEqual(yield* optionsIn(env), [{ cluster: "kv", members, requestTimeout: 10_000 }])
     }))
 
-  it.effect("is refused by the name of the setting", () =>
+  it.effect("is rejected with the name of the invalid setting", () =>
     Effect.gen(function*() {
-      const refusal = (env: Record<string, string>) => Effect.map(Effect.flip(optionsIn(env)), ({ message }) => message)
-      assert.include(yield* refusal({}), "RAFT_members is missing")
-      assert.include(yield* refusal({ RAFT_members: "a:1" }), "RAFT_members is")
-      assert.include(yield* refusal({ RAFT_members: "n1=a:1", RAFT_requestTimout: "1 s" }), "write RAFT_requestTimeout")
-      assert.include(yield* refusal({ RAFT_members: "n1=a:1", RAFT_requestTimeout: "5" }), "a time with its unit")
+      const errorOf = (env: Record<string, string>) => Effect.map(Effect.flip(optionsIn(env)), ({ message }) => message)
+      assert.include(yield* errorOf({}), "RAFT_members is missing")
+      assert.include(yield* errorOf({ RAFT_members: "a:1" }), "RAFT_members is")
+      assert.include(yield* errorOf({ RAFT_members: "n1=a:1", RAFT_requestTimout: "1 s" }), "use RAFT_requestTimeout")
+      assert.include(yield* errorOf({ RAFT_members: "n1=a:1", RAFT_requestTimeout: "5" }), "a duration with a unit")
     }))
 })

@@ -5,59 +5,59 @@ import * as CorsFallback from "../src/internal/remote/client/corsFallback.ts"
 const here = "http://n1.example:8101"
 const other = "http://n2.example:8101/raft"
 
-/** Runs this program as a page of `here`. */
+/** Simulates a browser page whose origin is `here`. */
 const onPage = Effect.acquireRelease(
   Effect.sync(() => Reflect.set(globalThis, "location", { origin: here })),
   () => Effect.sync(() => Reflect.deleteProperty(globalThis, "location"))
 )
 
-/** A server, as a page sees it. It keeps what it was sent. */
-const server = (...takes: ReadonlyArray<string>) => {
+/** A server as seen from a browser. It records the content type of each request. */
+const server = (...accepted: ReadonlyArray<string>) => {
   const sent: Array<string> = []
   const send = (type: string) => {
     sent.push(type)
-    if (takes.includes(type)) return Promise.resolve({ status: 200 })
+    if (accepted.includes(type)) return Promise.resolve({ status: 200 })
     return type === "text/plain" ? Promise.resolve({ status: 415 }) : Promise.reject(new Error("not sent"))
   }
   return { sent, send }
 }
 
-const asking = () => {
-  const { request: ask } = CorsFallback.make()
+const makeRequest = () => {
+  const { request } = CorsFallback.make()
   return (url: string, send: (type: string) => Promise<{ readonly status: number }>) =>
-    Effect.tryPromise({ try: () => ask(url, send), catch: String })
+    Effect.tryPromise({ try: () => request(url, send), catch: String })
 }
 
-describe("a page that asks another member", () => {
-  it.effect("sends plain text if the browser sends no JSON, and then does so at once", () =>
+describe("a browser client that sends a cross-origin request", () => {
+  it.effect("falls back to plain text if the browser blocks JSON, and remembers that", () =>
     Effect.gen(function*() {
       yield* onPage
-      const ask = asking()
+      const request = makeRequest()
       const { send, sent } = server("text/plain")
-      assert.strictEqual((yield* ask(other, send)).status, 200)
-      assert.strictEqual((yield* ask(other, send)).status, 200)
+      assert.strictEqual((yield* request(other, send)).status, 200)
+      assert.strictEqual((yield* request(other, send)).status, 200)
       assert.deepStrictEqual(sent, ["application/json", "text/plain", "text/plain"])
     }))
 
   it.effect("returns to JSON when the route has changed", () =>
     Effect.gen(function*() {
       yield* onPage
-      const ask = asking()
-      yield* ask(other, server("text/plain").send)
+      const request = makeRequest()
+      yield* request(other, server("text/plain").send)
       const { send, sent } = server("application/json")
-      yield* ask(other, send)
-      yield* ask(other, send)
+      yield* request(other, send)
+      yield* request(other, send)
       assert.deepStrictEqual(sent, ["text/plain", "application/json", "application/json"])
     }))
 
-  it.effect("fails with the first reason if neither is accepted", () =>
+  it.effect("fails with the first error if neither is accepted", () =>
     Effect.gen(function*() {
       yield* onPage
-      const failure = yield* Effect.flip(asking()(other, server().send))
+      const failure = yield* Effect.flip(makeRequest()(other, server().send))
       assert.strictEqual(failure, "Error: not sent")
     }))
 
-  it.effect("sends nothing again that the member has read, whatever it answers", () =>
+  it.effect("does not resend a request that the member has received, whatever the status", () =>
     Effect.gen(function*() {
       yield* onPage
       const sent: Array<string> = []
@@ -65,21 +65,21 @@ describe("a page that asks another member", () => {
         sent.push(type)
         return Promise.resolve({ status: 500 })
       }
-      // Another port that begins with the same digits.
-      assert.strictEqual((yield* asking()(`${here}1/raft`, send)).status, 500)
+      // A different port with the same leading digits.
+      assert.strictEqual((yield* makeRequest()(`${here}1/raft`, send)).status, 500)
       assert.deepStrictEqual(sent, ["application/json"])
       const text = server("text/plain")
-      yield* asking()(`${here}1/raft`, text.send)
+      yield* makeRequest()(`${here}1/raft`, text.send)
       assert.deepStrictEqual(text.sent, ["application/json", "text/plain"])
     }))
 
-  it.effect("sends nothing twice to its own site, and neither does a program that is no page", () =>
+  it.effect("does not use the fallback for its own origin, or outside a browser", () =>
     Effect.gen(function*() {
       const { send, sent } = server()
-      const ask = asking()
-      yield* Effect.flip(ask(other, send))
+      const request = makeRequest()
+      yield* Effect.flip(request(other, send))
       yield* onPage
-      for (const url of ["/raft", `${here}/raft`, here, here.toUpperCase()]) yield* Effect.flip(ask(url, send))
+      for (const url of ["/raft", `${here}/raft`, here, here.toUpperCase()]) yield* Effect.flip(request(url, send))
       assert.deepStrictEqual(sent, Array(5).fill("application/json"))
     }))
 })

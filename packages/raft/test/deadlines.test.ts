@@ -3,32 +3,32 @@ import { Clock, Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import * as Deadlines from "../src/internal/primitives/deadlines.ts"
 
-/** Deadlines, and how often they have looked at the clock. */
+/** Deadlines, and a count of their clock reads. */
 const make = Effect.gen(function*() {
   const usual = yield* Clock.Clock
-  const count = { looks: 0 }
+  const count = { reads: 0 }
   const counting: Clock.Clock = Object.assign(Object.create(usual), {
-    monotonicTimeNanosUnsafe: () => (count.looks++, usual.monotonicTimeNanosUnsafe())
+    monotonicTimeNanosUnsafe: () => (count.reads++, usual.monotonicTimeNanosUnsafe())
   })
   return { count, deadlines: yield* Effect.provideService(Deadlines.make, Clock.Clock, counting) }
 })
 
-describe("a member that waits for the deadlines of its clients", () => {
-  it.effect("has nothing to do once all requests are answered, or given up", () =>
+describe("the deadline timer for client requests", () => {
+  it.effect("is idle once all requests have completed or been cancelled", () =>
     Effect.gen(function*() {
       const { count, deadlines } = yield* make
       yield* deadlines.wait(60_000, (finish) => finish())
       const waiting = yield* Effect.forkChild(deadlines.wait(60_000, () => {}), { startImmediately: true })
       yield* TestClock.adjust(200)
-      assert.isAbove(count.looks, 0)
+      assert.isAbove(count.reads, 0)
       yield* Fiber.interrupt(waiting)
       yield* TestClock.adjust(200)
-      count.looks = 0
+      count.reads = 0
       yield* TestClock.adjust(10_000)
-      assert.strictEqual(count.looks, 0)
+      assert.strictEqual(count.reads, 0)
     }))
 
-  it.effect("notices a deadline at most 100 ms late, and a lone one in time", () =>
+  it.effect("fires at most 100 ms late, and on time for an isolated deadline", () =>
     Effect.gen(function*() {
       const { deadlines } = yield* make
       const wait = (millis: number) => Effect.forkChild(deadlines.wait(millis, () => {}), { startImmediately: true })

@@ -1,4 +1,4 @@
-/** What is nested so deeply that the stack of a node might not suffice is refused, the same on every node. */
+/** Tests that values nested deeply enough to risk a stack overflow are rejected deterministically. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, HashMap, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
@@ -42,8 +42,8 @@ class Trees extends Replicated.Service<Trees>()("test/Trees", {
 const apply = (payload: Uint8Array) =>
   Effect.flatMap(Trees.layer.machine, ({ apply }) => apply([{ position: { term: 1, index: 1 }, payload }]))
 
-describe("what is nested deeply", () => {
-  it.effect("is applied up to the bound, and not written to the log beyond it", () =>
+describe("a deeply nested value", () => {
+  it.effect("is applied up to the limit, and not written to the log beyond it", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(yield* apply(Trees.encodeCommand("Put", { tree: treeOf(490) })), [undefined])
 
@@ -53,8 +53,8 @@ describe("what is nested deeply", () => {
 
   it.effect.each(
     [
-      ["a state that has grown", Trees.encodeCommand("Grow", { levels: 100_000 })],
-      ["a state that contains itself", Trees.encodeCommand("Loop", {})]
+      ["a state that has grown too deep", Trees.encodeCommand("Grow", { levels: 100_000 })],
+      ["a cyclic state", Trees.encodeCommand("Loop", {})]
     ] as const
   )("fails its command, and not the node: %s", ([, command]) =>
     Effect.gen(function*() {
@@ -63,7 +63,7 @@ describe("what is nested deeply", () => {
       assert.match(reply instanceof CommandFailed ? String(reply.defect) : "", /1000 levels deep, or contains itself/)
     }))
 
-  it("is told from other errors, also where a schema has used up the stack", () => {
+  it("causes an error that is recognized as stack exhaustion, even inside a schema", () => {
     const decode = Schema.decodeUnknownSync(Tree)
     const errorOf = (input: unknown): unknown => {
       try {
@@ -77,17 +77,17 @@ describe("what is nested deeply", () => {
   })
 })
 
-describe("a stack that is used up", () => {
+describe("a stack overflow", () => {
   const full = new RangeError("Maximum call stack size exceeded")
 
-  it("is found among the causes of an error, even if that names itself", () => {
+  it("is found in an error's cause chain, even if the chain is cyclic", () => {
     const error = new Error("outer")
     error.cause = error
     assert.isFalse(isExhaustion(error))
     assert.isTrue(isExhaustion(new Error("outer", { cause: new Error("inner", { cause: full }) })))
   })
 
-  it("is not taken for a failed check", () => {
+  it("is not mistaken for a failed check", () => {
     const parse = retryUnchecked((_, options) => {
       if (options?.disableChecks === true) return 1
       throw full

@@ -1,14 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import { DiskStall } from "../src/internal/driver/health/diskStall.ts"
 
-/** A disk that may take a second, and the verdict about it. */
+/** A disk, and a stall detector with a one-second limit. */
 const watched = () => {
   const disk: { since: number | undefined } = { since: undefined }
   return { disk, stall: new DiskStall({ busySince: () => disk.since }, 1000) }
 }
 
 describe("a disk", () => {
-  it("is healthy while it is idle or quick", () => {
+  it("is healthy while it is idle or fast", () => {
     const { disk, stall } = watched()
 
     assert.deepStrictEqual([stall.isStalled(5000), stall.deadline], [false, Number.POSITIVE_INFINITY])
@@ -24,7 +24,7 @@ describe("a disk", () => {
     assert.deepStrictEqual([stall.isStalled(6099), stall.isStalled(6100)], [false, true])
   })
 
-  it("is not blamed if the whole process was suspended", () => {
+  it("is not declared stalled if the whole process was suspended", () => {
     const { disk, stall } = watched()
     disk.since = 5000
 

@@ -14,22 +14,22 @@ type Nodes = TestNodes.TestNodes
 const others = (nodes: Nodes, leader: TestNodes.Node): ReadonlyArray<TestNodes.Node> =>
   nodes.running().filter(({ id }) => id !== leader.id)
 
-const propose = Effect.fnUntraced(function*(nodes: Nodes, word: string) {
+const propose = Effect.fnUntraced(function*(nodes: Nodes, command: string) {
   const leader = yield* nodes.awaitLeader
-  assert.isTrue(Exit.isSuccess(yield* result(leader.raft.propose(bytes(word)))))
+  assert.isTrue(Exit.isSuccess(yield* result(leader.raft.propose(bytes(command)))))
   return leader
 })
 
-const lives = (node: TestNodes.Node) => Effect.map(node.raft.status, ({ stopped }) => stopped === undefined)
+const isRunning = (node: TestNodes.Node) => Effect.map(node.raft.status, ({ stopped }) => stopped === undefined)
 
-describe("a node whose log is damaged", () => {
+describe("a node whose log is corrupt", () => {
   it.effect("does not vote until a leader has repaired its log, and explains why", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* propose(nodes, "a")
       yield* TestClock.adjust(1000)
       const [behind, damaged] = others(nodes, leader)
-      if (behind === undefined || damaged === undefined) return assert.fail("there are not three")
+      if (behind === undefined || damaged === undefined) return assert.fail("expected two followers")
       yield* nodes.stop(behind.id)
       yield* result(leader.raft.propose(bytes("b")))
       yield* nodes.stop(leader.id)
@@ -43,7 +43,7 @@ describe("a node whose log is damaged", () => {
       yield* TestClock.adjust(20_000)
       assert.strictEqual((yield* nodes.get(behind.id).raft.status).leader, undefined)
       const { reasons } = yield* nodes.get(damaged.id).raft.explain()
-      assert.isTrue(reasons.some((reason) => reason.includes("has lost a part of its log")), reasons.join("\n"))
+      assert.isTrue(reasons.some((reason) => reason.includes("has lost part of its log")), reasons.join("\n"))
 
       yield* nodes.start(leader.id)
       yield* propose(nodes, "c")
@@ -59,7 +59,7 @@ describe("a node whose log is damaged", () => {
 
 describe("a disk that has lost entries", () => {
   for (const isWitness of [false, true]) {
-    it.effect(`is named ${isWitness ? "by a witness" : "by its node"} as long as it runs, also after the repair`, () =>
+    it.effect(`is reported ${isWitness ? "by a witness" : "by its node"} while it runs, even after the repair`, () =>
       seeded(Effect.gen(function*() {
         const lines: Array<string> = []
         const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Warn" && lines.push(String(message))))
@@ -67,11 +67,11 @@ describe("a disk that has lost entries", () => {
           Effect.provide(Logger.layer([logger]))
         )
         const leader = yield* propose(nodes, "a")
-        for (const word of ["b", "c"]) yield* propose(nodes, word)
+        for (const command of ["b", "c"]) yield* propose(nodes, command)
         yield* TestClock.adjust(1000)
         const { disk, id } = isWitness
           ? nodes.get("n3")
-          : others(nodes, leader)[0] ?? assert.fail("there is nobody else")
+          : others(nodes, leader)[0] ?? assert.fail("there is no follower")
         yield* nodes.stop(id)
         const { last } = disk.recovered.log
         MemoryStorage.damage(disk, last - 1)
@@ -79,11 +79,11 @@ describe("a disk that has lost entries", () => {
         yield* TestClock.adjust(5000)
 
         assert.isUndefined(disk.damaged, "the leader has repaired it")
-        const said = `the disk of ${id} had lost the entries ${last - 1} to ${last} when ${id} started. Check this disk`
+        const warning = `the disk of ${id} had lost entries ${last - 1} to ${last} when ${id} started. Check this disk`
         const { raft } = nodes.get(id)
-        assert.isTrue(lines.some((line) => line.startsWith(said)), lines.join("\n"))
-        assert.isTrue((yield* raft.explain()).reasons.some((reason) => reason.startsWith(said)))
-        assert.isTrue((yield* raft.status).damage?.startsWith(said))
+        assert.isTrue(lines.some((line) => line.startsWith(warning)), lines.join("\n"))
+        assert.isTrue((yield* raft.explain()).reasons.some((reason) => reason.startsWith(warning)))
+        assert.isTrue((yield* raft.status).damage?.startsWith(warning))
         assert.isUndefined((yield* leader.raft.status).damage)
         const damaged = (yield* Metric.snapshot).filter((each) => each.id === "effect_raft_disks_damaged")
         const values = damaged.map((
@@ -97,13 +97,13 @@ describe("a disk that has lost entries", () => {
   }
 })
 
-describe("a node whose disk was emptied", () => {
-  it.effect("is ignored under its old name, and stops itself when a leader tells it why", () =>
+describe("a node whose disk was wiped", () => {
+  it.effect("is ignored under its old ID, and stops when a leader rejects it", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* propose(nodes, "a")
       yield* TestClock.adjust(1000)
-      const wiped = others(nodes, leader)[0]?.id ?? assert.fail("there is nobody else")
+      const wiped = others(nodes, leader)[0]?.id ?? assert.fail("there is no follower")
       yield* nodes.stop(wiped)
       nodes.disks.delete(wiped)
 
@@ -116,33 +116,32 @@ describe("a node whose disk was emptied", () => {
       Raft.teardown(Exit.isSuccess(fatal) ? Exit.fail(fatal.value) : fatal, (code) => codes.push(code))
       assert.deepStrictEqual(codes, [78])
       const { reasons } = yield* (yield* nodes.awaitLeader).raft.explain()
-      const advice = reasons.filter((reason) => reason.includes("another disk"))
-      assert.match(advice.join("\n"), new RegExp(`^${wiped} came with another disk.*$`))
+      const advice = reasons.filter((reason) => reason.includes("different disk"))
+      assert.match(advice.join("\n"), new RegExp(`^${wiped} connected with a different disk.*$`))
       yield* propose(nodes, "b")
 
       yield* nodes.stop(leader.id)
       yield* nodes.start(leader.id)
       const again = yield* nodes.get(leader.id).raft.explain()
-      assert.match(again.reasons.join("\n"), new RegExp(`^${wiped} came with another disk than it had before`, "m"))
-      // The alarm stays until an operator clears it. So its text has no advice that the operator may have followed by
-      // then.
+      assert.match(again.reasons.join("\n"), new RegExp(`^${wiped} connected with a different disk than before`, "m"))
+      // The alarm stays until an operator clears it, so it omits advice that may have been followed by then.
       assert.notInclude(again.reasons.join("\n"), `Remove ${wiped}`)
     })))
 
-  it.effect("does not vote, so what only it and a dead node had acknowledged is not lost", () =>
+  it.effect("does not vote, so an entry that only it and a stopped node had acknowledged is not lost", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* propose(nodes, "a")
       yield* TestClock.adjust(1000)
       const [behind, wiped] = others(nodes, leader)
-      if (behind === undefined || wiped === undefined) return assert.fail("there are not three")
+      if (behind === undefined || wiped === undefined) return assert.fail("expected two followers")
       yield* nodes.stop(behind.id)
       yield* result(leader.raft.propose(bytes("b")))
       yield* nodes.stop(leader.id)
       yield* nodes.stop(wiped.id)
       nodes.disks.delete(wiped.id)
 
-      // One node missed the entry and the other forgot it. Together they must not elect a leader.
+      // One node missed the entry and the other was wiped. Together they must not elect a leader.
       yield* nodes.start(behind.id)
       yield* nodes.start(wiped.id)
       yield* TestClock.adjust(20_000)
@@ -154,13 +153,13 @@ describe("a node whose disk was emptied", () => {
       assert.deepStrictEqual(next.applied, ["a", "b"])
     })))
 
-  it.effect("takes part again under a new name", () =>
+  it.effect("can rejoin under a new ID", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { snapshotEntries: 20, entriesKept: 2 } })
       for (let count = 0; count < 50; count++) yield* propose(nodes, `${count}`)
       yield* TestClock.adjust(1000)
       const leader = yield* nodes.awaitLeader
-      const gone = others(nodes, leader)[0]?.id ?? assert.fail("there is nobody else")
+      const gone = others(nodes, leader)[0]?.id ?? assert.fail("there is no follower")
       yield* nodes.stop(gone)
       yield* nodes.start("n4")
 
@@ -174,7 +173,7 @@ describe("a node whose disk was emptied", () => {
 })
 
 describe("a witness", () => {
-  it.effect("keeps a cluster of two available, stores no commands, never leads and answers no requests", () =>
+  it.effect("keeps a cluster of two available, stores no commands, never leads and serves no requests", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({
         forwards: true,
@@ -184,7 +183,7 @@ describe("a witness", () => {
       const leader = yield* propose(nodes, "a")
       assert.notStrictEqual(leader.id, "n3")
       for (let count = 0; count < 70; count++) yield* propose(nodes, `${count}`)
-      const other = others(nodes, leader).find(({ id }) => id !== "n3") ?? assert.fail("there are not three")
+      const other = others(nodes, leader).find(({ id }) => id !== "n3") ?? assert.fail("expected two followers")
 
       yield* nodes.stop(other.id)
       yield* propose(nodes, "b")
@@ -192,26 +191,26 @@ describe("a witness", () => {
 
       const witness = nodes.get("n3")
       const kinds = witness.disk.slabs.flatMap((slab) =>
-        slab.ends.map((_, place) => Entries.kindAt(slab, slab.first + place))
+        slab.ends.map((_, offset) => Entries.kindAt(slab, slab.first + offset))
       )
       assert.isFalse(kinds.includes(Entries.Kind.command))
       assert.isAbove((yield* witness.raft.status).snapshot, 0)
       assert.deepStrictEqual(witness.applied, [])
       assert.isTrue(Exit.isFailure(yield* result(witness.raft.read("count", { consistency: "stale" }))))
       const before = yield* Clock.currentTimeMillis
-      const refusal = yield* result(Effect.flip(witness.raft.propose(bytes("c"))))
-      assert.isTrue(Exit.isSuccess(refusal) && refusal.value._tag === "NotLeader")
+      const rejection = yield* result(Effect.flip(witness.raft.propose(bytes("c"))))
+      assert.isTrue(Exit.isSuccess(rejection) && rejection.value._tag === "NotLeader")
       assert.isBelow((yield* Clock.currentTimeMillis) - before, 1000)
       yield* nodes.stop(leader.id)
       yield* nodes.start(other.id)
       yield* TestClock.adjust(10_000)
-      // The other node lacks the newest entries, and the witness knows it.
+      // The other node lacks the newest entries, so the witness does not vote for it.
       assert.strictEqual((yield* nodes.get(other.id).raft.status).leader, undefined)
       yield* nodes.start(leader.id)
       assert.strictEqual((yield* nodes.awaitLeader).id, leader.id)
     })))
 
-  it.effect("that was down is told where the log begins, and needs no state", () =>
+  it.effect("that was down catches up from an empty snapshot", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ witnesses: ["n3"], config: { snapshotEntries: 30, entriesKept: 5 } })
       yield* propose(nodes, "a")
@@ -230,7 +229,7 @@ describe("a witness", () => {
 })
 
 describe("the priority of a node", () => {
-  it.effect("decides when it stands for election, and whether it ever does", () =>
+  it.effect("determines when it starts an election, and whether it ever does", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ priorities: { n1: 0, n2: 3, n3: 1 } })
       assert.strictEqual((yield* nodes.awaitLeader).id, "n2")
@@ -245,7 +244,7 @@ describe("the priority of a node", () => {
     })))
 })
 
-describe("when three of five nodes are lost for good", () => {
+describe("when three of five nodes are permanently lost", () => {
   const lost = Effect.gen(function*() {
     const nodes = yield* TestNodes.make({ ids: ["n1", "n2", "n3", "n4", "n5"] })
     const leader = yield* propose(nodes, "a")
@@ -261,7 +260,7 @@ describe("when three of five nodes are lost for good", () => {
     return typeof plan === "string" ? assert.fail(plan) : plan
   })
 
-  it.effect("the others go on with a forced membership and keep their data", () =>
+  it.effect("the survivors continue after a forced reconfiguration and keep their data", () =>
     seeded(Effect.gen(function*() {
       const { gone, nodes } = yield* lost
       const plan = yield* planned(nodes)
@@ -276,14 +275,14 @@ describe("when three of five nodes are lost for good", () => {
       assert.deepStrictEqual(members.map(({ role }) => role), ["voter", "voter"])
     })))
 
-  it.effect("lost nodes that return do not vote once they know of it, even after a restart", () =>
+  it.effect("lost nodes that return do not vote once they learn of it, even after a restart", () =>
     seeded(Effect.gen(function*() {
       const { gone, nodes } = yield* lost
       const plan = yield* planned(nodes)
       yield* result(nodes.get(plan.leader).raft.forceMembership(plan))
       yield* propose(nodes, "b")
 
-      // One node learns of the forced membership. Then the three are by themselves.
+      // One node learns of the forced reconfiguration. Then the three are partitioned from the survivors.
       yield* nodes.start(gone[0] ?? "")
       yield* TestClock.adjust(3000)
       yield* nodes.stop(gone[0] ?? "")
@@ -294,21 +293,21 @@ describe("when three of five nodes are lost for good", () => {
       const back = yield* Effect.forEach(gone, (id) => nodes.get(id).raft.status)
       const { reasons } = yield* nodes.get(gone[0] ?? "").raft.explain()
       assert.isTrue(reasons.some((reason) => reason.includes("an operator forced a membership")), reasons.join("\n"))
-      // Two of the five do not know of it yet. They are no majority.
+      // The two nodes that are still unaware of it are not a quorum of five.
       assert.deepStrictEqual(back.map(({ leader }) => leader), [undefined, undefined, undefined])
       yield* nodes.network.heal
       yield* TestClock.adjust(5000)
       const last = yield* propose(nodes, "c")
       assert.deepStrictEqual(last.applied, ["a", "b", "c"])
-      for (const id of gone) assert.isTrue(yield* lives(nodes.get(id)))
+      for (const id of gone) assert.isTrue(yield* isRunning(nodes.get(id)))
     })))
 
-  it.effect("no membership is forced while a majority is alive, or on a node whose log has changed since the plan", () =>
+  it.effect("a forced reconfiguration is rejected while a quorum is alive, or if the log changed since the plan", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* propose(nodes, "a")
       const summaries = yield* Effect.forEach(nodes.running(), ({ raft }) => raft.summary)
-      assert.match(String(LastResort.plan(summaries)), /a majority of the voters is left/)
+      assert.match(String(LastResort.plan(summaries)), /a quorum of voters remains/)
       const alone = LastResort.plan([yield* leader.raft.summary])
       if (typeof alone === "string") return assert.fail(alone)
       yield* propose(nodes, "b")

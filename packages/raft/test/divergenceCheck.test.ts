@@ -1,4 +1,4 @@
-/** Tests that members notice it when their states differ, and only then. */
+/** Tests that members detect diverged state, without false alarms. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Option, Schedule, Schema, Stream } from "effect"
@@ -18,21 +18,21 @@ class Sum extends Replicated.Service<Sum>()("test/Sum", {
 }) {
   static readonly times = (factor: number) =>
     Sum.toLayer(0, { Add: (sum, { amount }) => [sum + factor * amount, undefined], Total: (sum) => sum })
-  static readonly picky = Sum.toLayer(0, { Add: () => assert.fail("no"), Total: (sum) => sum })
+  static readonly throwing = Sum.toLayer(0, { Add: () => assert.fail("no"), Total: (sum) => sum })
 }
 
 const add = Sum.encodeCommand("Add", { amount: 1 })
 
-/** Starts a node for each factor by which its handler multiplies. */
+/** Starts one node per entry of `factors`. Its handler multiplies amounts by that factor. */
 const start = (factors: Readonly<Record<string, number>>, options: TestNodes.Options = {}) =>
   TypedNodes.make((id) => Sum.times(factors[id] ?? 1), { ids: Object.keys(factors), ...options })
 
 const reasonsOf = (nodes: TestNodes.TestNodes, id: string) =>
   Effect.map(nodes.get(id).raft.explain(), ({ reasons }) => reasons.join("\n"))
 
-/** Waits until a node says this in its explanation. */
-const says = (nodes: TestNodes.TestNodes, id: string, what: RegExp) =>
-  until(Effect.map(reasonsOf(nodes, id), (reasons) => what.test(reasons) ? Option.some(reasons) : Option.none()))
+/** Waits until a node's explanation matches the pattern. */
+const awaitReason = (nodes: TestNodes.TestNodes, id: string, pattern: RegExp) =>
+  until(Effect.map(reasonsOf(nodes, id), (reasons) => pattern.test(reasons) ? Option.some(reasons) : Option.none()))
 
 const alarms = Effect.fnUntraced(function*(nodes: TestNodes.TestNodes) {
   const all = yield* Effect.forEach(nodes.running(), ({ raft }) => raft.status)
@@ -45,33 +45,33 @@ const total = (nodes: TestNodes.TestNodes, id: string) =>
     100
   )
 
-const waits = /cannot go on after entry \d+.*the state of n2 differs from that of n1, n3/
+const diverged = /cannot continue after entry \d+.*the state of n2 has diverged from n1, n3/
 
-describe("a state that is not that of the majority", () => {
-  it.effect("is found at once. Its node answers nothing more, takes no snapshot, and has an alarm", () =>
+describe("a state that has diverged from the majority", () => {
+  it.effect("is detected immediately: its node rejects queries, takes no snapshot and raises an alarm", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* start({ n1: 1, n2: 2, n3: 1 })
       yield* TypedNodes.propose(nodes, add)
 
-      yield* says(nodes, "n2", waits)
+      yield* awaitReason(nodes, "n2", diverged)
       yield* TestClock.adjust(1000)
 
       assert.deepStrictEqual(yield* alarms(nodes), ["n2", "n2", "n2"])
       assert.isTrue(Exit.isSuccess(yield* TypedNodes.propose(nodes, add)))
-      const answers = yield* Effect.forEach(["n1", "n2", "n3"], (id) => total(nodes, id))
-      assert.deepStrictEqual(answers.map(Exit.isSuccess), [true, false, true])
-      assert.match(String(answers[1]), /Busy.*the state of this node is not that of the others/)
+      const results = yield* Effect.forEach(["n1", "n2", "n3"], (id) => total(nodes, id))
+      assert.deepStrictEqual(results.map(Exit.isSuccess), [true, false, true])
+      assert.match(String(results[1]), /Busy.*this node's state has diverged from the majority, so it rejects queries/)
       assert.isTrue(Exit.isFailure(yield* elapse(nodes.get("n2").raft.snapshot, 20_000)))
     })))
 
-  it.effect("is found if a command threw on one node only", () =>
+  it.effect("is detected if a command threw on only one node", () =>
     seeded(Effect.gen(function*() {
-      const nodes = yield* TypedNodes.make((id) => id === "n2" ? Sum.picky : Sum.times(1))
+      const nodes = yield* TypedNodes.make((id) => id === "n2" ? Sum.throwing : Sum.times(1))
       yield* TypedNodes.propose(nodes, add)
-      yield* says(nodes, "n2", waits)
+      yield* awaitReason(nodes, "n2", diverged)
     })))
 
-  it.effect("costs its node the lead", () =>
+  it.effect("makes its node lose leadership", () =>
     seeded(Effect.gen(function*() {
       const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1 }
       const nodes = yield* start(factors)
@@ -81,24 +81,24 @@ describe("a state that is not that of the majority", () => {
       yield* nodes.start(id)
       yield* elapse(nodes.get(id).raft.transfer(id), 5000)
       yield* TypedNodes.propose(nodes, add)
-      yield* says(nodes, id, /cannot go on after entry/)
+      yield* awaitReason(nodes, id, /cannot continue after entry/)
       yield* TestClock.adjust(20_000)
       assert.notStrictEqual((yield* nodes.awaitLeader).id, id)
     })))
 
-  it.effect("is forgotten once its node runs the release of the others, for it took no snapshot", () =>
+  it.effect("is repaired by restarting its node with the correct version, because it took no snapshot", () =>
     seeded(Effect.gen(function*() {
       const factors: Record<string, number> = { n1: 1, n2: 2, n3: 1 }
       const nodes = yield* start(factors)
       yield* TypedNodes.propose(nodes, add)
-      yield* says(nodes, "n2", waits)
+      yield* awaitReason(nodes, "n2", diverged)
       factors["n2"] = 1
       yield* nodes.stop("n2")
       yield* nodes.start("n2")
       yield* TypedNodes.propose(nodes, add)
       yield* TestClock.adjust(5000)
 
-      assert.notMatch(yield* reasonsOf(nodes, "n2"), /cannot go on/)
+      assert.notMatch(yield* reasonsOf(nodes, "n2"), /cannot continue/)
       assert.deepStrictEqual(yield* total(nodes, "n2"), Exit.succeed(2))
       yield* Effect.forEach(
         nodes.running(),
@@ -109,7 +109,7 @@ describe("a state that is not that of the majority", () => {
       assert.deepStrictEqual(yield* alarms(nodes), ["", "", ""])
     })))
 
-  it.effect("is found again if a snapshot has kept it, until its node gets an empty disk", () =>
+  it.effect("is detected again after a restart if a snapshot contains it", () =>
     seeded(Effect.gen(function*() {
       const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1 }
       const nodes = yield* start(factors)
@@ -121,26 +121,26 @@ describe("a state that is not that of the majority", () => {
       yield* nodes.start("n2")
       yield* nodes.start("n1")
       yield* TypedNodes.propose(nodes, add)
-      // Two members that differ: nobody can tell who is right, so a snapshot is taken.
+      // Two members disagree and neither is a majority, so the snapshot is allowed.
       assert.isTrue(Exit.isSuccess(yield* elapse(nodes.get("n2").raft.snapshot, 5000)))
       factors["n2"] = 1
       yield* nodes.stop("n2")
       yield* nodes.start("n2")
       yield* nodes.start("n3")
       yield* TypedNodes.propose(nodes, add)
-      yield* says(nodes, "n2", waits)
+      yield* awaitReason(nodes, "n2", diverged)
     })))
 })
 
-describe("states without a majority", () => {
+describe("diverged states without a majority", () => {
   it.effect.each([{ n1: 1, n2: 2, n3: 3 }, { n1: 1, n2: 2 }])(
-    "are an alarm on all nodes, which go on: %j",
+    "raise an alarm on all nodes, which keep running: %j",
     (factors) =>
       seeded(Effect.gen(function*() {
         const nodes = yield* start(factors)
         yield* TypedNodes.propose(nodes, add)
         const all = Object.keys(factors)
-        for (const id of all) yield* says(nodes, id, /the states of n1, n2.* differ after entry \d+, and no majority/)
+        for (const id of all) yield* awaitReason(nodes, id, /the states of n1, n2.* have diverged after entry \d+, and no majority/)
 
         assert.isTrue(Exit.isSuccess(yield* TypedNodes.propose(nodes, add)))
         yield* TestClock.adjust(5000)
@@ -149,20 +149,20 @@ describe("states without a majority", () => {
       }))
   )
 
-  it.effect("are found while a member is down, and a witness has no state to compare", () =>
+  it.effect("are detected while a member is down, and a witness has no state to compare", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* start({ n1: 1, n2: 2, n3: 1 }, { witnesses: ["n3"] })
       yield* TypedNodes.propose(nodes, add)
-      yield* says(nodes, "n1", /the states of n1, n2 differ/)
+      yield* awaitReason(nodes, "n1", /the states of n1, n2 have diverged/)
       const others = yield* start({ m1: 1, m2: 2, m3: 1 })
       yield* others.awaitLeader
       yield* others.stop("m3")
       yield* TypedNodes.propose(others, add)
-      yield* says(others, "m1", /the states of m1, m2 differ/)
+      yield* awaitReason(others, "m1", /the states of m1, m2 have diverged/)
     })))
 })
 
-it.effect("a learner whose state differs waits, and a member that comes back to a quiet cluster is compared, too", () =>
+it.effect("a diverged learner is blocked, and a member that returns to an idle cluster is also checked", () =>
   seeded(Effect.gen(function*() {
     const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1, n4: 2 }
     const nodes = yield* start(factors, { ids: ["n1", "n2", "n3"] })
@@ -171,7 +171,7 @@ it.effect("a learner whose state differs waits, and a member that comes back to 
     const { raft } = yield* nodes.awaitLeader
     yield* elapse(raft.changeMembership({ _tag: "AddLearner", member: TestNodes.member("n4") }), 5000)
     yield* TypedNodes.propose(nodes, add)
-    yield* says(nodes, "n4", /cannot go on.*the state of n4 differs from that of n1, n2, n3/)
+    yield* awaitReason(nodes, "n4", /cannot continue.*the state of n4 has diverged from n1, n2, n3/)
 
     yield* nodes.stop("n2")
     factors["n2"] = 2
@@ -179,11 +179,11 @@ it.effect("a learner whose state differs waits, and a member that comes back to 
     yield* TestClock.adjust(5000)
     yield* nodes.start("n2")
     yield* TestClock.adjust(15_000)
-    assert.match(yield* reasonsOf(nodes, "n2"), /cannot go on.*the state of n2/)
+    assert.match(yield* reasonsOf(nodes, "n2"), /cannot continue.*the state of n2/)
   })))
 
-describe("a new release in a cluster in which nobody writes", () => {
-  /** The members have compared their states after the last entry. `upgrade` starts one of them with another handler. */
+describe("a new version in an idle cluster", () => {
+  /** The members have compared state hashes at the last entry. `upgrade` restarts one with a different handler. */
   const quiet = Effect.gen(function*() {
     const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1 }
     const nodes = yield* start(factors)
@@ -200,25 +200,25 @@ describe("a new release in a cluster in which nobody writes", () => {
     return { nodes, leader, first, second, upgrade }
   })
 
-  it.effect("is compared when the first member starts with it", () =>
+  it.effect("is checked when the first member starts with it", () =>
     seeded(Effect.gen(function*() {
       const { first, nodes, upgrade } = yield* quiet
       yield* upgrade(first, 2)
       assert.deepStrictEqual(yield* alarms(nodes), [first, first, first])
-      assert.match(String(yield* total(nodes, first)), /the state of this node is not that of the others/)
-      // It has applied the whole log, so only its state stands in the way of a snapshot.
+      assert.match(String(yield* total(nodes, first)), /this node's state has diverged from the majority, so it rejects queries/)
+      // It has applied the whole log, so only the divergence prevents a snapshot.
       assert.isTrue(Exit.isFailure(yield* elapse(nodes.get(first).raft.snapshot, 20_000)))
     })))
 
-  it.effect("outvotes the last member that does not have it", () =>
+  it.effect("becomes the majority, so the last member without it counts as diverged", () =>
     seeded(Effect.gen(function*() {
       const { first, leader, nodes, second, upgrade } = yield* quiet
       yield* upgrade(first, 2)
       yield* upgrade(second, 2)
-      assert.match(String(yield* total(nodes, leader)), /the state of this node is not that of the others/)
+      assert.match(String(yield* total(nodes, leader)), /this node's state has diverged from the majority, so it rejects queries/)
     })))
 
-  it.effect("raises no cleared alarm again when the member goes back", () =>
+  it.effect("does not raise a cleared alarm again when the member is rolled back", () =>
     seeded(Effect.gen(function*() {
       const { first, nodes, upgrade } = yield* quiet
       yield* upgrade(first, 2)
@@ -226,12 +226,12 @@ describe("a new release in a cluster in which nobody writes", () => {
       for (const { raft } of nodes.running()) yield* Effect.provideService(Raft.clearAlarms("state"), Raft.Raft, raft)
       yield* upgrade(first, 1)
       yield* TestClock.adjust(30_000)
-      // The member has stored its own alarm.
+      // The member has persisted its own alarm.
       assert.deepStrictEqual(yield* alarms(nodes), ["", "", first])
       assert.deepStrictEqual(yield* total(nodes, first), Exit.succeed(1))
     })))
 
-  it.effect("is compared with a member that it reaches only later", () =>
+  it.effect("is checked against a member that becomes reachable only later", () =>
     seeded(Effect.gen(function*() {
       const { first, nodes, second, upgrade } = yield* quiet
       yield* nodes.network.cut(first, second)
@@ -239,27 +239,27 @@ describe("a new release in a cluster in which nobody writes", () => {
       yield* upgrade(first, 2)
       assert.isTrue(Exit.isSuccess(yield* total(nodes, first)))
       yield* nodes.network.heal
-      yield* says(nodes, first, /cannot go on after entry/)
-      yield* says(nodes, second, new RegExp(`the state of ${first} differs`))
+      yield* awaitReason(nodes, first, /cannot continue after entry/)
+      yield* awaitReason(nodes, second, new RegExp(`the state of ${first} has diverged`))
     })))
 
-  it.effect("is compared if it reads a snapshot of the last entry in another way", () =>
+  it.effect("is detected if it restores a snapshot of the last entry differently", () =>
     seeded(Effect.gen(function*() {
-      let forgetful = ""
+      let faulty = ""
       const nodes = yield* start(
         { n1: 1, n2: 1, n3: 1 },
-        { machine: (id, machine) => id === forgetful ? { ...machine, restore: Stream.runDrain } : machine }
+        { machine: (id, machine) => id === faulty ? { ...machine, restore: Stream.runDrain } : machine }
       )
       yield* TypedNodes.propose(nodes, add)
       yield* TestClock.adjust(30_000)
-      forgetful = (yield* nodes.awaitLeader).id === "n1" ? "n2" : "n1"
-      assert.isTrue(Exit.isSuccess(yield* elapse(nodes.get(forgetful).raft.snapshot, 5000)))
-      yield* nodes.stop(forgetful)
-      yield* nodes.start(forgetful)
-      yield* says(nodes, forgetful, /cannot go on after entry/)
+      faulty = (yield* nodes.awaitLeader).id === "n1" ? "n2" : "n1"
+      assert.isTrue(Exit.isSuccess(yield* elapse(nodes.get(faulty).raft.snapshot, 5000)))
+      yield* nodes.stop(faulty)
+      yield* nodes.start(faulty)
+      yield* awaitReason(nodes, faulty, /cannot continue after entry/)
     })))
 
-  it.effect("costs no more notes once all members have answered", () =>
+  it.effect("causes no more side-channel messages once all members have responded", () =>
     seeded(Effect.gen(function*() {
       let sent = 0
       const nodes = yield* start(
@@ -267,7 +267,7 @@ describe("a new release in a cluster in which nobody writes", () => {
         {
           transport: (_, __, transport) => ({
             join: (self, receive) =>
-              Effect.map(transport.join(self, receive), ({ notes = assert.fail("no notes"), ...connection }) => ({
+              Effect.map(transport.join(self, receive), ({ notes = assert.fail("no side channel"), ...connection }) => ({
                 ...connection,
                 notes: { ...notes, send: (to, note) => (sent++, notes.send(to, note)) }
               }))
@@ -287,12 +287,12 @@ describe("a new release in a cluster in which nobody writes", () => {
     })))
 })
 
-describe("members whose handlers are right", () => {
-  it.effect("never have the alarm, whoever leads, restarts, and restores a snapshot", () =>
+describe("members with identical handlers", () => {
+  it.effect("never raise the alarm across leader changes, restarts and snapshot restores", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* start({ n1: 1, n2: 1, n3: 1 }, { config: { snapshotEntries: 10, entriesKept: 1 } })
-      for (let turn = 0; turn < 6; turn++) {
-        const id = ["n1", "n2", "n3"][turn % 3] ?? ""
+      for (let round = 0; round < 6; round++) {
+        const id = ["n1", "n2", "n3"][round % 3] ?? ""
         for (let each = 0; each < 20; each++) yield* TypedNodes.propose(nodes, add)
         yield* nodes.stop(id)
         for (let each = 0; each < 20; each++) yield* TypedNodes.propose(nodes, add)
@@ -322,17 +322,17 @@ describe("two services on a node", () => {
       (all) => all.flatMap(({ alarms = [] }) => alarms.map(({ message }) => message))
     )
 
-  it.effect("are both compared. While one of them is added or retired, and after it, no alarm is false", () =>
+  it.effect("raise no false alarm while or after one of them is added or retired", () =>
     Effect.gen(function*() {
       const cluster = yield* TypedCluster.make({ snapshotEntries: 5, entriesKept: 1 })
       yield* Effect.forEach(TypedCluster.ids, (id) => cluster.start(id, Sum.times(1)))
-      const releases: ReadonlyArray<(options: Raft.Options) => ReturnType<Replicated.NodeLayer<Sum>>> = [
+      const versions: ReadonlyArray<(options: Raft.Options) => ReturnType<Replicated.NodeLayer<Sum>>> = [
         both(1),
         retired
       ]
-      for (const release of releases) {
+      for (const version of versions) {
         for (const id of TypedCluster.ids) {
-          const sum = Context.get(yield* cluster.start(id, release), Sum)
+          const sum = Context.get(yield* cluster.start(id, version), Sum)
           for (const amount of [1, -1, 1]) yield* Effect.retry(sum.Add({ amount }), Schedule.spaced("1 second"))
         }
         yield* Effect.sleep("20 seconds")
@@ -340,13 +340,13 @@ describe("two services on a node", () => {
       }
     }).pipe(Effect.provide(RunningClock.layer), Effect.scoped))
 
-  it.effect("are both compared: the second one may be the one that differs", () =>
+  it.effect("are both checked, so divergence in the second one is detected", () =>
     Effect.gen(function*() {
       const cluster = yield* TypedCluster.make()
       const [services] = yield* Effect.forEach(TypedCluster.ids, (id) => cluster.start(id, both(id === "n3" ? 2 : 1)))
       const more = Context.get(services, More)
       yield* Effect.retry(more.Add({ amount: 1 }), Schedule.spaced("1 second"))
       yield* Effect.sleep("5 seconds")
-      assert.include((yield* found(cluster)).join(), "the state of n3 differs from that of n1, n2")
+      assert.include((yield* found(cluster)).join(), "the state of n3 has diverged from n1, n2")
     }).pipe(Effect.provide(RunningClock.layer), Effect.scoped))
 })

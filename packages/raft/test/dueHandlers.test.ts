@@ -1,4 +1,4 @@
-/** Mistakes in what changes a state without a command. All nodes make them at the same entry, and none may stop. */
+/** Tests bugs in `due` and `onDue`. They occur on all nodes at the same entry, so they must not stop any node. */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Random, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
@@ -15,32 +15,32 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
 }) {}
 
 const fail = (): never => {
-  throw new Error("a mistake")
+  throw new Error("a bug")
 }
 
 const past = (total: number) => total > 0 ? 1 : Infinity
 const same = (total: number) => total
 
-const mistakes: ReadonlyArray<readonly [string, Replicated.LayerOptions<number>, RegExp | undefined]> = [
-  ["due throws", { due: fail, onDue: same }, /the due of app\/Counter threw, so nothing is due/],
-  ["due returns NaN", { due: () => Number.NaN, onDue: fail }, /the due of app\/Counter returned NaN/],
-  ["onDue throws", { due: past, onDue: fail }, /the onDue of app\/Counter threw; the state stays as it was/],
+const bugs: ReadonlyArray<readonly [string, Replicated.LayerOptions<number>, RegExp | undefined]> = [
+  ["due throws", { due: fail, onDue: same }, /the due function of app\/Counter threw, so nothing is due/],
+  ["due returns NaN", { due: () => Number.NaN, onDue: fail }, /the due function of app\/Counter returned NaN/],
+  ["onDue throws", { due: past, onDue: fail }, /the onDue function of app\/Counter threw; the state is unchanged/],
   [
-    "onDue returns a state that no snapshot holds",
+    "onDue returns a state that cannot be stored in a snapshot",
     { due: past, onDue: () => Number.NaN },
-    /the onDue of app\/Counter returned a state that a snapshot cannot hold: .*NaN/
+    /the onDue function of app\/Counter returned a state that cannot be stored in a snapshot: .*NaN/
   ],
-  ["a change stays due after it was made", { due: past, onDue: same }, undefined]
+  ["a change stays due after it was applied", { due: past, onDue: same }, undefined]
 ]
 
-describe("a cluster goes on", () => {
-  it.effect.each(mistakes)("if %s", ([, options, line]) => {
+describe("a cluster keeps running", () => {
+  it.effect.each(bugs)("if %s", ([, options, line]) => {
     const log = TypedNodes.logged()
-    const release = Counter.toLayer(0, { Add: (total) => [total + 1, total + 1] }, options)
+    const version = Counter.toLayer(0, { Add: (total) => [total + 1, total + 1] }, options)
     return Effect.gen(function*() {
       const { rafts, start } = yield* TypedCluster.make()
-      const [one] = yield* Effect.forEach(TypedCluster.ids, (id) => start(id, release))
-      const { Add } = Context.get(one ?? assert.fail("it does not run"), Counter)
+      const [one] = yield* Effect.forEach(TypedCluster.ids, (id) => start(id, version))
+      const { Add } = Context.get(one ?? assert.fail("the node is not running"), Counter)
       assert.strictEqual(yield* settle(Add()), 1)
       yield* TestClock.adjust("2 seconds")
       const before = yield* Effect.forEach(rafts(), ({ status }) => status)
@@ -49,7 +49,7 @@ describe("a cluster goes on", () => {
 
       assert.strictEqual(yield* settle(Add()), 2)
       assert.deepStrictEqual(after.map(({ stopped }) => stopped), [undefined, undefined, undefined])
-      // The leader must not fill the log with times that change nothing.
+      // The leader must not fill the log with timestamps that change nothing.
       assert.isAtMost((after[0]?.commit ?? 0) - (before[0]?.commit ?? 0), 12)
       if (line !== undefined) {
         assert.strictEqual(log.lines.filter((each) => line.test(each)).length, 3, log.lines.join("\n"))
@@ -75,11 +75,11 @@ it.effect("a changed state that fails a check is kept, and logged once", () => {
     assert.deepStrictEqual([changes.change(1, 0), changes.change(1, 0)], [5, 5])
     yield* Effect.all(logged)
     assert.lengthOf(lines, 1)
-    assert.match(lines.join(), /the onDue of app\/Counter returned a state that fails a check: it is too large/)
+    assert.match(lines.join(), /the onDue function of app\/Counter returned a state that fails a check: it is too large/)
   }).pipe(Effect.provide(layer))
 })
 
-it("a service that has used up the stack is no mistake of its own, because other nodes may have more", () => {
+it("a stack overflow in due or onDue is rethrown, because other nodes may have a larger stack", () => {
   const exhausted = () => {
     throw new RangeError("Maximum call stack size exceeded")
   }
@@ -89,11 +89,11 @@ it("a service that has used up the stack is no mistake of its own, because other
   assert.throws(() => changes.change(1, 0), RangeError)
 })
 
-it("a service says once what is due in a state, for it may have to look at all of it", () => {
-  const asked: Array<unknown> = []
-  const due = (state: unknown) => asked.push(state)
+it("due is called once per state change, because it may scan the whole state", () => {
+  const calls: Array<unknown> = []
+  const due = (state: unknown) => calls.push(state)
   const codecs = { checkState: () => undefined, stripUnknown: (_: unknown, state: unknown) => state }
   const changes = new DueHandlers({ id: "app/Counter", codecs, due, onDue: undefined, log: () => {} })
   assert.deepStrictEqual(["a", "a", "b", "b", "a"].map((state) => changes.dueOf(state)), [1, 1, 2, 2, 3])
-  assert.deepStrictEqual(asked, ["a", "b", "a"])
+  assert.deepStrictEqual(calls, ["a", "b", "a"])
 })

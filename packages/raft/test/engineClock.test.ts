@@ -3,11 +3,11 @@ import type { Clock } from "effect"
 import { Effect } from "effect"
 import { EngineClock } from "../src/internal/driver/engineClock.ts"
 
-/** The two clocks of a platform, each set by the test. */
+/** A monotonic clock and a wall clock, both controlled by the test. */
 const platform = () => {
   let monotonic = 1000
   let wall = 1_000_000
-  let aside = 0
+  let suspension = 0
   const clock: Clock.Clock = {
     sleep: () => Effect.never,
     currentTimeMillisUnsafe: () => wall,
@@ -16,18 +16,18 @@ const platform = () => {
     currentTimeNanos: Effect.sync(() => BigInt(wall) * 1_000_000n),
     monotonicTimeNanosUnsafe: () => {
       const seen = monotonic
-      wall += aside
-      monotonic += aside
-      aside = 0
+      wall += suspension
+      monotonic += suspension
+      suspension = 0
       return BigInt(seen) * 1_000_000n
     },
     monotonicTimeNanos: Effect.sync(() => BigInt(monotonic) * 1_000_000n)
   }
   return {
     clock,
-    /** The process is suspended right after the next reading of the monotonic clock. */
-    putAside: (millis: number) => {
-      aside = millis
+    /** Suspends the process right after the next read of the monotonic clock. */
+    suspend: (millis: number) => {
+      suspension = millis
     },
     pass: (millis: { readonly monotonic: number; readonly wall: number }) => {
       monotonic += millis.monotonic
@@ -44,7 +44,7 @@ describe("the engine's clock", () => {
     assert.strictEqual(time.now(), 1070)
   })
 
-  it("counts the time of a suspension, in which the monotonic clock stood still", () => {
+  it("includes the time of a suspension, during which the monotonic clock was stopped", () => {
     const { clock, pass } = platform()
     const time = new EngineClock(clock)
     pass({ monotonic: 10, wall: 60_010 })
@@ -53,17 +53,17 @@ describe("the engine's clock", () => {
     assert.strictEqual(time.now(), 61_015)
   })
 
-  it("counts a suspension once if it happens between two readings", () => {
-    const { clock, pass, putAside } = platform()
+  it("does not double-count a suspension between the two clock reads", () => {
+    const { clock, pass, suspend } = platform()
     const time = new EngineClock(clock)
     pass({ monotonic: 10, wall: 10 })
-    putAside(5000)
+    suspend(5000)
     assert.strictEqual(time.now(), 1010)
     pass({ monotonic: 10, wall: 10 })
     assert.strictEqual(time.now(), 6020)
   })
 
-  it("counts a suspension after the wall clock was set back", () => {
+  it("includes a suspension after the wall clock was set back", () => {
     const { clock, pass } = platform()
     const time = new EngineClock(clock)
     pass({ monotonic: 10, wall: -3_600_000 })

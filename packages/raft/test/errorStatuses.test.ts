@@ -13,7 +13,7 @@ import {
 import type * as Replicated from "effect-raft/Replicated"
 import { HttpApi, HttpApiEndpoint, HttpApiGroup, OpenApi } from "effect/http-api"
 
-it("the errors of an HTTP API say whether the request may have happened", () => {
+it("the HTTP status of an error indicates whether the request may have happened", () => {
   const error = [...all, Unreachable, MembershipError, TransferError]
   const add = HttpApiEndpoint.post("add", "/add", { success: Schema.Int, error })
   const { paths } = OpenApi.fromApi(HttpApi.make("api").add(HttpApiGroup.make("all").add(add)))
@@ -27,7 +27,7 @@ it("the errors of an HTTP API say whether the request may have happened", () => 
   assert.deepStrictEqual(errorsOf("409"), ["MembershipError", "TransferError"])
 })
 
-it.effect("all errors of a call go through one schema, as an RPC sends them", () =>
+it.effect("all request errors round-trip through one schema, as in an RPC", () =>
   Effect.gen(function*() {
     const codec = Schema.toCodecJson(Schema.Union(all))
     const errors: ReadonlyArray<Replicated.RequestError> = [
@@ -43,11 +43,11 @@ it.effect("all errors of a call go through one schema, as an RPC sends them", ()
     }
   }))
 
-it("the message of an error has all that it knows", () => {
+it("an error's message includes all its details", () => {
   const unreachable = new Unreachable({ node: "n3", reason: "Absent", detail: "nothing listens there" })
   for (
     const [error, ...facts] of [
-      [new NotLeader({ leader: "n2" }), "n2 does"],
+      [new NotLeader({ leader: "n2" }), "the leader is n2"],
       [new NotLeader({ leader: undefined }), "no leader is known"],
       [new NotLeader({ leader: undefined, unreachable }), "n3", "nothing listens there"],
       [new Busy({ retryAfter: 250 }), "too many requests", "250 ms"],

@@ -1,4 +1,4 @@
-/** Tests that nodes remember what has happened to the members, and who has changed what. */
+/** Tests that nodes record member events, and who made each change. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import * as Operator from "effect-raft/Operator"
@@ -14,8 +14,8 @@ type Nodes = TestNodes.TestNodes
 
 const eventsOf = (nodes: Nodes, id: string) => Effect.provideService(Raft.history, Raft.Raft, nodes.get(id).raft)
 
-/** What each running node tells of these kinds. It must be the same, and the order may differ. */
-const told = Effect.fnUntraced(function*(nodes: Nodes, ...kinds: ReadonlyArray<string>) {
+/** The events of these kinds. Asserts that all running nodes report the same ones, in any order. */
+const reported = Effect.fnUntraced(function*(nodes: Nodes, ...kinds: ReadonlyArray<string>) {
   yield* TestClock.adjust(100)
   const all = yield* Effect.forEach(
     nodes.running(),
@@ -38,24 +38,24 @@ const operatorAt = (nodes: Nodes, id: string) =>
     Transport.of({ join: nodes.network.join })
   )
 
-describe("the history of events", () => {
-  it.effect("says who has changed what, on all members, also after all have started again", () =>
+describe("the event history", () => {
+  it.effect("records who changed what on all members, and survives a restart of all of them", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id, raft } = yield* nodes.awaitLeader
       yield* TestClock.adjust(1000)
       const operator = yield* operatorAt(nodes, id)
       yield* result(operator.node(id).changeMembership({ _tag: "AddLearner", member: TestNodes.member("n9") }))
-      // It is in force already.
+      // This change is already in effect.
       yield* result(operator.node(id).changeMembership({ _tag: "AddLearner", member: TestNodes.member("n9") }))
       yield* result(raft.remove("n9"))
-      yield* result(operator.node(id).backedUp?.({ index: 3, size: 7 }) ?? assert.fail("it cannot be told"))
+      yield* result(operator.node(id).backedUp?.({ index: 3, size: 7 }) ?? assert.fail("backedUp is not supported"))
       const changes = [
-        `a program on ${id}: n9 was removed`,
         "operator@desk: a backup up to entry 3 was made, with 7 bytes",
-        "operator@desk: n9 was added at n9, without a vote"
+        "operator@desk: n9 was added at n9 as a learner",
+        `the application on ${id}: n9 was removed`
       ]
-      assert.deepStrictEqual(yield* told(nodes, "changed", "backup"), changes)
+      assert.deepStrictEqual(yield* reported(nodes, "changed", "backup"), changes)
       for (const node of nodes.running()) {
         const { events = [] } = yield* node.raft.status
         assert.strictEqual(events.find(({ kind }) => kind === "backup")?.by, "operator@desk")
@@ -64,40 +64,40 @@ describe("the history of events", () => {
       yield* Effect.forEach(["n1", "n2", "n3"], (each) => result(nodes.stop(each)), { concurrency: "unbounded" })
       for (const each of ["n1", "n2", "n3"]) yield* nodes.start(each)
       yield* nodes.awaitLeader
-      assert.deepStrictEqual(yield* told(nodes, "changed", "backup"), changes)
+      assert.deepStrictEqual(yield* reported(nodes, "changed", "backup"), changes)
       assert.deepStrictEqual(
-        yield* result(operator.node("n2").history ?? assert.fail("it keeps none")),
+        yield* result(operator.node("n2").history ?? assert.fail("history is not supported")),
         yield* result(eventsOf(nodes, "n2"))
       )
     })))
 
-  it.effect("tells a stop from a crash, and a crash from a lost connection", () =>
+  it.effect("distinguishes a stop, a crash and a lost connection", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
       const [first = "", second = ""] = nodes.running().map(({ id }) => id).filter((id) => id !== leader.id)
       yield* TestClock.adjust(2000)
-      const lives = ["stopped", "crashed", "failed", "lost", "returned"]
-      const lifeOf = (id: string) =>
+      const livenessKinds = ["stopped", "crashed", "failed", "lost", "returned"]
+      const lastKindOf = (id: string) =>
         Effect.map(leader.raft.status, ({ events = [] }) => events.find(({ node }) => node === id)?.kind)
-      assert.deepStrictEqual(yield* told(nodes, ...lives), [])
-      assert.strictEqual(yield* lifeOf(first), "started")
+      assert.deepStrictEqual(yield* reported(nodes, ...livenessKinds), [])
+      assert.strictEqual(yield* lastKindOf(first), "started")
 
       yield* result(nodes.stop(first))
       yield* TestClock.adjust(8000)
-      assert.deepStrictEqual(yield* told(nodes, ...lives), [`${first} was stopped`])
-      assert.strictEqual(yield* lifeOf(first), "stopped")
+      assert.deepStrictEqual(yield* reported(nodes, ...livenessKinds), [`${first} was stopped`])
+      assert.strictEqual(yield* lastKindOf(first), "stopped")
       yield* nodes.start(first)
       yield* TestClock.adjust(8000)
 
       yield* nodes.network.isolate(second)
       yield* TestClock.adjust(8000)
-      assert.strictEqual(yield* lifeOf(second), "lost")
+      assert.strictEqual(yield* lastKindOf(second), "lost")
       yield* nodes.network.heal
       yield* TestClock.adjust(8000)
-      assert.strictEqual(yield* lifeOf(second), "returned")
+      assert.strictEqual(yield* lastKindOf(second), "returned")
 
-      // It ends before it can write anything.
+      // Simulates a crash before the node can write anything.
       const disk = nodes.disks.get(second) ?? assert.fail("it has no disk")
       const { alarms } = disk
       yield* nodes.network.isolate(second)
@@ -106,10 +106,10 @@ describe("the history of events", () => {
       yield* nodes.network.heal
       yield* nodes.start(second)
       yield* TestClock.adjust(8000)
-      assert.include(yield* told(nodes, "crashed"), `${second} had crashed, or was killed`)
+      assert.include(yield* reported(nodes, "crashed"), `${second} crashed or was killed`)
     })))
 
-  it.effect("says why a node has stopped itself, also if its disk is the reason", () =>
+  it.effect("records why a node stopped itself, even if its disk failed", () =>
     seeded(Effect.gen(function*() {
       const full = new Set<string>()
       const reason = new Failed({ operation: "write", path: "log", cause: new Error("the disk is full") })
@@ -133,7 +133,7 @@ describe("the history of events", () => {
       assert.include(last?.message, "the disk is full")
     })))
 
-  it.effect("names a change that may have happened, too", () =>
+  it.effect("also records a change that may have happened", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id, raft } = yield* nodes.awaitLeader
@@ -144,17 +144,17 @@ describe("the history of events", () => {
       yield* nodes.network.heal
       yield* TestClock.adjust(8000)
       const event = (yield* eventsOf(nodes, id)).find(({ by }) => by !== undefined)
-      assert.strictEqual(event?.message, "it is not known whether n9 was added at n9, without a vote")
+      assert.strictEqual(event?.message, "it is not known whether n9 was added at n9 as a learner")
     })))
 
-  it.effect("keeps what somebody has asked for, however often a member is lost", () =>
+  it.effect("keeps requested changes, however often a member is lost", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id, raft } = yield* nodes.awaitLeader
       yield* TestClock.adjust(1000)
       yield* result(raft.addLearner(TestNodes.member("n9")))
       const other = id === "n1" ? "n2" : "n1"
-      for (let turn = 0; turn < 30; turn++) {
+      for (let round = 0; round < 30; round++) {
         yield* nodes.network.isolate(other)
         yield* TestClock.adjust(8000)
         yield* nodes.network.heal

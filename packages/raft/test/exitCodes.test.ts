@@ -13,7 +13,7 @@ const codeOf = (exit: Exit.Exit<unknown, unknown>) => {
   return codes.join()
 }
 
-it.effect("the exit code tells a service manager whether to start the program again", () =>
+it.effect("the exit code indicates whether a supervisor should restart the process", () =>
   Effect.gen(function*() {
     assert.strictEqual(codeOf(Exit.void), "0")
     const stopped = yield* Effect.forkChild(Effect.never)
@@ -21,25 +21,25 @@ it.effect("the exit code tells a service manager whether to start the program ag
     assert.strictEqual(codeOf(yield* Fiber.await(stopped)), "0")
 
     const cause = new Error("no")
-    const damage = new StorageError({ reason: new Corrupt({ path: "data", offset: 0, detail: "" }) })
-    const passing = [
+    const corruption = new StorageError({ reason: new Corrupt({ path: "data", offset: 0, detail: "" }) })
+    const transient = [
       new Fatal({ reason: "Storage", cause }),
-      // The next start knows what was lost.
-      new Fatal({ reason: "Storage", cause: damage }),
+      // The next start detects what was lost.
+      new Fatal({ reason: "Storage", cause: corruption }),
       new StorageError({ reason: new Failed({ operation: "open", path: "data", cause }) }),
       cause
     ]
-    for (const error of passing) assert.strictEqual(codeOf(Exit.fail(error)), "1", String(error))
+    for (const error of transient) assert.strictEqual(codeOf(Exit.fail(error)), "1", String(error))
 
     const missing = yield* Effect.flip(Config.String("RAFT_id").parse(ConfigProvider.fromEnvRecord({})))
-    const lasting = [
+    const permanent = [
       missing,
       yield* Effect.flip(RaftConfig.make({ heartbeatInterval: 400 })),
-      new MembershipError({ reason: "Invalid", detail: "n9 is not among the founding members" }),
-      damage,
+      new MembershipError({ reason: "Invalid", detail: "n9 is not among the initial members" }),
+      corruption,
       new StorageError({ reason: new Foreign({ path: "data", expected: "n1", found: "n2" }) }),
       yield* Effect.flip(Effect.scoped(Layer.build(FileStorage.layer({ directory: "" })))),
       new TcpOptionsError({ field: "secret", value: "5 bytes long", expected: "16 or more" })
     ]
-    for (const error of lasting) assert.strictEqual(codeOf(Exit.fail(error)), "78", String(error))
+    for (const error of permanent) assert.strictEqual(codeOf(Exit.fail(error)), "78", String(error))
   }))

@@ -1,4 +1,4 @@
-/** Tests what a failing command does to the nodes that apply it. */
+/** Tests how a failing command affects the nodes that apply it. */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Option, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
@@ -24,7 +24,7 @@ class Old extends Replicated.Service<Old>()("test/Totals", {
     Add: (total, { amount }) => [total + amount, total + amount],
     Fail: (total, { how }) => {
       if (how === "stack") return [deepen(0), 0]
-      if (how === "throws") throw new TypeError("nobody thought of this")
+      if (how === "throws") throw new TypeError("unhandled case")
       return [total, total]
     },
     Total: (total) => total
@@ -57,7 +57,7 @@ const agree = (nodes: TestNodes.TestNodes, expected: number) =>
   }))
 
 describe("a command that throws", () => {
-  it.effect("fails its caller and changes nothing; every node logs it and goes on, even after a restart", () => {
+  it.effect("fails its caller and changes nothing; every node logs it and continues, even after a restart", () => {
     const log = TypedNodes.logged()
     return seeded(Effect.gen(function*() {
       const nodes = yield* TypedNodes.make(() => Old.layer)
@@ -68,12 +68,12 @@ describe("a command that throws", () => {
       assert.isTrue(Exit.isFailure(exit) && Cause.squash(exit.cause) instanceof TypeError)
       assert.deepStrictEqual(yield* TypedNodes.propose(nodes, add(1)), Exit.succeed(4))
       yield* agree(nodes, 4)
-      const told = log.lines.filter((line) => /test\/Totals\.Fail in entry \d+ threw/.test(line))
-      assert.strictEqual(told.length, 3, log.lines.join("\n"))
+      const logged = log.lines.filter((line) => /test\/Totals\.Fail in entry \d+ threw/.test(line))
+      assert.strictEqual(logged.length, 3, log.lines.join("\n"))
       const { raft } = yield* nodes.awaitLeader
       assert.match(
         (yield* raft.explain()).reasons.join("; "),
-        /test\/Totals\.Fail in entry \d+ threw; .* nobody thought of this/
+        /test\/Totals\.Fail in entry \d+ threw; .* unhandled case/
       )
 
       for (const id of ["n1", "n2", "n3"]) yield* nodes.stop(id)
@@ -83,7 +83,7 @@ describe("a command that throws", () => {
     })).pipe(Effect.provide(log.layer))
   })
 
-  it.effect("stops the node if it used up the stack, because the size of the stack differs between nodes", () =>
+  it.effect("stops the node on a stack overflow, because the stack size differs between nodes", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TypedNodes.make(() => Old.layer, { ids: ["n1"] })
 
@@ -93,7 +93,7 @@ describe("a command that throws", () => {
       assert.strictEqual((yield* nodes.get("n1").raft.status).stopped?.reason, "StateMachine")
     })))
 
-  it.effect("changes nothing if its bytes are no command", () =>
+  it.effect("changes nothing if its bytes are not a command", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TypedNodes.make(() => Old.layer)
       const garbage = [bytes("no JSON"), bytes("{}"), bytes("[1,{}]"), Uint8Array.of(0xff, 0xfe), Uint8Array.of()]
@@ -105,12 +105,12 @@ describe("a command that throws", () => {
     })))
 })
 
-describe("a command that a release does not know", () => {
-  it.effect("makes nodes of that release wait while the cluster goes on, until they get the next release", () => {
+describe("a command that a version does not support", () => {
+  it.effect("blocks nodes of that version until they are upgraded, while the cluster continues", () => {
     const log = TypedNodes.logged()
     return seeded(Effect.gen(function*() {
-      const releases = new Map<string, TypedNodes.Release>([["n1", New.layer]])
-      const nodes = yield* TypedNodes.make((id) => releases.get(id) ?? Old.layer)
+      const versions = new Map<string, TypedNodes.Version>([["n1", New.layer]])
+      const nodes = yield* TypedNodes.make((id) => versions.get(id) ?? Old.layer)
       yield* TypedNodes.propose(nodes, add(3))
       const leader = yield* nodes.awaitLeader
       if (leader.id !== "n1") yield* TestNodes.result(leader.raft.transfer("n1"))
@@ -131,7 +131,7 @@ describe("a command that a release does not know", () => {
       assert.strictEqual(yield* waiting.raft.read(total, { consistency: "stale" }), 3)
       assert.strictEqual(log.lines.filter((line) => /cannot apply entry \d+.*no command Double/.test(line)).length, 2)
       for (const id of ["n2", "n3"]) {
-        releases.set(id, New.layer)
+        versions.set(id, New.layer)
         yield* nodes.stop(id)
         yield* nodes.start(id)
       }
@@ -140,8 +140,8 @@ describe("a command that a release does not know", () => {
   })
 })
 
-describe("a node that waits for another release", () => {
-  it.effect("goes on with a snapshot that it can read from behind the command", () =>
+describe("a node that waits for a newer version", () => {
+  it.effect("continues from a readable snapshot taken after the command", () =>
     seeded(Effect.gen(function*() {
       const config = { snapshotEntries: 20, entriesKept: 5 }
       const nodes = yield* TypedNodes.make((id) => id === "n3" ? Old.layer : New.layer, { config })
@@ -161,7 +161,7 @@ describe("a node that waits for another release", () => {
     })))
 
   it.effect.each([{ witnesses: [] }, { witnesses: ["n3"] }])(
-    "hands over until a node leads that can answer, and says so: %j",
+    "transfers leadership until a node that is not blocked leads, and logs it: %j",
     (options) => {
       const log = TypedNodes.logged()
       return seeded(Effect.gen(function*() {
@@ -177,19 +177,19 @@ describe("a node that waits for another release", () => {
         assert.deepStrictEqual(yield* TypedNodes.propose(nodes, add(1)), Exit.succeed(1))
         yield* TestClock.adjust(10_000)
         assert.strictEqual((yield* nodes.awaitLeader).id, "n1")
-        assert.match(log.lines.join("\n"), /n2 hands over to n1, because its state machine waits for another release/)
+        assert.match(log.lines.join("\n"), /n2 is transferring leadership to n1, because its state machine needs a different application version/)
       })).pipe(Effect.provide(log.layer))
     }
   )
 
-  it.effect("keeps the lead if no other node can answer either", () => {
+  it.effect("stays leader if all other nodes are blocked too", () => {
     const log = TypedNodes.logged()
     return seeded(Effect.gen(function*() {
-      let release: TypedNodes.Release = New.layer
-      const nodes = yield* TypedNodes.make(() => release)
+      let version: TypedNodes.Version = New.layer
+      const nodes = yield* TypedNodes.make(() => version)
       yield* TypedNodes.propose(nodes, New.encodeCommand("Double", {}))
       yield* TestClock.adjust(1000)
-      release = Old.layer
+      version = Old.layer
       for (const id of ["n1", "n2", "n3"]) yield* nodes.stop(id)
       for (const id of ["n1", "n2", "n3"]) yield* nodes.start(id)
       yield* nodes.awaitLeader
@@ -199,37 +199,37 @@ describe("a node that waits for another release", () => {
       yield* TestClock.adjust(30_000)
 
       assert.deepInclude(yield* raft.status, { role: "leader", term })
-      // Before the others had told that they wait as well, it may have tried.
-      assert.isBelow(log.lines.filter((line) => line.includes(`${id} hands over`)).length, 2)
+      // It may have attempted one transfer before the others reported that they are blocked too.
+      assert.isBelow(log.lines.filter((line) => line.includes(`${id} is transferring leadership`)).length, 2)
     })).pipe(Effect.provide(log.layer))
   })
 })
 
-describe("a handler that takes long", () => {
-  it.effect("is named in the log and by explain, and so are a query and a snapshot", () => {
+describe("a slow handler", () => {
+  it.effect("is reported in the log and by explain, as are a slow query and a slow snapshot", () => {
     const log = TypedNodes.logged()
     return seeded(Effect.gen(function*() {
-      let pause = 0
+      let delay = 0
       const nodes = yield* TypedNodes.make(() => Old.layer, {
         ids: ["n1"],
         machine: (_, machine) => ({
           ...machine,
-          apply: (commands) => Effect.andThen(Effect.sleep(pause), machine.apply(commands)),
-          read: (query, applied) => Effect.andThen(Effect.sleep(pause), machine.read(query, applied)),
-          snapshot: Effect.suspend(() => Effect.andThen(Effect.sleep(pause), machine.snapshot))
+          apply: (commands) => Effect.andThen(Effect.sleep(delay), machine.apply(commands)),
+          read: (query, applied) => Effect.andThen(Effect.sleep(delay), machine.read(query, applied)),
+          snapshot: Effect.suspend(() => Effect.andThen(Effect.sleep(delay), machine.snapshot))
         })
       })
       yield* TypedNodes.propose(nodes, add(1))
       assert.deepStrictEqual(log.lines, [])
 
-      pause = 700
+      delay = 700
       yield* TypedNodes.propose(nodes, add(1))
       const { raft } = yield* nodes.awaitLeader
       yield* TestNodes.result(raft.read(total))
 
       assert.match(log.lines.join("\n"), /test\/Totals\.Add in entry \d+ took 7\d\d ms/)
-      // The function is not blamed for what the node does around it.
-      assert.match(log.lines.join("\n"), /Totals\.Add in entry \d+ took 7\d\d ms, 0 ms of them in the function itself/)
+      // Time that the node spends around the function is not attributed to it.
+      assert.match(log.lines.join("\n"), /Totals\.Add in entry \d+ took 7\d\d ms, 0 ms of it in the function itself/)
       assert.match(log.lines.join("\n"), /test\/Totals\.Total took 7\d\d ms/)
       assert.match((yield* raft.explain()).reasons.join("\n"), /s ago test\/Totals\.Total took 7\d\d ms/)
       yield* TestNodes.result(raft.snapshot)

@@ -1,4 +1,4 @@
-/** Tests how a client chooses the member that it asks, and what it concludes from what it hears. */
+/** Tests how a remote client selects the member to contact, and how it interprets the responses. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Duration, Effect, Fiber, Logger } from "effect"
 import type { Unreachable } from "effect-raft/RaftError"
@@ -8,157 +8,157 @@ import { RetryPolicy } from "../src/internal/remote/client/retryPolicy.ts"
 import type { Outcome, Response, RunQueries } from "../src/internal/remote/protocol/clientMessages.ts"
 import { settle } from "./VirtualTime.ts"
 
-type Answer = Partial<Response> | Failover.Failure | string
+type Reply = Partial<Response> | Failover.Failure | string
 
 const fail = (reason: Unreachable["reason"], fields: Partial<Failover.Failure> = {}): Failover.Failure => ({
   ...Failover.failureOf("a member", reason, reason, true),
   ...fields
 })
 
-/** A client of members that answer as the test says. */
-const make = (answerOf: (member: string) => Answer, endpoints: Partial<Failover.Endpoints> = {}) => {
-  const asked: Array<string> = []
+/** A client whose members respond with the result of `respond`. */
+const make = (respond: (member: string) => Reply, endpoints: Partial<Failover.Endpoints> = {}) => {
+  const contacted: Array<string> = []
   const known: Array<number | undefined> = []
-  const given: Array<Failover.Attempt> = []
-  const exchange = Failover.make({
+  const sent: Array<Failover.Attempt> = []
+  const failover = Failover.make({
     members: () => ["n1", "n2", "n3"],
     request: (member, request, attempt) =>
       Effect.sync(() => {
-        given.push(attempt)
+        sent.push(attempt)
         attempt.onSend()
-        asked.push(member)
+        contacted.push(member)
         known.push(JSON.parse(request).knows)
-        const answer = answerOf(member)
-        return typeof answer === "string" || "unreachable" in answer ? answer : JSON.stringify({ seen: 1, ...answer })
+        const reply = respond(member)
+        return typeof reply === "string" || "unreachable" in reply ? reply : JSON.stringify({ seen: 1, ...reply })
       }),
     ...endpoints
   })
   const attempts = new RetryPolicy()
   const query: RunQueries = { see: ["app/Counter", "Total", {}], seen: 0, wait: 1000 }
-  /** Asks once, and lets the pause pass. */
-  const ask = (fields: Partial<RunQueries> = {}, patience = 5000) =>
-    settle(exchange.request({ ...query, ...fields }, patience, { attempts }), 10)
-  return { ask, asked, attempts, exchange, given, known, query }
+  /** Sends one request, and waits out the backoff delay. */
+  const send = (fields: Partial<RunQueries> = {}, timeout = 5000) =>
+    settle(failover.request({ ...query, ...fields }, timeout, { attempts }), 10)
+  return { send, contacted, attempts, failover, sent, known, query }
 }
 
 describe("a client", () => {
-  it.effect("asks less and less often while no member answers", () =>
+  it.effect("backs off while no member responds", () =>
     Effect.gen(function*() {
-      for (const answer of [fail("Refused"), { not: "now" } as const]) {
+      for (const reply of [fail("Refused"), { not: "now" } as const]) {
         let isUp = false
-        const { ask, asked, attempts, exchange, query } = make(() => isUp ? {} : answer)
-        const asking = yield* Effect.forkChild(Effect.forever(exchange.request(query, 120_000, { attempts })), {
+        const { send, contacted, attempts, failover, query } = make(() => isUp ? {} : reply)
+        const pending = yield* Effect.forkChild(Effect.forever(failover.request(query, 120_000, { attempts })), {
           startImmediately: true
         })
         yield* TestClock.adjust("1 minute")
-        asked.length = 0
+        contacted.length = 0
         yield* TestClock.adjust("10 seconds")
-        assert.isBelow(asked.length, 10)
-        yield* Fiber.interrupt(asking)
-        // After an answer the pauses begin anew.
+        assert.isBelow(contacted.length, 10)
+        yield* Fiber.interrupt(pending)
+        // A response resets the backoff.
         isUp = true
-        yield* ask()
+        yield* send()
         isUp = false
-        const [pause] = yield* Effect.timed(ask())
+        const [pause] = yield* Effect.timed(send())
         assert.isBelow(Duration.toMillis(pause), 100)
       }
     }))
 
-  it.effect("pauses only shortly until it has asked all members", () =>
+  it.effect("uses only short delays until it has tried all members", () =>
     Effect.gen(function*() {
-      const members = Array.from({ length: 10 }, (_, place) => `n${place}`)
-      const { ask, asked } = make((member) => member === "n9" ? {} : fail("Refused"), { members: () => members })
-      yield* Effect.forEach(members, () => ask())
-      assert.deepStrictEqual(asked, members)
+      const members = Array.from({ length: 10 }, (_, index) => `n${index}`)
+      const { send, contacted } = make((member) => member === "n9" ? {} : fail("Refused"), { members: () => members })
+      yield* Effect.forEach(members, () => send())
+      assert.deepStrictEqual(contacted, members)
       assert.isAtMost(yield* Clock.currentTimeMillis, 400)
     }))
 
-  it.effect("does not let a caller wait longer than a quarter of what it has left, unless a member wants that", () =>
+  it.effect("caps a delay at a quarter of the remaining timeout, unless a member requests more", () =>
     Effect.gen(function*() {
-      for (const [pause, least, most] of [[undefined, 1000, 1010], [3000, 3000, 3010], [60_000, 4000, 4010]] as const) {
-        const { exchange } = make(() => fail("Refused", pause === undefined ? {} : { pause }))
+      for (const [pause, min, max] of [[undefined, 1000, 1010], [3000, 3000, 3010], [60_000, 4000, 4010]] as const) {
+        const { failover } = make(() => fail("Refused", pause === undefined ? {} : { pause }))
         const attempts = new RetryPolicy()
         for (let count = 0; count < 30; count++) attempts.failed({})
-        const asking = yield* Effect.forkChild(exchange.request({ who: "members" }, 4000, { attempts }), {
+        const pending = yield* Effect.forkChild(failover.request({ who: "members" }, 4000, { attempts }), {
           startImmediately: true
         })
         let waited = 0
-        for (; asking.pollUnsafe() === undefined; waited += 10) yield* TestClock.adjust(10)
-        assert.isAtLeast(waited, least)
-        assert.isAtMost(waited, most)
+        for (; pending.pollUnsafe() === undefined; waited += 10) yield* TestClock.adjust(10)
+        assert.isAtLeast(waited, min)
+        assert.isAtMost(waited, max)
       }
     }))
 
-  it.effect("stops asking once all members refuse it", () =>
+  it.effect("stops retrying once all members deny it", () =>
     Effect.gen(function*() {
       const denied = fail("Secret", { isDenied: true })
-      const answers = [denied, fail("Refused"), denied, denied, denied]
-      const { ask, asked } = make(() => answers.shift() ?? assert.fail())
-      while (answers.length > 1) assert.notProperty(yield* ask(), "isFinal")
-      assert.deepInclude(yield* ask(), { isFinal: true })
-      assert.deepStrictEqual(asked, ["n1", "n2", "n3", "n1", "n2"])
+      const replies = [denied, fail("Refused"), denied, denied, denied]
+      const { send, contacted } = make(() => replies.shift() ?? assert.fail())
+      while (replies.length > 1) assert.notProperty(yield* send(), "isFinal")
+      assert.deepInclude(yield* send(), { isFinal: true })
+      assert.deepStrictEqual(contacted, ["n1", "n2", "n3", "n1", "n2"])
     }))
 
-  it.effect("begins again with the members that the program has given when all others are gone", () =>
+  it.effect("falls back to the configured members when all others are unreachable", () =>
     Effect.gen(function*() {
-      const learnt: Array<string> = []
-      const { ask, asked } = make(
+      const learned: Array<string> = []
+      const { send, contacted } = make(
         (member) => member === "n0" ? { members: [{ id: "n7", address: "g" }] } : fail("Absent"),
         {
           configured: ["n00", "n0"],
-          updateMembers: (members) => void learnt.push(...members.map(({ id }) => id))
+          updateMembers: (members) => void learned.push(...members.map(({ id }) => id))
         }
       )
-      while (Failover.isFailure(yield* ask()));
-      assert.deepStrictEqual(asked, ["n1", "n2", "n3", "n00", "n0"])
-      assert.deepStrictEqual(learnt, ["n7"])
+      while (Failover.isFailure(yield* send()));
+      assert.deepStrictEqual(contacted, ["n1", "n2", "n3", "n00", "n0"])
+      assert.deepStrictEqual(learned, ["n7"])
     }))
 
-  it.effect("goes on with the leader, if it knows that one, and with the next member once the leader fails", () =>
+  it.effect("switches to the leader if it is a known member, and to the next member once the leader fails", () =>
     Effect.gen(function*() {
       let leader = "n9"
-      const { ask, asked, exchange, query } = make((member) => member === "n3" ? fail("Absent") : { leader }, {
+      const { send, contacted, failover, query } = make((member) => member === "n3" ? fail("Absent") : { leader }, {
         configured: ["n0"]
       })
-      yield* ask()
+      yield* send()
       leader = "n3"
-      yield* ask()
-      yield* exchange.request(query, 5000, { excluded: new Set(["n3", "n1"]) })
-      yield* ask()
-      yield* ask()
-      assert.deepStrictEqual(asked, ["n1", "n1", "n2", "n3", "n1"])
+      yield* send()
+      yield* failover.request(query, 5000, { excluded: new Set(["n3", "n1"]) })
+      yield* send()
+      yield* send()
+      assert.deepStrictEqual(contacted, ["n1", "n1", "n2", "n3", "n1"])
     }))
 
-  it.effect("stays with another member if it cannot reach the leader, until it can", () =>
+  it.effect("stays with another member until the leader is reachable again", () =>
     Effect.gen(function*() {
       let isUp = false
-      const { ask, asked, exchange } = make((member) =>
+      const { send, contacted, failover } = make((member) =>
         member === "n1" && !isUp ? fail("Silent") : { leader: "n1", outcomes: [{ ok: 1 }] }
       )
-      const query = () => Effect.forEach([1, 2, 3], () => ask())
+      const query = () => Effect.forEach([1, 2, 3], () => send())
       yield* query()
-      assert.deepStrictEqual([asked.splice(0), exchange.isLeaderUnreachable()], [["n1", "n2", "n2"], true])
-      const probe = exchange.request({ who: "members" }, 5000, { isProbe: true })
+      assert.deepStrictEqual([contacted.splice(0), failover.isLeaderUnreachable()], [["n1", "n2", "n2"], true])
+      const probe = failover.request({ who: "members" }, 5000, { isProbe: true })
       assert.property(yield* probe, "unreachable")
       yield* query()
-      assert.deepStrictEqual(asked.splice(0), ["n1", "n2", "n2", "n2"])
+      assert.deepStrictEqual(contacted.splice(0), ["n1", "n2", "n2", "n2"])
       isUp = true
       yield* probe
       yield* query()
-      assert.deepStrictEqual([asked, exchange.isLeaderUnreachable()], [["n1", "n1", "n1", "n1"], false])
+      assert.deepStrictEqual([contacted, failover.isLeaderUnreachable()], [["n1", "n1", "n1", "n1"], false])
     }))
 
-  it.effect("comes back to a member that has failed once those that were well have failed, too", () =>
+  it.effect("returns to a failed member once the healthy ones have failed too", () =>
     Effect.gen(function*() {
       const down = new Set(["n1"])
-      const { ask, asked } = make((member) => down.has(member) ? fail("Absent") : {})
-      yield* Effect.forEach([1, 2], () => ask())
+      const { send, contacted } = make((member) => down.has(member) ? fail("Absent") : {})
+      yield* Effect.forEach([1, 2], () => send())
       down.add("n2").add("n3").delete("n1")
-      yield* Effect.forEach([1, 2, 3, 4], () => ask())
-      assert.deepStrictEqual(asked, ["n1", "n2", "n2", "n3", "n1", "n1"])
+      yield* Effect.forEach([1, 2, 3, 4], () => send())
+      assert.deepStrictEqual(contacted, ["n1", "n2", "n2", "n3", "n1", "n1"])
     }))
 
-  it.effect("asks the same member again, unless its answer does not help", () =>
+  it.effect("keeps using the same member unless its response is unusable", () =>
     Effect.gen(function*() {
       const cases: ReadonlyArray<readonly [next: string, Partial<Response>]> = [
         ["n1", { outcomes: [{ ok: 1 }] }],
@@ -166,126 +166,126 @@ describe("a client", () => {
         ["n2", { members: [{ id: "n2", address: "" }] }],
         ["n2", { outcomes: [{ open: true }] }],
         ["n2", { outcomes: [{ absent: "this member has no query app/Counter.Total" }] }],
-        // A member of an earlier release.
+        // A member of an older version.
         ["n2", { outcomes: [{ died: "this member has no query app/Counter.Total" }] }],
         ["n2", { not: "leader" }],
-        ["n2", { not: "now", leader: "n1", detail: "it still applies its log" }]
+        ["n2", { not: "now", leader: "n1", detail: "it is still applying its log" }]
       ]
-      for (const [next, answer] of cases) {
-        const { ask, asked, exchange } = make((member) => member === "n1" ? answer : {})
-        yield* ask()
-        assert.strictEqual(exchange.unreachable()?.detail, answer.detail)
-        yield* ask()
-        assert.deepStrictEqual(asked, ["n1", next], JSON.stringify(answer))
+      for (const [next, reply] of cases) {
+        const { send, contacted, failover } = make((member) => member === "n1" ? reply : {})
+        yield* send()
+        assert.strictEqual(failover.unreachable()?.detail, reply.detail)
+        yield* send()
+        assert.deepStrictEqual(contacted, ["n1", next], JSON.stringify(reply))
       }
     }))
 
-  it.effect("gives a member more time to wait and to read, and no more than the caller has", () =>
+  it.effect("extends a request's timeout by its wait and its size, up to the caller's timeout", () =>
     Effect.gen(function*() {
-      const { ask, exchange, given } = make(() => ({}))
-      yield* ask({ wait: 1000 })
-      yield* ask({ see: ["app/Counter", "Total", "x".repeat(64_000)], wait: 1000 })
-      yield* ask({ wait: 1000 }, 300)
-      yield* exchange.request({ who: "members" }, 5000)
-      const limits = given.map(({ connect, limit }) => [connect, Math.floor(limit / 100) * 100])
+      const { send, failover, sent } = make(() => ({}))
+      yield* send({ wait: 1000 })
+      yield* send({ see: ["app/Counter", "Total", "x".repeat(64_000)], wait: 1000 })
+      yield* send({ wait: 1000 }, 300)
+      yield* failover.request({ who: "members" }, 5000)
+      const limits = sent.map(({ connect, limit }) => [connect, Math.floor(limit / 100) * 100])
       assert.deepStrictEqual(limits, [[500, 1500], [500, 2500], [300, 300], [500, 500]])
     }))
 
-  it.effect("knows at once what a pause would not help", () =>
+  it.effect("returns without a delay if backing off would not help", () =>
     Effect.gen(function*() {
-      const answers = [
+      const replies = [
         ["isWithdrawn", Failover.cancelled("n1")],
         ["isTooLarge", fail("Refused", { isTooLarge: true })],
         ["response", { not: "session" }]
       ] as const
-      for (const [field, answer] of answers) {
-        const { asked, exchange, query } = make(() => answer, { hasProxies: true })
+      for (const [field, reply] of replies) {
+        const { contacted, failover, query } = make(() => reply, { hasProxies: true })
         const seen: Array<string> = []
-        const ask = exchange.request(query, 5000, { onEnd: (fate) => void seen.push(fate) })
-        // Without any time.
-        assert.property(yield* ask, field)
-        yield* ask
-        assert.deepStrictEqual([asked, seen], [["n1", "n1"], ["DidNotHappen", "DidNotHappen"]])
+        const send = failover.request(query, 5000, { onEnd: (outcome) => void seen.push(outcome) })
+        // No virtual time passes.
+        assert.property(yield* send, field)
+        yield* send
+        assert.deepStrictEqual([contacted, seen], [["n1", "n1"], ["DidNotHappen", "DidNotHappen"]])
       }
     }))
 
-  it.effect("says that it knows no member, or that a member knows no such request", () =>
+  it.effect("reports that it has no members, or that a member does not support the request", () =>
     Effect.gen(function*() {
-      const alone = yield* make(() => ({}), { members: () => [] }).ask()
+      const alone = yield* make(() => ({}), { members: () => [] }).send()
       assert.deepInclude(alone, { isCertain: true })
       assert.include(JSON.stringify(alone), "no member is known")
       for (
         const [detail, expected] of [["what?", "what?"], [undefined, "it does not understand the request"]] as const
       ) {
-        const { ask, exchange } = make(() => ({ not: "understood", ...(detail !== undefined && { detail }) }))
-        assert.deepInclude(yield* ask(), { isCertain: true })
-        assert.strictEqual(exchange.unreachable()?.detail, expected)
-        // Members of earlier releases do not know this one, and its sender has another way.
-        const polling = yield* Effect.forkChild(exchange.request({ any: [], poll: "p", wait: 0 }, 5000))
+        const { send, failover } = make(() => ({ not: "understood", ...(detail !== undefined && { detail }) }))
+        assert.deepInclude(yield* send(), { isCertain: true })
+        assert.strictEqual(failover.unreachable()?.detail, expected)
+        // Members of older versions do not support this request, and its sender has a fallback.
+        const polling = yield* Effect.forkChild(failover.request({ any: [], poll: "p", wait: 0 }, 5000))
         yield* TestClock.adjust("5 seconds")
         assert.property(yield* Fiber.join(polling), "response")
       }
     }))
 
-  it.effect("says which list of members it has, and keeps the newest one", () =>
+  it.effect("sends the version of its member list, and keeps the newest list", () =>
     Effect.gen(function*() {
-      const learnt: Array<string> = []
-      const lists: Array<Answer> = [["b", 5], ["a", 3], ["c", 8]].map(([id, membersAt]) => ({
+      const learned: Array<string> = []
+      const lists: Array<Reply> = [["b", 5], ["a", 3], ["c", 8]].map(([id, membersAt]) => ({
         members: [{ id: String(id), address: "" }],
         membersAt: Number(membersAt),
         origin: 7
       }))
-      const answers = [...lists, { origin: 7 }, { origin: 8 }, ...lists.slice(0, 1)]
-      const { ask, known } = make(() => answers.shift() ?? {}, {
-        updateMembers: (members) => void learnt.push(...members.map(({ id }) => id))
+      const replies = [...lists, { origin: 7 }, { origin: 8 }, ...lists.slice(0, 1)]
+      const { send, known } = make(() => replies.shift() ?? {}, {
+        updateMembers: (members) => void learned.push(...members.map(({ id }) => id))
       })
-      for (let count = 0; count < 7; count++) yield* ask()
-      assert.deepStrictEqual(learnt, ["b", "c", "b"])
-      // The last ones were asked after a restoration, which begins a new log.
+      for (let count = 0; count < 7; count++) yield* send()
+      assert.deepStrictEqual(learned, ["b", "c", "b"])
+      // The last requests follow a cluster restore, which starts a new log.
       assert.deepStrictEqual(known, [undefined, 5, 5, 8, 8, undefined, 5])
     }))
 
-  it.effect("cannot rule out that a member without a leader has passed a command on before", () =>
+  it.effect("assumes that a member without a leader may already have forwarded a command", () =>
     Effect.gen(function*() {
       for (const [not, expected] of [["leader", "MayHave"], ["now", "DidNot"], ["session", "DidNot"]] as const) {
-        const { exchange } = make(() => ({ not }))
-        let heard: string | undefined
-        const onEnd = (fate: string) => void (heard = fate)
-        yield* Effect.forkChild(exchange.request({ who: "members" }, 1000, { onEnd }), { startImmediately: true })
+        const { failover } = make(() => ({ not }))
+        let reported: string | undefined
+        const onEnd = (outcome: string) => void (reported = outcome)
+        yield* Effect.forkChild(failover.request({ who: "members" }, 1000, { onEnd }), { startImmediately: true })
         yield* TestClock.adjust(2000)
-        assert.include(heard, expected, not)
+        assert.include(reported, expected, not)
       }
     }))
 
-  it.effect("takes a request back that a member refuses, unless a proxy may have sent it to others, too", () =>
+  it.effect("treats a rejected request as not applied, unless a proxy may have sent it to other members", () =>
     Effect.gen(function*() {
       for (const endpoints of [{}, { hasProxies: true }] as const) {
-        const { exchange } = make(() => ({ not: "now" }), endpoints)
+        const { failover } = make(() => ({ not: "now" }), endpoints)
         const seen: Array<string> = []
-        const asking = exchange.request({ do: [], key: "", first: 1, wait: 0 }, 1000, {
+        const pending = failover.request({ do: [], key: "", first: 1, wait: 0 }, 1000, {
           onSend: () => void seen.push("left"),
-          onEnd: (fate) => void seen.push(fate)
+          onEnd: (outcome) => void seen.push(outcome)
         })
-        yield* Effect.forkChild(asking, { startImmediately: true })
+        yield* Effect.forkChild(pending, { startImmediately: true })
         yield* TestClock.adjust("1 second")
         assert.deepStrictEqual(seen, ["left", "hasProxies" in endpoints ? "MayHaveHappened" : "DidNotHappen"])
       }
     }))
 
-  it.effect("says that something else answers at an address", () =>
+  it.effect("reports an address that responds with something other than the protocol", () =>
     Effect.gen(function*() {
-      const { ask, exchange } = make(() => "<!doctype html>")
-      assert.deepInclude(yield* ask(), { isCertain: false })
-      assert.strictEqual(exchange.unreachable()?.reason, "Version")
+      const { send, failover } = make(() => "<!doctype html>")
+      assert.deepInclude(yield* send(), { isCertain: false })
+      assert.strictEqual(failover.unreachable()?.reason, "Version")
     }))
 
-  it.effect("logs each reason once, until that member has answered", () =>
+  it.effect("logs each reason once, until that member has responded", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
-      const logger = Logger.make(({ message }) => void lines.push(String(message).slice(0, 2)))
+      const logger = Logger.make(({ message }) => void lines.push(/^request to (\w+) failed/.exec(String(message))?.[1] ?? ""))
       const up = new Set(["n3"])
-      const { ask } = make((member) => up.has(member) ? { not: "now" } : Failover.failureOf(member, "Absent", "", true))
-      const outage = Effect.forEach(Array.from({ length: 9 }), () => ask())
+      const { send } = make((member) => up.has(member) ? { not: "now" } : Failover.failureOf(member, "Absent", "", true))
+      const outage = Effect.forEach(Array.from({ length: 9 }), () => send())
       yield* Effect.gen(function*() {
         yield* outage
         assert.deepStrictEqual(lines, ["n1", "n2"])
@@ -297,46 +297,46 @@ describe("a client", () => {
       }).pipe(Effect.provide(Logger.layer([logger])))
     }))
 
-  it.effect("fails as without a log if the logger throws", () =>
+  it.effect("returns the same failure if the logger throws", () =>
     Effect.gen(function*() {
       const full = Logger.make(() => {
         throw new Error("ENOSPC: no space left on device")
       })
-      const { ask } = make(() => fail("Refused"))
+      const { send } = make(() => fail("Refused"))
       assert.deepStrictEqual(
-        yield* Effect.provide(ask(), Logger.layer([full])),
-        yield* make(() => fail("Refused")).ask()
+        yield* Effect.provide(send(), Logger.layer([full])),
+        yield* make(() => fail("Refused")).send()
       )
     }))
 })
 
-describe("a client of a cluster that was restored", () => {
-  it.effect("forgets how far the log was", () =>
+describe("a client of a restored cluster", () => {
+  it.effect("resets the highest index that it has seen", () =>
     Effect.gen(function*() {
-      let answer: Answer = { origin: 7, seen: 90 }
-      const { ask, exchange } = make(() => answer)
-      yield* ask()
-      assert.deepStrictEqual([exchange.seen(), exchange.restorations()], [90, 0])
-      // A member that starts does not know its cluster yet.
-      answer = { origin: 0, seen: 0 }
-      yield* ask()
-      assert.deepStrictEqual([exchange.seen(), exchange.restorations()], [90, 0])
-      answer = { origin: 8, seen: 5 }
-      yield* ask()
-      assert.deepStrictEqual([exchange.seen(), exchange.restorations()], [5, 1])
+      let reply: Reply = { origin: 7, seen: 90 }
+      const { send, failover } = make(() => reply)
+      yield* send()
+      assert.deepStrictEqual([failover.seen(), failover.restorations()], [90, 0])
+      // A member that is starting does not have its cluster ID yet.
+      reply = { origin: 0, seen: 0 }
+      yield* send()
+      assert.deepStrictEqual([failover.seen(), failover.restorations()], [90, 0])
+      reply = { origin: 8, seen: 5 }
+      yield* send()
+      assert.deepStrictEqual([failover.seen(), failover.restorations()], [5, 1])
     }))
 
-  it.effect("notices it by a linearizable answer if the members do not name their cluster", () =>
+  it.effect("detects the restore from a linearizable result if the members send no cluster ID", () =>
     Effect.gen(function*() {
       let outcomes: ReadonlyArray<Outcome> = [{ open: true }]
-      const { ask, exchange } = make(() => ({ outcomes, seen: 5 }))
-      // A member that is cut off has no answer, and is behind.
-      yield* ask({ seen: 90 })
+      const { send, failover } = make(() => ({ outcomes, seen: 5 }))
+      // A partitioned member has no result, and lags.
+      yield* send({ seen: 90 })
       outcomes = [{ ok: 1 }]
-      yield* ask({ seen: 90, consistency: "stale" })
-      yield* ask({ seen: 5 })
-      assert.strictEqual(exchange.restorations(), 0)
-      yield* ask({ seen: 90 })
-      assert.strictEqual(exchange.restorations(), 1)
+      yield* send({ seen: 90, consistency: "stale" })
+      yield* send({ seen: 5 })
+      assert.strictEqual(failover.restorations(), 0)
+      yield* send({ seen: 90 })
+      assert.strictEqual(failover.restorations(), 1)
     }))
 })

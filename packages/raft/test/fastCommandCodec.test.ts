@@ -1,4 +1,4 @@
-/** Compares the generated functions with `JSON`, on random payloads and damaged texts. */
+/** Compares the generated codec with `JSON`, on random payloads and corrupted strings. */
 import { assert, describe, it } from "@effect/vitest"
 import { Schema } from "effect"
 import * as Text from "effect-raft/shared/Text"
@@ -8,7 +8,7 @@ import { Chance } from "./Chance.ts"
 
 const names = ["by", "a", "constructor", "toString", "ä\u2028", "\"", "a b", "1a", "", "$"]
 const numbers = [0, -0, 1, -1, 10, 1.5, -2.25, 1e21, 5e-324, 2 ** 53 - 1, -(2 ** 53) + 1, 999_999_999_999_999, 1e15]
-const damage = ["0", "-", ",", "}", " ", "e1", ".5", "null", "\"1\"", "[", "00"]
+const fragments = ["0", "-", ",", "}", " ", "e1", ".5", "null", "\"1\"", "[", "00"]
 
 const head = "[\"Add\","
 
@@ -26,7 +26,7 @@ const random = (seed: number) => {
 }
 
 describe("payloads of numbers and booleans", () => {
-  it("have the text that JSON gives them, and come back from it", () => {
+  it("encode to the same string as JSON, and round-trip", () => {
     for (let seed = 1; seed <= 1000; seed++) {
       const { payload, schema } = random(seed)
       const plain = FastCommandCodec.make(head, schema) ?? assert.fail("these are plain fields")
@@ -39,7 +39,7 @@ describe("payloads of numbers and booleans", () => {
     }
   })
 
-  it("that a client has sent come into the log with the values of their JSON", () => {
+  it("from a client are written to the log with the values of their JSON", () => {
     for (let seed = 1; seed <= 300; seed++) {
       const { payload, schema } = random(seed)
       const codecs = Codecs.make({ state: Schema.Int, commands: { Add: { payload: schema } } })
@@ -48,19 +48,19 @@ describe("payloads of numbers and booleans", () => {
     }
   })
 
-  it("are read from damaged texts as JSON reads them, or not at all", () => {
+  it("are decoded from corrupted strings exactly as by JSON, or not at all", () => {
     for (let seed = 1; seed <= 1000; seed++) {
       const { chance, payload, pick, schema } = random(seed)
       const text = JSON.stringify(["Add", payload])
-      const place = chance.between(0, text.length + 1)
-      const damaged = text.slice(0, place) + pick(damage) + text.slice(place + chance.between(0, 3))
-      const bytes = Text.encode(damaged)
+      const offset = chance.between(0, text.length + 1)
+      const corrupted = text.slice(0, offset) + pick(fragments) + text.slice(offset + chance.between(0, 3))
+      const bytes = Text.encode(corrupted)
       const read = FastCommandCodec.make(head, schema)?.read(bytes, 0, bytes.length)
-      if (read !== undefined) assert.strictEqual(JSON.stringify(["Add", read]), damaged)
+      if (read !== undefined) assert.strictEqual(JSON.stringify(["Add", read]), corrupted)
     }
   })
 
-  it("are found in commands as before, with the same errors", () => {
+  it("decode in commands with the same results and errors as the general path", () => {
     const codecs = Codecs.make({
       state: Schema.Int,
       commands: {
@@ -79,12 +79,12 @@ describe("payloads of numbers and booleans", () => {
       assert.isUndefined(read(text))
     }
     assert.deepStrictEqual(codecs.decodeCommand(`["Add",{ "by": 3 }]`), ["Add", { by: 3 }])
-    assert.throws(() => codecs.decodeCommand(`["Add",{"by":10}]`), /does not fit its schema/)
-    assert.throws(() => codecs.decodeCommand(`["Add",{"by":3,"more":1}]`), /does not know/)
-    assert.throws(() => codecs.encodeCommand("Add", { by: 1.5 }), /does not fit its schema/)
+    assert.throws(() => codecs.decodeCommand(`["Add",{"by":10}]`), /does not match its schema/)
+    assert.throws(() => codecs.decodeCommand(`["Add",{"by":3,"more":1}]`), /has a field unknown to this version/)
+    assert.throws(() => codecs.encodeCommand("Add", { by: 1.5 }), /does not match its schema/)
   })
 
-  it("are left to JSON if they have anything else, or fields that JavaScript would put elsewhere", () => {
+  it("fall back to JSON if they have other fields, or keys that JavaScript would reorder", () => {
     const { Finite, Int, Number, optionalKey, String, Struct } = Schema
     const others = [Struct({}), Struct({ a: String }), Struct({ a: optionalKey(Int) }), Struct({ a: Number }), Finite]
     class Step extends Schema.Class<Step>("Step")({ by: Int }) {}
@@ -95,5 +95,5 @@ describe("payloads of numbers and booleans", () => {
   })
 })
 
-/** Whether the reader knows a value. */
+/** Whether the fast decoder supports a value. */
 const isShort = (value: unknown): boolean => typeof value === "boolean" || /^-?\d{1,15}$/.test(JSON.stringify(value))

@@ -17,23 +17,23 @@ describe("forwarded commands", () => {
     { _tag: "Wanted", session: 5, round: 7, next: 3, pause: 50 }
   ]
 
-  it("arrive as they were sent, like all that is said about them, or not at all", () => {
+  it("and their control messages round-trip, and are rejected if truncated", () => {
     for (const message of [commands, ...others]) {
-      const note = encode(message)
-      assert.deepStrictEqual(decode(note), message)
-      for (let size = 0; size < note.length; size++) assert.isUndefined(decode(note.subarray(0, size)), `${size} bytes`)
+      const encoded = encode(message)
+      assert.deepStrictEqual(decode(encoded), message)
+      for (let size = 0; size < encoded.length; size++) assert.isUndefined(decode(encoded.subarray(0, size)), `${size} bytes`)
     }
   })
 
-  it("are answered with numbers that a session can have", () => {
-    const answer = { _tag: "Taken", session: 5, round: 7, next: 3 } as const
+  it("are acknowledged only with valid session IDs and sequence numbers", () => {
+    const response = { _tag: "Taken", session: 5, round: 7, next: 3 } as const
     for (const wrong of [0, 1.5, -1, Infinity]) {
-      assert.isUndefined(decode(encode({ ...answer, session: wrong })))
-      assert.isUndefined(decode(encode({ ...answer, next: wrong })))
+      assert.isUndefined(decode(encode({ ...response, session: wrong })))
+      assert.isUndefined(decode(encode({ ...response, next: wrong })))
     }
   })
 
-  it("are refused if no node could read them in the log", () => {
+  it("are rejected if they would be unreadable in the log", () => {
     const { bytes, ends } = commands
     const [first = 0, last = 0] = ends
     const wrong: ReadonlyArray<Partial<Commands>> = [

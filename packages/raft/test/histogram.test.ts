@@ -1,4 +1,4 @@
-/** Tests the histograms of a node against those of Effect. */
+/** Compares the node's histogram with Effect's. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Metric } from "effect"
 import { Histogram } from "../src/internal/observability/metrics/histogram.ts"

@@ -22,7 +22,7 @@ const serve = (answer: (text: string, response: ServerResponse, request: Incomin
 
 const within = (limit: number, timeout = limit) => ({ connect: limit, limit, timeout, onSend: () => {} })
 
-/** Deadlines that tell how many requests still have one. */
+/** Deadlines that track how many requests still have one. */
 class CountedDeadlines extends Deadlines.Deadlines {
   readonly open = new Set<() => void>()
   override after(millis: number, call: () => void): void {
@@ -36,40 +36,40 @@ class CountedDeadlines extends Deadlines.Deadlines {
 }
 
 describe("a member over HTTP", () => {
-  it.live("that cannot be reached or is silent has no answer, so that the client asks another one", () =>
+  it.live("that is unreachable or silent yields a failure, so that the client fails over", () =>
     Effect.gen(function*() {
       const { server, url } = yield* serve((text, response, { headers }) => {
         if (text !== "be silent") response.end(`${headers["content-type"]} ${headers["x-user"]} ${text}`)
       })
-      const { request: ask, members } = HttpEndpoints.make([url], { "x-user": "ada" }, yield* Deadlines.make)
+      const { request: send, members } = HttpEndpoints.make([url], { "x-user": "ada" }, yield* Deadlines.make)
       assert.deepStrictEqual(members(), [url])
-      assert.strictEqual(yield* ask(url, "hello", within(5000)), "application/json ada hello")
-      const silent = yield* ask(url, "be silent", within(20, 5000))
+      assert.strictEqual(yield* send(url, "hello", within(5000)), "application/json ada hello")
+      const silent = yield* send(url, "be silent", within(20, 5000))
       assert.deepInclude(silent, { isCertain: false, isTimeout: true })
-      assert.include(JSON.stringify(silent), "it did not answer in time")
+      assert.include(JSON.stringify(silent), "it did not respond in time")
       server.close().closeAllConnections()
-      assert.deepInclude(yield* ask(url, "hello", within(5000)), { isCertain: true })
+      assert.deepInclude(yield* send(url, "hello", within(5000)), { isCertain: true })
     }))
 
-  it.live("may take longer for the rest of its answer than for the beginning", () =>
+  it.live("may take longer for the response body than for its first bytes", () =>
     Effect.gen(function*() {
       const { url } = yield* serve((_, response) => {
         response.write("a long ")
         setTimeout(() => response.end("answer"), 700)
       })
-      const { request: ask } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
-      assert.strictEqual(yield* ask(url, "", within(500, 5000)), "a long answer")
-      assert.deepInclude(yield* ask(url, "", within(500, 600)), { isCertain: false, isTimeout: true })
+      const { request: send } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
+      assert.strictEqual(yield* send(url, "", within(500, 5000)), "a long answer")
+      assert.deepInclude(yield* send(url, "", within(500, 600)), { isCertain: false, isTimeout: true })
     }))
 
-  it.live("is understood by its status", () =>
+  it.live("is classified by its HTTP status", () =>
     Effect.gen(function*() {
       const { url } = yield* serve((text, response) => {
         const [status = 200, headers = {}] = JSON.parse(text)
         response.writeHead(status, headers).end()
       })
-      const { request: ask } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
-      // The clock of the server is not that of the client.
+      const { request: send } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
+      // The server's clock differs from the client's.
       const dates = { date: "Fri, 01 Jan 2100 00:00:00 GMT", "retry-after": "Fri, 01 Jan 2100 00:01:00 GMT" }
       const expected = [
         [[401], { isCertain: true, isDenied: true }, "Secret"],
@@ -78,7 +78,7 @@ describe("a member over HTTP", () => {
         [[413], { isCertain: true, isTooLarge: true }, "Refused"],
         ...[400, 405, 411, 414, 415, 421, 431].map((status) => [[status], { isCertain: true }, "Refused"] as const),
         [[300], { isCertain: false }, "Refused"],
-        // Another member may have the request that a proxy sent twice.
+        // If a proxy sent the request twice, another member may have it.
         ...[408, 409, 425].map((status) => [[status], { isCertain: false }, "Refused"] as const),
         [[429, { "retry-after": "7" }], { isCertain: false, pause: 7000 }, "Refused"],
         [[429, dates], { isCertain: false, pause: 60_000 }, "Refused"],
@@ -87,55 +87,55 @@ describe("a member over HTTP", () => {
         [[504], { isCertain: false }, "Refused"]
       ] as const
       for (const [request, fields, reason] of expected) {
-        const answer = yield* ask(url, JSON.stringify(request), within(5000))
+        const answer = yield* send(url, JSON.stringify(request), within(5000))
         if (typeof answer === "string") return assert.fail(answer)
         assert.deepInclude(answer, fields)
         assert.strictEqual(answer.unreachable.reason, reason)
-        assert.include(answer.unreachable.message, `${url} cannot be asked: it answers with HTTP status ${request[0]}`)
+        assert.include(answer.unreachable.message, `request to ${url} failed: it responded with HTTP status ${request[0]}`)
       }
       for (const unclear of ["soon", "0", "Fri, 01 Jan 2100 00:00:00 GMT"]) {
         const request = JSON.stringify([503, { ...dates, "retry-after": unclear }])
-        assert.notProperty(yield* ask(url, request, within(5000)), "pause")
+        assert.notProperty(yield* send(url, request, within(5000)), "pause")
       }
     }))
 
-  it.live("may have heard of a request although a redirect ended in a refusal", () =>
+  it.live("may have received a request that was redirected and then rejected", () =>
     Effect.gen(function*() {
       const { url } = yield* serve((_, response, request) =>
         request.url === "/moved" ? response.writeHead(404).end() : response.writeHead(307, { location: "/moved" }).end()
       )
-      const { request: ask } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
-      assert.deepInclude(yield* ask(url, "", within(5000)), { isCertain: false })
-      assert.deepInclude(yield* ask(`${url}moved`, "", within(5000)), { isCertain: true })
+      const { request: send } = HttpEndpoints.make([url], {}, yield* Deadlines.make)
+      assert.deepInclude(yield* send(url, "", within(5000)), { isCertain: false })
+      assert.deepInclude(yield* send(`${url}moved`, "", within(5000)), { isCertain: true })
     }))
 
-  it.live("is left alone once nobody waits for its answer, and nothing of the request stays", () =>
+  it.live("has its request aborted once the caller is gone, and nothing leaks", () =>
     Effect.gen(function*() {
-      const gone: Array<string> = []
+      const closed: Array<string> = []
       const arrived = Latch.makeUnsafe()
       const { url } = yield* serve((text, response) => {
         if (text === "answer") response.end("an answer")
-        else response.on("close", () => gone.push(text))
-        if (text === "refuse") response.writeHead(500).write("a long page")
-        if (text === "give up") arrived.openUnsafe()
+        else response.on("close", () => closed.push(text))
+        if (text === "reject") response.writeHead(500).write("a long page")
+        if (text === "abort") arrived.openUnsafe()
       })
       const deadlines = new CountedDeadlines(yield* Clock.Clock)
-      const { request: ask } = HttpEndpoints.make([url], {}, deadlines)
-      let left = 0
-      const attempt = { ...within(5000), onSend: () => void left++ }
-      assert.strictEqual(yield* ask(url, "answer", attempt), "an answer")
-      assert.deepInclude(yield* ask(url, "refuse", attempt), { isCertain: false })
-      yield* Effect.raceFirst(ask(url, "give up", attempt), arrived.await)
-      assert.deepStrictEqual([left, deadlines.open.size], [3, 0])
-      while (gone.length < 2) yield* Effect.sleep(5)
-      assert.deepStrictEqual(gone, ["refuse", "give up"])
+      const { request: send } = HttpEndpoints.make([url], {}, deadlines)
+      let sent = 0
+      const attempt = { ...within(5000), onSend: () => void sent++ }
+      assert.strictEqual(yield* send(url, "answer", attempt), "an answer")
+      assert.deepInclude(yield* send(url, "reject", attempt), { isCertain: false })
+      yield* Effect.raceFirst(send(url, "abort", attempt), arrived.await)
+      assert.deepStrictEqual([sent, deadlines.open.size], [3, 0])
+      while (closed.length < 2) yield* Effect.sleep(5)
+      assert.deepStrictEqual(closed, ["reject", "abort"])
 
-      const withdrawn = yield* ask(url, "answer", { ...attempt, maySend: () => false })
-      assert.deepInclude(withdrawn, { isWithdrawn: true, isCertain: true })
-      assert.strictEqual(left, 3)
+      const cancelled = yield* send(url, "answer", { ...attempt, maySend: () => false })
+      assert.deepInclude(cancelled, { isWithdrawn: true, isCertain: true })
+      assert.strictEqual(sent, 3)
     }))
 
-  it.live("is not asked as long as the program has no headers, and only once if it does not want others", () =>
+  it.live("is not contacted until the headers are available, and only once unless it denies them", () =>
     Effect.gen(function*() {
       let count = 0
       const { url } = yield* serve((_, response) => void (count++, response.writeHead(404).end()))
@@ -147,21 +147,21 @@ describe("a member over HTTP", () => {
       assert.strictEqual(count, 1)
     }))
 
-  it.live("is asked once more if the program can renew its headers", () =>
+  it.live("is retried once if the application can renew its headers", () =>
     Effect.gen(function*() {
       let token = 1
       const { url } = yield* serve((_, response, { headers }) =>
         response.writeHead(headers["authorization"] === "2" ? 200 : 401).end("welcome")
       )
       const headers = Effect.sync(() => ({ authorization: `${token++}` }))
-      const { request: ask } = HttpEndpoints.make([url], headers, yield* Deadlines.make)
-      assert.strictEqual(yield* ask(url, "", within(5000)), "welcome")
-      const refused = yield* ask(url, "", within(5000))
-      assert.deepInclude(refused, { isDenied: true })
+      const { request: send } = HttpEndpoints.make([url], headers, yield* Deadlines.make)
+      assert.strictEqual(yield* send(url, "", within(5000)), "welcome")
+      const denied = yield* send(url, "", within(5000))
+      assert.deepInclude(denied, { isDenied: true })
       assert.strictEqual(token, 5)
     }))
 
-  /** What `fetch` of Node fails with. The reason is in the cause. */
+  /** An error of Node's `fetch`. The reason is in the cause. */
   const failed = (code: string) =>
     Object.assign(new TypeError("fetch failed"), { cause: Object.assign(new Error(`it was ${code}`), { code }) })
 
@@ -172,15 +172,15 @@ describe("a member over HTTP", () => {
     ["Certificate", true, ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", "INVALID_CA", "INVALID_PURPOSE", "PATH_LENGTH_EXCEEDED"]]
   ] as const
   it.effect.each(errors)(
-    "is %s, and certainly has not heard of the request: %s, after %o",
+    "is %s, and certainly did not receive the request: %s, after %o",
     ([reason, isCertain, codes]) =>
       Effect.gen(function*() {
         const { fetch } = globalThis
         yield* Effect.addFinalizer(() => Effect.sync(() => void Object.assign(globalThis, { fetch })))
-        const { request: ask } = HttpEndpoints.make(["http://n1/"], {}, yield* Deadlines.make)
+        const { request: send } = HttpEndpoints.make(["http://n1/"], {}, yield* Deadlines.make)
         for (const code of codes) {
           Object.assign(globalThis, { fetch: () => Promise.reject(failed(code)) })
-          const answer = yield* ask("http://n1/", "", within(5000))
+          const answer = yield* send("http://n1/", "", within(5000))
           if (typeof answer === "string") return assert.fail(answer)
           assert.deepStrictEqual([answer.unreachable.reason, answer.isCertain], [reason, isCertain], code)
           assert.strictEqual(answer.unreachable.detail, `fetch failed: ${code}: it was ${code}`)
@@ -188,12 +188,12 @@ describe("a member over HTTP", () => {
       })
   )
 
-  it.effect("may have heard of a request if the platform does not say more, and the detail has what it says", () =>
+  it.effect("may have received a request if the platform's error is unspecific, and the detail includes that error", () =>
     Effect.gen(function*() {
       const { fetch } = globalThis
       yield* Effect.addFinalizer(() => Effect.sync(() => void Object.assign(globalThis, { fetch })))
-      const { request: ask } = HttpEndpoints.make(["http://n1/"], {}, yield* Deadlines.make)
-      // Node has such a cause for a host with several addresses.
+      const { request: send } = HttpEndpoints.make(["http://n1/"], {}, yield* Deadlines.make)
+      // Node uses this cause for a host with several addresses.
       const cause = Object.assign(new AggregateError([]), { code: "ETIMEDOUT" })
       const errors = [
         ["offline", "offline"],
@@ -202,15 +202,15 @@ describe("a member over HTTP", () => {
       ] as const
       for (const [error, detail] of errors) {
         Object.assign(globalThis, { fetch: () => Promise.reject(error) })
-        const answer = yield* ask("http://n1/", "", within(5000))
+        const answer = yield* send("http://n1/", "", within(5000))
         if (typeof answer === "string") return assert.fail(answer)
         assert.deepStrictEqual([answer.unreachable.detail, answer.isCertain], [detail, false])
       }
     }))
 
-  it.live("certainly has not heard of a request for an address that is none", () =>
+  it.live("certainly did not receive a request to an invalid URL", () =>
     Effect.gen(function*() {
-      const { request: ask } = HttpEndpoints.make(["/raft"], {}, yield* Deadlines.make)
-      assert.deepInclude(yield* ask("/raft", "", within(5000)), { isCertain: true })
+      const { request: send } = HttpEndpoints.make(["/raft"], {}, yield* Deadlines.make)
+      assert.deepInclude(yield* send("/raft", "", within(5000)), { isCertain: true })
     }))
 })
