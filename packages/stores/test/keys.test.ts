@@ -107,13 +107,13 @@ describe("one request", () => {
           )
           const exit = yield* Effect.exit<unknown, KeyValueStore.KeyValueStoreError, never>(requests[tag](affected))
           // `Busy` is also how older versions reject unknown requests, so it triggers the fallback.
-          const hasFallback = way === "is refused by a busy node" && (tag === "ClearSome" || tag === "ListAfter")
+          const hasFallback = way === "is rejected by a busy node" && (tag === "ClearSome" || tag === "ListAfter")
           assert.strictEqual(Exit.isSuccess(exit), hasFallback, tag)
           assert.isTrue(fault.hasHappened)
           yield* requests[tag](affected)
           left.push(yield* store.get("a"))
         }
-        const twice = way === "loses its answer" ? "122" : "12"
+        const twice = way === "loses its response" ? "122" : "12"
         assert.deepStrictEqual(left, ["1", twice, undefined, "1", undefined, undefined, undefined])
       }).pipe(Effect.scoped, Effect.provide(RunningClock.layer))
   )

@@ -121,7 +121,7 @@ describe("callers of one limit", () => {
           yield* requests[tag](store)
         }
         const store = Context.get(context, RateLimiter.RateLimiterStore)
-        const counted = way === "loses its answer" ? 3 : 2
+        const counted = way === "loses its response" ? 3 : 2
         assert.strictEqual((yield* requests.TakeOfWindow(store))[0], counted)
         assert.strictEqual((yield* requests.TakeOfBucket(store))[0], 3 - counted)
       }).pipe(Effect.scoped, Effect.provide(RunningClock.layer))

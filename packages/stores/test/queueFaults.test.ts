@@ -104,7 +104,7 @@ describe.each(ways)("one request that %s", (way) => {
       )
       assert.isTrue(Exit.isFailure(yield* Effect.exit(retry)))
       assert.isTrue(fault.hasHappened)
-      assert.strictEqual(yield* retry, way === "loses its answer" ? 0 : 1)
+      assert.strictEqual(yield* retry, way === "loses its response" ? 0 : 1)
       assert.isTrue(yield* queues.IsReady({ queue: "mails" }))
     }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
 })

@@ -30,16 +30,16 @@ describe("a node", () => {
       connect("other", "b")
     ]
     assert.deepStrictEqual(left, ["first"])
-    assert.strictEqual(connections.get("a"), second.conversation)
-    connections.dismiss(first.conversation)
-    assert.deepStrictEqual(connections.current, [second.conversation, other.conversation])
+    assert.strictEqual(connections.get("a"), second.connection)
+    connections.dismiss(first.connection)
+    assert.deepStrictEqual(connections.current, [second.connection, other.connection])
 
-    if (second.conversation.peer !== undefined) {
-      second.conversation.peer = { ...second.conversation.peer, incarnation: 3 }
+    if (second.connection.peer !== undefined) {
+      second.connection.peer = { ...second.connection.peer, incarnation: 3 }
     }
     const incarnations = () => connections.met.map(({ id, incarnation }) => `${id}${incarnation}`).sort()
     assert.deepStrictEqual(incarnations(), ["a3", "b1"])
-    connections.dismiss(second.conversation)
+    connections.dismiss(second.connection)
     assert.isUndefined(connections.get("a"))
     assert.deepStrictEqual(incarnations(), ["a3", "b1"])
   })
@@ -64,18 +64,18 @@ describe("a node", () => {
     assert.strictEqual(connect("third", "e", client).rejection, rejection)
     const again = connect("first again", "c", client)
     assert.deepStrictEqual([again.rejection, left], [undefined, ["first"]])
-    connections.dismiss(first.conversation)
-    assert.strictEqual(connections.client(clientName("c")), again.conversation)
+    connections.dismiss(first.connection)
+    assert.strictEqual(connections.client(clientName("c")), again.connection)
     assert.deepStrictEqual(connections.met.map(({ id }) => id), ["c"])
 
-    connections.dismiss(again.conversation)
+    connections.dismiss(again.connection)
     assert.isUndefined(connections.client(clientName("c")))
     assert.isDefined(connections.get("c"))
     assert.isUndefined(connect("third", "e", client).rejection)
     // Operators have eight reserved slots, and may also use free client slots.
     const operators = Array.from({ length: 9 }, (_, index) => connect("", `operator-${index}`, client).rejection)
     assert.deepStrictEqual(operators, [...Array.from({ length: 8 }, () => undefined), rejection])
-    connections.dismiss(again.conversation)
+    connections.dismiss(again.connection)
     assert.strictEqual(connect("fourth", "f", client).rejection, rejection)
   })
 

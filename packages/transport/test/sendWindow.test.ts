@@ -44,7 +44,7 @@ const drive = ({ bytesPerSecond, peerDelay, roundTrip }: Link, seconds: number) 
 }
 
 describe("the send window", () => {
-  const links: ReadonlyArray<readonly [string, Omit<Link, "distraction">]> = [
+  const links: ReadonlyArray<readonly [string, Omit<Link, "peerDelay">]> = [
     ["low bandwidth, low latency", { bytesPerSecond: 250_000, roundTrip: 1 }],
     ["low bandwidth, high latency", { bytesPerSecond: 250_000, roundTrip: 100 }],
     ["usual", { bytesPerSecond: 12_500_000, roundTrip: 20 }],

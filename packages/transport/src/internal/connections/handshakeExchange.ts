@@ -79,9 +79,9 @@ export class Introduction {
   readonly #identity: LocalIdentity
   readonly #dialled: LogPosition.NodeId | undefined
   readonly #certificate: Certificate
-  readonly #send: (frame: ReadonlyArray<Uint8Array>) => void
+  readonly #say: (frame: ReadonlyArray<Uint8Array>) => void
   /** The cluster ID (`past`) sent in this node's hello. */
-  #clusterId: Past | undefined
+  #told: Past | undefined
   /** The payloads of both hellos, the dialler's first. */
   #hellos: ReadonlyArray<Buffer> = []
   #hello: Handshake.Hello | undefined
@@ -99,7 +99,7 @@ export class Introduction {
     this.#secrets = identity.secrets
     this.#dialled = dialled
     this.#certificate = certificate
-    this.#send = send
+    this.#say = send
     if (dialled !== undefined) send([this.#greet(dialled, this.#own.hasSecret)])
   }
 
@@ -113,7 +113,7 @@ export class Introduction {
   /** This node's cluster ID (`past`) if it has changed since the hello, and so must still be sent to the peer. */
   get news(): Past | undefined {
     const past = this.#identity.past?.()
-    return past?.origin === this.#clusterId?.origin && past?.founders === this.#clusterId?.founders ? undefined : past
+    return past?.origin === this.#told?.origin && past?.founders === this.#told?.founders ? undefined : past
   }
 
   #onHello(payload: Buffer): HandshakeResult | Handshake.Refusal | WireError | undefined {
@@ -130,7 +130,7 @@ export class Introduction {
     // The answerer can already determine whether proofs will be exchanged, and reports that in its hello.
     const reply = this.#dialled === undefined ? [this.#greet(hello.node, usesProofs)] : undefined
     if (!usesProofs) return this.#know(hello, reply)
-    this.#send(reply ?? this.#prove("dialler"))
+    this.#say(reply ?? this.#prove("dialler"))
     return undefined
   }
 
@@ -159,7 +159,7 @@ export class Introduction {
     const nonce = randomBytes(Handshake.nonceBytes)
     const { past, ...own } = this.#own
     const clusterId = past?.()
-    this.#clusterId = clusterId
+    this.#told = clusterId
     const frame = Handshake.encodeHello({
       ...own,
       hasSecret,

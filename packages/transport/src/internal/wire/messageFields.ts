@@ -68,7 +68,7 @@ export const readEntries = (
   runs: ReadonlyArray<Log.Run>
 ): Entries | undefined => {
   // An entry takes at least one byte, plus four for its end offset.
-  if (5 * count > reader.remaining) throw content(`${count} entries do not fit in ${reader.remaining} bytes`)
+  if (5 * count > reader.remaining) throw content(`invalid count of ${count} entries in ${reader.remaining} bytes`)
   const ends = reader.u32s(count)
   const entries = { first, runs, bytes: reader.rest(), ends }
   if (!isWellFormed(entries)) throw content("the entries do not match their message")

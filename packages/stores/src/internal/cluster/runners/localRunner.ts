@@ -42,8 +42,8 @@ export class LocalRunner extends Context.Service<LocalRunner, {
         return {
           runner: undefined,
           sharding: undefined,
-          ticket: processId,
-          home: memberStart,
+          processId,
+          memberStart,
           nameOf: (address) => nameOf(address, processId, memberStart),
           locks: new ShardLeases(),
           lockExpiration,
