@@ -108,7 +108,7 @@ class Late extends Replicated.Service<Late>()("shop/Orders", {
 type Story = (begin: () => void) => Effect.Effect<unknown, unknown, Scope.Scope>
 
 const stories: Readonly<Record<string, Story>> = {
-  "A machine is dead": (begin) =>
+  "Node crash": (begin) =>
     Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id } = yield* nodes.awaitLeader
@@ -118,7 +118,7 @@ const stories: Readonly<Record<string, Story>> = {
       yield* nodes.start(id)
       yield* TestClock.adjust(2000)
     }),
-  "A leader is frozen": (begin) =>
+  "Paused leader or blocked event loop": (begin) =>
     Effect.gen(function*() {
       const { freeze, thaw } = yield* withFreezer
       begin()
@@ -127,7 +127,7 @@ const stories: Readonly<Record<string, Story>> = {
       yield* thaw
       yield* TestClock.adjust(2000)
     }),
-  "A node is cut off from the others": (begin) =>
+  "Network partition": (begin) =>
     Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id } = yield* nodes.awaitLeader
@@ -137,7 +137,7 @@ const stories: Readonly<Record<string, Story>> = {
       yield* nodes.network.heal
       yield* TestClock.adjust(2000)
     }),
-  "A disk is slow": (begin) =>
+  "Slow or stalled disk": (begin) =>
     Effect.gen(function*() {
       const { leader, slow } = yield* onDisks
       begin()
@@ -147,7 +147,7 @@ const stories: Readonly<Record<string, Story>> = {
       slow.clear()
       yield* TestClock.adjust(10_000)
     }),
-  "A disk is full": (begin) =>
+  "Disk full": (begin) =>
     Effect.gen(function*() {
       const { full, leader } = yield* onDisks
       begin()
@@ -155,7 +155,7 @@ const stories: Readonly<Record<string, Story>> = {
       yield* result(leader.raft.propose(bytes("a")))
       yield* TestClock.adjust(3000)
     }),
-  "A disk has lost something": (begin) =>
+  "Lost log entries": (begin) =>
     Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id, raft } = yield* nodes.awaitLeader
@@ -168,7 +168,7 @@ const stories: Readonly<Record<string, Story>> = {
       yield* nodes.start(damaged.id)
       yield* TestClock.adjust(3000)
     }),
-  "A certificate expires": (begin) =>
+  "Certificate expiry": (begin) =>
     Effect.gen(function*() {
       const authority = new Authority("test")
       // Virtual time begins in 1970.
@@ -177,7 +177,7 @@ const stories: Readonly<Record<string, Story>> = {
       yield* startNodeM({ tls: { certificate, key: Redacted.make(key), authority: authority.certificate, isMutual: true } })
       yield* TestClock.adjust("2 days")
     }),
-  "A node runs an old release": (begin) =>
+  "Version mismatch": (begin) =>
     Effect.gen(function*() {
       const cluster = yield* TypedCluster.make()
       const first = yield* cluster.start("n1", Late.layer)

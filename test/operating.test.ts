@@ -103,38 +103,38 @@ const loseMajority = (story: Story) =>
   )
 
 const steps: ReadonlyArray<readonly [command: string, step: Step]> = [
-  ["effect-raft status", { says: new RegExp(`leads cluster kv in term \\d+.*\\n\\n +${columns.join(" +")}\\n`) }],
-  ["effect-raft status --watch", { says: /leads cluster kv in term/, code: 130 }],
+  ["effect-raft status", { says: new RegExp(`Cluster kv: leader n\\d, term \\d+.*\\n\\n +${columns.join(" +")}\\n`) }],
+  ["effect-raft status --watch", { says: /Cluster kv: leader n\d, term/, code: 130 }],
   ["effect-raft members", { says: /n3 +127\.0\.0\.1:\d+ +yes/ }],
-  ["effect-raft explain", { says: /leads term/ }],
+  ["effect-raft explain", { says: /is the leader of term/ }],
   ["effect-raft history", { says: / \d+ +n\d +no leader was known\n/ }],
   ["effect-raft alarms", { says: /^No alarms\.$/ }],
-  ["effect-raft alarms clear n3 --kind disk", { says: /^Nothing to clear\.$/ }],
-  ["effect-raft alarms clear", { says: /^Nothing to clear\.$/ }],
-  ["effect-raft add n4 10.0.0.4:7101", { before: run("n4"), says: /n4 is a member and votes/ }],
+  ["effect-raft alarms clear n3 --kind disk", { says: /^No alarms to clear\.$/ }],
+  ["effect-raft alarms clear", { says: /^No alarms to clear\.$/ }],
+  ["effect-raft add n4 10.0.0.4:7101", { before: run("n4"), says: /Member n4 added as a voter/ }],
   [
     "effect-raft add n5 10.0.0.5:7101 --learner --metadata zone=b",
-    { before: run("n5"), says: /n5 is a member, and does not vote/ }
+    { before: run("n5"), says: /Member n5 added as a learner/ }
   ],
-  ["effect-raft promote n5", { says: /n5 votes/ }],
-  ["effect-raft remove n5", { says: /n5 is no longer a member/ }],
+  ["effect-raft promote n5", { says: /Member n5 promoted to voter/ }],
+  ["effect-raft remove n5", { says: /Member n5 removed/ }],
   [
     "effect-raft replace n3 n6 10.0.0.6:7101",
     {
       before: (story) => Effect.andThen(kill("n3", "n5")(story), run("n6")(story)),
-      says: /n6 has taken the place of n3/
+      says: /Member n3 replaced by n6/
     }
   ],
-  ["effect-raft move n2 10.0.0.12:7101", { says: /The cluster finds n2 at 127\.0\.0\.1/ }],
-  ["effect-raft transfer n1", { says: /n1 leads/ }],
-  ["effect-raft backup monday.backup", { says: /holds cluster kv as of entry \d+/ }],
-  ["effect-raft doctor /var/lib/kv", { says: /Sound: every checksum is right/ }],
+  ["effect-raft move n2 10.0.0.12:7101", { says: /Address of member n2 updated to 127\.0\.0\.1/ }],
+  ["effect-raft transfer n1", { says: /n1 is the leader/ }],
+  ["effect-raft backup monday.backup", { says: /Backup of cluster kv saved to .* \(entry \d+/ }],
+  ["effect-raft doctor /var/lib/kv", { says: /OK: all checksums are valid/ }],
   [
     "effect-raft restore monday.backup restored --cluster kv-2 --members n1=10.0.0.1:7101,n2=10.0.0.2:7101,n3=10.0.0.3:7101",
-    { says: /Made cluster kv-2 from kv/ }
+    { says: /Restored cluster kv-2 from kv/ }
   ],
-  ["effect-raft recover --dry-run", { before: loseMajority, says: /Given up for good: n2, n4, n6/ }],
-  ["effect-raft recover --yes", { says: /n1 leads/ }]
+  ["effect-raft recover --dry-run", { before: loseMajority, says: /Members to remove permanently: n2, n4, n6/ }],
+  ["effect-raft recover --yes", { says: /n1 is the leader/ }]
 ]
 
 it.live(

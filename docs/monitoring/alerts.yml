@@ -1,14 +1,14 @@
-# Alerts for clusters of effect-raft. Name this file under `rule_files` in the configuration of Prometheus.
+# Prometheus alerting rules for effect-raft. List this file under `rule_files` in the Prometheus configuration.
 #
-# `critical` needs somebody now: the cluster does not work, or its data is in danger. `warning` can wait for the morning.
-# Set `honor_labels: true` where Prometheus reads the nodes. Without it, a label `cluster` or `node` of the targets takes the
-# place of that of effect-raft, and then one healthy cluster hides that another has no leader.
-# Limits of seconds and of bytes depend on your machines: change them where they are wrong for you.
+# `critical` should page: the cluster is unavailable, or its data is at risk. `warning` can wait for working hours.
+# Set `honor_labels: true` in the scrape config. Otherwise a target label `cluster` or `node` overrides that of
+# effect-raft, and a healthy cluster can mask another that has no leader.
+# Adjust the thresholds to your hardware.
 groups:
   - name: effect-raft
     rules:
       - alert: RaftHasNoLeader
-        # Of a cluster whose nodes are all silent, Prometheus knows only that it was there.
+        # The one-day lookback keeps this firing when all nodes are down and export no metrics.
         expr: |
           max by (cluster) (max_over_time(effect_raft_members[1d])) > 0
             unless on (cluster) max by (cluster) (effect_raft_has_leader) == 1
@@ -17,24 +17,24 @@ groups:
           severity: critical
         annotations:
           summary: "Cluster {{ $labels.cluster }} has no leader"
-          description: Nothing is written, and only stale reads are answered. `effect-raft explain` says why.
+          description: Writes fail, and only stale reads are served. Run `effect-raft explain` for the cause.
 
       - alert: RaftNodeHasStopped
         expr: effect_raft_is_stopped == 1
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} has stopped itself"
-          description: It could have broken a promise. Its log has the reason, and so has `effect-raft status`.
+          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} has stopped with a fatal error"
+          description: Continuing would have been unsafe. See its log or `effect-raft status` for the reason.
 
       - alert: RaftKeepsAlarm
         expr: effect_raft_alarms > 0
         labels:
-          # A command that threw has changed nothing. A damaged disk, and states that differ, put the data in danger.
+          # A handler that threw has not changed the state. The other kinds put data at risk.
           severity: '{{ if eq $labels.kind "command" }}warning{{ else }}critical{{ end }}'
         annotations:
-          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} keeps an alarm of the kind {{ $labels.kind }}"
-          description: "`effect-raft alarms` says what has happened. Look at it, and then clear the alarm."
+          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} has an active alarm of kind {{ $labels.kind }}"
+          description: "Run `effect-raft alarms` for details. Fix the cause, then clear the alarm."
 
       - alert: RaftCertificateExpires
         expr: effect_raft_certificate_remaining_seconds < 14 * 86400
@@ -44,7 +44,7 @@ groups:
           summary: >-
             The certificate of {{ $labels.node }} of cluster {{ $labels.cluster }} expires in
             {{ $value | humanizeDuration }}
-          description: The other nodes refuse it then. Put a new certificate in its place. The node needs no restart.
+          description: Peers reject an expired certificate. Replace its files. No restart is needed.
 
       - alert: RaftMemberIsLost
         expr: effect_raft_members_lost > 0
@@ -52,10 +52,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} member(s) of cluster {{ $labels.cluster }} do not answer the leader {{ $labels.node }}"
+          summary: "{{ $value }} member(s) of cluster {{ $labels.cluster }} are unreachable from the leader {{ $labels.node }}"
           description: >-
-            The cluster works as long as a majority answers. `effect-raft status` names the lost ones. Start them again, or
-            replace them by `effect-raft replace`.
+            The cluster stays available while it has a quorum. Run `effect-raft status` to list the unreachable
+            members, then restart them or run `effect-raft replace`.
 
       - alert: RaftNodeIsCutOff
         expr: effect_raft_has_leader == 0 and on (cluster) max by (cluster) (effect_raft_has_leader) == 1
@@ -63,9 +63,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} knows no leader, and others do"
+          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} has no leader, but other nodes do"
           description: >-
-            Either it does not reach the others, or it waits to be added. `effect-raft explain {{ $labels.node }}` says more.
+            It is partitioned, or waiting to be added. Run `effect-raft explain {{ $labels.node }}` for details.
 
       - alert: RaftMemberIsBehind
         expr: effect_raft_member_lag > 10000
@@ -73,16 +73,16 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.member }} of cluster {{ $labels.cluster }} lacks {{ $value }} entries"
-          description: Its machine or its network does not keep up. It cannot take the place of a lost member meanwhile.
+          summary: "{{ $labels.member }} of cluster {{ $labels.cluster }} lags by {{ $value }} entries"
+          description: Its machine or network is too slow. Fault tolerance is reduced until it catches up.
 
       - alert: RaftLeaderChangesOften
         expr: max by (cluster) (increase(effect_raft_leader_changes_total[15m])) > 5
         labels:
           severity: warning
         annotations:
-          summary: "Cluster {{ $labels.cluster }} has changed its leader {{ $value | humanize }} times in 15 minutes"
-          description: Commands wait during each change. The logs say why the leaders changed.
+          summary: "Cluster {{ $labels.cluster }} has had {{ $value | humanize }} leader changes in 15 minutes"
+          description: Commands wait during each election. Run `effect-raft history` for the reasons.
 
       - alert: RaftCommitsAreSlow
         expr: |
@@ -91,8 +91,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "One command in 100 of cluster {{ $labels.cluster }} takes {{ $value | humanizeDuration }} to commit"
-          description: A majority of disks or the network between them is slow.
+          summary: "p99 commit latency of cluster {{ $labels.cluster }} is {{ $value | humanizeDuration }}"
+          description: The disks of a quorum, or the network between them, are slow.
 
       - alert: RaftDiskIsSlow
         expr: |
@@ -102,8 +102,8 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            One write in 100 of {{ $labels.node }} of cluster {{ $labels.cluster }} takes {{ $value | humanizeDuration }}
-          description: A leader whose disk takes longer than `maxDiskStall` hands over. Look for others who use the disk.
+            p99 write latency on {{ $labels.node }} of cluster {{ $labels.cluster }} is {{ $value | humanizeDuration }}
+          description: A leader transfers leadership if a write exceeds `maxDiskStall`. Check for disk contention.
 
       - alert: RaftRequestsFail
         expr: |
@@ -113,9 +113,9 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            {{ $value | humanize }} requests a second on {{ $labels.node }} of cluster {{ $labels.cluster }} fail with
+            {{ $value | humanize }} requests per second on {{ $labels.node }} of cluster {{ $labels.cluster }} fail with
             {{ $labels.reason }}
-          description: The cluster gets more requests than it can answer, or a majority is slow.
+          description: The cluster is overloaded, or a quorum is slow.
 
       - alert: RaftSnapshotsFail
         expr: effect_raft_is_snapshot_failing == 1
@@ -123,8 +123,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} takes no snapshots"
-          description: Its log grows until the disk is full. `effect-raft explain {{ $labels.node }}` says why.
+          summary: "{{ $labels.node }} of cluster {{ $labels.cluster }} is failing to take snapshots"
+          description: Its log will fill the disk. Run `effect-raft explain {{ $labels.node }}` for the cause.
 
       - alert: RaftReleasesDiffer
         expr: count by (cluster) (count by (cluster, release, version) (effect_raft_info)) > 1
@@ -132,5 +132,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The nodes of cluster {{ $labels.cluster }} have run {{ $value }} releases for a day"
-          description: New commands and formats wait until all have the same one. `effect-raft status` shows who is left.
+          summary: "The nodes of cluster {{ $labels.cluster }} have run {{ $value }} different versions for a day"
+          description: New commands and log formats need all nodes upgraded. Run `effect-raft status` to see the versions.

@@ -1,11 +1,11 @@
-# For `promtool test rules`: what makes each alert of docs/monitoring/alerts.yml fire, and what does not.
+# Unit tests of docs/monitoring/alerts.yml, for `promtool test rules`.
 rule_files:
   - ../../docs/monitoring/alerts.yml
 
 evaluation_interval: 1m
 
 tests:
-  - name: a healthy cluster is silent, also while one node is replaced by the next release
+  - name: a healthy cluster fires no alerts, even during a rolling upgrade
     interval: 15s
     input_series:
       - series: effect_raft_members{cluster="kv", node="n1"}
@@ -44,7 +44,7 @@ tests:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 1h
 
-  - name: nobody leads, and one node has stopped itself
+  - name: there is no leader, and one node has a fatal error
     interval: 15s
     input_series:
       - series: effect_raft_members{cluster="kv", node="n1"}
@@ -56,23 +56,23 @@ tests:
     alert_rule_test:
       - alertname: RaftHasNoLeader
         eval_time: 1m
-      - &nobody-leads
+      - &no-leader
         alertname: RaftHasNoLeader
         eval_time: 4m
         exp_alerts:
           - exp_labels: { severity: critical, cluster: kv }
             exp_annotations:
               summary: Cluster kv has no leader
-              description: Nothing is written, and only stale reads are answered. `effect-raft explain` says why.
+              description: Writes fail, and only stale reads are served. Run `effect-raft explain` for the cause.
       - alertname: RaftNodeHasStopped
         eval_time: 2m
         exp_alerts:
           - exp_labels: { severity: critical, cluster: kv, node: n2 }
             exp_annotations:
-              summary: n2 of cluster kv has stopped itself
-              description: It could have broken a promise. Its log has the reason, and so has `effect-raft status`.
+              summary: n2 of cluster kv has stopped with a fatal error
+              description: Continuing would have been unsafe. See its log or `effect-raft status` for the reason.
 
-  - name: all nodes are gone
+  - name: all nodes are down
     interval: 15s
     input_series:
       - series: effect_raft_members{cluster="kv", node="n1"}
@@ -80,11 +80,11 @@ tests:
       - series: effect_raft_has_leader{cluster="kv", node="n1"}
         values: 1x4 stale
     alert_rule_test:
-      - *nobody-leads
-      - <<: *nobody-leads
+      - *no-leader
+      - <<: *no-leader
         eval_time: 2h
 
-  - name: a disk has lost entries, a command has thrown, and a certificate expires
+  - name: a disk has lost entries, a handler has thrown, and a certificate expires
     interval: 15s
     input_series:
       - series: effect_raft_alarms{cluster="kv", node="n3", kind="disk"}
@@ -99,21 +99,21 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster: kv, node: n3, kind: disk }
             exp_annotations:
-              summary: n3 of cluster kv keeps an alarm of the kind disk
-              description: "`effect-raft alarms` says what has happened. Look at it, and then clear the alarm."
+              summary: n3 of cluster kv has an active alarm of kind disk
+              description: "Run `effect-raft alarms` for details. Fix the cause, then clear the alarm."
           - exp_labels: { severity: warning, cluster: kv, node: n3, kind: command }
             exp_annotations:
-              summary: n3 of cluster kv keeps an alarm of the kind command
-              description: "`effect-raft alarms` says what has happened. Look at it, and then clear the alarm."
+              summary: n3 of cluster kv has an active alarm of kind command
+              description: "Run `effect-raft alarms` for details. Fix the cause, then clear the alarm."
       - alertname: RaftCertificateExpires
         eval_time: 1m
         exp_alerts:
           - exp_labels: { severity: critical, cluster: kv, node: n3 }
             exp_annotations:
               summary: The certificate of n3 of cluster kv expires in 2d 0h 0m 0s
-              description: The other nodes refuse it then. Put a new certificate in its place. The node needs no restart.
+              description: Peers reject an expired certificate. Replace its files. No restart is needed.
 
-  - name: one member is lost, one is cut off, and one does not keep up
+  - name: one member is unreachable, one is partitioned, and one lags
     interval: 15s
     input_series:
       - series: effect_raft_members_lost{cluster="kv", node="n1"}
@@ -132,32 +132,32 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: kv, node: n1 }
             exp_annotations:
-              summary: 1 member(s) of cluster kv do not answer the leader n1
+              summary: 1 member(s) of cluster kv are unreachable from the leader n1
               description: >-
-                The cluster works as long as a majority answers. `effect-raft status` names the lost ones. Start them again,
-                or replace them by `effect-raft replace`.
+                The cluster stays available while it has a quorum. Run `effect-raft status` to list the unreachable
+                members, then restart them or run `effect-raft replace`.
       - alertname: RaftNodeIsCutOff
         eval_time: 6m
         exp_alerts:
           - exp_labels: { severity: warning, cluster: kv, node: n2 }
             exp_annotations:
-              summary: n2 of cluster kv knows no leader, and others do
+              summary: n2 of cluster kv has no leader, but other nodes do
               description: >-
-                Either it does not reach the others, or it waits to be added. `effect-raft explain n2` says more.
+                It is partitioned, or waiting to be added. Run `effect-raft explain n2` for details.
       - alertname: RaftMemberIsBehind
         eval_time: 11m
         exp_alerts:
           - exp_labels: { severity: warning, cluster: kv, node: n1, member: n3 }
             exp_annotations:
-              summary: n3 of cluster kv lacks 50000 entries
-              description: Its machine or its network does not keep up. It cannot take the place of a lost member meanwhile.
+              summary: n3 of cluster kv lags by 50000 entries
+              description: Its machine or network is too slow. Fault tolerance is reduced until it catches up.
       - alertname: RaftSnapshotsFail
         eval_time: 31m
         exp_alerts:
           - exp_labels: { severity: warning, cluster: kv, node: n3 }
             exp_annotations:
-              summary: n3 of cluster kv takes no snapshots
-              description: Its log grows until the disk is full. `effect-raft explain n3` says why.
+              summary: n3 of cluster kv is failing to take snapshots
+              description: Its log will fill the disk. Run `effect-raft explain n3` for the cause.
 
   - name: leaders change, disks are slow, and requests fail
     interval: 15s
@@ -186,30 +186,30 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: kv }
             exp_annotations:
-              summary: Cluster kv has changed its leader 60 times in 15 minutes
-              description: Commands wait during each change. The logs say why the leaders changed.
+              summary: Cluster kv has had 60 leader changes in 15 minutes
+              description: Commands wait during each election. Run `effect-raft history` for the reasons.
       - alertname: RaftCommitsAreSlow
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning, cluster: kv }
             exp_annotations:
-              summary: One command in 100 of cluster kv takes 1.63s to commit
-              description: A majority of disks or the network between them is slow.
+              summary: p99 commit latency of cluster kv is 1.63s
+              description: The disks of a quorum, or the network between them, are slow.
       - alertname: RaftDiskIsSlow
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning, cluster: kv, node: n2 }
             exp_annotations:
-              summary: One write in 100 of n2 of cluster kv takes 1.63s
+              summary: p99 write latency on n2 of cluster kv is 1.63s
               description: >-
-                A leader whose disk takes longer than `maxDiskStall` hands over. Look for others who use the disk.
+                A leader transfers leadership if a write exceeds `maxDiskStall`. Check for disk contention.
       - alertname: RaftRequestsFail
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning, cluster: kv, node: n1, reason: Busy }
             exp_annotations:
-              summary: 10 requests a second on n1 of cluster kv fail with Busy
-              description: The cluster gets more requests than it can answer, or a majority is slow.
+              summary: 10 requests per second on n1 of cluster kv fail with Busy
+              description: The cluster is overloaded, or a quorum is slow.
 
   - name: an upgrade was not finished
     interval: 4m
@@ -224,6 +224,6 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: kv }
             exp_annotations:
-              summary: The nodes of cluster kv have run 2 releases for a day
+              summary: The nodes of cluster kv have run 2 different versions for a day
               description: >-
-                New commands and formats wait until all have the same one. `effect-raft status` shows who is left.
+                New commands and log formats need all nodes upgraded. Run `effect-raft status` to see the versions.

@@ -61,7 +61,7 @@ describe("the metrics that nodes print", () => {
   it.effect("are those of the guide, beside the names of earlier releases", () =>
     Effect.gen(function*() {
       const told = namesIn(yield* printed, /^# HELP effect_raft_(\w+) (?!.* Use \w+$)/gm)
-      const tables = page.slice(page.indexOf("## What is measured"), page.indexOf("## Traces"))
+      const tables = page.slice(page.indexOf("## Metrics"), page.indexOf("## Traces"))
       const rows = namesIn(tables, /^\| (`.*?) (?:with .*?)?\|/gm)
       assert.deepStrictEqual(namesIn(rows.join(), /`(\w+)`/g), told)
     }))
