@@ -90,7 +90,7 @@ describe("a node with the data of another cluster", () => {
         const reasons = explained.flatMap((each) => each.reasons)
         assert.match(
           reasons.join("\n"),
-          /n\d holds the data of another cluster than n\d\. .*start the other one on an empty disk/
+          /n\d has data from a different cluster than n\d\. .*restart the other .*with an empty disk/
         )
         assert.isBelow(warnings.length, 10, "each node says it once")
         assert.notInclude((yield* leader.raft.peers).map(({ id }) => id), "n4")
@@ -182,8 +182,8 @@ describe("a new node with a list of founders", () => {
         const refused = yield* TestNodes.elapse(Effect.flip(raft.propose("a")), 100)
         assert.isTrue(Exit.isSuccess(refused) && refused.value._tag === "NotLeader")
         const { reasons } = yield* raft.explain()
-        assert.include(reasons.join("\n"), "n2 was given other founders than n1")
-        assert.include(warnings.join("\n"), "n2 was given other founders than n1")
+        assert.include(reasons.join("\n"), "n2 has different initial members than n1")
+        assert.include(warnings.join("\n"), "n2 has different initial members than n1")
       })
     ))
 

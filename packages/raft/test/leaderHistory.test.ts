@@ -52,12 +52,12 @@ describe("the history of leaders", () => {
 
       const reason = yield* newestReason(nodes)
 
-      assert.match(reason, new RegExp(`^${first.id} was silent for \\d{3,4} ms$`))
+      assert.match(reason, new RegExp(`^no contact with ${first.id} for \\d{3,4} ms$`))
       const second = yield* nodes.awaitLeader
       const { term } = yield* second.raft.status
-      assert.deepStrictEqual(lines.filter((line) => line.includes(" leads in term ")), [
-        `${first.id} leads in term 1: no leader was known`,
-        `${second.id} leads in term ${term}: ${reason}`
+      assert.deepStrictEqual(lines.filter((line) => line.includes(" is the leader in term ")), [
+        `${first.id} is the leader in term 1: no leader was known`,
+        `${second.id} is the leader in term ${term}: ${reason}`
       ])
       const leaders = yield* leadersOf(nodes, second.id)
       assert.deepStrictEqual(leaders.map(({ leader }) => leader), [first.id, second.id])
@@ -72,17 +72,17 @@ describe("the history of leaders", () => {
       const [next] = followers(nodes, first)
       if (next === undefined) return assert.fail("there is nobody else")
       yield* result(first.raft.transfer(next.id))
-      const over = `${first.id} has handed over to ${next.id}, because`
-      assert.strictEqual(yield* newestReason(nodes), `${over} a program on ${first.id} has asked for it`)
+      const over = `${first.id} transferred leadership to ${next.id}, because`
+      assert.strictEqual(yield* newestReason(nodes), `${over} the application on ${first.id} requested it`)
 
       const operator = yield* Effect.provideService(
-        Operator.connect({ members: [TestNodes.member(next.id)], name: "operator@desk\nn9 leads in term 9" }),
+        Operator.connect({ members: [TestNodes.member(next.id)], name: "operator@desk\nn9 is the leader in term 9" }),
         Transport,
         Transport.of({ join: nodes.network.join })
       )
       yield* result(operator.node(next.id).transfer(first.id))
-      const back = `${next.id} has handed over to ${first.id}, because`
-      assert.strictEqual(yield* newestReason(nodes), `${back} operator@desk\ufffdn9 leads in term 9 has asked for it`)
+      const back = `${next.id} transferred leadership to ${first.id}, because`
+      assert.strictEqual(yield* newestReason(nodes), `${back} operator@desk\ufffdn9 is the leader in term 9 requested it`)
       assert.deepStrictEqual(
         yield* result(operator.node(next.id).leaders),
         Exit.succeed(yield* leadersOf(nodes, next.id))
@@ -104,7 +104,7 @@ describe("the history of leaders", () => {
       yield* result(nodes.stop(first.id))
       assert.match(
         yield* newestReason(nodes),
-        new RegExp(`^${first.id} has handed over to n\\d, because ${first.id} is being stopped$`)
+        new RegExp(`^${first.id} transferred leadership to n\\d, because ${first.id} is shutting down$`)
       )
 
       const second = yield* nodes.awaitLeader
@@ -115,14 +115,14 @@ describe("the history of leaders", () => {
       yield* TestClock.adjust(10_000)
       assert.match(
         yield* newestReason(nodes),
-        new RegExp(`^${second.id} has handed over to n\\d, because its disk does not respond$`)
+        new RegExp(`^${second.id} transferred leadership to n\\d, because its disk is not responding$`)
       )
 
       const third = yield* nodes.awaitLeader
       yield* result(third.raft.remove(third.id))
       yield* nodes.stop(third.id)
       yield* TestClock.adjust(5000)
-      assert.strictEqual(yield* newestReason(nodes), `${third.id} does not vote any more`)
+      assert.strictEqual(yield* newestReason(nodes), `${third.id} is no longer a voter`)
     })))
 
   it.effect("names the removal also if one voter is left", () =>
@@ -132,7 +132,7 @@ describe("the history of leaders", () => {
       yield* result(raft.remove(id))
       yield* nodes.stop(id)
       yield* TestClock.adjust(5000)
-      assert.strictEqual(yield* newestReason(nodes), `${id} does not vote any more`)
+      assert.strictEqual(yield* newestReason(nodes), `${id} is no longer a voter`)
     })))
 
   it.effect("names a membership that an operator has forced", () =>
@@ -146,7 +146,7 @@ describe("the history of leaders", () => {
       if (typeof plan === "string") return assert.fail(plan)
       yield* result(raft.forceMembership(plan))
 
-      assert.strictEqual(yield* newestReason(nodes), "an operator has forced a membership")
+      assert.strictEqual(yield* newestReason(nodes), "an operator forced a new membership")
     })))
 
   it.effect("does without the words of nodes of earlier releases", () =>
@@ -159,7 +159,7 @@ describe("the history of leaders", () => {
       if (next === undefined || other === undefined) return assert.fail("there are not three")
       yield* result(first.raft.transfer(next.id))
       yield* TestClock.adjust(100)
-      assert.strictEqual((yield* leadersOf(nodes, next.id)).at(-1)?.reason, `${first.id} has handed over`)
+      assert.strictEqual((yield* leadersOf(nodes, next.id)).at(-1)?.reason, `${first.id} transferred leadership`)
       assert.isUndefined((yield* leadersOf(nodes, other.id)).at(-1)?.reason)
     })))
 
@@ -176,7 +176,7 @@ describe("the history of leaders", () => {
 
       yield* nodes.stop(first.id)
 
-      assert.match(yield* newestReason(nodes), new RegExp(`^${first.id} was silent for`))
+      assert.match(yield* newestReason(nodes), new RegExp(`^no contact with ${first.id} for`))
     })))
 
   it.effect("takes reasons from the leader only, and passes over what it does not understand", () =>

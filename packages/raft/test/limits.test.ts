@@ -68,10 +68,10 @@ describe("a command that is allowed, and larger than", () => {
       yield* nodes.start(away)
 
       assert.isTrue(Exit.hasDies(refused))
-      assert.include(`${refused}`, "exceeds maxCommandBytes, which is 1000 here")
+      assert.include(`${refused}`, "exceeds maxCommandBytes, which is 1000 on this node")
       assert.isTrue(Exit.isSuccess(many), `${many}`)
       yield* until(Effect.sync(() => nodes.get(away).applied.length === 500 ? Option.some(true) : Option.none()))
-      assert.include(`${said}`, "maxCommandBytes is 4194304, but commands can have 1000 bytes at most")
+      assert.include(`${said}`, "maxCommandBytes is 4194304, but commands are limited to 1000 bytes")
     })).pipe(Effect.provide(Logger.layer([logger])))
   })
 })

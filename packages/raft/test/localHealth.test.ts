@@ -42,8 +42,8 @@ describe("a node says", () => {
       { now: 2 * late + 7 },
       { now: 3 * late, leader: "n2" }
     )
-    assert.match(told, new RegExp(`^begun: n1 has known no leader for ${late} ms: \\S+`))
-    assert.deepStrictEqual([early, again, over, next, short], ["", "", "over: n1 knows a leader again: n3", "", ""])
+    assert.match(told, new RegExp(`^begun: n1 has had no leader for ${late} ms: \\S+`))
+    assert.deepStrictEqual([early, again, over, next, short], ["", "", "over: n1 has a leader again: n3", "", ""])
   })
 
   it("nothing of leaders if it does not vote, for it may wait to be added", () => {
@@ -59,7 +59,7 @@ describe("a node says", () => {
     }
     assert.match(lost(3), /had lost a part of the log that a snapshot covers when n1 started\..*a checksum is wrong/)
     assert.match(lost(4), /had lost entry 4 when/)
-    assert.match(lost(6), /had lost the entries 4 to 6 when/)
+    assert.match(lost(6), /had lost entries 4 to 6 when/)
   })
 
   it("which other nodes have lost entries or have another disk, once for each", () => {
@@ -73,8 +73,8 @@ describe("a node says", () => {
     const strangers = [second, { ...first, id: "n4" }]
     assert.deepStrictEqual(alarmsIn({ strangers, losses: [...before.losses, loss] }), [
       "n3: n3 has lost entries up to 9 that it had acknowledged. Check the disk of n3",
-      "n2: n2 came with another disk than it had before",
-      "n4: n4 came with another disk than it had before"
+      "n2: n2 connected with a different disk than before",
+      "n4: n4 connected with a different disk than before"
     ])
   })
 })

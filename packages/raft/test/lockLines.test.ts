@@ -130,7 +130,7 @@ describe("one request", () => {
             const exit = yield* Effect.exit(Effect.provideService(work, Locks.Locks, faulty))
             assert.isTrue(fault.hasHappened)
             assert.strictEqual(done, Exit.isSuccess(exit) ? 1 : 0)
-            assert.strictEqual(Exit.isSuccess(exit), tag !== "Acquire" || way === "is refused by a busy node")
+            assert.strictEqual(Exit.isSuccess(exit), tag !== "Acquire" || way === "is rejected by a busy node")
             const now = yield* Clock.currentTimeMillis
             yield* Locks.withLock("list", () => Effect.void)
             assert.isBelow((yield* Clock.currentTimeMillis) - now, 600)

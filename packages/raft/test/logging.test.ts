@@ -44,7 +44,7 @@ describe("a program's log", () => {
       assert.include(yield* logged({ LOG_LEVEL: "loud" }), `LOG_LEVEL is "loud", but must be ${levels}`)
       assert.include(yield* logged({ LOG_FORMAT: "xml" }), `LOG_FORMAT is "xml", but must be logfmt, json or pretty`)
       assert.include(yield* logged({ LOG_LEVEL: "" }), "LOG_LEVEL is empty")
-      assert.include(yield* logged({ LOG_FORMATS: "json" }), "LOG_FORMATS is no setting: write LOG_FORMAT")
+      assert.include(yield* logged({ LOG_FORMATS: "json" }), "LOG_FORMATS is not a known setting: use LOG_FORMAT")
       assert.include(yield* logged({ LOGNAME: "ada", LOG_DIRECTORY: "/var/log" }), "n1 leads")
     }))
 

@@ -32,7 +32,7 @@ describe("a node that is alone", () => {
       pause = 5000
       yield* Effect.forkChild(Effect.exit(raft.propose(bytes("a"))), { startImmediately: true })
       yield* TestClock.adjust(1200)
-      assert.match((yield* raft.explain()).reasons.join(), /the disk of n1 does not respond/)
+      assert.match((yield* raft.explain()).reasons.join(), /the disk of n1 is not responding/)
 
       looks = 0
       yield* TestClock.adjust(1000)

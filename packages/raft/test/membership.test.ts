@@ -316,13 +316,13 @@ describe("a change of members is refused", () => {
       yield* result(leader.raft.propose(bytes("a")))
       const { membershipIndex } = yield* leader.raft.status
       const cases: ReadonlyArray<readonly [Membership.Change, string | RegExp]> = [
-        [addLearner("n1"), "n1 is a member already, and votes: `Demote` makes it a learner"],
+        [addLearner("n1"), "n1 is already a voter: `Demote` makes it a learner"],
         [addVoter(""), "a member has an empty id"],
-        [addVoter("ü".repeat(128)), `the id "${"ü".repeat(40)}…" takes more than 255 bytes`],
-        [{ _tag: "AddVoter", member: { id: "n2", address: "host-2:0" } }, /a port is a number from 1 to 65535/],
+        [addVoter("ü".repeat(128)), `the id "${"ü".repeat(40)}…" is longer than 255 bytes`],
+        [{ _tag: "AddVoter", member: { id: "n2", address: "host-2:0" } }, /invalid port: use a number from 1 to 65535/],
         [
           { _tag: "AddLearner", member: { id: "n2", address: "0.0.0.0:7301" } },
-          /0\.0\.0\.0:7301 is an address to listen on/
+          /0\.0\.0\.0:7301 is a wildcard listen address/
         ],
         [
           {
@@ -335,10 +335,10 @@ describe("a change of members is refused", () => {
         [promote("n9"), "n9 is not a member"],
         [demote("n9"), "n9 is not a member"],
         [remove("n9"), "n9 is not a member"],
-        [remove("n1"), "nobody would vote"],
-        [demote("n1"), "nobody would vote"],
+        [remove("n1"), "there would be no voters"],
+        [demote("n1"), "there would be no voters"],
         [{ _tag: "Replace", members: twice, voters: ["n1"] }, "two members have the same id"],
-        [{ _tag: "Replace", members: [member("n1")], voters: ["n1", "n1"] }, "a voter is named twice"],
+        [{ _tag: "Replace", members: [member("n1")], voters: ["n1", "n1"] }, "a voter is listed twice"],
         [{ _tag: "Replace", members: [member("n1")], voters: ["n2"] }, "a voter is not a member"]
       ]
       for (const [wanted, detail] of cases) {

@@ -252,13 +252,13 @@ describe("a node's log", () => {
         const leader = yield* nodes.awaitLeader
         yield* TestClock.adjust(3000)
         const { term } = yield* leader.raft.status
-        const elected = `${leader.id} leads in term ${term}: no leader was known`
+        const elected = `${leader.id} is the leader in term ${term}: no leader was known`
         assert.deepStrictEqual(lines, [elected])
 
         const other = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is nobody else")
         yield* nodes.stop(other.id)
         yield* TestClock.adjust(5000)
-        assert.deepStrictEqual(lines.slice(1), [`${other.id} is lost: no answer for 500 ms`])
+        assert.deepStrictEqual(lines.slice(1), [`${other.id} is unreachable: no response for 500 ms`])
         const values = yield* valuesOf(leader.id)
         assert.strictEqual(values.get("members_lost"), 1)
         assert.isAbove(values.get("messages_lost out") ?? 0, 0)
@@ -267,7 +267,7 @@ describe("a node's log", () => {
 
         yield* nodes.start(other.id)
         yield* TestClock.adjust(5000)
-        assert.deepStrictEqual(lines.slice(2), [`${other.id} has returned`])
+        assert.deepStrictEqual(lines.slice(2), [`${other.id} is reachable again`])
         assert.strictEqual((yield* valuesOf(leader.id)).get("members_lost"), 0)
       })
     ))

@@ -42,7 +42,7 @@ describe("the message", () => {
     const log = logged()
     return Effect.gen(function*() {
       const shop = yield* Shop.toLayer(shopWith(Number.NaN), { Price: (now) => [now, undefined] }).machine
-      assert.match(log.lines.join("\n"), /the initial state of app\/Shop would not come back .*prices/)
+      assert.match(log.lines.join("\n"), /the initial state of app\/Shop does not round-trip .*prices/)
       const exit = yield* Effect.exit(Stream.runDrain(Stream.unwrap(shop.snapshot)))
       assert.match(String(Exit.isFailure(exit) && Cause.squash(exit.cause)), /the state of app\/Shop .*prices/)
     }).pipe(Effect.provide(log.layer))
@@ -60,7 +60,7 @@ describe("the message", () => {
       yield* TestClock.adjust("2 seconds")
       const { last } = yield* status
       const exit = yield* TestNodes.result(propose(`["Rob",{}]`))
-      assert.match(String(Exit.isFailure(exit) && Cause.squash(exit.cause)), /this release has no command Rob/)
+      assert.match(String(Exit.isFailure(exit) && Cause.squash(exit.cause)), /this version has no command Rob/)
       assert.strictEqual((yield* status).last, last)
     }))
 
@@ -76,7 +76,7 @@ describe("the message", () => {
       const endless = (): readonly [unknown, undefined] => [endless(), undefined]
       const shop = yield* Shop.toLayer(shopWith(1), { Price: endless }).machine
       const exit = yield* Effect.exit(shop.apply([price]))
-      assert.match(String(Exit.isFailure(exit) && Cause.squash(exit.cause)), /app\/Shop\.Price in entry 7 used up/)
+      assert.match(String(Exit.isFailure(exit) && Cause.squash(exit.cause)), /app\/Shop\.Price in entry 7 ran out of stack/)
     }))
 
   it.effect("about a command or a query that changes the state that it was given", () => {
@@ -108,8 +108,8 @@ describe("the message", () => {
       assert.deepStrictEqual(log.lines, [])
       yield* words.read({ tag: "Sorted", payload: {} }, 2)
       for (let turn = 0; turn < 9; turn++) yield* apply("Push", "c")
-      assert.match(log.lines[0] ?? "", /app\/Words\.Sorted has changed the state/)
-      assert.match(log.lines[1] ?? "", /app\/Words\.Push has changed the state/)
+      assert.match(log.lines[0] ?? "", /app\/Words\.Sorted mutated its state argument/)
+      assert.match(log.lines[1] ?? "", /app\/Words\.Push mutated its state argument/)
       assert.strictEqual(log.lines.length, 4, "three calls of each are watched")
     }).pipe(Effect.provide(log.layer))
   })

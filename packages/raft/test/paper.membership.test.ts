@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Describe, Log, type Membership, type Message, type State } from "effect-raft/engine"
 import * as Nodes from "./Nodes.ts"
 
-const { accepted, append, flushed, hear, leading, messages, node, step, timer } = Nodes
+const { accepted, append, flushed, receiveMessage: hear, leading, messages, node, step, timer } = Nodes
 
 const told = (outputs: Parameters<typeof messages>[0]) => outputs.map(Describe.output)
 
@@ -185,7 +185,7 @@ describe("§4.2.4 Availability argument", () => {
     const joint = { ...Nodes.membership(["n1", "n2"]), outgoing: ["n1", "n2", "n3"] }
     const message = { ...append("n3", 1, [0, 0], [1, 1]), memberships: [{ index: 2, membership: joint }] }
     const [held] = flushed(hear(node({ term: 1 }), message, 1)[0])
-    const standing = flushed(Nodes.standing({ ...held, now: 5000 }))[0]
+    const standing = flushed(Nodes.campaigning({ ...held, now: 5000 }))[0]
     const [elected] = hear(standing, Nodes.granted("n2", standing.term))
     const after = agreed(elected, "n2")
 

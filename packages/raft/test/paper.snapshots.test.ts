@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, type Message, type Output, type State } from "effect-raft/engine"
 import * as Nodes from "./Nodes.ts"
 
-const { accepted, append, chunk, got, hear, leading, membership, node, step, told } = Nodes
+const { accepted, append, chunk, snapshotReply: got, receiveMessage: hear, leading, membership, node, step, outputLines: told } = Nodes
 
 const terms = (count: number, term = 1): ReadonlyArray<number> => Array.from({ length: count }, () => term)
 

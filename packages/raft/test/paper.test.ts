@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, type Message, type State } from "effect-raft/engine"
 import * as Nodes from "./Nodes.ts"
 
-const { accepted, append, flushed, granted, hear, leading, messages, node, standing, step, timer } = Nodes
+const { accepted, append, flushed, granted, receiveMessage: hear, leading, messages, node, campaigning: standing, step, timer } = Nodes
 
 const told = (outputs: Parameters<typeof messages>[0]) => outputs.map(Describe.output)
 

@@ -38,7 +38,7 @@ describe("a node that still applies its log", () => {
         const raft = yield* restarted(ids)
         const error = yield* Effect.flip(yield* TestNodes.result(raft.read("count")))
         assert.strictEqual(error._tag, "Busy")
-        assert.match(error.message, /applied its log up to entry \d, and the answer needs entry \d/)
+        assert.match(error.message, /applied its log up to entry \d, but the query needs entry \d/)
         assert.strictEqual(yield* yield* TestNodes.elapse(Effect.retry(raft.read("count"), { times: 9 }), 30_000), 1)
       }).pipe(Effect.scoped, TestNodes.seeded))
 
@@ -50,10 +50,10 @@ describe("a node that still applies its log", () => {
         assert.deepStrictEqual(yield* Effect.map(early, ({ _tag }) => _tag), "None")
         assert.match(
           (yield* raft.explain()).reasons.join(),
-          /this node still applies its log, and has come to entry \d/
+          /this node is still replaying its log, and has reached entry \d/
         )
         yield* yield* TestNodes.elapse(ready, 30_000)
-        assert.notMatch((yield* raft.explain()).reasons.join(), /still applies/)
+        assert.notMatch((yield* raft.explain()).reasons.join(), /still (applying|replaying)/)
         assert.strictEqual(yield* yield* TestNodes.elapse(raft.read("count"), 100), 1)
       }).pipe(Effect.scoped, TestNodes.seeded))
   }
@@ -63,7 +63,7 @@ describe("a node that still applies its log", () => {
       const raft = yield* restarted(["n1"])
       const error = yield* Effect.flip(yield* TestNodes.result(raft.propose("b")))
       assert.strictEqual(error._tag, "Busy")
-      assert.match(error.message, /this node still applies its log/)
+      assert.match(error.message, /this node is still replaying its log/)
       yield* TestNodes.elapse(Effect.void, 60_000)
       assert.strictEqual(yield* yield* TestNodes.result(raft.read("count")), 1)
     }).pipe(Effect.scoped, TestNodes.seeded))
@@ -75,7 +75,7 @@ describe("a follower that still applies its log", () => {
       const raft = yield* restarted(["n1", "n2", "n3"], true)
       const error = yield* Effect.flip(yield* TestNodes.result(raft.propose("b")))
       assert.strictEqual(error._tag, "Busy", "it was not sent to the leader, and will not be")
-      assert.match(error.message, /this node still applies its log/)
+      assert.match(error.message, /this node is still replaying its log/)
     }).pipe(Effect.scoped, TestNodes.seeded))
 })
 
@@ -117,9 +117,9 @@ describe("a client outside of the cluster", () => {
       assert.deepInclude(query, { not: "now", pause: 200 })
       const command = yield* ask({ do: [["test/Counter", "Add", {}]], key: "0102030405060708", first: 1, speaks: 2 })
       assert.deepInclude(command, { outcomes: [{ open: true }] })
-      for (const { detail } of [query, command]) assert.match(detail, /^it still applies its log, and has come to/)
+      for (const { detail } of [query, command]) assert.match(detail, /^it is still applying its log, and has reached/)
       const error = yield* Effect.flip(yield* TestNodes.result(total))
-      assert.match(error.message, /n1 .* still applies its log, and has come to entry 0 of \d/)
+      assert.match(error.message, /n1 .* is still applying its log, and has reached entry 0 of \d/)
       assert.strictEqual(yield* yield* TestNodes.elapse(Effect.retry(total, { times: 9 }), 30_000), 1)
     }).pipe(Effect.provide(MemoryNetwork.layer()), Effect.scoped, TestNodes.seeded))
 })

@@ -38,7 +38,7 @@ class Second extends Replicated.Service<Second>()("test/Counter", {
       Total: ({ total }) => total,
       Count: ({ count }) => count
     },
-    { earlier: [Replicated.earlierState(Schema.Int, (total) => ({ total, count: 0 }))] }
+    { earlier: [Replicated.migrateFrom(Schema.Int, (total) => ({ total, count: 0 }))] }
   )
 }
 
@@ -53,8 +53,8 @@ class Third extends Replicated.Service<Third>()("test/Counter", {
     { Add: ({ sum = 0 }, { amount }) => [{ sum: sum + amount }, sum + amount], Total: ({ sum = 0 }) => sum },
     {
       earlier: [
-        Replicated.earlierState(Schema.Int, (sum) => ({ sum })),
-        Replicated.earlierState(Schema.Struct({ total: Schema.Int, count: Schema.Int }), ({ total }) => ({
+        Replicated.migrateFrom(Schema.Int, (sum) => ({ sum })),
+        Replicated.migrateFrom(Schema.Struct({ total: Schema.Int, count: Schema.Int }), ({ total }) => ({
           sum: total
         }))
       ]
@@ -66,7 +66,7 @@ const total = { tag: "Total", payload: {} }
 const add = (amount: number) => First.encodeCommand("Add", { amount })
 
 /** Applies the commands with one release, and goes on from its snapshot with another. */
-const handOver = Effect.fnUntraced(function*(from: TypedNodes.Release, to: TypedNodes.Release) {
+const handOver = Effect.fnUntraced(function*(from: TypedNodes.Version, to: TypedNodes.Version) {
   const [before, after] = [yield* from.machine, yield* to.machine]
   yield* before.apply(
     [3, 4].map((amount, place) => ({ position: { term: 1, index: 1 + place }, payload: add(amount) }))
@@ -86,20 +86,20 @@ describe("the state of another release", () => {
     Effect.gen(function*() {
       const exit = yield* Effect.exit(handOver(Third.layer, Second.layer))
 
-      assert.match(String(Exit.isFailure(exit) && exit.cause), /has version 3 of the state, and this release knows 2/)
+      assert.match(String(Exit.isFailure(exit) && exit.cause), /has state version 3, but this node supports up to 2/)
     }))
 
   it.effect("is refused if the function that migrates it fails, or makes a state that does not fit", () =>
     Effect.gen(function*() {
       const migrations: ReadonlyArray<readonly [() => { readonly sum: number }, RegExp]> = [
-        [() => ({ sum: Number.NaN }), /version 1 of the state .* returned a state that does not fit: .*sum/],
-        [() => assert.fail("no"), /version 1 of the state .* threw: no/]
+        [() => ({ sum: Number.NaN }), /state version 1 .* returned an invalid state: .*sum/],
+        [() => assert.fail("no"), /state version 1 .* threw: no/]
       ]
       for (const [migrate, why] of migrations) {
         const wrong = Third.toLayer(
           {},
           { Add: (state) => [state, 0], Total: () => 0 },
-          { earlier: [Replicated.earlierState(Schema.Int, migrate)] }
+          { earlier: [Replicated.migrateFrom(Schema.Int, migrate)] }
         )
         const exit = yield* Effect.exit(handOver(First.layer, wrong))
         assert.match(String(Exit.isFailure(exit) && exit.cause), why)
@@ -109,7 +109,7 @@ describe("the state of another release", () => {
   it.effect("is changed node by node, under load, and also by snapshots", () => {
     const log = TypedNodes.logged()
     return seeded(Effect.gen(function*() {
-      const releases = new Map<string, TypedNodes.Release>()
+      const releases = new Map<string, TypedNodes.Version>()
       const nodes = yield* TypedNodes.make((id) => releases.get(id) ?? First.layer, {
         config: { snapshotEntries: 10, entriesKept: 1 }
       })
@@ -143,7 +143,7 @@ describe("the state of another release", () => {
   it.effect("makes an older node wait when it receives a newer snapshot, until it runs the newer release", () => {
     const log = TypedNodes.logged()
     return seeded(Effect.gen(function*() {
-      const releases = new Map<string, TypedNodes.Release>([["n3", First.layer]])
+      const releases = new Map<string, TypedNodes.Version>([["n3", First.layer]])
       const nodes = yield* TypedNodes.make((id) => releases.get(id) ?? Second.layer, {
         config: { snapshotEntries: 10, entriesKept: 1 }
       })
@@ -155,7 +155,7 @@ describe("the state of another release", () => {
         Effect.sync(() =>
           Option.fromUndefinedOr(
             log.lines.find((line) =>
-              /cannot restore the snapshot at entry \d+.*test\/Counter.*version 2 of the state.*knows 1/.test(line)
+              /cannot restore the snapshot at entry \d+.*test\/Counter.*state version 2.*supports up to 1/.test(line)
             )
           )
         )

@@ -61,21 +61,21 @@ describe("an operator", () => {
   it.effect("is told at once what is wrong with the node, and asks again after what may pass", () =>
     Effect.gen(function*() {
       const refused = yield* asking(failureOf("n1", "Secret", "n1 does not know the secret", true))
-      assert.include(refused.error, "n1 cannot be asked: n1 does not know the secret")
+      assert.include(refused.error, "request to n1 failed: n1 does not know the secret")
       assert.strictEqual(refused.count, 1)
       const passing = [
         failureOf("n1", "Absent", "the connection was lost", false),
-        { ...failureOf("n1", "Absent", "there is no connection in time", true), isTimeout: true },
+        { ...failureOf("n1", "Absent", "the connection attempt timed out", true), isTimeout: true },
         { nonsense: true }
       ]
       const details = [
         "the connection was lost",
-        "there is no connection in time",
-        "it is connected and does not answer"
+        "the connection attempt timed out",
+        "it is connected but does not respond"
       ]
       for (const [place, answer] of passing.entries()) {
         const { count, error } = yield* asking(answer)
-        assert.include(error, `n1 cannot be asked: ${details[place]}`)
+        assert.include(error, `request to n1 failed: ${details[place]}`)
         assert.isAtLeast(count, 3)
         assert.isBelow(count, 100)
       }
@@ -83,11 +83,11 @@ describe("an operator", () => {
 
   it.effect("is told why the node has done nothing, or that it speaks another version", () =>
     Effect.gen(function*() {
-      const foreign = "its response makes no sense to this version"
+      const foreign = "this version cannot decode its response"
       const answers = [
-        [{ not: "understood" }, "it runs a version that does not know this request"],
+        [{ not: "understood" }, "it runs a version that does not support this request"],
         [{ not: "allowed" }, "its options forbid changes over the network"],
-        [{ not: "now" }, "it works on too many requests of operators"],
+        [{ not: "now" }, "it is handling too many operator requests"],
         [{ not: "known" }, "it was restarted"],
         [{ ok: "peers" }, foreign],
         [{ failed: "what only later versions know" }, foreign],
@@ -95,7 +95,7 @@ describe("an operator", () => {
       ] as const
       for (const [answer, detail] of answers) {
         for (const change of [false, true]) {
-          assert.include((yield* asking(answer, change)).error, `n1 cannot be asked: ${detail}`)
+          assert.include((yield* asking(answer, change)).error, `request to n1 failed: ${detail}`)
         }
       }
     }))

@@ -32,7 +32,7 @@ describe("a client", () => {
       )
       assert.deepStrictEqual(yield* exitOf({ absent: "none" }), Exit.fail(ReplyDecoder.busyFor("none")))
       assert.deepStrictEqual(yield* exitOf({ died: "it threw" }), Exit.die(new Error("it threw")))
-      assert.include(String(yield* exitOf({ ok: 7 })), "Move took effect, but this release cannot read the reply")
+      assert.include(String(yield* exitOf({ ok: 7 })), "Move was applied, but this version cannot decode the reply")
     }))
 
   it("has the changes that it can read, and has missed the others", () => {

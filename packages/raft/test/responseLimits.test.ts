@@ -34,8 +34,8 @@ describe("a response", () => {
   })
 
   it("says that a command took effect whose reply is too large", () => {
-    assert.match(JSON.stringify(write({ outcomes: [{ ok: text(2000) }] }, commands)), /took effect.* 20\d\d bytes/)
-    assert.match(JSON.stringify(write({ outcomes: [{ ok: text(2000) }] })), /the answer has 20\d\d bytes/)
+    assert.match(JSON.stringify(write({ outcomes: [{ ok: text(2000) }] }, commands)), /was applied.* 20\d\d bytes/)
+    assert.match(JSON.stringify(write({ outcomes: [{ ok: text(2000) }] })), /the result has 20\d\d bytes/)
   })
 
   it("has an outcome for each command of a client that expects all", () => {
@@ -52,13 +52,13 @@ describe("a response", () => {
     )
     const [lost, died] = write({ outcomes: [{ lost: true }, { ok: text(2000) }] }, released).outcomes ?? []
     assert.deepStrictEqual(lost, { lost: true })
-    assert.match(JSON.stringify(died), /took effect/)
+    assert.match(JSON.stringify(died), /was applied/)
   })
 
   it("has the news of the first watches that fit, and says whose answer fits into no message", () => {
     const news = (size: number) => ({ outcomes: [{ ok: text(size) }], hash: "a" })
     assert.deepStrictEqual(write({ any: [[0, news(600)], [1, news(600)], [2, news(600)]] }).any, [[0, news(600)]])
-    assert.match(JSON.stringify(write({ any: [[4, news(2000)]] }).any), /^\[\[4,.*the answer has 20\d\d bytes/)
+    assert.match(JSON.stringify(write({ any: [[4, news(2000)]] }).any), /^\[\[4,.*the result has 20\d\d bytes/)
   })
 
   it("is sent as it is if nothing can be left out", () => {

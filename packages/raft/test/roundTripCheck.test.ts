@@ -72,9 +72,9 @@ const refusedValues: ReadonlyArray<readonly [string, Schema.Codec<unknown, unkno
   ["a function under Any", Struct, { a: () => 1 }, /a is a function/],
   ["a state of another type", Schema.Struct({ text: Schema.String }), { text: 5 }, /text/],
   ["a member of another type", Schema.HashMap(Schema.String, Schema.Int), HashMap.make(["a", "b"]), /snapshot/],
-  ["another collection", Schema.HashMap(Schema.String, Schema.Int), new Map(), /no HashMap/],
-  ["NaN beside a text", Schema.Union([Schema.String, Schema.Number]), Number.NaN, /NaN would come back as a text/],
-  ["no state at all", Schema.Struct({ all: Schema.Array(Schema.Int) }), undefined, /no struct/]
+  ["another collection", Schema.HashMap(Schema.String, Schema.Int), new Map(), /not a HashMap/],
+  ["NaN beside a text", Schema.Union([Schema.String, Schema.Number]), Number.NaN, /NaN would be restored as a string/],
+  ["no state at all", Schema.Struct({ all: Schema.Array(Schema.Int) }), undefined, /not a struct/]
 ]
 
 const refusedSchemas: ReadonlyArray<readonly [string, Schema.Codec<unknown, unknown>]> = [

@@ -27,9 +27,9 @@ describe("the scripts", () => {
       assert.strictEqual(nodesOf(text), 1, JSON.stringify(text))
     }
     const faultIn = (command: string) => Script.run(`> node n1 n2\n> ${command}`).split("\n").at(-1)
-    assert.strictEqual(faultIn("cut n1→n9"), "✗ there is no node n9")
-    assert.match(faultIn("cut n1") ?? "", /^✗ "n1" is no link/)
-    assert.strictEqual(faultIn("constructor"), "✗ there is no command constructor")
+    assert.strictEqual(faultIn("cut n1→n9"), "✗ unknown node n9")
+    assert.match(faultIn("cut n1") ?? "", /^✗ "n1" is not a link/)
+    assert.strictEqual(faultIn("constructor"), "✗ unknown command constructor")
   })
 
   it("are all found", () => {

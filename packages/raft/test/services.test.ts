@@ -79,7 +79,7 @@ describe("a service that is added to a cluster", () => {
       assert.deepInclude(JSON.parse(told), { not: "now", pause: 1000 })
       const begun = yield* Clock.currentTimeMillis
       const { message } = yield* Effect.flip(like(one, 1))
-      assert.strictEqual(message, "app/Likes waits until all members run it; try again in 1000 ms")
+      assert.strictEqual(message, "app/Likes is unavailable until all members run it; try again in 1000 ms")
       assert.isAtLeast((yield* Clock.currentTimeMillis) - begun, 5000)
 
       // Until then the way back is open, also behind a snapshot.
@@ -110,7 +110,7 @@ describe("a service that is added to a cluster", () => {
       yield* start("n3", Votes.layer)
       yield* TestClock.adjust("1 second")
       assert.isTrue(
-        lines.some((line) => line.includes("all members can do app/Likes beside app/Votes")),
+        lines.some((line) => line.includes("the cluster has enabled app/Likes beside app/Votes")),
         lines.join("\n")
       )
     })).pipe(Effect.provide(layer))
@@ -135,7 +135,7 @@ describe("two services on one node", () => {
       yield* start("n3", (options) => Replicated.node([Likes.layer, Votes.layer], options))
       yield* TestClock.adjust("2 seconds")
       const busy = yield* Effect.flip(vote(one ?? assert.fail(), 1))
-      assert.match(busy.message, /app\/Votes\.Add is refused, because n3 names app\/Votes behind another service/)
+      assert.match(busy.message, /app\/Votes\.Add is rejected because n3 lists app\/Votes after another service/)
     })))
 
   it.effect("change by themselves, each at its own time, and tell their own changes", () =>
@@ -236,7 +236,7 @@ describe("the snapshot of several services", () => {
       yield* machine.apply([likeOnce])
       const snapshot = yield* machine.snapshot
       const exit = yield* Effect.exit(other.restore(snapshot))
-      assert.match(Exit.isFailure(exit) ? String(Cause.squash(exit.cause)) : "", /this release does not run/)
+      assert.match(Exit.isFailure(exit) ? String(Cause.squash(exit.cause)) : "", /this version does not run/)
     }))
 
   it.effect("is that of the first one alone until another has changed", () =>
@@ -312,12 +312,12 @@ describe("a retired service", () => {
 
   it("cannot be the first one, or the only one, and no service can be named twice", () => {
     const options = { id: "n1" }
-    assert.throws(() => Replicated.retired("app/Likes")(options), "app/Likes is retired. Name it behind a service")
+    assert.throws(() => Replicated.retired("app/Likes")(options), "app/Likes is retired. List it after a service")
     assert.throws(() => Replicated.node([Replicated.retired("app/Likes"), Votes.layer], options), "must not be retired")
-    assert.throws(() => Replicated.node([Votes.layer, Votes.layer], options), "named twice")
+    assert.throws(() => Replicated.node([Votes.layer, Votes.layer], options), "listed twice")
     const { Add } = definition.commands
     const Odd = Replicated.Service()("app/Odd", { ...definition, commands: { "app/Votes/Add": Add } })
     const odd = Odd.toLayer(empty, { "app/Votes/Add": functions(5).Add, Total: functions(5).Total })
-    assert.throws(() => Replicated.node([odd, Votes.layer], options), "could not tell them apart")
+    assert.throws(() => Replicated.node([odd, Votes.layer], options), "would be ambiguous")
   })
 })

@@ -125,8 +125,8 @@ describe("the commands of entries", () => {
   it("are unreadable if a later version has written them, or if their marks are damaged", () => {
     const readWith = (place: number, byte: number) => () =>
       read({ ...entries, bytes: entries.bytes.with(place, byte) }, new SessionTable(), false)
-    assert.throws(readWith(0, 9), "a later version of effect-raft wrote entry 1")
-    assert.throws(readWith((entries.ends[1] ?? 0) + 1, 0), "the marks of entry 3 are damaged")
+    assert.throws(readWith(0, 9), "entry 1 was written by a newer version of effect-raft")
+    assert.throws(readWith((entries.ends[1] ?? 0) + 1, 0), "the metadata of entry 3 is corrupt")
   })
 })
 

@@ -8,13 +8,13 @@ import { collectGarbage } from "./collectGarbage.ts"
 const key = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)
 const command = Uint8Array.of(9)
 
-/** A member whose ledger has one session of a client. */
+/** A member whose sessionTable has one session of a client. */
 const make = () => {
   const sent: Array<ForwardingMessage> = []
-  const ledger = new SessionTable()
-  ledger.admit(1, { key })
+  const sessionTable = new SessionTable()
+  sessionTable.admit(1, { key })
   const sessions = new Sessions({
-    sessionTable: ledger,
+    sessionTable,
     generateKey: () => key,
     send: (_, message) => sent.push(message) > 0,
     retransmitTimeout: 20,
@@ -25,11 +25,11 @@ const make = () => {
     sessions.submit({ key, session: 1, commands: [command], ...request }, (_, outcome) => told.push(outcome))
   /** The log has this command, and the state machine applies it. */
   const apply = (number: number) => {
-    ledger.admit(number + 1, { numbered: { session: 1, number }, command })
+    sessionTable.admit(number + 1, { numbered: { session: 1, number }, command })
     sessions.applied({ session: 1, number, index: 1 }, [number])
     sessions.release(false)
   }
-  return { apply, ledger, sent, sessions, submit }
+  return { apply, sessionTable, sent, sessions, submit }
 }
 
 const target = { id: "n1", term: 1 }
@@ -48,48 +48,48 @@ describe("a member", () => {
   })
 
   it("opens a client's session, and then sends its commands at once", () => {
-    const { ledger, sent, sessions, submit } = make()
+    const { sessionTable, sent, sessions, submit } = make()
     const own = Uint8Array.of(2, 2, 3, 4, 5, 6, 7, 8)
     const told: Array<Outcome> = []
     submit({ key: own, session: undefined, first: 1 }, told)
     sessions.flush(0, target)
     assert.deepStrictEqual(sent.splice(0), [{ _tag: "Open", key: own }])
-    ledger.admit(2, { key: own })
+    sessionTable.admit(2, { key: own })
     assert.isTrue(sessions.release(false))
     sessions.flush(0, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 2, first: 1, last: 1 })
-    ledger.admit(3, { numbered: { session: 2, number: 1 }, command })
+    sessionTable.admit(3, { numbered: { session: 2, number: 1 }, command })
     sessions.applied({ session: 2, number: 1, index: 1 }, ["done"])
     assert.deepStrictEqual(told, [Exit.succeed("done")])
   })
 
   it("does not take a command for withdrawn that another member has sent before the session was known", () => {
-    const { ledger, sessions, submit } = make()
+    const { sessionTable, sessions, submit } = make()
     const own = Uint8Array.of(2, 2, 3, 4, 5, 6, 7, 8)
     const told: Array<Outcome> = []
     submit({ key: own, session: undefined, first: 1, commands: [command, command] }, told)
     sessions.flush(0, target)
-    ledger.admit(2, { key: own })
-    ledger.admit(3, { numbered: { session: 2, number: 1 }, command })
+    sessionTable.admit(2, { key: own })
+    sessionTable.admit(3, { numbered: { session: 2, number: 1 }, command })
     sessions.applied({ session: 2, number: 1, index: 1 }, ["done"])
     sessions.release(false)
     sessions.flush(1, target)
     assert.deepStrictEqual(told, [Exit.succeed("done")])
-    ledger.admit(4, { numbered: { session: 2, number: 2 }, command })
+    sessionTable.admit(4, { numbered: { session: 2, number: 2 }, command })
     sessions.applied({ session: 2, number: 2, index: 1 }, ["as well"])
     sessions.release(false)
     assert.deepStrictEqual(told, [Exit.succeed("done"), Exit.succeed("as well")])
   })
 
   it("tells a client that sends no command yet once when its session is open", () => {
-    const { ledger, sessions, submit } = make()
+    const { sessionTable, sessions, submit } = make()
     const own = Uint8Array.of(2, 2, 3, 4, 5, 6, 7, 8)
     let opened = 0
     const open = () => submit({ key: own, session: undefined, first: 1, commands: [], opened: () => opened++ }, [])
     open()
     sessions.flush(0, target)
     assert.strictEqual(opened, 0)
-    ledger.admit(2, { key: own })
+    sessionTable.admit(2, { key: own })
     for (const now of [20, 60]) sessions.flush(now, target)
     assert.strictEqual(opened, 1)
     open()
@@ -130,12 +130,12 @@ describe("a member", () => {
   })
 
   it("leaves out the number of an invalid command, also when the client repeats it", () => {
-    const { apply, ledger, sent, sessions, submit } = make()
+    const { apply, sessionTable, sent, sessions, submit } = make()
     const told: Array<Outcome> = []
     submit({ first: 1, commands: [undefined, command] }, told)
     sessions.flush(0, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 1, first: 1, last: 2 })
-    ledger.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
+    sessionTable.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
     apply(2)
     submit({ first: 1, commands: [undefined, command, command] }, told)
     sessions.flush(0, target)
@@ -145,7 +145,7 @@ describe("a member", () => {
 
   it("says of a command that it refuses whether another member has accepted it before", () => {
     for (const hasCounted of [true, false]) {
-      const { apply, ledger, sent, sessions, submit } = make()
+      const { apply, sessionTable, sent, sessions, submit } = make()
       const told: Array<Outcome> = []
       submit({ first: 1, commands: [undefined], isInDoubt: true }, told)
       sessions.flush(0, target)
@@ -153,7 +153,7 @@ describe("a member", () => {
       assert.deepInclude(sent.pop(), { _tag: "Commands", first: 1, last: 1 })
       if (hasCounted) apply(1)
       else {
-        ledger.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
+        sessionTable.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
         assert.deepStrictEqual(told, [])
         sessions.release(false)
       }
@@ -162,44 +162,44 @@ describe("a member", () => {
   })
 
   it("says it again when the client repeats its request", () => {
-    const { ledger, submit } = make()
+    const { sessionTable, submit } = make()
     const told: Array<Outcome> = []
-    ledger.admit(2, { numbered: { session: 1, number: 2 }, isCancelled: true })
+    sessionTable.admit(2, { numbered: { session: 1, number: 2 }, isCancelled: true })
     submit({ first: 1, commands: [command, undefined], isInDoubt: true }, told)
     assert.match(JSON.stringify(told), /Busy.*Busy/)
     // A node that was started with a snapshot does not know it.
-    ledger.restore(ledger.save())
+    sessionTable.restore(sessionTable.save())
     submit({ first: 1, commands: [undefined], isInDoubt: true }, told)
     assert.isUndefined(told[2])
   })
 
   it("cannot say it after a snapshot, and needs nobody to find out what it has applied itself", () => {
-    const { apply, ledger, sessions, submit } = make()
+    const { apply, sessionTable, sessions, submit } = make()
     const told: Array<Outcome> = []
     apply(1)
     submit({ first: 1, commands: [undefined, undefined], isInDoubt: true }, told)
-    ledger.admit(3, { numbered: { session: 1, number: 2 }, command })
+    sessionTable.admit(3, { numbered: { session: 1, number: 2 }, command })
     sessions.release(true)
     assert.match(JSON.stringify(told), /"value":1.*Unknown/)
   })
 
   it("opens another session if the cluster has forgotten its own one, and loses nothing", () => {
-    const { ledger, sent, sessions } = make()
+    const { sessionTable, sent, sessions } = make()
     const told: Array<Outcome> = []
     const push = () => sessions.push({ payload: command, isSent: false, receiver: (exit) => told.push(exit) })
     push()
     sessions.flush(0, target)
-    ledger.admit(2, { numbered: { session: 1, number: 1 }, command })
+    sessionTable.admit(2, { numbered: { session: 1, number: 1 }, command })
     sessions.applied({ session: 1, number: 1, index: 1 }, [1])
     sessions.release(false)
     // Meanwhile this node leads, and sends nothing. Many others send something.
     sessions.flush(1, target)
-    ledger.restore(undefined)
+    sessionTable.restore(undefined)
     sent.length = 0
     push()
     sessions.flush(2, target)
     assert.deepStrictEqual(sent.splice(0), [{ _tag: "Open", key }])
-    ledger.admit(9, { key })
+    sessionTable.admit(9, { key })
     sessions.release(false)
     sessions.flush(3, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 9, first: 1 })
@@ -208,31 +208,31 @@ describe("a member", () => {
   })
 
   it("tells a caller that the leader has withdrawn its command", () => {
-    const { ledger, sessions } = make()
+    const { sessionTable, sessions } = make()
     const told: Array<Outcome> = []
     sessions.push({ payload: command, isSent: false, receiver: (exit) => told.push(exit) })
     sessions.flush(0, target)
-    ledger.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
+    sessionTable.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
     sessions.release(false)
     assert.match(JSON.stringify(told), /Busy/)
   })
 
   it("answers a request whose command the client has withdrawn with a later one", () => {
-    const { apply, ledger, submit } = make()
+    const { apply, sessionTable, submit } = make()
     const [early, late]: [Array<Outcome>, Array<Outcome>] = [[], []]
     submit({ first: 1 }, early)
     submit({ first: 3 }, late)
-    ledger.admit(2, { numbered: { session: 1, number: 2 }, isCancelled: true })
+    sessionTable.admit(2, { numbered: { session: 1, number: 2 }, isCancelled: true })
     apply(3)
     assert.deepStrictEqual([early.map((outcome) => outcome?._tag), late], [["Failure"], [Exit.succeed(3)]])
   })
 
   it("tells clients that a snapshot has taken the place of their replies", () => {
-    const { ledger, sessions, submit } = make()
+    const { sessionTable, sessions, submit } = make()
     const told: Array<Outcome> = []
     submit({ first: 1 }, told)
     sessions.flush(0, target)
-    ledger.admit(2, { numbered: { session: 1, number: 1 }, command })
+    sessionTable.admit(2, { numbered: { session: 1, number: 1 }, command })
     sessions.release(true)
     assert.deepStrictEqual(told.map((outcome) => outcome?._tag), ["Failure"])
   })
@@ -270,17 +270,17 @@ describe("a member", () => {
   })
 
   it("keeps nothing of clients that have gone", () => {
-    const { ledger, sessions, submit } = make()
+    const { sessionTable, sessions, submit } = make()
     let newest = 1
     const comeAndGo = (count: number): void => {
       for (const end = newest + count; newest < end;) {
         const own = new Uint8Array(8).fill(1)
         new DataView(own.buffer).setUint32(4, ++newest)
-        ledger.admit(newest, { key: own })
+        sessionTable.admit(newest, { key: own })
         submit({ key: own, session: newest, first: 1 }, [])?.()
       }
     }
-    // The ledger itself is full from then on.
+    // The sessionTable itself is full from then on.
     comeAndGo(maxSessions)
     collectGarbage()
     const before = process.memoryUsage().heapUsed
@@ -291,7 +291,7 @@ describe("a member", () => {
   })
 
   it("keeps no commands of a client that is alone, once it has their replies", () => {
-    const { ledger, sessions } = make()
+    const { sessionTable, sessions } = make()
     let newest = 0
     const ask = (count: number): void => {
       for (const end = newest + count; newest < end;) {
@@ -300,7 +300,7 @@ describe("a member", () => {
           { key, session: 1, first: number, commands: [new Uint8Array(1000)] },
           () => giveUp?.()
         )
-        ledger.admit(number + 1, { numbered: { session: 1, number }, command })
+        sessionTable.admit(number + 1, { numbered: { session: 1, number }, command })
         sessions.applied({ session: 1, number, index: 1 }, [number])
         assert.isTrue(sessions.isIdle)
       }
@@ -348,12 +348,12 @@ describe("a member", () => {
   })
 
   it("keeps no more than 64 MiB of replies, and first lets go of those of clients that are gone", () => {
-    const { ledger, sessions, submit } = make()
+    const { sessionTable, sessions, submit } = make()
     const report = "x".repeat(1024 * 1024)
     const keyOf = (client: number) => Uint8Array.of(1, 0, 0, 0, 0, 0, 0, client)
     for (let client = 2; client <= 71; client++) {
-      ledger.admit(client, { key: keyOf(client) })
-      ledger.admit(100 + client, { numbered: { session: client, number: 1 }, command })
+      sessionTable.admit(client, { key: keyOf(client) })
+      sessionTable.admit(100 + client, { numbered: { session: client, number: 1 }, command })
       sessions.applied({ session: client, number: 1, index: 1 }, [report])
     }
     const told: Array<Outcome> = []
@@ -370,10 +370,10 @@ describe("a member", () => {
   })
 
   it("keeps no replies of nodes, for no other member is asked for them", () => {
-    const { ledger, sessions, submit } = make()
+    const { sessionTable, sessions, submit } = make()
     const node = Uint8Array.of(0, 2, 3, 4, 5, 6, 7, 8)
-    ledger.admit(2, { key: node })
-    ledger.admit(3, { numbered: { session: 2, number: 1 }, command })
+    sessionTable.admit(2, { key: node })
+    sessionTable.admit(3, { numbered: { session: 2, number: 1 }, command })
     sessions.applied({ session: 2, number: 1, index: 1 }, [1])
     const told: Array<Outcome> = []
     submit({ key: node, session: 2, first: 1 }, told)
@@ -381,23 +381,23 @@ describe("a member", () => {
   })
 
   it("keeps a bounded number of replies of all clients together", () => {
-    const ledger = new SessionTable()
+    const sessionTable = new SessionTable()
     const options = {
-      ledger,
-      drawKey: () => key,
+      sessionTable,
+      generateKey: () => key,
       send: () => true,
-      patience: 20,
+      retransmitTimeout: 20,
       maxMessageBytes: 1000,
       maxEntriesPerMessage: 100
     }
     const sessions = new Sessions(options)
     const keyOf = (client: number) => Uint8Array.of(1, 0, 0, 0, 0, 0, client >> 8, client & 255)
     const apply = (client: number, number: number) => {
-      ledger.admit(1000, { numbered: { session: client, number }, command })
+      sessionTable.admit(1000, { numbered: { session: client, number }, command })
       sessions.applied({ session: client, number, index: 1 }, [number])
     }
     for (let client = 1; client <= 100; client++) {
-      ledger.admit(client, { key: keyOf(client) })
+      sessionTable.admit(client, { key: keyOf(client) })
       for (let number = 1; number <= 200; number++) apply(client, number)
       if (client === 50) apply(2, 201)
     }

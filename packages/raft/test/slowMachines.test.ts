@@ -202,7 +202,7 @@ describe("a slow state machine", () => {
         yield* result(raft.propose(bytes(command)))
         return (yield* raft.explain()).reasons.at(-1) ?? ""
       })
-      assert.match(yield* warningAfter("a"), /entry \d+ took \d+ ms, in which this node did nothing else$/)
+      assert.match(yield* warningAfter("a"), /entry \d+ took \d+ ms and blocked the event loop$/)
       isApart = true
       assert.match(yield* warningAfter("b"), /entry \d+ took 3\d\d\d ms$/)
     }))))

@@ -60,7 +60,7 @@ describe("an operator who copies a snapshot", () => {
 
       const error = yield* Effect.flip(result(Stream.runDrain(bytes)))
 
-      assert.match(error.message, /a newer snapshot has replaced the one at entry/)
+      assert.match(error.message, /a newer snapshot replaced the one at entry/)
     })))
 })
 
@@ -94,7 +94,7 @@ describe("a copy of a snapshot", () => {
       assert.deepStrictEqual((yield* copy(0, () => 10)).exit, Exit.succeed([]))
       assert.deepStrictEqual((yield* copy(10, () => 10)).exit, Exit.succeed([new Uint8Array(10)]))
       for (const most of [(offset: number) => offset === 20 ? 9 : 10, () => 0]) {
-        assert.include(String((yield* copy(85, most)).exit), "it sent a part of its snapshot only")
+        assert.include(String((yield* copy(85, most)).exit), "it sent only part of its snapshot")
       }
     }))
 })

@@ -107,7 +107,7 @@ describe("the test of a new state", () => {
   })
 
   it.each(casesWith("lost"))("finds an item that would not come back: %s", (_, schema, before, after) => {
-    assert.match(make(schema.ast)(before, after, () => {}) ?? "", /text: a text would come back as a text/)
+    assert.match(make(schema.ast)(before, after, () => {}) ?? "", /text: a string would be restored as a string/)
   })
 
   it("tells which check of a collection fails", () => {

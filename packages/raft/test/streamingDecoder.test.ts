@@ -133,17 +133,17 @@ describe("a state that is read in pieces", () => {
   it("is refused if something is missing, or comes behind it", () => {
     const form = ChunkPlan.make(Schema.Struct({ all: Schema.Array(Schema.Int), one: Schema.Int }).ast)
     assert.throws(() => read(form, [encode(`{"one":1}`)]), /the field all is missing/)
-    assert.throws(() => read(form, [encode(`{"one":1,"all":[]}{}`)]), /nothing more/)
+    assert.throws(() => read(form, [encode(`{"one":1,"all":[]}{}`)]), /expected the end of the input/)
   })
 
   it("is refused if the name of a field is no text", () => {
     const form = ChunkPlan.make(Schema.Struct({ all: Schema.Array(Schema.Int) }).ast)
-    assert.throws(() => read(form, [encode(`{"all":[],1:2}`)]), /a name is not a text/)
+    assert.throws(() => read(form, [encode(`{"all":[],1:2}`)]), /a key is not a string/)
   })
 
   it("is refused if a later release has written it", () => {
     const form = ChunkPlan.make(Schema.Int.ast)
-    assert.throws(() => read(form, [encode(`{"effect-raft/state":2,"value":1}`)]), /has version 2/)
+    assert.throws(() => read(form, [encode(`{"effect-raft/state":2,"value":1}`)]), /has state version 2/)
   })
 
   it("is read in many short steps", () => {

@@ -139,7 +139,7 @@ const rows: ReadonlyArray<readonly [string, Codec, Codec, unknown, unknown]> = [
   ]
 ]
 
-const unknownField = /has a field that this release does not know/
+const unknownField = /has a field unknown to this version/
 
 /** The state machine of a release whose state and whose command have this schema. */
 const release = (value: Codec) => {

@@ -39,7 +39,7 @@ describe("a transfer", () => {
       assert.strictEqual((yield* other.raft.status).term, term + 1)
       assert.isAbove(before, 0)
       assert.isAbove(clients.acknowledged.length, before)
-      assert.isTrue(clients.refusals.every((tag) => tag === "NotLeader" || tag === "Busy"), clients.refusals.join(" "))
+      assert.isTrue(clients.errors.every((tag) => tag === "NotLeader" || tag === "Busy"), clients.errors.join(" "))
       yield* clients.settle(["n1", "n2", "n3"])
     })))
 
@@ -70,7 +70,7 @@ describe("a transfer", () => {
         ["n1", "n2", "n3"],
         (id) => Effect.sync(() => assert.isAbove(nodes.get(id).applied.length, 10))
       )
-      assert.isTrue(clients.refusals.every((tag) => tag === "NotLeader" || tag === "Busy"), clients.refusals.join(" "))
+      assert.isTrue(clients.errors.every((tag) => tag === "NotLeader" || tag === "Busy"), clients.errors.join(" "))
     })))
 
   it.effect("waits until a slow follower has caught up", () =>

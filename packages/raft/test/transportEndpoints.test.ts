@@ -74,14 +74,14 @@ describe("a client that asks a member", () => {
       yield* TestClock.adjust(690)
       assert.isUndefined(silent())
       yield* TestClock.adjust(110)
-      assert.strictEqual(silent(), "Silent, perhaps: it did not answer in time; more time may help")
+      assert.strictEqual(silent(), "Silent, perhaps: it did not respond in time; more time may help")
 
       line.isArriving = true
       const [slow, endless] = [yield* ask({ limit: 700, timeout: 3000 }), yield* ask({ limit: 700, timeout: 2000 })]
       yield* TestClock.adjust(1900)
       assert.deepStrictEqual([slow(), endless()], [undefined, undefined])
       yield* TestClock.adjust(200)
-      assert.strictEqual(endless(), "Silent, perhaps: it did not answer in time; more time may help")
+      assert.strictEqual(endless(), "Silent, perhaps: it did not respond in time; more time may help")
       answer("a long one", 2)
       assert.strictEqual(slow(), "a long one")
     }))
@@ -120,21 +120,21 @@ describe("a client that asks a member", () => {
       const { ask, heard, line } = yield* make
       let hasLeft = false
       const withdrawn = yield* ask({ maySend: () => false, onSend: () => void (hasLeft = true) })
-      assert.deepStrictEqual([withdrawn(), hasLeft, heard], ["Absent, certainly: the request was withdrawn", false, []])
+      assert.deepStrictEqual([withdrawn(), hasLeft, heard], ["Absent, certainly: the request was cancelled", false, []])
 
       line.takes = false
       assert.strictEqual(
         (yield* ask())(),
-        "Absent, certainly: its connection takes no more requests; more time may help"
+        "Absent, certainly: its connection accepts no more requests; more time may help"
       )
       const large = yield* ask({}, "x".repeat(997))
       assert.strictEqual(
         large(),
-        "Refused, certainly: a request of 1001 bytes is more than the transport carries; a smaller one may fit"
+        "Refused, certainly: a request of 1001 bytes exceeds the transport's limit; a smaller one may fit"
       )
       assert.strictEqual(
         (yield* ask({}, "x".repeat(996)))(),
-        "Absent, certainly: its connection takes no more requests; more time may help"
+        "Absent, certainly: its connection accepts no more requests; more time may help"
       )
 
       Object.assign(line, { isUp: false, found: Effect.never })
@@ -142,7 +142,7 @@ describe("a client that asks a member", () => {
       yield* TestClock.adjust(990)
       assert.isUndefined(absent())
       yield* TestClock.adjust(10)
-      assert.strictEqual(absent(), "Absent, certainly: there is no connection in time; more time may help")
+      assert.strictEqual(absent(), "Absent, certainly: the connection attempt timed out; more time may help")
       const detail = "n1 does not know the secret"
       line.found = Effect.fail(new Unreachable({ node: "n1", reason: "Secret", detail }))
       assert.strictEqual((yield* ask())(), `Secret, certainly: ${detail}`)

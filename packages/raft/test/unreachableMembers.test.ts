@@ -40,9 +40,9 @@ describe("a leader", () => {
   it("says once who is lost and who has returned", () => {
     const { lines, watch } = watchedUntil(3 * electionTimeout, electionTimeout)
     const now = 3 * electionTimeout + 1000
-    assert.deepStrictEqual(lines, ["n2", "n3"].map((id) => `${id} is lost: no answer for ${electionTimeout} ms`))
+    assert.deepStrictEqual(lines, ["n2", "n3"].map((id) => `${id} is unreachable: no response for ${electionTimeout} ms`))
     assert.isUndefined(watch.changes(leaderAt(now, now)))
-    assert.deepStrictEqual(watch.changes(leaderAt(now + 100, now)), ["n2 has returned", "n3 has returned"])
+    assert.deepStrictEqual(watch.changes(leaderAt(now + 100, now)), ["n2 is reachable again", "n3 is reachable again"])
     assert.isUndefined(watch.changes(leaderAt(now + 200, now)))
   })
 
@@ -52,7 +52,7 @@ describe("a leader", () => {
     const without = leaderAt(now, now)
     const progress = without.role.progress.filter(({ id }) => id !== "n3")
     const news = watch.changes({ ...without, role: { ...without.role, progress } })
-    assert.deepStrictEqual(news, ["n2 has returned"])
+    assert.deepStrictEqual(news, ["n2 is reachable again"])
   })
 
   it("does not wait for nodes that are members no more", () => {

@@ -228,11 +228,11 @@ class Game extends Replicated.Service<Game>()("app/Game", {
     {
       Say: (game, { text }) => [{ ...game, talk: [...game.talk, text] }, undefined],
       Score: (game, { name, points }) => [{ ...game, players: HashMap.set(game.players, name, points) }, undefined],
-      Best: Replicated.ofPart(({ players }) => players, (players) => {
+      Best: Replicated.select(({ players }) => players, (players) => {
         looks.best++
         return Math.max(0, ...HashMap.values(players))
       }),
-      PointsOf: Replicated.ofPart(({ players }, { name }) => HashMap.get(players, name), (points) => {
+      PointsOf: Replicated.select(({ players }, { name }) => HashMap.get(players, name), (points) => {
         looks.points++
         return Option.getOrElse(points, () => 0)
       })

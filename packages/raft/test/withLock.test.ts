@@ -176,7 +176,7 @@ describe("withLock", () => {
           )
         )
         assert.deepStrictEqual(exits[0], Exit.succeed("done"))
-        assert.include(String(exits[1]), "lease is 0 ms, and must be longer than that")
+        assert.include(String(exits[1]), "lease is 0 ms, and must be greater than 0")
         assert.include(String(exits[2]), "lease is Infinity ms, and must be finite")
       })))
 })
