@@ -26,28 +26,28 @@ export const counting: ReadonlyArray<Row> = [
   {
     name: "snapshot-without-the-ledger",
     file: "raft/sessionTableSnapshot.ts",
-    find: "head: ledger.isEmpty ? none : encode(ledger)",
+    find: "head: sessionTable.isEmpty ? none : encode(sessionTable)",
     replace: "head: none",
     removes: "keeps the ledger in snapshots"
   },
   {
     name: "forgotten-session-is-used-on",
     file: "raft/forwardSender.ts",
-    find: "if (session === undefined) return this.beginAnew()",
+    find: "if (session === undefined) return this.restartSession()",
     replace: "if (session === undefined) return",
     removes: "begins a new session when the ledger has forgotten its own"
   },
   {
     name: "command-counts-in-two-sessions",
     file: "raft/commandQueue.ts",
-    find: "if (hasNumber(each)) this.callers.settle",
+    find: "if (hasSequenceNumber(each)) this.callers.settle",
     replace: "if (false) this.callers.settle",
     removes: "does not repeat in a new session what may have counted in the old one"
   },
   {
     name: "session-that-was-opened-twice-starts-again",
     file: "raft/sessionTable.ts",
-    find: "if (!this.names.has(key)) this",
+    find: "if (!this.idsByKey.has(key)) this",
     replace: "this",
     removes: "goes on with the first session of a key when the log opens it twice"
   },

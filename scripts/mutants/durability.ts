@@ -27,7 +27,7 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "write-is-not-synced",
     file: "storage/fsyncPolicy.ts",
-    find: "const error = inPlace()",
+    find: "const error = blocking()",
     replace: "const error: StorageError | undefined = undefined",
     removes: "syncs a write before it says that it is durable"
   },
@@ -48,36 +48,36 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "new-file-has-its-name-at-once",
     file: "storage/segment.ts",
-    find: "const draft = `${path}.draft`",
-    replace: "const draft = path",
+    find: "const tempPath = `${path}.draft`",
+    replace: "const tempPath = path",
     removes: "gives a file its name when it is whole"
   },
   {
     name: "record-checksum-is-not-compared",
     file: "storage/walRecord.ts",
-    find: "size && crc32(body, seed) === head.checksum",
+    find: "size && crc32(body, seed) === header.checksum",
     replace: "size",
     removes: "compares the checksum of a record"
   },
   {
     name: "block-checksum-is-not-compared",
     file: "storage/snapshotFile.ts",
-    find: "blockChecksum(seed, place, bytes) !==",
+    find: "blockChecksum(seed, blockIndex, bytes) !==",
     replace: "block.readUInt32LE(filled) !==",
     removes: "compares the checksums of a snapshot's blocks"
   },
   {
     name: "damage-is-taken-for-a-crash",
     file: "storage/logScan.ts",
-    find: "  if (follower !== undefined) {\n",
-    replace: "  if (follower === null) {\n",
+    find: "  if (successor !== undefined) {\n",
+    replace: "  if (successor === null) {\n",
     removes: "refuses a log that is damaged before its end",
     test: "packages/storage/test/Damage.test.ts"
   },
   {
     name: "damage-to-the-last-batch-is-taken-for-a-crash",
     file: "storage/logScan.ts",
-    find: "return whole === undefined ? undefined : damage(",
+    find: "return completeReach === undefined ? undefined : damage(",
     replace: "return offset >= 0 ? undefined : damage(",
     removes: "tells from the last seal that a batch was written to its end"
   },
@@ -114,7 +114,7 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "used-after-a-failed-write",
     file: "storage/lifecycle.ts",
-    find: `leave("a write has failed")`,
+    find: "disable(\"an earlier write failed\")",
     replace: "undefined",
     removes: "refuses everything after a write has failed",
     test: "packages/storage/test/Disk.test.ts"
@@ -122,8 +122,8 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "failed-sync-is-believed",
     file: "storage/fsyncPolicy.ts",
-    find: "    if (error !== undefined) return Effect.fail(error)\n",
-    replace: "",
+    find: "    if (error !== undefined) return Effect.fail(error)\n    this.#syncs",
+    replace: "    this.#syncs",
     removes: "fails a write that could not be synced"
   },
   {
@@ -136,7 +136,7 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "state-that-no-snapshot-holds",
     file: "raft/stripUnknownFields.ts",
-    find: "this.fault = this.#checks.checkState(",
+    find: "this.error = this.#checks.checkState(",
     replace: "this.#checks.checkState(",
     removes: "refuses a state that would not come back from a snapshot",
     test: "packages/raft/test/roundTripCheck.test.ts"
@@ -166,8 +166,8 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "damage-is-taken-for-the-end-of-the-journal",
     file: "storage/connection.ts",
-    find: "if (fault !== undefined) throw new Refused",
-    replace: "if (false) throw new Refused",
+    find: "if (corruption !== undefined) throw new FailureError",
+    replace: "if (false) throw new FailureError",
     removes: "refuses a journal that SQLite would read only in part"
   },
   {
@@ -181,7 +181,7 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "backup-is-not-read-again",
     file: "storage/Backup.ts",
-    find: "Effect.andThen(checking), ",
+    find: "Effect.andThen(verify), ",
     replace: "",
     removes: "reads a backup again before it gets its name",
     test: "packages/storage/test/BackupAndRestore.test.ts"
@@ -189,8 +189,8 @@ export const durability: ReadonlyArray<Row> = [
   {
     name: "copied-snapshot-is-replaced",
     file: "raft/snapshotExport.ts",
-    find: "if (!isRead) return undefined",
-    replace: "if (isRead || !isRead) return undefined",
+    find: "if (!isExporting) return undefined",
+    replace: "if (isExporting || !isExporting) return undefined",
     removes: "keeps a snapshot as long as an operator copies it",
     test: "packages/raft/test/snapshotDownload.test.ts"
   },

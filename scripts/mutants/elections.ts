@@ -68,15 +68,15 @@ export const elections: ReadonlyArray<Row> = [
   {
     name: "older-terms-are-heard",
     file: "raft/Step.ts",
-    find: "const isHeard = ",
-    replace: "const isHeard = true || ",
+    find: "const isCurrent = ",
+    replace: "const isCurrent = true || ",
     removes: "ignores messages of older terms"
   },
   {
     name: "candidate-disturbs-the-leader",
     file: "raft/Step.ts",
-    find: "const isUncalledFor = ",
-    replace: "const isUncalledFor = false && ",
+    find: "const isDisruptive = ",
+    replace: "const isDisruptive = false && ",
     removes: "ignores candidates while it hears the leader"
   },
   {
@@ -117,8 +117,8 @@ export const elections: ReadonlyArray<Row> = [
   {
     name: "asks-a-silent-member-for-ever",
     file: "raft/Successor.ts",
-    find: "heir === undefined || isReluctant(state, heir)",
-    replace: "heir === undefined",
+    find: "target === undefined || isOnCooldown(state, target)",
+    replace: "target === undefined",
     removes: "leaves a member in peace that has ignored its request to take over",
     test: "packages/raft/test/engine/successor.test.ts"
   },

@@ -5,15 +5,15 @@ export const identity: ReadonlyArray<Row> = [
   {
     name: "seed-decides-about-disks",
     file: "raft/uniqueIds.ts",
-    find: "(own ^ chance)",
-    replace: "chance",
+    find: "(unique ^ random)",
+    replace: "random",
     removes: "gives a disk a number of its own, whatever random numbers the program draws",
     test: "packages/raft/test/sessionKey.test.ts"
   },
   {
     name: "strange-disk-is-heard",
     file: "raft/MessageFilter.ts",
-    find: "if (isStranger(state, receive))",
+    find: "if (hasDiskMismatch(state, receive))",
     replace: "if (false)",
     removes: "turns away whoever comes with another disk"
   },
@@ -55,7 +55,7 @@ export const identity: ReadonlyArray<Row> = [
   {
     name: "founders-need-not-agree",
     file: "raft/Bootstrap.ts",
-    find: " && !hasOtherFounders(state, past?.founders ?? 0)",
+    find: " && !hasOtherInitialMembers(state, past?.founders ?? 0)",
     replace: "",
     removes: "founds no cluster with nodes that were given other founders"
   },
@@ -77,8 +77,8 @@ export const identity: ReadonlyArray<Row> = [
   {
     name: "no-secret-will-do",
     file: "transport/Handshake.ts",
-    find: "asking.hasSecret && !other.canProve",
-    replace: "asking.hasSecret && !asking.canProve",
+    find: "verifier.hasSecret && !other.canProve",
+    replace: "verifier.hasSecret && !verifier.canProve",
     removes: "refuses who has no secret where it has one"
   },
   {
@@ -137,7 +137,7 @@ export const identity: ReadonlyArray<Row> = [
   {
     name: "client-takes-the-session-of-another",
     file: "raft/sessions.ts",
-    find: "?.key !== SessionKey.toText(key)",
+    find: "?.key !== SessionKey.toHex(key)",
     replace: " === undefined",
     removes: "compares the key of a client with that of the session it names"
   }

@@ -70,8 +70,8 @@ export const memberships: ReadonlyArray<Row> = [
   {
     name: "change-that-leaves-no-majority",
     file: "raft/Reconfiguration.ts",
-    find: "objectionTo(state, membership",
-    replace: "objectionTo(state, current",
+    find: "checkChange(state, membership",
+    replace: "checkChange(state, current",
     removes: "refuses a change after which too few voters are alive"
   },
   {

@@ -33,8 +33,8 @@ export const reads: ReadonlyArray<Row> = [
   {
     name: "read-before-it-is-applied",
     file: "raft/applier.ts",
-    find: "const ready = this.questions.filter(this.isReady)",
-    replace: "const ready = this.questions",
+    find: "const ready = this.pendingReads.filter(this.isReady)",
+    replace: "const ready = this.pendingReads",
     removes: "answers a read once its index is applied"
   },
   {
@@ -54,8 +54,8 @@ export const reads: ReadonlyArray<Row> = [
   {
     name: "lease-without-drift",
     file: "raft/LeaderLease.ts",
-    find: "promised * (1 - state.settings.maxClockDrift / 100)",
-    replace: "promised",
+    find: "duration * (1 - state.settings.maxClockDrift / 100)",
+    replace: "duration",
     removes: "allows for clocks that run at different speeds"
   },
   {

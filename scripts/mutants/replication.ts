@@ -89,7 +89,7 @@ export const replication: ReadonlyArray<Row> = [
   {
     name: "loss-is-taken-for-an-old-refusal",
     file: "raft/Replication.ts",
-    find: "reply.accepted ? state : noteLostEntries(state, reply)",
+    find: "reply.accepted ? state : recordLostEntries(state, reply)",
     replace: "state",
     removes: "notices that a follower has lost what it had acknowledged"
   },
@@ -132,8 +132,8 @@ export const replication: ReadonlyArray<Row> = [
   {
     name: "snapshot-of-a-later-state",
     file: "raft/applier.ts",
-    find: "Math.min(this.handed, stop ?? this.handed, this",
-    replace: "Math.min(this.handed, this",
+    find: "Math.min(this.applyLimit, stop ?? this.applyLimit, this",
+    replace: "Math.min(this.applyLimit, this",
     removes: "takes a snapshot right after its entry"
   }
 ]

@@ -5,8 +5,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "transaction-counts-whatever-it-saw",
     file: "sql/executor.ts",
-    find: "return isSame || digest(outcome) === step.saw",
-    replace: "return isSame || step.saw !== undefined",
+    find: "return isUnchanged || digest(outcome) === step.resultDigest",
+    replace: "return isUnchanged || step.resultDigest !== undefined",
     removes: "compares what a transaction saw with what it would see at its place in the log",
     test: "packages/sql/test/engines.test.ts"
   },
@@ -37,7 +37,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "answer-is-foretold-for-another-place",
     file: "sql/speculativeExecution.ts",
-    find: "&& foretold.base === this.#after",
+    find: "&& speculation.base === this.#after",
     replace: "",
     removes: "waits for the answer of the log if another command came first",
     test: "packages/sql/test/localBackend.test.ts"
@@ -45,7 +45,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "answer-is-foretold-behind-a-gap",
     file: "sql/speculativeExecution.ts",
-    find: "pending.after === this.#indexes[place - 1]",
+    find: "pending.after === this.#indexes[offset - 1]",
     replace: "pending.after !== undefined",
     removes: "waits for the answer of the log if another command stands between those of a group",
     test: "packages/sql/test/localBackend.test.ts"
@@ -53,15 +53,15 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "rehearsal-counts-for-other-commands",
     file: "sql/executor.ts",
-    find: "sent.every(isNext)",
-    replace: "sent.some(isNext)",
+    find: "commands.every(isNext)",
+    replace: "commands.some(isNext)",
     removes: "commits what was rehearsed only if the log has all of these commands next",
     test: "packages/sql/test/engine.test.ts"
   },
   {
     name: "query-overtakes-commands",
     file: "sql/openReplica.ts",
-    find: "Effect.andThen(pipeline.settled, pool.read(request))",
+    find: "Effect.andThen(pipeline.drained, pool.read(request))",
     replace: "pool.read(request)",
     removes: "lets a query see the commands that the thread of the database still has to carry out",
     test: "packages/sql/test/file.test.ts"
@@ -69,7 +69,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "database-of-another-log-is-taken-over",
     file: "sql/database.ts",
-    find: "place.log !== log && place.index > 0",
+    find: "appliedIndex.log !== log && appliedIndex.index > 0",
     replace: "false",
     removes: "replaces a database that belongs to another log",
     test: "packages/sql/test/crashes.test.ts"
@@ -77,7 +77,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "index-depends-on-the-time",
     file: "sql/sqliteConnection.ts",
-    find: "isSchema && keepsTime(sql)",
+    find: "isSchema && dependsOnTime(sql)",
     replace: "false",
     removes: "refuses an index that depends on the time of a statement",
     test: "packages/sql/test/commands.test.ts"
@@ -101,7 +101,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "rows-are-lost-with-an-answer",
     file: "sql/readConnections.ts",
-    find: "if (number > known.number) {",
+    find: "if (number > stream.number) {",
     replace: "{",
     removes: "gives the same rows again to a program that has not got them",
     test: "packages/sql/test/readerPool.test.ts"
@@ -125,7 +125,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "changed-file-is-trusted-until-a-write",
     file: "sql/index.ts",
-    find: "if (isOld) yield* Effect.forkScoped(StartupSample.request(raft))",
+    find: "if (hadContent) yield* Effect.forkScoped(StartupSample.request(raft))",
     replace: "",
     removes: "has its database compared after a start, also if nobody writes",
     test: "packages/sql/test/different.test.ts"
