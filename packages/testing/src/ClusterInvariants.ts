@@ -1,10 +1,11 @@
 /**
- * Invariants of a whole cluster: the properties of figure 3.2, and the promises to clients.
+ * Cluster-wide invariants: the Raft safety properties (figure 3.2) and the guarantees to clients.
  *
- * The engine's own invariants see one node, and trust what it knows of its disk. These see all nodes, the contents of
- * entries, and the disks themselves. They also remember the history, because some properties concern "every later
- * leader" or "what was acknowledged before". The simulated cluster reports every event. The first invariant that does
- * not hold is thrown as an error.
+ * The engine's own invariants cover one node and trust its view of its disk. These cover all nodes, the contents of
+ * entries and the disks. They also keep a history, because some properties refer to later leaders or earlier
+ * acknowledgements. The simulated cluster reports every event, and the first violation is thrown as an error.
+ *
+ * @stability experimental
  */
 import type { Input, Membership, Message, Output, State } from "effect-raft/engine"
 import { Log, LogPosition } from "effect-raft/engine"
@@ -16,81 +17,81 @@ import * as SnapshotInvariants from "./internal/invariants/snapshotInvariants.ts
 
 export { copy, type History, make } from "./internal/invariants/clusterHistory.ts"
 
-/** What the invariants see of a node. */
+/** The view of a node that the invariants check. */
 export interface Observed {
   readonly id: LogPosition.NodeId
   readonly isUp: boolean
   readonly state: State.State
-  /** The log that the node has accepted, with contents. */
+  /** The node's in-memory log, with contents. */
   readonly entries: ReadonlyArray<Entry>
-  /** What the disk would hold after a crash. */
+  /** The durable state, which survives a crash. */
   readonly stored: Stored
-  /** The entries in the state of the state machine, if they are known. */
+  /** The entries applied to the state machine, if known. */
   readonly contents?: ReadonlyArray<Entry> | undefined
 }
 
-/** Names a proposed command by its batch and its place in the batch. */
-export const contentOf = (batch: State.Handle, place: number): string => `#${batch}.${place}`
+/** Returns the content string that identifies a proposed command: its batch and its offset in the batch. */
+export const contentOf = (batch: State.Handle, offset: number): string => `#${batch}.${offset}`
 
 const epochOf = ({ state: { log } }: Observed): number => LogPosition.epochOf(Log.lastTerm(log))
 
-/** Begins a new epoch when a log reaches one. What is committed then continues the log of this node. */
-const turnPage = (history: History, node: Observed): void => {
+/** Starts a new epoch when a log first reaches it. The committed prefix is cut back to match that log. */
+const advanceEpoch = (history: History, node: Observed): void => {
   const epoch = epochOf(node)
   if (epoch <= history.epoch) return
   const { committed, counted } = history
   history.past.push({ epoch: history.epoch, committed, counted })
-  const parting = committed.findIndex((entry, place) => !same(entry, node.entries[place]))
+  const firstMismatch = committed.findIndex((entry, offset) => !same(entry, node.entries[offset]))
   history.epoch = epoch
-  const kept = parting === -1 ? committed.length : parting
+  const kept = firstMismatch === -1 ? committed.length : firstMismatch
   history.committed = committed.slice(0, kept)
   history.committedIn = history.committedIn.slice(0, kept)
   history.counted = undefined
 }
 
-/** What is committed in the epoch of the node's log. */
+/** Returns the entries committed in the epoch of the node's log. */
 const committedFor = ({ committed, epoch, past }: History, node: Observed): Array<Entry> =>
-  epochOf(node) === epoch ? committed : past.find((chapter) => chapter.epoch === epochOf(node))?.committed ?? committed
+  epochOf(node) === epoch ? committed : past.find((closed) => closed.epoch === epochOf(node))?.committed ?? committed
 
-/** If two logs have an entry with the same index and term, they are equal up to that entry (§3.5). */
+/** Log Matching (§3.5): if two logs have an entry with the same index and term, they are equal up to that entry. */
 const checkMatching = (history: History, { entries, id, state }: Observed): void => {
-  hold("a node's picture of its log is its log", entries.length === state.log.last, () => id)
-  for (const [place, { content, term }] of entries.entries()) {
-    const position = `${place + 1}@${term}`
-    const termBefore = entries[place - 1]?.term ?? 0
+  hold("the engine's log metadata matches the log", entries.length === state.log.last, () => id)
+  for (const [offset, { content, term }] of entries.entries()) {
+    const position = `${offset + 1}@${term}`
+    const termBefore = entries[offset - 1]?.term ?? 0
     const known = history.places.get(position)
     if (known === undefined || known.content === withheld) history.places.set(position, { content, termBefore })
     if (known !== undefined) {
       const matches = same({ term, content: known.content }, { term, content }) && known.termBefore === termBefore
-      hold("logs that share a position share everything up to it", matches, () => `${position} on ${id}`)
+      hold("logs with the same index and term are identical up to that entry", matches, () => `${position} on ${id}`)
     }
     // The engine does not know the terms of compacted entries.
-    const seen = Log.termAt(state.log, place + 1)
-    const isSeen = seen === term || (seen === "compacted" && place + 1 < state.log.boundary.index)
-    hold("a node's picture of its log is its log", isSeen, () => `${position} on ${id}`)
+    const seen = Log.termAt(state.log, offset + 1)
+    const isSeen = seen === term || (seen === "compacted" && offset + 1 < state.log.boundary.index)
+    hold("the engine's log metadata matches the log", isSeen, () => `${position} on ${id}`)
   }
 }
 
-/** Entries that a node believes durable are on its disk. */
+/** Entries that a node marks as durable are on its disk. */
 const checkDurable = ({ entries, id, state, stored }: Observed): void => {
   for (let index = 1; index <= state.durability.durable; index++) {
     const held = same(entries[index - 1], stored.entries[index - 1])
-    hold("what a node believes durable is on its disk", held, () => `${index} on ${id}`)
+    hold("entries marked as durable are on disk", held, () => `${index} on ${id}`)
   }
 }
 
-const checkReign = (history: History, { entries, id, state }: Observed): void => {
+const checkLeader = (history: History, { entries, id, state }: Observed): void => {
   if (state.role._tag !== "Leader") return
-  const reign = history.reigns.get(state.term)
-  hold("a term has one leader", reign === undefined || reign.id === id, () => `${id} and ${reign?.id} in ${state.term}`)
-  if (reign !== undefined) return
+  const leader = history.reigns.get(state.term)
+  hold("a term has one leader", leader === undefined || leader.id === id, () => `${id} and ${leader?.id} in ${state.term}`)
+  if (leader !== undefined) return
   history.reigns.set(state.term, { id, entries })
   if (LogPosition.epochOf(state.term) < history.epoch) return
-  for (const [place, entry] of history.committed.entries()) {
-    // Votes may arrive late, so a candidate may win after a leader of a later term has committed entries. It can commit
-    // nothing and need not have these entries.
-    const held = (history.committedIn[place] ?? 0) >= state.term || same(entries[place], entry)
-    hold("a leader holds everything that was committed before", held, () => `${id} lacks ${place + 1}@${entry.term}`)
+  for (const [offset, entry] of history.committed.entries()) {
+    // Delayed votes can elect a candidate after a leader of a later term has committed entries. That stale leader
+    // cannot commit anything and need not have those entries.
+    const held = (history.committedIn[offset] ?? 0) >= state.term || same(entries[offset], entry)
+    hold("a leader has all previously committed entries", held, () => `${id} lacks ${offset + 1}@${entry.term}`)
   }
 }
 
@@ -99,7 +100,7 @@ const checkCommitted = (history: History, node: Observed): void => {
   const committed = committedFor(history, node)
   for (let index = 1; index <= state.commit; index++) {
     const entry = entries[index - 1]
-    if (entry === undefined) throw new Error(`${id} committed ${index}, past its log`)
+    if (entry === undefined) throw new Error(`${id} committed index ${index}, past the end of its log`)
     const known = committed[index - 1]
     if (known !== undefined) {
       hold("nodes commit the same entry at an index", same(known, entry), () => `${index}: ${id} has ${entry.content}`)
@@ -109,26 +110,26 @@ const checkCommitted = (history: History, node: Observed): void => {
     if (committed === history.committed) history.committedIn.push(state.term)
     const outcome = history.outcomes.get(entry.content)
     const mayCommit = outcome === undefined || outcome === "resolved" || outcome === "indeterminate"
-    hold("what was refused or superseded is never committed", mayCommit, () => `${entry.content} at ${index}`)
-    for (const [term, reign] of history.reigns) {
+    hold("a rejected or superseded proposal is never committed", mayCommit, () => `${entry.content} at ${index}`)
+    for (const [term, leader] of history.reigns) {
       const isEarlier = term <= state.term || LogPosition.epochOf(term) > epochOf(node)
-      const holds = isEarlier || same(reign.entries[index - 1], entry)
-      hold("every later leader holds what is committed", holds, () => `${reign.id} lacks ${index}@${entry.term}`)
+      const holds = isEarlier || same(leader.entries[index - 1], entry)
+      hold("every later leader has all committed entries", holds, () => `${leader.id} lacks ${index}@${entry.term}`)
     }
   }
 }
 
-/** The membership by which a leader counted, without memberships that it appended in the same step. */
-const askedBy = ({ state: { log } }: Observed, outputs: ReadonlyArray<Output.Output>): Membership.Membership => {
+/** Returns the membership that a leader used for its quorum, ignoring memberships appended in the same step. */
+const quorumMembership = ({ state: { log } }: Observed, outputs: ReadonlyArray<Output.Output>): Membership.Membership => {
   const added = outputs.flatMap((output) => output._tag === "Write" ? output.append?.memberships ?? [] : [])
   return log.memberships.findLast((entry) => !added.includes(entry))?.membership ?? log.boundary.membership
 }
 
 /**
- * A committed entry stays on the disks of a majority, or of both majorities of a joint membership.
+ * A committed entry stays on the disks of a quorum (both majorities during joint consensus).
  *
- * A node counts as well if it has lost the entry and knows how far its log had gone, because it votes for nobody who
- * lacks the entry. A node that has lost the entry without a trace also counts, because its leader tells it.
+ * A node that lost the entry but knows its former last index still counts, because it does not vote for a candidate
+ * that lacks the entry. A node that lost the entry undetectably also counts, because its leader reports the loss to it.
  */
 const checkQuorum = (
   history: History,
@@ -138,7 +139,7 @@ const checkQuorum = (
 ): void => {
   if (epochOf(of) < history.epoch) return
   if (of.state.role._tag === "Leader" && of.state.commit > (history.counted?.index ?? 0)) {
-    history.counted = { index: of.state.commit, membership: askedBy(of, outputs) }
+    history.counted = { index: of.state.commit, membership: quorumMembership(of, outputs) }
   }
   if (history.counted === undefined) return
   const { index, membership } = history.counted
@@ -152,7 +153,7 @@ const checkQuorum = (
   }
   const holders = voters.filter(isHolder)
   const isSafe = MembershipInvariants.canDecide(membership, holders)
-  hold("what is committed is on the disks of a majority", isSafe, () => `${index} is on ${holders.join(",")}`)
+  hold("committed entries are on the disks of a quorum", isSafe, () => `${index} is on ${holders.join(",")}`)
 }
 
 const outcomeOf = { Resolved: "resolved", Superseded: "superseded", Indeterminate: "indeterminate" } as const
@@ -169,10 +170,10 @@ const settleProposal = (
     history.outcomes.set(content, outcomeOf[_tag])
     if (_tag === "Indeterminate") continue
     const isCommitted = committed[index - 1]?.content === content
-    if (_tag === "Resolved") hold("what is resolved is committed", isCommitted, () => `${content} at ${index}`)
+    if (_tag === "Resolved") hold("a resolved proposal is committed", isCommitted, () => `${content} at ${index}`)
     else {
       const happened = committed.some((entry) => entry.content === content)
-      hold("what is superseded did not happen", !happened, () => `${content} at ${index}`)
+      hold("a superseded proposal is not committed", !happened, () => `${content} at ${index}`)
     }
   }
 }
@@ -205,7 +206,7 @@ const checkOutput = (history: History, node: Observed, output: Output.Output): v
     case "ReadReady": {
       const floor = history.reads.get(output.read) ?? 0
       hold(
-        "a read sees everything committed before it was asked",
+        "a read includes all entries committed before it started",
         output.index >= floor,
         () => `#${output.read} on ${id}`
       )
@@ -218,7 +219,7 @@ const checkOutput = (history: History, node: Observed, output: Output.Output): v
     case "Apply":
       for (let index = output.from; index <= output.to; index++) {
         const isSafe = same(committedFor(history, node)[index - 1], entries[index - 1])
-        hold("state machines apply what is committed, and the same", isSafe, () => `${index} on ${id}`)
+        hold("state machines apply only the committed entries", isSafe, () => `${index} on ${id}`)
       }
       return
     case "SnapshotDone":
@@ -233,13 +234,13 @@ export const asked = (history: History, of: LogPosition.NodeId, input: Input.Inp
   MembershipInvariants.asked(history.changes, of, input)
 }
 
-/** Records a crash. Open requests to the node get no answer. */
+/** Records a crash. The node's pending requests get no response. */
 export const died = (history: History, of: LogPosition.NodeId): void => {
   MembershipInvariants.died(history.changes, of)
   SnapshotInvariants.died(history.snapshots, of)
 }
 
-/** Records that a node has another disk, which is empty. It has forgotten its votes and entries. */
+/** Records that a node's disk was replaced by an empty one, which loses its votes and entries. */
 export const wiped = (history: History, of: LogPosition.NodeId, incarnation: number | undefined): void => {
   died(history, of)
   history.wiped.add(of)
@@ -254,10 +255,10 @@ export const stepped = (
   node: Observed,
   outputs: ReadonlyArray<Output.Output>
 ): void => {
-  turnPage(history, node)
+  advanceEpoch(history, node)
   checkMatching(history, node)
   checkDurable(node)
-  checkReign(history, node)
+  checkLeader(history, node)
   checkCommitted(history, node)
   const committed = committedFor(history, node)
   SnapshotInvariants.checkNode(history.snapshots, node, committed)
@@ -275,14 +276,14 @@ export const stepped = (
 /** Checks a disk after a write or a crash. */
 export const stored = (history: History, { id, stored: { hardState } }: Observed): void => {
   const before = history.hardStates.get(id) ?? { term: 0, votedFor: undefined }
-  hold("a disk never forgets a term", hardState.term >= before.term, () => `${id}: ${before.term} to ${hardState.term}`)
+  hold("the stored term never decreases", hardState.term >= before.term, () => `${id}: ${before.term} to ${hardState.term}`)
   const keepsVote = hardState.term > before.term || before.votedFor === undefined ||
     hardState.votedFor === before.votedFor
-  hold("a disk never forgets a vote", keepsVote, () => `${id} in term ${hardState.term}`)
+  hold("a stored vote never changes within its term", keepsVote, () => `${id} in term ${hardState.term}`)
   history.hardStates.set(id, hardState)
 }
 
-/** Checks a message that is sent. A crash of the sender must not make its promises untrue. */
+/** Checks an outgoing message: what it guarantees must still hold if the sender crashes. */
 export const released = (
   history: History,
   { id, stored }: Observed,
@@ -290,35 +291,35 @@ export const released = (
   to: Observed | undefined
 ): void => {
   const { entries, hardState } = stored
-  const remembers = hardState.term >= message.term
-  hold("nothing is said in a term that a crash could undo", remembers, () => `${id} in term ${message.term}`)
+  const isDurable = hardState.term >= message.term
+  hold("a term is durable before a message is sent in it", isDurable, () => `${id} in term ${message.term}`)
   if (hardState.term > message.term) return
   if (message._tag === "RequestVote") {
-    hold("a candidate's own vote is on its disk", hardState.votedFor === id, () => `${id} in term ${message.term}`)
+    hold("a candidate's own vote is on disk", hardState.votedFor === id, () => `${id} in term ${message.term}`)
   }
   if (message._tag === "AppendReply" && message.accepted) {
     const isHeld = entries.length >= message.match
-    hold("what is acknowledged is on the disk", isHeld, () => `${id} says ${message.match}, has ${entries.length}`)
+    hold("acknowledged entries are on disk", isHeld, () => `${id} acknowledged ${message.match}, has ${entries.length}`)
     for (let index = 1; index <= message.match; index++) {
       const entry = entries[index - 1]
-      const place = history.places.get(`${index}@${entry?.term}`)
-      const isSame = entry !== undefined && place !== undefined && same({ ...entry, content: place.content }, entry)
-      hold("what is acknowledged is on the disk", isSame, () => `${index} on ${id}`)
-      // The reply is about the log of the leader that it is sent to.
+      const seen = history.places.get(`${index}@${entry?.term}`)
+      const isSame = entry !== undefined && seen !== undefined && same({ ...entry, content: seen.content }, entry)
+      hold("acknowledged entries are on disk", isSame, () => `${index} on ${id}`)
+      // The reply refers to the log of the leader that receives it.
       if (to?.state.role._tag !== "Leader" || to.state.term !== message.term) continue
       const agrees = same(entry, to.entries[index - 1])
-      hold("what is acknowledged is what the leader has", agrees, () => `${index} on ${id}, for ${to.id}`)
+      hold("acknowledged entries match the leader's log", agrees, () => `${index} on ${id}, for ${to.id}`)
     }
   }
   SnapshotInvariants.released({ id, stored }, message)
 }
 
-/** Checks the reply to a request for a vote. */
+/** Checks that a granted vote is durable before the reply is sent. */
 export const granted = (
   { id, stored: { hardState } }: Observed,
   message: Message.VoteReply,
   to: LogPosition.NodeId
 ): void => {
-  const remembers = hardState.term > message.term || hardState.votedFor === to
-  hold("a vote that is told of is on the disk", !message.granted || remembers, () => `${id} for ${to}`)
+  const isDurable = hardState.term > message.term || hardState.votedFor === to
+  hold("a granted vote is on disk", !message.granted || isDurable, () => `${id} for ${to}`)
 }

@@ -1,9 +1,11 @@
 /**
- * Simulated nodes that run the engine, with simulated disks and a simulated network.
+ * A simulated cluster of nodes that run the engine, with simulated disks and network.
  *
- * Nothing happens by itself. The caller decides which message arrives, which timer fires, which write completes, and
- * which node crashes. So a script can tell one exact story, and a random walk can try thousands. The invariants of the
- * cluster are checked after every step, and `observe` is told what happened.
+ * The caller drives every event: which message arrives, which timer fires, which write completes and which node
+ * crashes. A script can therefore reproduce one exact scenario, and a random walk can explore thousands. The cluster
+ * invariants are checked after every step, and `observe` receives each event.
+ *
+ * @stability experimental
  */
 export {
   type Cluster,

@@ -1,12 +1,12 @@
 /**
- * Records the operations of clients, for `Linearizability` to check.
+ * Records client operations for `Linearizability` to check.
  *
- * A history is a list of events. Each operation begins with `Invoke` and ends with `Ok`, `Fail` or `Unknown`, if it
- * ends at all. The order number of an event is its place among the events of all clients. The recorder numbers `Invoke`
- * before the operation starts, and the outcome after the operation has ended. So a recorded operation never looks
- * shorter than it was, and a correct system always passes.
+ * A history is a list of events. Each operation starts with `Invoke` and ends with `Ok`, `Fail` or `Unknown`, or stays
+ * pending. An event's order number is its position among the events of all clients. The recorder numbers `Invoke`
+ * before the operation starts, and the outcome after it ends. A recorded interval therefore contains the real one, so a
+ * correct system always passes.
  *
- * Record only what the client may conclude from its answer, not what the test knows about the system.
+ * Record only what the client can conclude from its response, not what the test knows about the system.
  *
  * @since 0.1.0
  */
@@ -20,6 +20,8 @@ import type { Operation, Outcome } from "./Operation.ts"
 export { draw as picture } from "./internal/linearizability/timeline.ts"
 
 /**
+ * The invocation or the outcome of an operation. `at` is the time in milliseconds.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -48,9 +50,9 @@ export type Event<Action, Result> =
  */
 export interface Recorder<Action, Result> {
   /**
-   * Runs `effect` as the next operation of the client and records its beginning and its end. `classify` says what the
-   * client may conclude from the exit, also from an interruption: see `classify` of this module. A client has one
-   * operation at a time, and a second one dies with a defect.
+   * Runs `effect` as the client's next operation and records its invocation and outcome. `classify` maps the exit,
+   * including an interruption, to an outcome: see `classify` in this module. A client runs one operation at a time; a
+   * concurrent one dies with a defect.
    */
   readonly record: <A, E, R>(
     client: string,
@@ -58,14 +60,14 @@ export interface Recorder<Action, Result> {
     effect: Effect.Effect<A, E, R>,
     classify: (exit: Exit.Exit<A, E>) => Outcome<Result>
   ) => Effect.Effect<A, E, R>
-  /** All events so far, by rising order number. */
+  /** All events so far, in ascending order. */
   readonly events: Effect.Effect<ReadonlyArray<Event<Action, Result>>>
   /** All operations so far; those without an outcome are `Unknown`. */
   readonly operations: Effect.Effect<ReadonlyArray<Operation<Action, Result>>>
 }
 
 /**
- * Makes an empty recorder.
+ * Creates an empty recorder.
  *
  * @category constructors
  * @since 0.1.0
@@ -75,7 +77,7 @@ export const make = <Action, Result>(): Effect.Effect<Recorder<Action, Result>> 
     const events: Array<Event<Action, Result>> = []
     const busy = new Set<string>()
     const invoke = (client: string, at: number, action: Action) => {
-      if (busy.has(client)) throw new Error(`client ${client} asks again before it was answered`)
+      if (busy.has(client)) throw new Error(`client ${client} started an operation while its previous one is still pending`)
       busy.add(client)
       events.push({ _tag: "Invoke", order: events.length, at, client, action })
     }
@@ -103,7 +105,7 @@ export const make = <Action, Result>(): Effect.Effect<Recorder<Action, Result>> 
 
 /**
  * Classifies the exit of an operation. A success is `Ok`. A failure is `Fail` only if `didNotHappen` returns true for
- * its error. Everything else is `Unknown`, also interruptions and defects.
+ * its error. Everything else is `Unknown`, including interruptions and defects.
  *
  * @category classification
  * @since 0.1.0
@@ -122,7 +124,7 @@ export const classify =
   }
 
 /**
- * Joins each `Invoke` with the next event of the same client. Ignores outcomes without an `Invoke`.
+ * Pairs each `Invoke` with the next event of the same client. Ignores outcomes without an `Invoke`.
  *
  * @category conversions
  * @since 0.1.0
@@ -139,18 +141,18 @@ export const operations = <Action, Result>(
       found.push({ client, action, invoked: order, returned: undefined, outcome: { _tag: "Unknown" } })
       continue
     }
-    const place = open.get(event.client)
-    const operation = place === undefined ? undefined : found[place]
-    if (place === undefined || operation === undefined) continue
+    const index = open.get(event.client)
+    const operation = index === undefined ? undefined : found[index]
+    if (index === undefined || operation === undefined) continue
     open.delete(event.client)
     const outcome: Outcome<Result> = event._tag === "Ok" ? { _tag: "Ok", result: event.result } : { _tag: event._tag }
-    found[place] = { ...operation, returned: event.order, outcome }
+    found[index] = { ...operation, returned: event.order, outcome }
   }
   return found
 }
 
 /**
- * Encodes a history as lines of JSON, one for each event. Decoding fails if a line is no event or is out of order.
+ * A JSON Lines codec for histories, with one event per line. Decoding fails on an invalid or out-of-order line.
  *
  * @category conversions
  * @since 0.1.0
@@ -166,12 +168,12 @@ export const lines = <Action, Result, ActionEncoded, ResultEncoded>(
     Schema.TaggedStruct("Fail", header),
     Schema.TaggedStruct("Unknown", header)
   ])
-  const rising = Schema.makeFilter<ReadonlyArray<{ readonly order: number }>>((events) => {
-    const place = events.findIndex(({ order }, place) => place > 0 && order <= (events[place - 1]?.order ?? -1))
-    return place < 0 ? undefined : `line ${place + 1} is out of order`
+  const ascending = Schema.makeFilter<ReadonlyArray<{ readonly order: number }>>((events) => {
+    const index = events.findIndex(({ order }, index) => index > 0 && order <= (events[index - 1]?.order ?? -1))
+    return index < 0 ? undefined : `line ${index + 1} is out of order`
   })
   const line = Schema.fromJsonString(Schema.toCodecJson(event))
-  const decode = Schema.decodeEffect(Schema.Array(line).check(rising))
+  const decode = Schema.decodeEffect(Schema.Array(line).check(ascending))
   const encode = Schema.encodeSync(line)
   return {
     encode: (events: ReadonlyArray<Event<Action, Result>>): string =>

@@ -1,8 +1,8 @@
 /**
- * A test suite for implementations of Effect's `KeyValueStore`.
+ * Conformance suite for implementations of Effect's `KeyValueStore`.
  *
- * It takes a layer, so that Effect's own store in memory can be tried beside yours. Time is virtual and passes by
- * itself: see `RunningClock`.
+ * It takes a layer, so you can also run it against Effect's in-memory store for comparison. Time is virtual and
+ * advances automatically: see `RunningClock`.
  *
  * ```ts
  * KeyValueStoreTest.suite("MyStore", MyStore.layer)
@@ -17,14 +17,14 @@ import type * as Layer from "effect/Layer"
 import { KeyValueStore, prefix } from "effect/persistence/KeyValueStore"
 import * as RunningClock from "./RunningClock.ts"
 
-/** A promise, and the effect that dies if the store breaks it. */
-type Case = readonly [sentence: string, check: Effect.Effect<void, unknown, KeyValueStore>]
+/** A test name, and an effect that dies if the store fails the test. */
+type Case = readonly [title: string, check: Effect.Effect<void, unknown, KeyValueStore>]
 
 const bytes = Uint8Array.of(0, 255, 10, 128)
 
 const values: ReadonlyArray<Case> = [
   [
-    "keeps texts as they are, also those that look like base64, and the empty one",
+    "round-trips strings, including the empty string and strings that look like base64",
     Effect.gen(function*() {
       const store = yield* KeyValueStore
       for (const text of ["", "hello", "aGVsbG8=", "ÿ\u0000\ud83d\ude00", "{\"a\":1}"]) {
@@ -35,7 +35,7 @@ const values: ReadonlyArray<Case> = [
     })
   ],
   [
-    "keeps bytes as they are",
+    "round-trips bytes",
     Effect.gen(function*() {
       const store = yield* KeyValueStore
       yield* store.set("bytes", bytes)
@@ -43,7 +43,7 @@ const values: ReadonlyArray<Case> = [
     })
   ],
   [
-    "has nothing under a key that was never set or is removed",
+    "has no value for a key that was never set or was removed",
     Effect.gen(function*() {
       const store = yield* KeyValueStore
       assert.isUndefined(yield* store.get("never"))
@@ -60,7 +60,7 @@ const values: ReadonlyArray<Case> = [
 
 const groups: ReadonlyArray<Case> = [
   [
-    "counts and lists its keys, and clears them",
+    "counts, lists and clears its keys",
     Effect.gen(function*() {
       const store = yield* KeyValueStore
       assert.isTrue(yield* store.isEmpty)
@@ -72,7 +72,7 @@ const groups: ReadonlyArray<Case> = [
     })
   ],
   [
-    "clears the keys with a prefix alone",
+    "clears only the keys with a given prefix",
     Effect.gen(function*() {
       const store = yield* KeyValueStore
       yield* Effect.forEach(["user/1", "user/2", "users", "x/user/1"], (key) => store.set(key, key))
@@ -86,7 +86,7 @@ const groups: ReadonlyArray<Case> = [
 
 const changes: ReadonlyArray<Case> = [
   [
-    "changes a value in place, and leaves a key without one alone",
+    "modifies an existing value, and does not create a missing key",
     Effect.gen(function*() {
       const store = yield* KeyValueStore
       yield* store.set("n", "1")
@@ -102,8 +102,7 @@ const changes: ReadonlyArray<Case> = [
 ]
 
 /**
- * Returns the tests without declaring them, for test runners other than Vitest: each is a promise, and an effect that
- * dies if the store breaks it.
+ * The test cases, for runners other than Vitest. Each is a name and an effect that dies on failure.
  *
  * @category testing
  * @since 0.1.0
@@ -111,15 +110,15 @@ const changes: ReadonlyArray<Case> = [
 export const cases: ReadonlyArray<Case> = [...values, ...groups, ...changes]
 
 /**
- * Declares the tests in Vitest, under `name`. Each gets a store of its own.
+ * Declares the tests in Vitest under `name`. Each test gets a new store.
  *
  * @category testing
  * @since 0.1.0
  */
 export const suite = <E>(name: string, layer: Layer.Layer<KeyValueStore, E>): void => {
   describe(`${name} as KeyValueStore`, () => {
-    for (const [sentence, check] of cases) {
-      it.effect(sentence, () => Effect.provide(check, [layer, RunningClock.layer]))
+    for (const [title, check] of cases) {
+      it.effect(title, () => Effect.provide(check, [layer, RunningClock.layer]))
     }
   })
 }

@@ -1,10 +1,10 @@
 /**
- * Checks whether a history is linearizable: whether one order of its operations explains all results and agrees with
- * the order in which operations ended and began.
+ * Linearizability checker: searches for a sequential order of a history's operations that produces all recorded results
+ * and respects their real-time order.
  *
- * It works with histories of any system. The model says what a correct system does. `Linearizable` means that this
- * history shows no fault; another history of the same system still may. Operations with the outcome `Fail` never take
- * effect. Those with the outcome `Unknown` take effect once at any time after their beginning, or never.
+ * It accepts histories of any system, with a model that specifies the correct behaviour. `Linearizable` means that this
+ * history has no violation; another history of the same system still may. A `Fail` operation never takes effect. An
+ * `Unknown` operation takes effect at most once, at any time after its invocation.
  *
  * @since 0.1.0
  */
@@ -14,22 +14,22 @@ import type { Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 
 /**
+ * Options for `check`.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Options<Action, Result> {
-  /**
-   * How many positions the search may visit for each key. Each takes some hundred bytes. The default is 1,000,000.
-   */
+  /** The maximum number of search states per key. Each uses a few hundred bytes. Default: 1,000,000. */
   readonly maxStates?: number
-  /** How many operations the picture of a violation shows at most. The default is 16. */
+  /** The maximum number of operations in the timeline (`picture`) of a violation. Default: 16. */
   readonly maxPictured?: number
-  /** The text on the bars of the picture. */
+  /** Returns the label of an operation in the timeline. Default: the action and its result as JSON. */
   readonly label?: (operation: Operation<Action, Result>) => string
 }
 
 /**
- * The part of a history that no order explains.
+ * A linearizability violation, with the operations involved.
  *
  * @category models
  * @since 0.1.0
@@ -38,15 +38,15 @@ export interface NotLinearizable<State, Action, Result> {
   readonly _tag: "NotLinearizable"
   /** Undefined for a model without keys. */
   readonly key: string | undefined
-  /** The longest order found in which the model gives all results. */
+  /** The longest valid linearization found. */
   readonly prefix: ReadonlyArray<Operation<Action, Result>>
-  /** The operation that fits neither into this order nor into any other of the same length. */
+  /** The operation that extends neither `prefix` nor any other order of the same length. */
   readonly stuck: Operation<Action, Result>
-  /** The other operations that were running when `stuck` returned. */
+  /** The other operations that were in flight when `stuck` returned. */
   readonly open: ReadonlyArray<Operation<Action, Result>>
   /** All states that were possible when `stuck` returned. None of them gives the result of `stuck`. */
   readonly states: ReadonlyArray<State>
-  /** Shows `stuck`, on the row marked with `>`, with the operations beside and shortly before it. */
+  /** A timeline of `stuck`, on the row marked `>`, with the concurrent and immediately preceding operations. */
   readonly picture: string
 }
 
@@ -62,11 +62,10 @@ export type Verdict<State, Action, Result> =
   | { readonly _tag: "Undecided"; readonly key: string | undefined }
 
 /**
- * Checks a history. Each key is checked by itself.
+ * Checks whether a history is linearizable. Each key is checked independently.
  *
- * A linearizable history is checked quickly, even if it is long. To prove a violation can take very long if one key has
- * thousands of operations, and hundreds of them are unknown or dozens are concurrent. Use more keys or shorter
- * histories then.
+ * A linearizable history is fast to check, even if it is long. Proving a violation can be very slow if one key has
+ * thousands of operations, with hundreds unknown or dozens concurrent. In that case use more keys or shorter histories.
  *
  * @category checking
  * @since 0.1.0
@@ -94,7 +93,7 @@ const evidence = <State, Action, Result>(
   { label, maxPictured = 16 }: Options<Action, Result>
 ): NotLinearizable<State, Action, Result> => {
   const end = stuck.returned ?? Number.POSITIVE_INFINITY
-  // The operations that returned last explain most. Those that never returned may explain anything.
+  // Show the operations that returned last, and those that never returned and so could affect any result.
   const recent = operations
     .filter((operation) => operation !== stuck && operation.invoked < end)
     .sort((left, right) => (left.returned ?? end) - (right.returned ?? end))

@@ -1,8 +1,8 @@
 /**
- * A test suite for implementations of Effect Cluster's `MessageStorage`.
+ * Conformance suite for implementations of Effect Cluster's `MessageStorage`.
  *
- * It takes a layer, so that Effect's own storage in memory can be tried beside yours. Time is virtual and passes by
- * itself: see `RunningClock`.
+ * It takes a layer, so you can also run it against Effect's in-memory storage for comparison. Time is virtual and
+ * advances automatically: see `RunningClock`.
  *
  * ```ts
  * MessageStorageTest.suite("MyStorage", MyStorage.layer)
@@ -19,12 +19,11 @@ import { removalCases } from "./internal/suites/messageStorage/removal.ts"
 import { replyCases } from "./internal/suites/messageStorage/replies.ts"
 import * as RunningClock from "./RunningClock.ts"
 
-/** A promise, and the effect that dies if the storage breaks it. */
-type Case = readonly [sentence: string, check: Effect.Effect<void, unknown, MessageStorage>]
+/** A test name, and an effect that dies if the storage fails the test. */
+type Case = readonly [title: string, check: Effect.Effect<void, unknown, MessageStorage>]
 
 /**
- * Returns the tests without declaring them, for test runners other than Vitest: each is a promise, and an effect that
- * dies if the storage breaks it.
+ * The test cases, for runners other than Vitest. Each is a name and an effect that dies on failure.
  *
  * @category testing
  * @since 0.1.0
@@ -32,15 +31,15 @@ type Case = readonly [sentence: string, check: Effect.Effect<void, unknown, Mess
 export const cases: ReadonlyArray<Case> = [...deliveryCases, ...replyCases, ...removalCases]
 
 /**
- * Declares the tests in Vitest, under `name`. Each gets a storage of its own.
+ * Declares the tests in Vitest under `name`. Each test gets a new storage.
  *
  * @category testing
  * @since 0.1.0
  */
 export const suite = <E>(name: string, layer: Layer.Layer<MessageStorage, E>): void => {
   describe(`${name} as MessageStorage`, () => {
-    for (const [sentence, check] of cases) {
-      it.effect(sentence, () => Effect.provide(check, [layer, RunningClock.layer]))
+    for (const [title, check] of cases) {
+      it.effect(title, () => Effect.provide(check, [layer, RunningClock.layer]))
     }
   })
 }

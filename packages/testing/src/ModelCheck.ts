@@ -1,14 +1,15 @@
 /**
- * A model checker for the engine. It tries every order of events within bounds, breadth first.
+ * A bounded model checker for the engine. It explores every order of events, breadth first.
  *
- * A configuration has the beginning of a cluster and the events that may happen. Messages may arrive at any time, twice
- * or never. Timers may fire early or late, disks finish writes at any time, and a crash keeps any prefix of the pending
- * writes. The invariants of the cluster are checked after every step. In a sample of the states, and in those without
- * further events, the cluster is repaired and must then elect a leader that commits a write.
+ * A configuration defines the initial cluster and the allowed events. Messages may be delayed, duplicated or lost.
+ * Timers may fire early or late, writes complete at any time, and a crash keeps any prefix of the pending writes. The
+ * cluster invariants are checked after every step. In terminal states and a sample of the others, all faults are
+ * healed, and the cluster must then elect a leader and commit a write.
  *
- * States that differ only in the names of the nodes are checked once. A counterexample is the shortest of its kind,
- * because the search is breadth first. It is a script that `Script.run` replays.
+ * States that differ only in node IDs are checked once. Breadth-first search yields the shortest counterexample of its
+ * kind, as a script that `Script.run` replays.
  *
+ * @stability experimental
  * @since 0.1.0
  */
 import * as EngineCluster from "./EngineCluster.ts"
@@ -19,7 +20,7 @@ import * as Transitions from "./internal/modelCheck/transitions.ts"
 import * as Script from "./Script.ts"
 
 /**
- * The beginning of a cluster, and the events that may happen.
+ * A model-checking configuration: the initial cluster and the allowed events.
  *
  * @category models
  * @since 0.1.0
@@ -28,11 +29,9 @@ export interface Configuration extends Partial<Omit<Transitions.Limits, "allowan
   readonly name: string
   /** A short description. */
   readonly about: string
-  /**
-   * Commands of a script, without `> `. The unit of time is the heartbeat interval, which is half an election timeout.
-   */
+  /** Script commands, without `> `. The unit of time is the heartbeat interval, which is half an election timeout. */
   readonly setup: ReadonlyArray<string>
-  /** How often each event may happen before a state is reached. The default is 0. */
+  /** The maximum number of events of each kind on the path to a state. Default: 0. */
   readonly allowance: Partial<Transitions.Allowance>
 }
 
@@ -43,26 +42,28 @@ export interface Configuration extends Partial<Omit<Transitions.Limits, "allowan
  * @since 0.1.0
  */
 export interface Bound {
-  /** The largest number of different states. At least 1. */
+  /** The maximum number of distinct states. At least 1. */
   readonly states: number
-  /** Recovery is checked in one of so many states, and never if this is 0. The default is 100. */
+  /** Checks recovery in one of every n states, or never if 0. Default: 100. */
   readonly recoverFrom?: number
-  /** The engine to check. The default is the real one. Tests of the checker pass one with a mistake. */
+  /** The engine to check. Default: the real engine. Tests of the checker pass one with an injected bug. */
   readonly reduce?: EngineCluster.Reduce
-  /** Is called with the progress after every 10,000 states. */
+  /** Called with the progress after every 10,000 states. */
   readonly observe?: (progress: Progress) => void
 }
 
 /**
+ * The counters of a search.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Progress {
-  /** The number of different states. */
+  /** The number of distinct states. */
   readonly states: number
-  /** The number of checked steps between states. */
+  /** The number of transitions checked. */
   readonly steps: number
-  /** The number of events that lead to the farthest state. */
+  /** The number of events on the path to the deepest state. */
   readonly depth: number
   /** The number of states in which recovery was checked. */
   readonly recoveries: number
@@ -82,28 +83,28 @@ export interface Report extends Progress {
 }
 
 /**
- * The events that lead to a broken invariant.
+ * A sequence of events that violates an invariant.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Counterexample {
-  /** The broken invariant. */
+  /** The violated invariant. */
   readonly sentence: string
   /** The number of events after the setup. */
   readonly moves: number
-  /** A script with the output of each command. No shorter one leads to this state. */
+  /** The shortest script that reaches this state, with the output of each command. */
   readonly script: string
 }
 
-/** For each state, in the order in which they were found: the state before it, and the move that led to it. */
-interface Ways {
+/** The search tree: the parent of each state and the move that led to it, in order of discovery. */
+interface SearchTree {
   readonly parents: Array<number>
   readonly moves: Array<number>
 }
 
-/** A state whose moves have not been tried yet. */
-interface Open {
+/** A state that has not been expanded yet. */
+interface FrontierState {
   readonly world: Transitions.World
   readonly place: number
 }
@@ -113,19 +114,19 @@ interface Search {
   readonly fixed: ReadonlySet<string>
   readonly bound: Bound
   readonly known: Set<number>
-  readonly ways: Ways
+  readonly ways: SearchTree
   steps: number
   depth: number
   recoveries: number
-  /** An invariant that broke during a recovery. The search goes on, because it may find a simpler counterexample. */
-  unrecovered: Fault | undefined
+  /** A violation found during a recovery check. The search continues, because it may find a simpler counterexample. */
+  unrecovered: Violation | undefined
 }
 
-/** A broken invariant. */
-interface Fault {
+/** An invariant violation. */
+interface Violation {
   readonly sentence: string
   readonly from: number
-  /** The move that broke it. Undefined if the state `from` does not recover. */
+  /** The move that caused it. Undefined if the state `from` does not recover. */
   readonly move: number | undefined
 }
 
@@ -162,14 +163,12 @@ const limitsOf = (
   wishes
 })
 
-/**
- * The unit of time is half an election timeout. All nodes have the same election timeout, so that nothing is random.
- */
-const opening = "settings electionTimeout=1 heartbeatInterval=0.5"
+/** The unit of time is half an election timeout. All nodes have the same timeout, so the search is deterministic. */
+const baseSettings = "settings electionTimeout=1 heartbeatInterval=0.5"
 
 const linesOf = ({ setup }: Configuration): ReadonlyArray<string> => {
   const [first = "", ...rest] = setup
-  return first.startsWith("settings") ? [`${opening}${first.slice("settings".length)}`, ...rest] : [opening, ...setup]
+  return first.startsWith("settings") ? [`${baseSettings}${first.slice("settings".length)}`, ...rest] : [baseSettings, ...setup]
 }
 
 const scriptOf = (lines: ReadonlyArray<string>): string => lines.map((line) => `> ${line}\n`).join("")
@@ -178,7 +177,7 @@ const violationIn = (text: string): string | undefined => /^✗ .*$|^\S+ halts: 
 
 const messageOf = (cause: unknown): string => cause instanceof Error ? cause.message : String(cause)
 
-/** Copies the cluster after the setup. A node that stops itself is an error, unless it has lost its disk. */
+/** Copies the cluster after the setup. A node that halts is an error, unless it has lost its disk. */
 const observed = ({ cluster }: Script.Played): EngineCluster.Cluster =>
   EngineCluster.copy(cluster, undefined, (event) => {
     if (event._tag === "Halted" && !event.isWiped) throw new Error(`${event.node.id} halts: ${event.sentence}`)
@@ -187,31 +186,31 @@ const observed = ({ cluster }: Script.Played): EngineCluster.Cluster =>
 const setUp = (configuration: Configuration, reduce: EngineCluster.Reduce | undefined): Script.Played =>
   Script.play(scriptOf(linesOf(configuration)), reduce)
 
-/** The nodes that are not interchangeable: those that a wish names, witnesses, and nodes with a priority. */
-const named = ({ setup, wishes = [] }: Configuration): ReadonlySet<string> =>
+/** Returns the nodes exempt from symmetry reduction: those named in `wishes`, witnesses, and nodes with a priority. */
+const fixedNodes = ({ setup, wishes = [] }: Configuration): ReadonlySet<string> =>
   new Set([
-    ...wishes.flatMap((wish) => wish.match(/\bn\d+\b/g) ?? []),
+    ...wishes.flatMap((request) => request.match(/\bn\d+\b/g) ?? []),
     ...setup.flatMap((line) => line.match(/\bn\d+(?=[*^])/g) ?? [])
   ])
 
-/** Records a state. Returns its place if it is new. */
-const find = (
-  { fixed, known, limits, ways }: Search,
+/** Records a state. Returns its index if it is new. */
+const recordState = (
+  { fixed, known, limits, ways: tree }: Search,
   world: Transitions.World,
   from: number,
   move: number
 ): number | undefined => {
   const flights = Transitions.openFlights(world)
-  const number = StateHash.numberOf(Symmetry.make(world.cluster, fixed, flights), world.left, flights, limits.isOrdered)
+  const number = StateHash.hashOf(Symmetry.make(world.cluster, fixed, flights), world.left, flights, limits.isOrdered)
   if (known.has(number)) return undefined
   known.add(number)
-  ways.parents.push(from)
-  ways.moves.push(move)
-  return ways.parents.length - 1
+  tree.parents.push(from)
+  tree.moves.push(move)
+  return tree.parents.length - 1
 }
 
 /** Checks that the cluster recovers. Returns the error if it does not. */
-const recover = (search: Search, { world }: Open): unknown => {
+const recover = (search: Search, { world }: FrontierState): unknown => {
   const cluster = EngineCluster.copy(world.cluster)
   search.recoveries++
   try {
@@ -222,77 +221,77 @@ const recover = (search: Search, { world }: Open): unknown => {
   }
 }
 
-/** Tries all moves of a state. Adds new states to `next`. */
-const expand = (search: Search, open: Open, next: Array<Open>): Fault | undefined => {
+/** Applies all moves of a state, and adds the new states to `next`. */
+const expand = (search: Search, open: FrontierState, next: Array<FrontierState>): Violation | undefined => {
   const { bound: { recoverFrom = 100, states }, limits } = search
   const moves = Transitions.movesOf(limits, open.world)
-  const isEnd = moves.length === 0 && !Transitions.isBeyond(limits, open.world)
+  const isEnd = moves.length === 0 && !Transitions.exceedsBounds(limits, open.world)
   if (recoverFrom > 0 && (isEnd || open.place % recoverFrom === 0)) {
     const cause = recover(search, open)
-    const fault = cause === undefined ? undefined : { sentence: messageOf(cause), from: open.place, move: undefined }
-    if (cause instanceof Healing.Unhealed) return fault
-    search.unrecovered ??= fault
+    const violation = cause === undefined ? undefined : { sentence: messageOf(cause), from: open.place, move: undefined }
+    if (cause instanceof Healing.Unhealed) return violation
+    search.unrecovered ??= violation
   }
-  for (const [place, move] of moves.entries()) {
+  for (const [index, move] of moves.entries()) {
     search.steps++
     let world
     try {
       world = Transitions.after(limits, open.world, move)
     } catch (cause) {
-      return { sentence: messageOf(cause), from: open.place, move: place }
+      return { sentence: messageOf(cause), from: open.place, move: index }
     }
-    const found = search.known.size < states ? find(search, world, open.place, place) : undefined
+    const found = search.known.size < states ? recordState(search, world, open.place, index) : undefined
     if (found !== undefined) next.push({ world, place: found })
   }
   return undefined
 }
 
-/** The moves that lead to a state. */
-const wayTo = ({ moves, parents }: Ways, place: number): ReadonlyArray<number> => {
-  const way: Array<number> = []
-  for (let at = place; at > 0; at = parents[at] ?? 0) way.push(moves[at] ?? 0)
-  return way.reverse()
+/** Returns the moves that lead to a state. */
+const pathTo = ({ moves, parents }: SearchTree, index: number): ReadonlyArray<number> => {
+  const path: Array<number> = []
+  for (let at = index; at > 0; at = parents[at] ?? 0) path.push(moves[at] ?? 0)
+  return path.reverse()
 }
 
-/** Writes the way to a fault as a script. */
-const narrate = (search: Search, configuration: Configuration, fault: Fault): Counterexample => {
+/** Renders the path to a violation as a script. */
+const counterexampleOf = (search: Search, configuration: Configuration, violation: Violation): Counterexample => {
   const { reduce } = search.bound
-  const way = [...wayTo(search.ways, fault.from), ...fault.move === undefined ? [] : [fault.move]]
+  const path = [...pathTo(search.ways, violation.from), ...violation.move === undefined ? [] : [violation.move]]
   const lines = [...linesOf(configuration)]
-  let world = Transitions.begin(observed(setUp(configuration, reduce)), search.limits)
-  for (const [step, place] of way.entries()) {
-    const move = Transitions.movesOf(search.limits, world)[place]
-    if (move === undefined) throw new Error("the way to a state is not the same twice")
-    lines.push(...Transitions.tell(world, move))
-    if (step < way.length - 1 || fault.move === undefined) world = Transitions.after(search.limits, world, move)
+  let world = Transitions.initial(observed(setUp(configuration, reduce)), search.limits)
+  for (const [step, index] of path.entries()) {
+    const move = Transitions.movesOf(search.limits, world)[index]
+    if (move === undefined) throw new Error("the path to a state could not be replayed: its moves are not deterministic")
+    lines.push(...Transitions.toCommands(world, move))
+    if (step < path.length - 1 || violation.move === undefined) world = Transitions.after(search.limits, world, move)
   }
-  if (fault.move === undefined) lines.push("recover")
-  const script = Script.run(`# ${configuration.name}: ${fault.sentence}\n${scriptOf(lines)}`, reduce)
-  return { sentence: fault.sentence, moves: way.length, script }
+  if (violation.move === undefined) lines.push("recover")
+  const script = Script.run(`# ${configuration.name}: ${violation.sentence}\n${scriptOf(lines)}`, reduce)
+  return { sentence: violation.sentence, moves: path.length, script }
 }
 
-/** The number of states between two reports of progress. */
-const pace = 10_000
+/** The number of states between progress reports. */
+const progressInterval = 10_000
 
 /**
- * Checks the states of a configuration, nearest first. Ends at the first broken invariant, at the limit of states, or
- * when all states were checked.
+ * Checks the states of a configuration, breadth first. Stops at the first violation, at the state limit, or when all
+ * states are checked.
  *
  * @category testing
  * @since 0.1.0
  */
 export const check = (configuration: Configuration, bound: Bound): Report => {
   const { name } = configuration
-  const beginning = setUp(configuration, bound.reduce)
-  const early = violationIn(beginning.text)
+  const initial = setUp(configuration, bound.reduce)
+  const early = violationIn(initial.text)
   if (early !== undefined) {
-    const counterexample = { sentence: early, moves: 0, script: beginning.text }
+    const counterexample = { sentence: early, moves: 0, script: initial.text }
     return { name, states: 0, steps: 0, depth: 0, recoveries: 0, isExhausted: false, counterexample }
   }
   const limits = limitsOf(configuration)
   const search: Search = {
     limits,
-    fixed: named(configuration),
+    fixed: fixedNodes(configuration),
     bound,
     known: new Set(),
     ways: { parents: [], moves: [] },
@@ -301,11 +300,11 @@ export const check = (configuration: Configuration, bound: Bound): Report => {
     recoveries: 0,
     unrecovered: undefined
   }
-  const first = Transitions.begin(observed(beginning), limits)
-  find(search, first, 0, 0)
-  const { fault, isExhausted } = look(search, { world: first, place: 0 })
-  const counterexample = fault === undefined ? undefined : narrate(search, configuration, fault)
-  return { ...progressOf(search), name, isExhausted: isExhausted && fault === undefined, counterexample }
+  const first = Transitions.initial(observed(initial), limits)
+  recordState(search, first, 0, 0)
+  const { fault: violation, isExhausted } = explore(search, { world: first, place: 0 })
+  const counterexample = violation === undefined ? undefined : counterexampleOf(search, configuration, violation)
+  return { ...progressOf(search), name, isExhausted: isExhausted && violation === undefined, counterexample }
 }
 
 const progressOf = ({ depth, known, recoveries, steps }: Search): Progress => ({
@@ -316,17 +315,17 @@ const progressOf = ({ depth, known, recoveries, steps }: Search): Progress => ({
 })
 
 /** Searches level by level. */
-const look = (search: Search, first: Open): { readonly fault: Fault | undefined; readonly isExhausted: boolean } => {
+const explore = (search: Search, first: FrontierState): { readonly fault: Violation | undefined; readonly isExhausted: boolean } => {
   const { bound, known } = search
-  let looked = 0
-  let level: Array<Open> = [first]
+  let expanded = 0
+  let level: Array<FrontierState> = [first]
   while (level.length > 0) {
-    const next: Array<Open> = []
-    // `pop` frees each state as soon as it was checked, because states are large.
+    const next: Array<FrontierState> = []
+    // States are large, so `pop` frees each one as soon as it is checked.
     for (let open = level.pop(); open !== undefined; open = level.pop()) {
-      const fault = expand(search, open, next)
-      if (fault !== undefined) return { fault, isExhausted: false }
-      if (++looked % pace === 0) bound.observe?.(progressOf(search))
+      const violation = expand(search, open, next)
+      if (violation !== undefined) return { fault: violation, isExhausted: false }
+      if (++expanded % progressInterval === 0) bound.observe?.(progressOf(search))
       if (known.size >= bound.states) return { fault: search.unrecovered, isExhausted: false }
     }
     if (next.length > 0) search.depth++

@@ -1,5 +1,5 @@
 /**
- * Models of common services.
+ * Linearizability models of common services.
  *
  * @since 0.1.0
  */
@@ -8,6 +8,8 @@ import type { Model } from "./Model.ts"
 import type { Operation } from "./Operation.ts"
 
 /**
+ * An action on a register: read, write or compare-and-set.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -17,7 +19,7 @@ export type RegisterAction<Value> =
   | { readonly _tag: "CompareAndSet"; readonly from: Value; readonly to: Value }
 
 /**
- * The value for a read, `true` for a write, and for a compare-and-set whether it has set the value.
+ * The result of a register action: the value for a read, `true` for a write, and whether a compare-and-set succeeded.
  *
  * @category models
  * @since 0.1.0
@@ -25,7 +27,7 @@ export type RegisterAction<Value> =
 export type RegisterResult<Value> = Value | boolean
 
 /**
- * One value with read, write and compare-and-set. Values are compared by `Equal.equals`.
+ * The model of a register with read, write and compare-and-set. Values are compared with `Equal.equals`.
  *
  * @category constructors
  * @since 0.1.0
@@ -59,9 +61,9 @@ const kindOf = <Value>(
     lastMention.set(text, Math.max(moment, lastMention.get(text) ?? moment))
   }
   for (const { action, outcome, returned = Number.POSITIVE_INFINITY } of history) {
-    const isAnswered = outcome._tag === "Ok"
-    if (action._tag === "CompareAndSet") mention(action.from, isAnswered ? returned : Number.POSITIVE_INFINITY)
-    if (action._tag === "Read" && isAnswered) mention(outcome.result, returned)
+    const isOk = outcome._tag === "Ok"
+    if (action._tag === "CompareAndSet") mention(action.from, isOk ? returned : Number.POSITIVE_INFINITY)
+    if (action._tag === "Read" && isOk) mention(outcome.result, returned)
   }
   const value = (of: Value, moment: number) => {
     const text = JSON.stringify(of)
@@ -75,13 +77,15 @@ const kindOf = <Value>(
 }
 
 /**
+ * A register action on one key.
+ *
  * @category models
  * @since 0.1.0
  */
 export type KeyValueAction<Value> = RegisterAction<Value> & { readonly key: string }
 
 /**
- * A register for each key.
+ * The model of a key-value store, with one register per key.
  *
  * @category constructors
  * @since 0.1.0

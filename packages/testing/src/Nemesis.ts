@@ -1,8 +1,8 @@
 /**
- * The faults that `TestCluster` causes.
+ * The faults that `TestCluster` injects.
  *
- * A fault lasts for a random time and is then undone. What a killed node had not written to its disk stays lost. Each
- * run chooses some kinds of faults, because many kinds at once hide what a few of them find.
+ * A fault lasts for a random time and is then undone. A killed node permanently loses what it had not written to disk.
+ * Each run uses a random subset of the fault kinds, because many kinds together mask bugs that a few would expose.
  *
  * @since 0.1.0
  */
@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Struct from "effect/Struct"
 import { proxy, sleep, wrongClock } from "./internal/testCluster/clientFaults.ts"
-import { aWhile, type Disks, type Fault, type Hands, oneOf } from "./internal/testCluster/fault.ts"
+import { randomDelay, type Disks, type Fault, type Hands, oneOf } from "./internal/testCluster/fault.ts"
 import { until } from "./internal/testCluster/waitUntil.ts"
 import type { Simulation } from "./Simulation.ts"
 
@@ -19,33 +19,33 @@ export type { Disks, Fault, Hands } from "./internal/testCluster/fault.ts"
 export type { ProxyFaults } from "./internal/testCluster/simulatedHttp.ts"
 
 /** Chooses the leader half of the time, and otherwise any node. */
-const victim = Effect.fnUntraced(function*(hands: Hands) {
-  const leader = yield* hands.leader
+const victim = Effect.fnUntraced(function*(controls: Hands) {
+  const leader = yield* controls.leader
   const isLeader = (yield* Random.nextIntBetween(0, 1)) === 1
-  return isLeader && leader !== undefined ? leader.id : (yield* oneOf(hands.ids)) ?? ""
+  return isLeader && leader !== undefined ? leader.id : (yield* oneOf(controls.ids)) ?? ""
 })
 
-/** Does harm to one node for a while. */
-const toOne = (
+/** A fault that affects one node for a random time. */
+const onNode = (
   name: string,
-  harm: (hands: Hands, id: string) => Effect.Effect<void, never, Simulation>,
-  undo: (hands: Hands, id: string) => Effect.Effect<void, never, Simulation>
+  inject: (controls: Hands, id: string) => Effect.Effect<void, never, Simulation>,
+  undo: (controls: Hands, id: string) => Effect.Effect<void, never, Simulation>
 ): Fault => ({
   name,
-  happen: Effect.fnUntraced(function*(hands) {
-    const id = yield* victim(hands)
-    yield* Effect.ensuring(Effect.andThen(harm(hands, id), aWhile), undo(hands, id))
+  happen: Effect.fnUntraced(function*(controls) {
+    const id = yield* victim(controls)
+    yield* Effect.ensuring(Effect.andThen(inject(controls, id), randomDelay), undo(controls, id))
   })
 })
 
-/** Changes the network for a while. */
-const onNetwork = (name: string, harm: (hands: Hands) => Effect.Effect<void>): Fault => ({
+/** A fault that affects the network for a random time. */
+const onNetwork = (name: string, inject: (controls: Hands) => Effect.Effect<void>): Fault => ({
   name,
-  happen: (hands) => Effect.ensuring(Effect.andThen(harm(hands), aWhile), hands.network.heal)
+  happen: (controls) => Effect.ensuring(Effect.andThen(inject(controls), randomDelay), controls.network.heal)
 })
 
 /**
- * Splits the network into two groups.
+ * Partitions the network into two groups.
  *
  * @category faults
  * @since 0.1.0
@@ -60,7 +60,7 @@ export const partition: Fault = onNetwork(
 )
 
 /**
- * Cuts some links in one direction only. So a leader may be able to send and not to receive, or the other way round.
+ * Cuts some links in one direction, so a leader may be able to send but not receive, or the reverse.
  *
  * @category faults
  * @since 0.1.0
@@ -75,18 +75,18 @@ export const oneWay: Fault = onNetwork(
 )
 
 /**
- * Cuts one node off. Half of the time this is the leader.
+ * Partitions one node from the rest. Half of the time it is the leader.
  *
  * @category faults
  * @since 0.1.0
  */
 export const isolate: Fault = onNetwork(
   "isolate",
-  (hands) => Effect.flatMap(victim(hands), (id) => hands.network.isolate(id))
+  (controls) => Effect.flatMap(victim(controls), (id) => controls.network.isolate(id))
 )
 
 /**
- * Loses, repeats, delays and reorders messages.
+ * Drops, duplicates, delays and reorders messages.
  *
  * @category faults
  * @since 0.1.0
@@ -94,13 +94,13 @@ export const isolate: Fault = onNetwork(
 export const flaky: Fault = {
   name: "flaky",
   happen: ({ network }) => {
-    const share = (most: number) => Effect.map(Random.nextIntBetween(0, 100), (percent) => (percent / 100) * most)
-    const harm = Effect.gen(function*() {
-      const [loss, duplication, reorder] = [yield* share(0.4), yield* share(0.3), yield* share(0.5)]
+    const probability = (max: number) => Effect.map(Random.nextIntBetween(0, 100), (percent) => (percent / 100) * max)
+    const inject = Effect.gen(function*() {
+      const [loss, duplication, reorder] = [yield* probability(0.4), yield* probability(0.3), yield* probability(0.5)]
       yield* network.change({ loss, duplication, reorder, delay: [0, yield* Random.nextIntBetween(0, 60)] })
     })
     const undo = network.change({ loss: 0, duplication: 0, reorder: 0, delay: [0, 0] })
-    return Effect.ensuring(Effect.andThen(harm, aWhile), undo)
+    return Effect.ensuring(Effect.andThen(inject, randomDelay), undo)
   }
 }
 
@@ -110,54 +110,54 @@ export const flaky: Fault = {
  * @category faults
  * @since 0.1.0
  */
-export const kill: Fault = toOne("kill", (hands, id) => hands.kill(id), (hands, id) => hands.start(id))
+export const kill: Fault = onNode("kill", (controls, id) => controls.kill(id), (controls, id) => controls.start(id))
 
 /**
- * Kills all nodes at once and restarts them.
+ * Kills all nodes together and restarts them.
  *
  * @category faults
  * @since 0.1.0
  */
 export const killAll: Fault = {
   name: "kill-all",
-  happen: (hands) =>
+  happen: (controls) =>
     Effect.ensuring(
-      Effect.andThen(Effect.forEach(hands.ids, hands.kill, { discard: true }), aWhile),
-      Effect.forEach(hands.ids, hands.start, { discard: true })
+      Effect.andThen(Effect.forEach(controls.ids, controls.kill, { discard: true }), randomDelay),
+      Effect.forEach(controls.ids, controls.start, { discard: true })
     )
 }
 
 /**
- * Stops and restarts the nodes one after the other, as an upgrade does.
+ * Stops and restarts the nodes one at a time, as in a rolling upgrade.
  *
  * @category faults
  * @since 0.1.0
  */
 export const rollingRestart: Fault = {
   name: "rolling-restart",
-  happen: (hands) =>
+  happen: (controls) =>
     Effect.forEach(
-      hands.ids,
-      (id) => Effect.ensuring(Effect.andThen(hands.stop(id), Effect.sleep(50)), hands.start(id)),
+      controls.ids,
+      (id) => Effect.ensuring(Effect.andThen(controls.stop(id), Effect.sleep(50)), controls.start(id)),
       { discard: true }
     )
 }
 
 /**
- * Pauses a node, as a long garbage collection or the migration of a virtual machine does.
+ * Pauses a node, like a long garbage collection or a virtual machine migration.
  *
  * @category faults
  * @since 0.1.0
  */
-export const pause: Fault = toOne("pause", (hands, id) => hands.pause(id), (hands, id) => hands.resume(id))
+export const pause: Fault = onNode("pause", (controls, id) => controls.pause(id), (controls, id) => controls.resume(id))
 
 /**
- * Slows down the disk of a node, up to a standstill.
+ * Slows down a node's disk, up to a stall.
  *
  * @category faults
  * @since 0.1.0
  */
-export const slowDisk: Fault = toOne(
+export const slowDisk: Fault = onNode(
   "slow-disk",
   Effect.fnUntraced(function*({ latency }, id) {
     latency.set(id, (yield* oneOf([20, 200, 3000])) ?? 20)
@@ -165,84 +165,84 @@ export const slowDisk: Fault = toOne(
   ({ latency }, id) => Effect.sync(() => void latency.delete(id))
 )
 
-/** Sends a request to the leader and ignores the answer. */
-const asked = (name: string, ask: (hands: Hands) => Effect.Effect<unknown, unknown>): Fault => ({
+/** A fault that sends a request to the leader and ignores the response. */
+const requestFault = (name: string, request: (controls: Hands) => Effect.Effect<unknown, unknown>): Fault => ({
   name,
-  happen: (hands) => Effect.asVoid(Effect.option(Effect.timeout(ask(hands), 3000)))
+  happen: (controls) => Effect.asVoid(Effect.option(Effect.timeout(request(controls), 3000)))
 })
 
 /**
- * Transfers the leadership.
+ * Transfers leadership to a random node.
  *
  * @category faults
  * @since 0.1.0
  */
-export const transfer: Fault = asked(
+export const transfer: Fault = requestFault(
   "transfer",
-  Effect.fnUntraced(function*(hands) {
-    const to = (yield* oneOf(hands.ids)) ?? ""
-    yield* (yield* hands.leader)?.raft.transfer(to) ?? Effect.void
+  Effect.fnUntraced(function*(controls) {
+    const to = (yield* oneOf(controls.ids)) ?? ""
+    yield* (yield* controls.leader)?.raft.transfer(to) ?? Effect.void
   })
 )
 
 /**
- * Takes a snapshot, which shortens the log.
+ * Takes a snapshot on the leader, which compacts the log.
  *
  * @category faults
  * @since 0.1.0
  */
-export const snapshot: Fault = asked(
+export const snapshot: Fault = requestFault(
   "snapshot",
-  Effect.fnUntraced(function*(hands) {
-    yield* (yield* hands.leader)?.raft.snapshot ?? Effect.void
+  Effect.fnUntraced(function*(controls) {
+    yield* (yield* controls.leader)?.raft.snapshot ?? Effect.void
   })
 )
 
 /**
- * Demotes a voter, and promotes it again after a while.
+ * Demotes a voter, and promotes it again after a random time.
  *
  * @category faults
  * @since 0.1.0
  */
 export const demotion: Fault = {
   name: "demotion",
-  happen: Effect.fnUntraced(function*(hands) {
-    const id = (yield* oneOf(hands.ids)) ?? ""
+  happen: Effect.fnUntraced(function*(controls) {
+    const id = (yield* oneOf(controls.ids)) ?? ""
     const change = (_tag: "Demote" | "Promote") =>
       Effect.flatMap(
-        hands.leader,
+        controls.leader,
         (leader) => Effect.option(Effect.timeout(leader?.raft.changeMembership({ _tag, id }) ?? Effect.void, 3000))
       )
-    yield* Effect.andThen(change("Demote"), aWhile)
-    // The demotion must be undone: without voters the cluster could not decide anything.
+    yield* Effect.andThen(change("Demote"), randomDelay)
+    // The demotion must be undone, or the cluster could run out of voters.
     yield* Effect.repeat(change("Promote"), { times: 3 })
   })
 }
 
 /**
- * Does harm to as many disks at once as the cluster must survive, or to fewer, and waits until the cluster is whole
- * again. `harm` returns the node to start afterwards.
+ * A fault that affects at most as many disks as the cluster must tolerate, then waits until the cluster is repaired.
+ * `inject` returns the node to start afterwards.
  */
-const onDisks = (name: string, harm: (disks: Disks, id: string) => Effect.Effect<string>): Fault => ({
+const onDisks = (name: string, inject: (disks: Disks, id: string) => Effect.Effect<string>): Fault => ({
   name,
-  happen: Effect.fnUntraced(function*(hands) {
-    const { disks } = hands
+  happen: Effect.fnUntraced(function*(controls) {
+    const { disks } = controls
     const spare = disks === undefined ? 0 : yield* until(disks.spare)
     if (disks === undefined || spare === 0) return
-    const first = yield* victim(hands)
-    const others = (yield* Random.shuffle(hands.ids)).filter((id) => id !== first)
+    const first = yield* victim(controls)
+    const others = (yield* Random.shuffle(controls.ids)).filter((id) => id !== first)
     const victims = [first, ...others].slice(0, yield* Random.nextIntBetween(1, spare))
-    const harmed = yield* Effect.forEach(victims, (id) => harm(disks, id))
-    yield* Effect.ensuring(aWhile, Effect.forEach(harmed, hands.start, { discard: true }))
+    const affected = yield* Effect.forEach(victims, (id) => inject(disks, id))
+    yield* Effect.ensuring(randomDelay, Effect.forEach(affected, controls.start, { discard: true }))
     yield* until(disks.repair)
   })
 })
 
 /**
- * Kills a node and damages its log. When it starts again, the leader sends it what it lacks.
+ * Kills a node and corrupts its log. After the restart, the leader sends it the missing entries.
  *
- * Disks are damaged and lost only while the cluster can bear it: a majority keeps everything. So this and `lostDisk` do
- * nothing to three nodes of which one is a witness, nor to a cluster with a storage of your own.
+ * Disks are corrupted or lost only while a quorum keeps all data. This fault and `lostDisk` therefore have no effect on
+ * a three-node cluster with a witness, or on a cluster with custom storage.
  *
  * @category faults
  * @since 0.1.0
@@ -253,7 +253,7 @@ export const damagedDisk: Fault = onDisks(
 )
 
 /**
- * Takes a node away with its disk. A new node under a new name takes its place, as the guide tells operators to do.
+ * Permanently removes a node and its disk, and replaces it with a node with a new ID, as the guide recommends.
  *
  * @category faults
  * @since 0.1.0
@@ -261,59 +261,59 @@ export const damagedDisk: Fault = onDisks(
 export const lostDisk: Fault = onDisks("lost-disk", (disks, id) => disks.lose(id))
 
 /**
- * Replaces all members, one after the other, by new nodes under new names.
+ * Replaces all members, one at a time, with nodes that have new IDs.
  *
  * @category faults
  * @since 0.1.0
  */
 export const turnover: Fault = {
   name: "turnover",
-  happen: Effect.fnUntraced(function*(hands) {
-    const { disks } = hands
+  happen: Effect.fnUntraced(function*(controls) {
+    const { disks } = controls
     if (disks?.replace === undefined) return
-    for (const id of yield* Random.shuffle(hands.ids)) {
+    for (const id of yield* Random.shuffle(controls.ids)) {
       if ((yield* until(disks.spare)) === 0) return
-      yield* hands.start(yield* disks.replace(id))
-      yield* Effect.ensuring(until(disks.repair), hands.stop(id))
+      yield* controls.start(yield* disks.replace(id))
+      yield* Effect.ensuring(until(disks.repair), controls.stop(id))
     }
   })
 }
 
 /**
- * Changes the priorities of the members for a while. A member with priority 0 keeps it.
+ * Changes the members' priorities for a random time. A member with priority 0 keeps it.
  *
  * @category faults
  * @since 0.1.0
  */
 export const priorities: Fault = {
   name: "priorities",
-  happen: Effect.fnUntraced(function*(hands) {
-    const leader = yield* hands.leader
+  happen: Effect.fnUntraced(function*(controls) {
+    const leader = yield* controls.leader
     if (leader === undefined) return
     const { members: before, membershipIndex } = yield* leader.raft.status
-    if (before.length !== hands.ids.length || before.some(({ role }) => role !== "voter")) return
+    if (before.length !== controls.ids.length || before.some(({ role }) => role !== "voter")) return
     const described = before.map(Struct.omit(["role"]))
     const voters = before.map(({ id }) => id)
-    const drawn = yield* Effect.forEach(described, (member) =>
+    const randomized = yield* Effect.forEach(described, (member) =>
       member.priority === 0
         ? Effect.succeed(member)
         : Effect.map(Random.nextIntBetween(1, 3), (priority) => ({ ...member, priority })))
     const change = (members: typeof described, expected?: number) =>
       Effect.flatMap(
-        hands.leader,
+        controls.leader,
         (leading) =>
           Effect.option(Effect.timeout(
             leading?.raft.changeMembership({ _tag: "Replace", members, voters }, { expected }) ?? Effect.void,
             3000
           ))
       )
-    yield* Effect.andThen(change(drawn, membershipIndex), aWhile)
+    yield* Effect.andThen(change(randomized, membershipIndex), randomDelay)
     yield* change(described)
   })
 }
 
 /**
- * All kinds of faults that clusters meet.
+ * The default faults for a cluster.
  *
  * @category faults
  * @since 0.1.0
@@ -339,14 +339,14 @@ export const all: ReadonlyArray<Fault> = [
 ]
 
 /**
- * The kinds of faults that clients outside of the cluster meet.
+ * The default faults for remote clients.
  *
  * @category faults
  * @since 0.1.0
  */
 export const allOutside: ReadonlyArray<Fault> = [sleep, proxy, flaky]
 
-/** Chooses the kinds of faults for one run, each with a probability of one half. */
+/** Selects the fault kinds for one run, each with probability one half. */
 export const selection = (faults: ReadonlyArray<Fault>): Effect.Effect<ReadonlyArray<Fault>> =>
   Effect.map(
     Effect.forEach(faults, (fault) => Effect.map(Random.nextIntBetween(0, 1), (coin) => coin === 1 ? [fault] : [])),
@@ -356,10 +356,10 @@ export const selection = (faults: ReadonlyArray<Fault>): Effect.Effect<ReadonlyA
     }
   )
 
-/** Causes one of the faults and returns its name. */
-export const strike = Effect.fnUntraced(function*(faults: ReadonlyArray<Fault>, hands: Hands) {
+/** Injects one of the faults at random and returns its name. */
+export const strike = Effect.fnUntraced(function*(faults: ReadonlyArray<Fault>, controls: Hands) {
   const fault = yield* oneOf(faults)
   if (fault === undefined) return undefined
-  yield* fault.happen(hands)
+  yield* fault.happen(controls)
   return fault.name
 })

@@ -1,14 +1,14 @@
 /**
- * One operation of one client.
+ * A client operation in a history.
  *
- * `invoked` and `returned` are order numbers: places in one sequence of the events of all clients. They are no times,
- * because clocks are not exact enough to order events. The operation took effect at some point between the two.
+ * `invoked` and `returned` are order numbers: positions in one sequence of the events of all clients. They are not
+ * times, because clocks are too imprecise to order events. The operation took effect at some point between the two.
  *
  * @since 0.1.0
  */
 
 /**
- * What the client may conclude.
+ * The outcome of an operation, as far as the client can determine it.
  *
  * - `Ok`: the operation took effect once, with this result.
  * - `Fail`: the operation did not take effect and never will.
@@ -23,6 +23,8 @@ export type Outcome<Result> =
   | { readonly _tag: "Unknown" }
 
 /**
+ * An action of one client, with its interval and outcome.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -30,9 +32,9 @@ export interface Operation<Action, Result> {
   /** A client has one operation at a time. */
   readonly client: string
   readonly action: Action
-  /** The order number of the beginning. */
+  /** The order number of the invocation. */
   readonly invoked: number
-  /** The order number of the end. Undefined if the client never learned the outcome, which is `Unknown` then. */
+  /** The order number of the response. Undefined if there was none, in which case the outcome is `Unknown`. */
   readonly returned: number | undefined
   readonly outcome: Outcome<Result>
 }

@@ -1,8 +1,8 @@
 /**
- * A test suite for implementations of Effect's `PersistedQueueStore`.
+ * Conformance suite for implementations of Effect's `PersistedQueueStore`.
  *
- * It takes a layer, so that Effect's own store in memory can be tried beside yours. Time is virtual and passes by
- * itself: see `RunningClock`.
+ * It takes a layer, so you can also run it against Effect's in-memory store for comparison. Time is virtual and
+ * advances automatically: see `RunningClock`.
  *
  * ```ts
  * PersistedQueueStoreTest.suite("MyStore", MyStore.layer)
@@ -22,7 +22,7 @@ import * as Schema from "effect/Schema"
 import * as RunningClock from "./RunningClock.ts"
 
 type Services = PersistedQueue.PersistedQueueStore | PersistedQueue.PersistedQueueFactory
-type Case = readonly [sentence: string, check: Effect.Effect<void, unknown, Services>]
+type Case = readonly [title: string, check: Effect.Effect<void, unknown, Services>]
 
 const make = (
   options: { readonly maxAttempts?: number; readonly retrySchedule?: Schedule.Schedule<unknown, number> } = {}
@@ -30,7 +30,7 @@ const make = (
 
 type Queue = Effect.Success<ReturnType<typeof make>>
 
-/** Takes a number, or finds none within some seconds. */
+/** Takes a number, or returns none after four seconds. */
 const takeNow = (queue: Queue) => Effect.timeoutOption(queue.take(Effect.succeed), "4 seconds")
 const takeAll = Effect.fnUntraced(function*(queue: Queue) {
   const found: Array<number> = []
@@ -40,7 +40,7 @@ const takeAll = Effect.fnUntraced(function*(queue: Queue) {
 
 const order: ReadonlyArray<Case> = [
   [
-    "gives each element to one worker, the first one first",
+    "delivers each element to one worker, in FIFO order",
     Effect.gen(function*() {
       const queue = yield* make()
       yield* Effect.forEach([1, 2, 3], (value) => queue.offer(value))
@@ -48,7 +48,7 @@ const order: ReadonlyArray<Case> = [
     })
   ],
   [
-    "wakes a worker that waits, and gives it a delayed element at its time",
+    "delivers a delayed element to a waiting worker when it is due",
     Effect.gen(function*() {
       const queue = yield* make()
       const worker = yield* Effect.forkChild(queue.take(Effect.succeed))
@@ -61,7 +61,7 @@ const order: ReadonlyArray<Case> = [
     })
   ],
   [
-    "leaves an element with its worker, however long the work takes",
+    "does not redeliver an element while its worker is still running",
     Effect.gen(function*() {
       const queue = yield* make()
       yield* queue.offer(1)
@@ -72,7 +72,7 @@ const order: ReadonlyArray<Case> = [
     })
   ],
   [
-    "takes an id once; with `untilExecuted` again after the work, behind the others",
+    "deduplicates by ID; with `untilExecuted`, enqueues the ID again once it was processed",
     Effect.gen(function*() {
       const queue = yield* make()
       const again = { id: "a", deduplicate: "untilExecuted" } as const
@@ -90,7 +90,7 @@ const order: ReadonlyArray<Case> = [
 
 const failures: ReadonlyArray<Case> = [
   [
-    "gives a failed element to a worker again, after the delay of the schedule and as often as it may",
+    "retries a failed element after the schedule's delay, up to `maxAttempts`",
     Effect.gen(function*() {
       const queue = yield* make({ maxAttempts: 2, retrySchedule: Schedule.spaced("2 seconds") })
       yield* queue.offer(1)
@@ -104,20 +104,20 @@ const failures: ReadonlyArray<Case> = [
     })
   ],
   [
-    "gives the element of an interrupted worker to another one, without counting the attempt",
+    "redelivers the element of an interrupted worker without counting the attempt",
     Effect.gen(function*() {
       const queue = yield* make()
-      const hasBegun = yield* Deferred.make<void>()
+      const started = yield* Deferred.make<void>()
       yield* queue.offer(1)
-      const work = () => Effect.andThen(Deferred.succeed(hasBegun, undefined), Effect.never)
+      const work = () => Effect.andThen(Deferred.succeed(started, undefined), Effect.never)
       const worker = yield* Effect.forkChild(queue.take(work))
-      yield* Deferred.await(hasBegun)
+      yield* Deferred.await(started)
       yield* Fiber.interrupt(worker)
       assert.strictEqual(yield* queue.take((_, { attempts }) => Effect.succeed(attempts)), 1)
     })
   ],
   [
-    "gives up an element that cannot be decoded, and goes on with the next one",
+    "skips an element that cannot be decoded, and delivers the next one",
     Effect.gen(function*() {
       const store = yield* PersistedQueue.PersistedQueueStore
       const queue = yield* make()
@@ -127,7 +127,7 @@ const failures: ReadonlyArray<Case> = [
     })
   ],
   [
-    "forgets the ids of what is done after its time, and of what has failed only if it is told to",
+    "expires completed IDs after `timeToLive`, and failed IDs only if `failedTimeToLive` is set",
     Effect.gen(function*() {
       const store = yield* PersistedQueue.PersistedQueueStore
       const queue = yield* make({ maxAttempts: 1 })
@@ -152,7 +152,7 @@ const failures: ReadonlyArray<Case> = [
 ]
 
 /**
- * Returns the tests without declaring them, for test runners other than Vitest.
+ * The test cases, for runners other than Vitest.
  *
  * @category testing
  * @since 0.1.0
@@ -160,7 +160,7 @@ const failures: ReadonlyArray<Case> = [
 export const cases: ReadonlyArray<Case> = [...order, ...failures]
 
 /**
- * Declares the tests in Vitest, under `name`. Each gets a store of its own.
+ * Declares the tests in Vitest under `name`. Each test gets a new store.
  *
  * @category testing
  * @since 0.1.0
@@ -168,8 +168,8 @@ export const cases: ReadonlyArray<Case> = [...order, ...failures]
 export const suite = <E>(name: string, layer: Layer.Layer<PersistedQueue.PersistedQueueStore, E>): void => {
   const queues = Layer.provideMerge(PersistedQueue.layer, layer)
   describe(`${name} as PersistedQueueStore`, () => {
-    for (const [sentence, check] of cases) {
-      it.effect(sentence, () => Effect.provide(check, [queues, RunningClock.layer]))
+    for (const [title, check] of cases) {
+      it.effect(title, () => Effect.provide(check, [queues, RunningClock.layer]))
     }
   })
 }

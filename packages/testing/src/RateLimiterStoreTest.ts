@@ -1,8 +1,8 @@
 /**
- * A test suite for implementations of Effect's `RateLimiterStore`.
+ * Conformance suite for implementations of Effect's `RateLimiterStore`.
  *
- * It takes a layer, so that Effect's own store in memory can be tried beside yours. Time is virtual and passes by
- * itself: see `RunningClock`.
+ * It takes a layer, so you can also run it against Effect's in-memory store for comparison. Time is virtual and
+ * advances automatically: see `RunningClock`.
  *
  * ```ts
  * RateLimiterStoreTest.suite("MyStore", MyStore.layer)
@@ -17,9 +17,9 @@ import type * as Layer from "effect/Layer"
 import { RateLimiterStore } from "effect/persistence/RateLimiter"
 import * as RunningClock from "./RunningClock.ts"
 
-type Case = readonly [sentence: string, check: Effect.Effect<void, unknown, RateLimiterStore>]
+type Case = readonly [title: string, check: Effect.Effect<void, unknown, RateLimiterStore>]
 
-/** The clock of a store may be behind by some milliseconds. */
+/** Compares with a tolerance, because a store's clock may lag by a few milliseconds. */
 const areClose = (found: readonly [number, number], expected: readonly [number, number]) => {
   assert.closeTo(found[0], expected[0], 0.001)
   assert.closeTo(found[1], expected[1], 20)
@@ -27,33 +27,33 @@ const areClose = (found: readonly [number, number], expected: readonly [number, 
 
 const fixed: ReadonlyArray<Case> = [
   [
-    "opens a window with its first token, and does not make it longer",
+    "starts a window at its first token, and does not extend it",
     Effect.gen(function*() {
       const store = yield* RateLimiterStore
-      const ask = store.fixedWindow({ key: "a", tokens: 1, limit: 2, refillRate: Duration.seconds(5) })
-      areClose(yield* ask, [1, 10_000])
+      const consume = store.fixedWindow({ key: "a", tokens: 1, limit: 2, refillRate: Duration.seconds(5) })
+      areClose(yield* consume, [1, 10_000])
       yield* Effect.sleep("4 seconds")
-      areClose(yield* ask, [2, 6000])
-      areClose(yield* ask, [3, 6000])
+      areClose(yield* consume, [2, 6000])
+      areClose(yield* consume, [3, 6000])
       areClose(yield* store.fixedWindow({ key: "b", tokens: 1, limit: 2, refillRate: Duration.seconds(5) }), [
         1,
         10_000
       ])
       yield* Effect.sleep("6100 millis")
-      areClose(yield* ask, [1, 10_000])
+      areClose(yield* consume, [1, 10_000])
     })
   ],
   [
-    "makes a window without a limit longer with each token",
+    "extends a window without a limit for each token",
     Effect.gen(function*() {
       const store = yield* RateLimiterStore
-      const ask = store.fixedWindow({ key: "a", tokens: 2, limit: undefined, refillRate: Duration.seconds(1) })
-      areClose(yield* ask, [2, 2000])
-      areClose(yield* ask, [4, 4000])
+      const consume = store.fixedWindow({ key: "a", tokens: 2, limit: undefined, refillRate: Duration.seconds(1) })
+      areClose(yield* consume, [2, 2000])
+      areClose(yield* consume, [4, 4000])
     })
   ],
   [
-    "refills a bucket token by token, and keeps parts of tokens",
+    "refills a bucket one token at a time, and keeps fractional tokens",
     Effect.gen(function*() {
       const store = yield* RateLimiterStore
       const bucket = { key: "a", limit: 3, refillRate: Duration.seconds(2) }
@@ -71,7 +71,7 @@ const fixed: ReadonlyArray<Case> = [
 
 const adaptive: ReadonlyArray<Case> = [
   [
-    "waits as long as a server says, counts what it allows then, and keeps to that after the next refusal",
+    "waits for Retry-After, measures the allowed rate, and enforces it after the next 429",
     Effect.gen(function*() {
       const store = yield* RateLimiterStore
       const take = (tokens: number) =>
@@ -79,23 +79,23 @@ const adaptive: ReadonlyArray<Case> = [
           store.adaptiveConsume({ key: "a", tokens, fallbackLimit: 10, fallbackWindow: Duration.minutes(1) }),
           ({ delay, epoch, phase }) => [phase, epoch, Math.round(Duration.toMillis(delay) / 100) / 10] as const
         )
-      const refuse = (epoch: number, seconds: number) =>
+      const reject = (epoch: number, seconds: number) =>
         store.adaptiveFeedback({ key: "a", epoch, tokens: 1, status: 429, retryAfter: Duration.seconds(seconds) })
       assert.deepStrictEqual(yield* take(1), ["inactive", 0, 0])
-      yield* refuse(0, 5)
+      yield* reject(0, 5)
       assert.deepStrictEqual(yield* take(1), ["cooldown", 0, 5])
       yield* Effect.sleep("5100 millis")
       assert.deepStrictEqual(yield* take(1), ["learning", 1, 0])
-      yield* refuse(0, 5)
+      yield* reject(0, 5)
       assert.deepStrictEqual(yield* take(4), ["learning", 1, 0])
-      yield* refuse(1, 4)
+      yield* reject(1, 4)
       assert.deepStrictEqual(yield* take(1), ["learned", 2, 4])
-      yield* refuse(2, 3)
+      yield* reject(2, 3)
       assert.deepStrictEqual(yield* take(1), ["cooldown", 2, 3])
     })
   ],
   [
-    "learns nothing from other answers",
+    "ignores responses other than a 429 with Retry-After",
     Effect.gen(function*() {
       const store = yield* RateLimiterStore
       yield* store.adaptiveFeedback({ key: "a", epoch: 0, tokens: 1, status: 200, retryAfter: Duration.seconds(9) })
@@ -107,7 +107,7 @@ const adaptive: ReadonlyArray<Case> = [
 ]
 
 /**
- * Returns the tests without declaring them, for test runners other than Vitest.
+ * The test cases, for runners other than Vitest.
  *
  * @category testing
  * @since 0.1.0
@@ -115,15 +115,15 @@ const adaptive: ReadonlyArray<Case> = [
 export const cases: ReadonlyArray<Case> = [...fixed, ...adaptive]
 
 /**
- * Declares the tests in Vitest, under `name`. Each gets a store of its own.
+ * Declares the tests in Vitest under `name`. Each test gets a new store.
  *
  * @category testing
  * @since 0.1.0
  */
 export const suite = <E>(name: string, layer: Layer.Layer<RateLimiterStore, E>): void => {
   describe(`${name} as RateLimiterStore`, () => {
-    for (const [sentence, check] of cases) {
-      it.effect(sentence, () => Effect.provide(check, [layer, RunningClock.layer]))
+    for (const [title, check] of cases) {
+      it.effect(title, () => Effect.provide(check, [layer, RunningClock.layer]))
     }
   })
 }

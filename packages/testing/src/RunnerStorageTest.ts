@@ -1,7 +1,7 @@
 /**
- * A test suite for implementations of Effect Cluster's `RunnerStorage` that several runners share.
+ * Conformance suite for implementations of Effect Cluster's `RunnerStorage` that several runners share.
  *
- * Effect's own storage in memory is for one runner, and gives every lock to everyone.
+ * Effect's in-memory storage supports only one runner, and grants every lock to every caller.
  *
  * ```ts
  * RunnerStorageTest.suite("MyStorage", MyStorage.layer, { lockExpiration: 35_000 })
@@ -19,11 +19,13 @@ import type * as Layer from "effect/Layer"
 import * as RunningClock from "./RunningClock.ts"
 
 /**
+ * Options for `cases` and `suite`.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Options {
-  /** After so many milliseconds of silence a runner has lost its locks. */
+  /** The time in milliseconds after which an inactive runner loses its locks. */
   readonly lockExpiration: number
 }
 
@@ -33,17 +35,17 @@ const shards = [1, 2, 3].map((id) => ShardId.make("default", id))
 const names = (ids: ReadonlyArray<ShardId.ShardId>) => ids.map(String)
 const runnerAt = (address: RunnerAddress.RunnerAddress) => Runner.make({ address, groups: ["default"], weight: 1 })
 
-type Case = readonly [sentence: string, check: Effect.Effect<void, unknown, RunnerStorage>]
+type Case = readonly [title: string, check: Effect.Effect<void, unknown, RunnerStorage>]
 
 /**
- * Returns the tests without declaring them, for test runners other than Vitest.
+ * Returns the test cases, for runners other than Vitest.
  *
  * @category testing
  * @since 0.1.0
  */
 export const cases = ({ lockExpiration }: Options): ReadonlyArray<Case> => [
   [
-    "gives a lock to one runner, until that runner gives it back",
+    "grants a lock to one runner until that runner releases it",
     Effect.gen(function*() {
       const storage = yield* RunnerStorage
       assert.deepStrictEqual(names(yield* storage.acquire(ann, shards.slice(0, 2))), names(shards.slice(0, 2)))
@@ -55,7 +57,7 @@ export const cases = ({ lockExpiration }: Options): ReadonlyArray<Case> => [
     })
   ],
   [
-    "renews the locks that the runner still has, and no others",
+    "renews only the locks that the runner still holds",
     Effect.gen(function*() {
       const storage = yield* RunnerStorage
       yield* storage.acquire(ann, shards.slice(0, 2))
@@ -66,7 +68,7 @@ export const cases = ({ lockExpiration }: Options): ReadonlyArray<Case> => [
     })
   ],
   [
-    "takes the locks of a silent runner away, and leaves one that is renewed alone for ever",
+    "expires locks that are not renewed, and keeps a renewed lock indefinitely",
     Effect.gen(function*() {
       const storage = yield* RunnerStorage
       yield* storage.acquire(ann, shards)
@@ -79,7 +81,7 @@ export const cases = ({ lockExpiration }: Options): ReadonlyArray<Case> => [
     })
   ],
   [
-    "knows the runners that were heard lately, with their health, and gives each a number of its own",
+    "lists recently active runners with their health, and assigns each a unique ID",
     Effect.gen(function*() {
       const storage = yield* RunnerStorage
       const first = yield* storage.register(runnerAt(ann), true)
@@ -103,15 +105,15 @@ export const cases = ({ lockExpiration }: Options): ReadonlyArray<Case> => [
 ]
 
 /**
- * Declares the tests in Vitest, under `name`. Each gets a storage of its own.
+ * Declares the tests in Vitest under `name`. Each test gets a new storage.
  *
  * @category testing
  * @since 0.1.0
  */
 export const suite = <E>(name: string, layer: Layer.Layer<RunnerStorage, E>, options: Options): void => {
   describe(`${name} as RunnerStorage`, () => {
-    for (const [sentence, check] of cases(options)) {
-      it.effect(sentence, () => Effect.provide(check, [layer, RunningClock.layer]))
+    for (const [title, check] of cases(options)) {
+      it.effect(title, () => Effect.provide(check, [layer, RunningClock.layer]))
     }
   })
 }

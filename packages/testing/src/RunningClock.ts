@@ -1,9 +1,9 @@
 /**
- * Advances the time of a test automatically.
+ * Advances a test's virtual time automatically.
  *
- * Under `it.effect` time is Effect's `TestClock`, which stands still until the test moves it. A cluster needs time to
- * elect a leader, so a test that only waits for an answer would hang. With this layer the clock jumps to the next timer
- * whenever every fiber waits. Timeouts, heartbeats and sleeps then take no real time.
+ * Under `it.effect`, time comes from Effect's `TestClock`, which advances only when the test adjusts it. A cluster
+ * needs time to elect a leader, so a test that only waits for a response would hang. With this layer the clock jumps to
+ * the next timer whenever all fibers are idle, so timeouts, heartbeats and sleeps take no real time.
  *
  * @since 0.1.0
  */
@@ -14,29 +14,29 @@ import type { TestClock } from "effect/testing"
 
 const isTestClock = (clock: Clock.Clock): clock is TestClock.TestClock => "withLive" in clock
 
-/** Before version 4.1.2 of Effect, nobody can ask the clock for the next timer. So time goes on in steps. */
-const isSilent = (clock: TestClock.TestClock): boolean => !("stateUnsafe" in clock)
+/** Before Effect 4.1.2, `TestClock` does not expose its next timer, so time advances in fixed steps. */
+const hidesTimers = (clock: TestClock.TestClock): boolean => !("stateUnsafe" in clock)
 
 const run = Effect.fnUntraced(function*(clock: TestClock.TestClock) {
   while (true) {
     yield* Effect.yieldNow
-    if (isSilent(clock)) {
+    if (hidesTimers(clock)) {
       yield* clock.adjust(1)
       continue
     }
     const [next] = clock.stateUnsafe().sleeps
-    // No fiber sleeps: the test computes, or waits for real I/O.
+    // No fiber is sleeping: the test is computing or waiting for real I/O.
     if (next === undefined) yield* clock.withLive(Effect.sleep(1))
     else yield* clock.setTime(next[0])
   }
 })
 
 /**
- * Advances the `TestClock` of a test for as long as the layer is in use.
+ * A layer that advances the test's `TestClock` while it is in use.
  *
  * **Gotchas**
  *
- * Real files and sockets take real time, and the clock does not wait for them: use `MemoryStorage` and `MemoryNetwork`.
+ * The clock does not wait for real files and sockets, which take real time. Use `MemoryStorage` and `MemoryNetwork`.
  *
  * @category layers
  * @since 0.1.0

@@ -1,13 +1,15 @@
 /**
- * Runs scripts: text with commands for a simulated cluster, and below each command what happened.
+ * Runs golden scripts: commands for a simulated cluster, each followed by its output.
  *
- *   > timeout n1
- *   n1@2 follower last=5@1 commit=0 vote=- ⇨ n1@2 pre-candidate last=5@1 commit=0 vote=-
- *   n1@2 → n2 RequestPreVote last=5@1
+ *     > timeout n1
+ *     n1@2 follower last=5@1 commit=0 vote=- ⇨ n1@2 pre-candidate last=5@1 commit=0 vote=-
+ *     n1@2 → n2 RequestPreVote last=5@1
  *
- * A script always runs in the same way. As a test, compare its text with the text that a run returns. To update the
- * script, write that text back. A line that begins with `✗` is a broken invariant or a wrong command. `ScriptCommands`
- * lists the commands.
+ * Scripts are deterministic. To use one as a test, compare its text with the text that `run` returns; to update it,
+ * write that text back. A line that starts with `✗` reports an invariant violation or an invalid command.
+ * `internal/script/commands.ts` lists the commands.
+ *
+ * @stability experimental
  */
 import { Describe, Log, type Membership, type Message, type Output, type State } from "effect-raft/engine"
 import * as EngineCluster from "./EngineCluster.ts"
@@ -15,70 +17,71 @@ import { commands, type Stage } from "./internal/script/commands.ts"
 import { parseArguments } from "./internal/script/notation.ts"
 
 /**
- * Describes a state. Includes the membership if it is not the founding one, a confirmed origin, and an open transfer.
+ * Formats a state, including the membership if it is not the initial one, a confirmed cluster ID, and a pending
+ * leadership transfer.
  */
-const describeState = (state: State.State, founding: Membership.Membership | undefined): string => {
+const describeState = (state: State.State, initial: Membership.Membership | undefined): string => {
   const { log, transfer } = state
-  const inForce = Describe.members(Log.membership(log))
-  const isFounding = log.boundary.index === 0 || founding === undefined || inForce === Describe.members(founding)
-  const members = log.memberships.length === 0 && isFounding ? "" : ` members=${inForce}`
+  const current = Describe.members(Log.membership(log))
+  const isInitial = log.boundary.index === 0 || initial === undefined || current === Describe.members(initial)
+  const members = log.memberships.length === 0 && isInitial ? "" : ` members=${current}`
   const { origin } = log.boundary.membership
   const cluster = origin === undefined ? "" : ` cluster=${origin}`
   return `${Describe.state(state)}${members}${cluster}${transfer === undefined ? "" : ` transfer=${transfer.to}`}`
 }
 
-const foundingOf = ({ history }: EngineCluster.Cluster): Membership.Membership | undefined => history.snapshots.founding
+const initialMembership = ({ history }: EngineCluster.Cluster): Membership.Membership | undefined => history.snapshots.founding
 
-const speaker = ({ state: { id, term } }: EngineCluster.Node): string => `${id}@${term}`
+const prefixOf = ({ state: { id, term } }: EngineCluster.Node): string => `${id}@${term}`
 
-/** Whether a client or an operator is told this. */
+/** Whether the output is a response to a client or an operator. */
 const isOutcome = ({ _tag }: Output.Output): boolean =>
   !["Write", "Send", "Accepted", "Apply", "TakeSnapshot"].includes(_tag)
 
-/** Prints each step as a change of state and its outputs. An input without an effect is printed as heard. */
-const printer = (stage: () => Stage) => {
+/** Prints each step as a state change and its outputs. An input without effect is printed as `hears`. */
+const printer = (context: () => Stage) => {
   const lost = new Set<Message.Message>()
   const moved = (event: Extract<EngineCluster.Event, { readonly _tag: "Moved" }>): void => {
-    const { cluster, isQuiet, print } = stage()
+    const { cluster, isQuiet, print } = context()
     const { inputs, node, outputs } = event
-    const founding = foundingOf(cluster)
-    const [before, after] = [describeState(event.before, founding), describeState(node.state, founding)]
+    const initial = initialMembership(cluster)
+    const [before, after] = [describeState(event.before, initial), describeState(node.state, initial)]
     if (before !== after && !isQuiet) print(`${before} ⇨ ${after}`)
     if (before === after && !isQuiet && outputs.length === 0 && node.isUp) {
-      for (const input of inputs) print(`${speaker(node)} hears ${Describe.input(input)}`)
+      for (const input of inputs) print(`${prefixOf(node)} hears ${Describe.input(input)}`)
     }
     for (const output of outputs) {
-      const note = output._tag === "Send" && lost.has(output.message) ? " (lost)" : ""
-      if (!isQuiet || isOutcome(output)) print(`${speaker(node)} ${Describe.output(output)}${note}`)
+      const suffix = output._tag === "Send" && lost.has(output.message) ? " (lost)" : ""
+      if (!isQuiet || isOutcome(output)) print(`${prefixOf(node)} ${Describe.output(output)}${suffix}`)
     }
   }
   return (event: EngineCluster.Event): void => {
-    const { isQuiet, print } = stage()
+    const { isQuiet, print } = context()
     if (event._tag === "Moved") return moved(event)
     if (event._tag === "Halted") return print(`${event.node.id} halts: ${event.sentence}`)
     const { flight: { message, to }, isLate, isLost, node } = event
     if (isLost) lost.add(message)
-    const note = isLost ? " (lost)" : ""
-    if (isLate && !isQuiet) print(`${speaker(node)} sends → ${to} ${Describe.message(message)}${note}`)
+    const suffix = isLost ? " (lost)" : ""
+    if (isLate && !isQuiet) print(`${prefixOf(node)} sends → ${to} ${Describe.message(message)}${suffix}`)
   }
 }
 
 /** Runs one command. Prints its error, if any. */
-const perform = (stage: Stage, line: string): void => {
+const perform = (context: Stage, line: string): void => {
   const args = parseArguments(line)
   const [name = "", ...words] = args.words
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined
-  if (command === undefined) return stage.print(`✗ there is no command ${name}`)
+  if (command === undefined) return context.print(`✗ unknown command ${name}`)
   try {
-    command(stage, { words, options: args.options })
+    command(context, { words, options: args.options })
   } catch (error) {
-    stage.print(`✗ ${error instanceof Error ? error.message : String(error)}`)
+    context.print(`✗ ${error instanceof Error ? error.message : String(error)}`)
   }
 }
 
 /** The result of a script. */
 export interface Played {
-  /** The script with the output of this run. Comments, empty lines and commands are unchanged. */
+  /** The script with the output of this run. Comments, blank lines and commands are unchanged. */
   readonly text: string
   readonly cluster: EngineCluster.Cluster
 }
@@ -87,16 +90,16 @@ export interface Played {
 export const play = (text: string, reduce?: EngineCluster.Reduce): Played => {
   const lines: Array<string> = []
   const print = (line: string) => void lines.push(line)
-  const cluster = EngineCluster.make(printer(() => stage), reduce)
+  const cluster = EngineCluster.make(printer(() => context), reduce)
   const describe = ({ isUp, state }: EngineCluster.Node): string =>
-    `${describeState(state, foundingOf(cluster))}${isUp ? "" : " (down)"}`
-  const stage: Stage = { cluster, held: [], plan: undefined, isQuiet: false, print, describe }
-  // Some editors save a byte-order mark, and end lines in the way of Windows.
+    `${describeState(state, initialMembership(cluster))}${isUp ? "" : " (down)"}`
+  const context: Stage = { cluster, held: [], plan: undefined, isQuiet: false, print, describe }
+  // Accept a byte-order mark and CRLF line endings.
   for (const line of text.replace(/^\ufeff/, "").split(/\r?\n/)) {
     if (line === "" || line.startsWith("#")) lines.push(line)
     else if (line.startsWith(">")) {
       lines.push(line)
-      perform(stage, line.slice(1))
+      perform(context, line.slice(1))
     }
   }
   return { text: lines.join("\n"), cluster }

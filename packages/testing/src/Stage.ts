@@ -1,5 +1,5 @@
 /**
- * Nodes on one network, for tests of a transport.
+ * A harness for transport tests: nodes on one network.
  *
  * @since 0.1.0
  */
@@ -13,7 +13,7 @@ import * as Scope from "effect/Scope"
 type NodeId = LogPosition.NodeId
 
 /**
- * The transport of one node, and the address at which other nodes reach it.
+ * A node's endpoint: its transport, and the address at which other nodes reach it.
  *
  * @category models
  * @since 0.1.0
@@ -37,24 +37,24 @@ export interface Actor extends Connection {
 }
 
 /**
- * Lets nodes join one network.
+ * A test network that nodes can join.
  *
  * @category models
  * @since 0.1.0
  */
 export class Stage {
-  readonly #makePlace: (node: NodeId) => Effect.Effect<Place, never, Scope.Scope>
-  readonly #places = new Map<NodeId, Place>()
+  readonly #makeEndpoint: (node: NodeId) => Effect.Effect<Place, never, Scope.Scope>
+  readonly #endpoints = new Map<NodeId, Place>()
 
-  constructor(makePlace: (node: NodeId) => Effect.Effect<Place, never, Scope.Scope>) {
-    this.#makePlace = makePlace
+  constructor(makeEndpoint: (node: NodeId) => Effect.Effect<Place, never, Scope.Scope>) {
+    this.#makeEndpoint = makeEndpoint
   }
 
-  /** Returns the place of the node. It is made once. */
+  /** Returns the node's endpoint, creating it on first use. */
   place(node: NodeId): Effect.Effect<Place, never, Scope.Scope> {
-    const known = this.#places.get(node)
+    const known = this.#endpoints.get(node)
     if (known !== undefined) return Effect.succeed(known)
-    return Effect.tap(this.#makePlace(node), (place) => Effect.sync(() => this.#places.set(node, place)))
+    return Effect.tap(this.#makeEndpoint(node), (endpoint) => Effect.sync(() => this.#endpoints.set(node, endpoint)))
   }
 
   /** Returns the node as a member with its address, for `setMembers`. */
@@ -62,7 +62,7 @@ export class Stage {
     return Effect.map(this.place(node), ({ address }) => ({ id: node, address }))
   }
 
-  /** Joins as this node. It leaves at the end of the test, if not before. */
+  /** Joins the network as this node. The node leaves at the end of the test at the latest. */
   join(
     id: NodeId,
     self: Partial<Self> = {},
@@ -71,21 +71,21 @@ export class Stage {
     return Effect.gen({ self: this }, function*() {
       const { transport } = yield* this.place(id)
       const scope = yield* Effect.acquireRelease(Scope.make(), (scope, exit) => Scope.close(scope, exit))
-      const heard: Array<Envelope> = []
+      const received: Array<Envelope> = []
       const receive = (envelope: Envelope, incarnation: number, past?: Past) => {
-        heard.push(envelope)
+        received.push(envelope)
         onReceive(envelope, incarnation, past)
       }
       const joining = transport.join({ cluster: "test", node: id, incarnation: 1, attributes: {}, ...self }, receive)
       const connection = yield* Scope.provide(joining, scope)
-      return { ...connection, id, heard, leave: Scope.close(scope, Exit.void) }
+      return { ...connection, id, heard: received, leave: Scope.close(scope, Exit.void) }
     })
   }
 
-  /** Joins as each of these nodes, and gives all of them the list of all members. */
+  /** Joins as each of these nodes, and sets all of them as members on each. */
   company<const Ids extends ReadonlyArray<NodeId>>(
     ...ids: Ids
-  ): Effect.Effect<{ readonly [Place in keyof Ids]: Actor }, TransportError, Scope.Scope>
+  ): Effect.Effect<{ readonly [Index in keyof Ids]: Actor }, TransportError, Scope.Scope>
   company(...ids: ReadonlyArray<NodeId>): Effect.Effect<ReadonlyArray<Actor>, TransportError, Scope.Scope> {
     return Effect.gen({ self: this }, function*() {
       const members = yield* Effect.forEach(ids, (id) => this.member(id))
@@ -96,26 +96,24 @@ export class Stage {
   }
 }
 
-/**
- * How long a test waits for something that must happen, in milliseconds. Nothing is concluded from how long it took.
- */
-const patience = 10_000
+/** The timeout for an expected event, in milliseconds. No test depends on the actual duration. */
+const timeout = 10_000
 
 /**
- * Waits until `holds` returns true. Fails with the sentence after ten seconds.
+ * Waits until `holds` returns true. Fails with `description` after ten seconds.
  *
  * @category testing
  * @since 0.1.0
  */
-export const eventually = (sentence: string, holds: () => boolean): Effect.Effect<void> =>
+export const eventually = (description: string, holds: () => boolean): Effect.Effect<void> =>
   Effect.sleep(1).pipe(
     Effect.repeat({ until: () => holds() }),
     Effect.asVoid,
-    Effect.timeoutOrElse({ duration: patience, orElse: () => Effect.sync(() => assert.fail(`never: ${sentence}`)) })
+    Effect.timeoutOrElse({ duration: timeout, orElse: () => Effect.sync(() => assert.fail(`timed out waiting until ${description}`)) })
   )
 
 /**
- * Repeats the message until it arrives, and returns it as it was received.
+ * Resends a message until it arrives, and returns it as received.
  *
  * @category testing
  * @since 0.1.0

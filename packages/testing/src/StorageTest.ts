@@ -1,8 +1,9 @@
 /**
- * A test suite for implementations of `Storage`, with a case for each promise of the contract.
+ * Conformance suite for implementations of `Storage`, with one case per guarantee of the contract.
  *
- * The suite starts nodes on new disks, kills them, and starts them again. It compares what it finds with `Recovery` and
- * checks every payload. It cannot cut the power. Your own tests must show that an acknowledged write survives that.
+ * The suite starts nodes on new disks, kills them and restarts them. It compares the recovered state with `Recovery`
+ * and checks every payload. It cannot simulate power loss, so your own tests must show that acknowledged writes survive
+ * one.
  *
  * ```ts
  * StorageTest.suite("MyStorage", Effect.map(temporaryDirectory, (directory) => MyStorage.layer({ directory })))
@@ -12,26 +13,26 @@
  */
 import { describe } from "@effect/vitest"
 import { alarmCases } from "./internal/suites/storage/alarms.ts"
-import * as Damage from "./internal/suites/storage/corruption.ts"
-import { deathCases } from "./internal/suites/storage/crashes.ts"
-import { currentCases, meanwhileCases, readingCases } from "./internal/suites/storage/currentSnapshot.ts"
-import type * as Life from "./internal/suites/storage/fixtures.ts"
-import { chunkCases, endingCases, installCases, refusalCases } from "./internal/suites/storage/installSnapshot.ts"
+import * as Corruption from "./internal/suites/storage/corruption.ts"
+import { crashCases } from "./internal/suites/storage/crashes.ts"
+import { currentCases, concurrentSnapshotCases, readingCases } from "./internal/suites/storage/currentSnapshot.ts"
+import type * as Fixtures from "./internal/suites/storage/fixtures.ts"
+import { chunkCases, chunkSequenceCases, installCases, rejectionCases } from "./internal/suites/storage/installSnapshot.ts"
 import { boundaryCases, growthCases, identityCases, truncationCases } from "./internal/suites/storage/log.ts"
-import { foundCases, lostCases } from "./internal/suites/storage/memberships.ts"
+import { membershipRecoveryCases, membershipRemovalCases } from "./internal/suites/storage/memberships.ts"
 import { openCases } from "./internal/suites/storage/open.ts"
 import { boundsCases, payloadCases } from "./internal/suites/storage/reads.ts"
 import { growingCases, interruptedCases, stagingCases, takingCases } from "./internal/suites/storage/takeSnapshot.ts"
 import { hardStateCases, orderCases } from "./internal/suites/storage/writes.ts"
 
 /**
- * Makes a new, empty disk and returns a layer that opens it. The suite builds the layer many times, sometimes twice at
- * the same time. The disk may be deleted when the scope closes.
+ * An effect that creates an empty disk and returns a layer that opens it. The suite builds the layer many times,
+ * sometimes twice concurrently. The disk may be deleted when the scope closes.
  *
  * @category models
  * @since 0.1.0
  */
-export type MakeDisk<E> = Life.MakeDisk<E>
+export type MakeDisk<E> = Fixtures.MakeDisk<E>
 
 /**
  * Declares the test cases under `name`.
@@ -49,8 +50,8 @@ export const suite = <E>(name: string, makeDisk: MakeDisk<E>): void => {
     truncationCases(makeDisk)
     boundaryCases(makeDisk)
     identityCases(makeDisk)
-    foundCases(makeDisk)
-    lostCases(makeDisk)
+    membershipRecoveryCases(makeDisk)
+    membershipRemovalCases(makeDisk)
     boundsCases(makeDisk)
     payloadCases(makeDisk)
     takingCases(makeDisk)
@@ -58,32 +59,32 @@ export const suite = <E>(name: string, makeDisk: MakeDisk<E>): void => {
     interruptedCases(makeDisk)
     growingCases(makeDisk)
     currentCases(makeDisk)
-    meanwhileCases(makeDisk)
+    concurrentSnapshotCases(makeDisk)
     readingCases(makeDisk)
     chunkCases(makeDisk)
-    endingCases(makeDisk)
-    refusalCases(makeDisk)
+    chunkSequenceCases(makeDisk)
+    rejectionCases(makeDisk)
     installCases(makeDisk)
-    deathCases(makeDisk)
+    crashCases(makeDisk)
   })
 }
 
 /**
- * Makes a new, empty disk. Returns the layer that opens it, as for `suite`, and a function that damages the record of
- * an entry while no layer has the disk open.
+ * An effect that creates an empty disk. It returns the layer that opens the disk, as for `suite`, and a function that
+ * corrupts an entry's record while the disk is closed.
  *
  * @category models
  * @since 0.1.0
  */
-export type MakeDamageableDisk<E> = Damage.MakeDamageableDisk<E>
+export type MakeDamageableDisk<E> = Corruption.MakeDamageableDisk<E>
 
 /**
- * Declares the test cases for a storage that reports damage as `damaged`. A storage that refuses a damaged disk with
- * `Corrupt` keeps the contract too and does not need them.
+ * Declares the test cases for a storage that reports corruption in `damaged`. A storage that rejects a corrupt disk
+ * with `Corrupt` also satisfies the contract, and does not need these cases.
  *
  * @category testing
  * @since 0.1.0
  */
 export const damageSuite = <E>(name: string, makeDisk: MakeDamageableDisk<E>): void => {
-  Damage.damageCases(name, makeDisk)
+  Corruption.corruptionCases(name, makeDisk)
 }

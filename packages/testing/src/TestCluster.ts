@@ -1,14 +1,14 @@
 /**
- * Tests your service on a cluster with faults: real nodes, in virtual time.
+ * Tests your service on a simulated cluster: real nodes in virtual time, with fault injection.
  *
- * Clients send requests to any node and record the answers. Meanwhile faults happen, chosen by the seed. Then the
- * network is healed and all nodes are started. A run is good if all of this holds:
+ * Clients send requests to random nodes and record the responses, while faults chosen by the seed are injected. Then
+ * the network is healed and all nodes are started. The verdict is `good` if:
  *
- * - The recorded answers are linearizable by your model.
- * - No two nodes committed different entries or led in the same term, and no node stopped itself.
- * - After the faults, every node catches up and the service answers within ten election timeouts.
+ * - The recorded history is linearizable with respect to your model.
+ * - No two nodes committed different entries or led the same term, and no node hit a fatal error.
+ * - After the faults, every node catches up and the service responds within ten election timeouts.
  *
- * The same seed gives the same run, to the last byte.
+ * Runs are deterministic: the same seed reproduces a run exactly.
  *
  * ```ts
  * const report = TestCluster.run({
@@ -21,7 +21,7 @@
  * assert.strictEqual(report.verdict, "good", report.why)
  * ```
  *
- * With `scenario` your own program says what happens, instead of a seed.
+ * Use `scenario` to script the events yourself.
  *
  * @since 0.1.0
  */
@@ -55,72 +55,71 @@ export {
 } from "./internal/testCluster/scenario.ts"
 
 /**
- * The service that is tested, and what its clients do.
+ * The service under test and its client workload.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Subject<Self, Service, State, Action, Result> {
   readonly service: Context.Key<Self, Service>
-  /** The service's nodes, as they run in production. */
+  /** The node layer of the service, as in production. */
   readonly layer: NodeLayer<Self>
   /**
-   * Earlier releases of the nodes, from the earliest on. All nodes begin with the first one. `Nemesis.upgrade` moves
-   * them between the releases, and after the faults all get `layer`.
+   * Older versions of the nodes, oldest first. All nodes start on the first one. `Nemesis.upgrade` moves them between
+   * versions, and after the faults all are upgraded to `layer`.
    */
   readonly releases?: ReadonlyArray<Release<Self>>
-  /** The correct behaviour of the service. */
+  /** The sequential specification of the service. */
   readonly model: Model<State, Action, Result>
-  /** Chooses the next request of a client. Random choices come from Effect's `Random`. */
+  /** Generates a client's next request. Use Effect's `Random` for random choices. */
   readonly action: Effect.Effect<Action>
   /** Sends the request. Its result is compared with the result of the model. */
   readonly perform: (service: Service, action: Action) => Effect.Effect<Result, RequestError>
 }
 
 /**
+ * Options for a run. `seed` determines the schedule, the workload and the faults.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Options {
   readonly seed: number
-  /** The number of nodes. The default is 3. */
+  /** The number of nodes. Default: 3. */
   readonly nodes?: number
   /**
-   * What some of the members are besides plain voters, by id. The nodes are `n1`, `n2` and so on:
-   * `{ n1: { priority: 2 }, n3: { isWitness: true } }`.
+   * Member attributes by node ID (`n1`, `n2` and so on), such as `{ n1: { priority: 2 }, n3: { isWitness: true } }`.
+   * Other members are plain voters.
    */
   readonly members?: Readonly<Record<string, Traits>>
-  /** The number of clients. The default is 3. */
+  /** The number of clients. Default: 3. */
   readonly clients?: number
-  /**
-   * How many more clients are outside of the cluster (`Replicated.client`). They find a member by themselves, also
-   * while nodes die. The default is 0.
-   */
+  /** The number of additional remote clients (`Replicated.client`), which fail over between members. Default: 0. */
   readonly outside?: number
-  /** The number of faults, which happen one after the other. The default is 10. */
+  /** The number of faults, injected one at a time. Default: 10. */
   readonly faults?: number
-  /** The kinds of faults to choose from. The default is `Nemesis.all`. */
+  /** The fault kinds to choose from. Default: `Nemesis.all`. */
   readonly kinds?: ReadonlyArray<Nemesis.Fault>
-  /** Limits and timeouts of the nodes, if they differ from the defaults. */
+  /** Overrides for the nodes' limits and timeouts. */
   readonly config?: Partial<RaftConfig.Options>
   /**
-   * Gives each node its own storage and transport, instead of those in memory. `Nemesis.damagedDisk` and
-   * `Nemesis.lostDisk` leave such disks alone, and the run does not compare the entries on them.
+   * Provides a custom storage and transport for each node, in place of the in-memory ones. `Nemesis.damagedDisk` and
+   * `Nemesis.lostDisk` skip such disks, and the run does not compare their entries.
    */
   readonly ground?: (
     id: string,
-    arena: Pick<SimulatedCluster<unknown>, "network" | "latency">
+    cluster: Pick<SimulatedCluster<unknown>, "network" | "latency">
   ) => Effect.Effect<Ground>
 }
 
 /**
- * The result of a run. `verdict` is one of these:
+ * The result of a run. `verdict` is one of:
  *
- * - `good`: the run found no fault.
- * - `not linearizable`: no order of the operations explains the answers. `why` is a picture of them.
- * - `unsafe`: two nodes contradict each other, or a node has stopped itself.
- * - `stuck`: after the faults, the service did not answer in time, or a node did not catch up.
- * - `undecided`: the linearizability checker reached its limit. Use fewer operations on each key.
+ * - `good`: no violation was found.
+ * - `not linearizable`: no order of the operations produces the responses. `why` is a timeline of them.
+ * - `unsafe`: two nodes contradict each other, or a node hit a fatal error.
+ * - `stuck`: after the faults, the service did not respond in time, or a node did not catch up.
+ * - `undecided`: the linearizability checker reached its limit. Use fewer operations per key.
  *
  * @category models
  * @since 0.1.0
@@ -140,7 +139,7 @@ export interface Report<Action, Result> {
   readonly fingerprint: string
 }
 
-/** What a run that ended by itself has found. */
+/** The findings of a run that completed. */
 interface Outcome<Action, Result> {
   readonly unsafe: string | undefined
   readonly stuck: string | undefined
@@ -154,44 +153,44 @@ const definite = new Set(["NotLeader", "Busy"])
 /** Small limits, so that a short run takes snapshots and fills its windows. */
 const smallLimits = { requestTimeout: 2000, snapshotEntries: 40, entriesKept: 10, snapshotChunkBytes: 256 } as const
 
-const isGone = Symbol("isGone")
+const noNode = Symbol("isGone")
 
 /**
- * A client sends a request to a random node, records the answer, and waits for a while. Returns whether it was
- * answered.
+ * Creates a client step: send a request to a random node, record the outcome, and sleep. The step returns whether the
+ * request succeeded.
  */
 const clientOf = <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result>,
-  arena: SimulatedCluster<Self>,
+  cluster: SimulatedCluster<Self>,
   history: History.Recorder<Action, Result>
 ) => {
   const classify = History.classify<Result, unknown, Result>({
     result: (value) => value,
     didNotHappen: (error) =>
-      error === isGone
+      error === noNode
       || (typeof error === "object" && error !== null && "_tag" in error && definite.has(String(error._tag)))
   })
-  const ask = Effect.fnUntraced(function*(action: Action, outside?: Service) {
+  const send = Effect.fnUntraced(function*(action: Action, outside?: Service) {
     if (outside !== undefined) return yield* subject.perform(outside, action)
-    const all = [...arena.nodes.values()]
+    const all = [...cluster.nodes.values()]
     const node = all[yield* Random.nextIntBetween(0, Math.max(0, all.length - 1))]
-    if (node === undefined) return yield* Effect.fail(isGone)
+    if (node === undefined) return yield* Effect.fail(noNode)
     return yield* Effect.timeout(subject.perform(Context.get(node.services, subject.service), action), 3000)
   })
-  const once = Effect.fnUntraced(function*(name: string, outside?: Service) {
+  const sendOne = Effect.fnUntraced(function*(name: string, outside?: Service) {
     const action = yield* subject.action
-    const exit = yield* Effect.exit(history.record(name, action, ask(action, outside), classify))
+    const exit = yield* Effect.exit(history.record(name, action, send(action, outside), classify))
     yield* Effect.sleep(yield* Random.nextIntBetween(1, outside === undefined ? 60 : 200))
     return Exit.isSuccess(exit)
   })
-  return once
+  return sendOne
 }
 
-/** The ids of the nodes. Throws if `members` describes another one. */
-const founders = ({ members = {}, nodes = 3 }: Options): ReadonlyArray<string> => {
-  const ids = Array.from({ length: nodes }, (_, place) => `n${place + 1}`)
+/** Returns the IDs of the initial members. Throws if `members` contains another ID. */
+const initialIds = ({ members = {}, nodes = 3 }: Options): ReadonlyArray<string> => {
+  const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}`)
   const unknown = Object.keys(members).find((id) => !ids.includes(id))
-  if (unknown !== undefined) throw new Error(`there is no node ${unknown}: the nodes are ${ids.join(", ")}`)
+  if (unknown !== undefined) throw new Error(`unknown node ${unknown}: the nodes are ${ids.join(", ")}`)
   return ids
 }
 
@@ -204,7 +203,7 @@ const drive = <Self, Service, State, Action, Result>(
   Effect.gen(function*() {
     const { clients = 3, config = {}, faults = 10, ground, kinds = Nemesis.all, outside = 0 } = options
     const limits = { ...smallLimits, ...config }
-    const arena = new SimulatedCluster({
+    const cluster = new SimulatedCluster({
       releases: [...subject.releases ?? [], { layer: subject.layer }],
       key: subject.service,
       ids,
@@ -213,62 +212,62 @@ const drive = <Self, Service, State, Action, Result>(
       ground
     }, options.seed)
     const history = yield* History.make<Action, Result>()
-    arena.placeInHistory = () => Effect.runSync(history.events).length - 0.5
-    const once = clientOf(subject, arena, history)
+    cluster.historyPosition = () => Effect.runSync(history.events).length - 0.5
+    const sendOne = clientOf(subject, cluster, history)
     const counts: Record<string, number> = {}
     const found: { fault?: string } = {}
 
-    const strike = (kinds: ReadonlyArray<Nemesis.Fault>) =>
-      Effect.map(Nemesis.strike(kinds, arena), (name = "nothing") => void (counts[name] = (counts[name] ?? 0) + 1))
+    const inject = (kinds: ReadonlyArray<Nemesis.Fault>) =>
+      Effect.map(Nemesis.strike(kinds, cluster), (name = "nothing") => void (counts[name] = (counts[name] ?? 0) + 1))
 
-    yield* Effect.forEach(ids, arena.start)
+    yield* Effect.forEach(ids, cluster.start)
     const watch = Effect.forever(Effect.andThen(
       Effect.sleep(10),
-      Effect.map(arena.inspect(), (fault) => {
+      Effect.map(cluster.inspect(), (fault) => {
         if (fault !== undefined) found.fault ??= fault
       })
     ))
     const watching = yield* Effect.forkChild(watch)
-    const names = Array.from({ length: clients }, (_, place) => `client ${place + 1}`)
-    const working = yield* Effect.forEach(names, (name) => Effect.forkChild(Effect.forever(once(name))))
-    if (pages > 0) yield* arena.web.open
-    const strangers = yield* RemoteClients.start(arena, subject.service, { tcp: outside, http: pages, operators }, once)
+    const names = Array.from({ length: clients }, (_, index) => `client ${index + 1}`)
+    const working = yield* Effect.forEach(names, (name) => Effect.forkChild(Effect.forever(sendOne(name))))
+    if (pages > 0) yield* cluster.web.open
+    const remoteClients = yield* RemoteClients.start(cluster, subject.service, { tcp: outside, http: pages, operators }, sendOne)
     const others = yield* Nemesis.selection(meanwhile)
-    const storm = Effect.andThen(Effect.flatMap(Random.nextIntBetween(1, 500), Effect.sleep), strike(others))
-    const storming = yield* Effect.forkChild(others.length === 0 ? Effect.void : Effect.forever(storm))
+    const concurrentFault = Effect.andThen(Effect.flatMap(Random.nextIntBetween(1, 500), Effect.sleep), inject(others))
+    const concurrentFaults = yield* Effect.forkChild(others.length === 0 ? Effect.void : Effect.forever(concurrentFault))
     const selected = yield* Nemesis.selection(kinds)
     for (let count = 0; count < faults && found.fault === undefined; count++) {
       yield* Effect.sleep(yield* Random.nextIntBetween(50, 800))
-      yield* strike(selected)
+      yield* inject(selected)
     }
     yield* Effect.sleep(500)
-    yield* Fiber.interrupt(storming)
+    yield* Fiber.interrupt(concurrentFaults)
     yield* Fiber.interruptAll(working)
-    yield* arena.network.heal
-    yield* Effect.forEach(arena.ids, arena.start)
-    const answers = once("last client")
+    yield* cluster.network.heal
+    yield* Effect.forEach(cluster.ids, cluster.start)
+    const probe = sendOne("last client")
     const stuck = found.fault === undefined
-      ? (yield* RecoveryCheck.recover(arena, answers)) ?? (yield* RecoveryCheck.upgrade(arena, answers))
-        ?? (yield* strangers.finish)
+      ? (yield* RecoveryCheck.recover(cluster, probe)) ?? (yield* RecoveryCheck.upgrade(cluster, probe))
+        ?? (yield* remoteClients.finish)
       : undefined
-    const unsafe = found.fault ?? (yield* arena.inspect())
+    const unsafe = found.fault ?? (yield* cluster.inspect())
     yield* Fiber.interrupt(watching)
     const outcome: Outcome<Action, Result> = {
       unsafe,
       stuck,
       operations: yield* history.operations,
-      restorations: arena.restorations,
+      restorations: cluster.restorations,
       faults: counts
     }
     return outcome
   }).pipe(Effect.scoped, Effect.provideService(References.MinimumLogLevel, "Debug"))
 
-type Judged = Pick<Report<unknown, unknown>, "verdict" | "why">
+type Verdict = Pick<Report<unknown, unknown>, "verdict" | "why">
 
-const judge = <State, Action, Result>(
+const verdictOf = <State, Action, Result>(
   { operations, restorations, stuck, unsafe }: Outcome<Action, Result>,
   model: Model<State, Action, Result>
-): Judged => {
+): Verdict => {
   if (unsafe !== undefined) return { verdict: "unsafe", why: unsafe }
   const found = restorations.length === 0
     ? Linearizability.check(operations, model)
@@ -276,7 +275,7 @@ const judge = <State, Action, Result>(
   if (found._tag === "NotLinearizable") return { verdict: "not linearizable", why: found.picture }
   if (stuck !== undefined) return { verdict: "stuck", why: stuck }
   return found._tag === "Undecided"
-    ? { verdict: "undecided", why: "the checker gave up" }
+    ? { verdict: "undecided", why: "the linearizability checker reached its state limit" }
     : { verdict: "good", why: "" }
 }
 
@@ -290,7 +289,7 @@ const reportOf = <State, Action, Result>(
   const common = { seed, duration, steps, trace, fingerprint }
   if (ending._tag === "Done" && Exit.isSuccess(ending.exit)) {
     const { faults, operations } = ending.exit.value
-    return { ...common, ...judge(ending.exit.value, model), operations, faults }
+    return { ...common, ...verdictOf(ending.exit.value, model), operations, faults }
   }
   const why = ending._tag === "Done" ? String(ending.exit) : `the run ended: ${ending._tag}`
   return { ...common, verdict: "stuck", why, operations: [], faults: {} }
@@ -299,7 +298,7 @@ const reportOf = <State, Action, Result>(
 const limitsOf = ({ seed }: Options) => ({ seed, maxSteps: 20_000_000 })
 
 /**
- * Runs the cluster once.
+ * Runs one simulation and returns its report.
  *
  * @category running
  * @since 0.1.0
@@ -308,23 +307,25 @@ export const run = <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result>,
   options: Options
 ): Report<Action, Result> =>
-  reportOf(Simulation.run(drive(subject, options, founders(options)), limitsOf(options)), subject.model, options)
+  reportOf(Simulation.run(drive(subject, options, initialIds(options)), limitsOf(options)), subject.model, options)
 
 /**
+ * Options for `runPromise`, which adds HTTP clients and operators.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface PageOptions extends Options {
-  /** How many clients use HTTP (`Replicated.clientHttp`), by way of proxies. The default is 2. */
+  /** The number of HTTP clients (`Replicated.clientHttp`), which connect through proxies. Default: 2. */
   readonly pages?: number
-  /** How many operators change the descriptions of members over the network (`Operator`). The default is 1. */
+  /** The number of remote operators (`Operator`) that update member metadata. Default: 1. */
   readonly operators?: number
-  /** Kinds of faults that happen at the same time as the others. The default is `Nemesis.allOutside`. */
+  /** Fault kinds that are injected concurrently with `kinds`. Default: `Nemesis.allOutside`. */
   readonly meanwhile?: ReadonlyArray<Nemesis.Fault>
 }
 
 /**
- * Runs the cluster once, also with clients over HTTP. While it runs, the global `fetch` leads to the nodes.
+ * Runs one simulation that includes HTTP clients. During the run, the global `fetch` is routed to the nodes.
  *
  * @category running
  * @since 0.1.0
@@ -333,9 +334,9 @@ export const runPromise = async <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result>,
   { meanwhile = Nemesis.allOutside, operators = 1, pages = 2, ...options }: PageOptions
 ): Promise<Report<Action, Result>> => {
-  const ran = await SimulatedHttp.during(() =>
+  const ran = await SimulatedHttp.withFetch(() =>
     Simulation.runPromise(
-      drive(subject, options, founders(options), { meanwhile, operators, pages }),
+      drive(subject, options, initialIds(options), { meanwhile, operators, pages }),
       limitsOf(options)
     )
   )
@@ -343,7 +344,7 @@ export const runPromise = async <Self, Service, State, Action, Result>(
 }
 
 /**
- * Runs up to `count` seeds, beginning with `options.seed`, and stops at the first run that is not good. Returns the
+ * Runs up to `count` seeds, starting at `options.seed`, and stops at the first verdict other than `good`. Returns the
  * last report.
  *
  * @category running
@@ -361,8 +362,8 @@ export const search = <Self, Service, State, Action, Result>(
 }
 
 /**
- * Looks for fewer clients and fewer faults with which the same seed still gives the same verdict. Returns the smallest
- * options found, with their report.
+ * Shrinks a failing run: reduces the clients and faults while the seed still gives the same verdict. Returns the
+ * smallest options found, with their report.
  *
  * @category running
  * @since 0.1.0

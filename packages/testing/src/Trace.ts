@@ -1,36 +1,38 @@
 /**
- * Records what happened in a run, as lines and as a fingerprint.
+ * The trace of a simulation run: its lines and a fingerprint.
  *
- * The fingerprint also covers every choice of the scheduler and every jump in time, which have no line. Lines must not
- * contain anything that differs between two runs of the same seed, such as fiber ids, real time or stack traces.
+ * The fingerprint also covers every scheduling choice and clock advance, which have no line. Lines must be
+ * deterministic, so they must not contain fiber IDs, real time or stack traces.
  *
  * @since 0.1.0
  */
 
 /**
+ * An append-only trace with a running fingerprint.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Trace {
-  /** Each line has the virtual time in milliseconds, the name of the process, and what it did. */
+  /** Each line has the virtual time in milliseconds, the process name and the event. */
   readonly lines: ReadonlyArray<string>
   /** Adds a line. */
   readonly add: (line: string) => void
-  /** Adds a choice or a time to the fingerprint, without a line. */
+  /** Mixes a scheduling choice or a time into the fingerprint, without adding a line. */
   readonly mix: (value: number) => void
-  /** Sixteen hexadecimal digits. */
+  /** Returns the fingerprint as 16 hexadecimal digits. */
   readonly fingerprint: () => string
 }
 
 /**
- * Makes an empty trace.
+ * Creates an empty trace.
  *
  * @category constructors
  * @since 0.1.0
  */
 export const make = (): Trace => {
   const lines: Array<string> = []
-  // Two FNV-1a hashes with different initial values, because the 32 bits of one are too few for many long runs.
+  // Two FNV-1a hashes with different initial values, because 32 bits are too few for many long runs.
   let left = 0x811c9dc5
   let right = 0x1234abcd
   const mix = (value: number) => {
@@ -42,7 +44,7 @@ export const make = (): Trace => {
     mix,
     add: (line) => {
       lines.push(line)
-      for (let place = 0; place < line.length; place++) mix(line.charCodeAt(place))
+      for (let index = 0; index < line.length; index++) mix(line.charCodeAt(index))
       mix(-1)
     },
     fingerprint: () => [left, right].map((half) => (half >>> 0).toString(16).padStart(8, "0")).join("")

@@ -1,8 +1,8 @@
 /**
- * Tests for authors of a `Transport`, with one case for each promise of the contract.
+ * Conformance suite for implementations of `Transport`, with one case per guarantee of the contract.
  *
- * A transport may lose any message. So the cases repeat a message until it arrives. To show that a message does not
- * arrive, they send it together with one that does.
+ * A transport may drop any message, so the cases resend a message until it arrives. To show that a message is not
+ * delivered, they send it along with one that is.
  *
  * @since 0.1.0
  */
@@ -11,17 +11,17 @@ import type { LogPosition } from "effect-raft/engine"
 import * as Effect from "effect/Effect"
 import * as References from "effect/References"
 import type * as Scope from "effect/Scope"
-import { identity } from "./internal/suites/transport/clusterId.ts"
+import { clusterIdCases } from "./internal/suites/transport/clusterId.ts"
 import type { Declare } from "./internal/suites/transport/declareCase.ts"
 import { dialling } from "./internal/suites/transport/dial.ts"
 import { delivery, sending, separation } from "./internal/suites/transport/messages.ts"
 import { notes } from "./internal/suites/transport/notes.ts"
-import { addresses, introductions, restarts } from "./internal/suites/transport/peers.ts"
+import { addresses, handshakes, restarts } from "./internal/suites/transport/peers.ts"
 import { type Place, Stage } from "./Stage.ts"
 
 /**
- * Makes a network for one test. The function that it returns makes the place of a node, and is called once for each
- * name. Several nodes may use a place one after the other.
+ * An effect that creates the network for one test. It returns a function that creates a node's endpoint (`Place`) and
+ * is called once per node ID. Successive nodes may reuse an endpoint.
  *
  * @category models
  * @since 0.1.0
@@ -33,17 +33,17 @@ export type MakeNetwork<E> = Effect.Effect<
 >
 
 /**
- * Declares the tests. Each has its own network.
+ * Declares the tests in Vitest under `name`. Each test gets a new network.
  *
  * @category testing
  * @since 0.1.0
  */
 export const suite = <E>(name: string, makeNetwork: MakeNetwork<E>): void => {
-  const on: Declare = (sentence, body) =>
-    it.live(sentence, () =>
+  const on: Declare = (title, body) =>
+    it.live(title, () =>
       Effect.orDie(makeNetwork).pipe(
-        Effect.flatMap((place) => body(new Stage((node) => Effect.orDie(place(node))))),
-        // The cases cause errors on purpose, and a transport may log them.
+        Effect.flatMap((makeEndpoint) => body(new Stage((node) => Effect.orDie(makeEndpoint(node))))),
+        // The cases cause errors deliberately, and a transport may log them.
         Effect.provideService(References.MinimumLogLevel, "None")
       ))
   describe(`${name} as a Transport`, () => {
@@ -54,22 +54,22 @@ export const suite = <E>(name: string, makeNetwork: MakeNetwork<E>): void => {
     describe("sending", () => {
       sending(on)
     })
-    describe("acquaintance", () => {
-      introductions(on)
+    describe("the handshake", () => {
+      handshakes(on)
     })
-    describe("coming and going", () => {
+    describe("joining and leaving", () => {
       restarts(on)
     })
     describe("the address book", () => {
       addresses(on)
     })
-    describe("what nodes tell of their cluster", () => {
-      identity(on)
+    describe("the cluster ID", () => {
+      clusterIdCases(on)
     })
-    describe("notes", () => {
+    describe("side-channel messages", () => {
       notes(on)
     })
-    describe("a client that dials", () => {
+    describe("a dialling client", () => {
       dialling(on)
     })
   })

@@ -1,9 +1,10 @@
 /**
- * Runs a simulated cluster through random events.
+ * Random walks: runs a simulated cluster through a seeded sequence of random events.
  *
- * The seed decides about lost, repeated and reordered messages, late timers, slow disks, crashes, and the requests of
- * operators. The invariants of the cluster are checked after every step. At the end the cluster is repaired and must
- * recover: see `Healing`.
+ * The seed determines lost, duplicated and reordered messages, late timers, slow disks, crashes and operator requests.
+ * The cluster invariants are checked after every step. At the end all faults are healed and the cluster must recover.
+ *
+ * @stability experimental
  */
 import { Engine, Membership, type Output, Settings } from "effect-raft/engine"
 import * as EngineCluster from "./EngineCluster.ts"
@@ -11,12 +12,14 @@ import * as Healing from "./internal/engineCluster/healing.ts"
 import * as RandomAdminRequests from "./internal/engineCluster/randomAdminRequests.ts"
 import * as Requests from "./internal/engineCluster/requests.ts"
 
+/** Options for a walk. */
 export interface Options {
   readonly seed: number
-  /** The number of founders. Three to five nodes are enough to find nearly all faults. */
+  /** The number of initial members. Three to five nodes find nearly all bugs. */
   readonly nodes: number
   /**
-   * The number of nodes that may join. If there are any, operators change the membership and transfer the leadership.
+   * The number of nodes that may join. If positive, operators change the membership and transfer leadership. Default:
+   * 0.
    */
   readonly joiners?: number
   /** The number of random events. */
@@ -24,14 +27,14 @@ export interface Options {
   readonly observe?: (event: EngineCluster.Event) => void
 }
 
-/** What happened on a walk. It shows whether walks reach enough. */
+/** The statistics of a walk, which show how much of the protocol it covered. */
 export interface Report {
   readonly terms: number
   readonly committed: number
   readonly resolved: number
   readonly superseded: number
   readonly crashes: number
-  /** The number of finished changes of membership, and of transfers. */
+  /** The number of completed membership changes, and of completed leadership transfers. */
   readonly changed: number
   readonly transferred: number
   /** The number of snapshots taken, of snapshots received from a leader, and of lost disks. */
@@ -49,27 +52,25 @@ const settings: Settings.Settings = {
   maxEntriesApplying: 5
 }
 
-/** The largest number of messages on the network. Beyond it, the oldest are lost. */
+/** The maximum number of messages in flight. The oldest are dropped beyond it. */
 const maxFlights = 60
 
-/**
- * How often which faults happen on a walk. It differs between walks, because a cluster under all faults does little.
- */
-interface Weather {
-  /** The longest time that passes at once, in milliseconds. */
+/** The fault rates of a walk. They vary between walks, because a cluster under all faults makes little progress. */
+interface FaultRates {
+  /** The maximum clock advance per event, in milliseconds. */
   readonly pace: number
-  /** The percentage of events that are crashes, and of those that are changes of the network. */
+  /** The percentages of events that are crashes and network changes. */
   readonly deaths: number
   readonly changes: number
-  /** How many of eight changes of the network heal it. */
+  /** How many of every eight network changes heal the network. */
   readonly heals: number
-  /** The largest number of messages that arrive at once. */
+  /** The maximum number of messages delivered per event. */
   readonly bandwidth: number
-  /** One message in `loss` is lost, and one is repeated. */
+  /** One message in `loss` is dropped, and one is duplicated. */
   readonly loss: number
   /** One message in `disorder` is delivered out of order. */
   readonly disorder: number
-  /** How many of two hundred events are requests of operators. */
+  /** How many of every 200 events are operator requests. */
   readonly wishes: number
 }
 
@@ -78,110 +79,110 @@ interface Walker extends RandomAdminRequests.Chooser {
   readonly members: ReadonlyArray<Membership.Member>
   nodes: ReadonlyArray<EngineCluster.Node>
   readonly isManaged: boolean
-  /** A node that never stands for election, if there is one. With two of them, nobody might be able to lead. */
+  /** The node that never starts an election, if any. With two such nodes, no leader might be electable. */
   readonly special: string | undefined
-  weather: Weather
+  weather: FaultRates
   crashes: number
   restored: number
 }
 
-const { chance, oneOf } = RandomAdminRequests
+const { chance: randomBelow, oneOf } = RandomAdminRequests
 
 /** On most walks, nodes take snapshots after a few entries and send them in chunks of a few bytes. */
 const settingsOf = (walker: RandomAdminRequests.Chooser): Settings.Settings => {
-  const bytes = chance(walker, 3) === 0 ? { maxBytesInFlight: 10 + chance(walker, 30), maxBytesOutstanding: 100 } : {}
-  const common = { ...settings, ...bytes, commitDelay: chance(walker, 2) * chance(walker, 60) }
-  if (chance(walker, 5) === 0) return common
+  const bytes = randomBelow(walker, 3) === 0 ? { maxBytesInFlight: 10 + randomBelow(walker, 30), maxBytesOutstanding: 100 } : {}
+  const common = { ...settings, ...bytes, commitDelay: randomBelow(walker, 2) * randomBelow(walker, 60) }
+  if (randomBelow(walker, 5) === 0) return common
   return {
     ...common,
-    snapshotEntries: 2 + chance(walker, 8),
-    entriesKept: chance(walker, 4),
-    snapshotChunkBytes: 1 + chance(walker, 6),
-    maxChunksInFlight: 1 + chance(walker, 3)
+    snapshotEntries: 2 + randomBelow(walker, 8),
+    entriesKept: randomBelow(walker, 4),
+    snapshotChunkBytes: 1 + randomBelow(walker, 6),
+    maxChunksInFlight: 1 + randomBelow(walker, 3)
   }
 }
 
-/** Chooses the faults. There are fewer if members change, because a cluster without a leader changes no members. */
-const forecast = (walker: Walker): Weather => {
+/** Chooses the fault rates. They are lower with membership changes, which need a leader. */
+const randomRates = (walker: Walker): FaultRates => {
   const { isManaged } = walker
   return {
-    pace: isManaged ? 20 + chance(walker, 120) : 40 + chance(walker, 250),
-    bandwidth: (isManaged ? 6 : 1) + chance(walker, 12),
-    deaths: chance(walker, 3),
-    changes: 1 + chance(walker, 4),
-    heals: (isManaged ? 3 : 1) + chance(walker, 4),
-    loss: (isManaged ? 15 : 5) + chance(walker, 60),
-    disorder: 2 + chance(walker, 10),
-    wishes: isManaged ? 6 + chance(walker, 36) : 0
+    pace: isManaged ? 20 + randomBelow(walker, 120) : 40 + randomBelow(walker, 250),
+    bandwidth: (isManaged ? 6 : 1) + randomBelow(walker, 12),
+    deaths: randomBelow(walker, 3),
+    changes: 1 + randomBelow(walker, 4),
+    heals: (isManaged ? 3 : 1) + randomBelow(walker, 4),
+    loss: (isManaged ? 15 : 5) + randomBelow(walker, 60),
+    disorder: 2 + randomBelow(walker, 10),
+    wishes: isManaged ? 6 + randomBelow(walker, 36) : 0
   }
 }
 
 const deliverOne = (walker: Walker): void => {
   const { cluster } = walker
   const { disorder, loss } = walker.weather
-  const flight = chance(walker, disorder) === 0 ? oneOf(walker, cluster.flights) : cluster.flights[0]
+  const flight = randomBelow(walker, disorder) === 0 ? oneOf(walker, cluster.flights) : cluster.flights[0]
   if (flight === undefined) return
-  const fate = chance(walker, loss)
-  if (fate === 0) cluster.flights = cluster.flights.filter((each) => each !== flight)
-  else if (fate === 1) cluster.flights = [...cluster.flights, { ...flight }]
+  const roll = randomBelow(walker, loss)
+  if (roll === 0) cluster.flights = cluster.flights.filter((each) => each !== flight)
+  else if (roll === 1) cluster.flights = [...cluster.flights, { ...flight }]
   else EngineCluster.deliver(cluster, flight.to, [flight])
 }
 
-/** Delivers several messages before anything else happens. */
+/** Delivers several messages in a row. */
 const deliverSome = (walker: Walker): void => {
-  for (let count = chance(walker, walker.weather.bandwidth); count >= 0; count--) deliverOne(walker)
+  for (let count = randomBelow(walker, walker.weather.bandwidth); count >= 0; count--) deliverOne(walker)
 }
 
-/** The size of a command. 0 if it is unknown. */
-const bytesOf = (walker: Walker): number => chance(walker, 2) * chance(walker, 20)
+/** Generates a command size, where 0 means unknown. */
+const bytesOf = (walker: Walker): number => randomBelow(walker, 2) * randomBelow(walker, 20)
 
-/** Gives a node several messages and requests in one step, as a busy driver does. */
+/** Passes several messages and requests to a node in one step, like a busy driver. */
 const deliverMany = (walker: Walker, node: EngineCluster.Node): void => {
   const { cluster } = walker
-  const flights = cluster.flights.filter(({ to }) => to === node.id).slice(0, 1 + chance(walker, 5))
+  const flights = cluster.flights.filter(({ to }) => to === node.id).slice(0, 1 + randomBelow(walker, 5))
   cluster.flights = cluster.flights.filter((flight) => !flights.includes(flight))
   const received = flights.map((flight) => EngineCluster.received(cluster, node, flight))
   const others = [
-    Requests.proposal(cluster, node, 1 + chance(walker, 3), bytesOf(walker)),
-    Requests.read(cluster, chance(walker, 2) === 0),
+    Requests.proposal(cluster, node, 1 + randomBelow(walker, 3), bytesOf(walker)),
+    Requests.read(cluster, randomBelow(walker, 2) === 0),
     Requests.snapshot(cluster),
     { _tag: "Timer", now: cluster.now } as const
   ]
-  EngineCluster.take(cluster, node, [...received, ...others.filter(() => chance(walker, 3) === 0)])
+  EngineCluster.take(cluster, node, [...received, ...others.filter(() => randomBelow(walker, 3) === 0)])
 }
 
 const passTime = (walker: Walker): void => {
   const { cluster } = walker
-  cluster.now += chance(walker, walker.weather.pace)
+  cluster.now += randomBelow(walker, walker.weather.pace)
   for (const node of walker.nodes) {
     const isDue = node.isUp && Engine.deadline(node.state) <= cluster.now
-    if (isDue && chance(walker, 8) > 0) EngineCluster.timer(cluster, node)
+    if (isDue && randomBelow(walker, 8) > 0) EngineCluster.timer(cluster, node)
   }
 }
 
 const useDisk = (walker: Walker, node: EngineCluster.Node): void => {
   const { issued, persisted } = node.state.durability
   if (issued > persisted) {
-    EngineCluster.persist(walker.cluster, node, persisted + 1 + chance(walker, issued - persisted))
-  } else node.isDiskSlow = chance(walker, 2) === 0
+    EngineCluster.persist(walker.cluster, node, persisted + 1 + randomBelow(walker, issued - persisted))
+  } else node.isDiskSlow = randomBelow(walker, 2) === 0
 }
 
-const useLane = (walker: Walker, node: EngineCluster.Node): void => {
+const useStateMachine = (walker: Walker, node: EngineCluster.Node): void => {
   const { applied, handed } = node.state
   if (node.machine.taking !== undefined) return EngineCluster.taken(walker.cluster, node)
-  if (handed > applied) EngineCluster.applied(walker.cluster, node, applied + 1 + chance(walker, handed - applied))
-  else node.isApplySlow = chance(walker, 2) === 0
-  node.isSnapshotSlow = chance(walker, 3) === 0
+  if (handed > applied) EngineCluster.applied(walker.cluster, node, applied + 1 + randomBelow(walker, handed - applied))
+  else node.isApplySlow = randomBelow(walker, 2) === 0
+  node.isSnapshotSlow = randomBelow(walker, 3) === 0
 }
 
-/** Whether all nodes know the disks of all members, so that they notice a lost disk. */
+/** Whether every node has the disk IDs of all members, and so can detect a lost disk. */
 const areDisksKnown = ({ nodes }: Walker): boolean =>
   nodes.every(({ stored: { entries, membership } }) => {
     const members = (entries.findLast((entry) => entry.membership !== undefined)?.membership ?? membership).members
     return members.length > 0 && members.every(({ incarnation }) => incarnation !== undefined)
   })
 
-/** Whether a node may lose its disk. At most one does, so that the others are a majority, and only if members stay. */
+/** Whether a node may lose its disk: at most one does, so that a quorum remains, and only with a fixed membership. */
 const mayWipe = (walker: Walker): boolean =>
   !walker.isManaged && walker.nodes.length > 2 && walker.cluster.history.wiped.size === 0
   && walker.special === undefined && areDisksKnown(walker)
@@ -191,140 +192,140 @@ const loseDisk = (walker: Walker): void => {
   if (node !== undefined) EngineCluster.wipe(walker.cluster, node)
 }
 
-const dieOrRise = (walker: Walker, node: EngineCluster.Node): void => {
+const crashOrRestart = (walker: Walker, node: EngineCluster.Node): void => {
   if (!node.isUp) return EngineCluster.restart(walker.cluster, node)
   walker.crashes++
-  EngineCluster.crash(walker.cluster, node, chance(walker, node.disk.waiting.length + 1))
+  EngineCluster.crash(walker.cluster, node, randomBelow(walker, node.disk.waiting.length + 1))
 }
 
 const changeNetwork = (walker: Walker, node: EngineCluster.Node): void => {
   const { cut } = walker.cluster
   const other = oneOf(walker, walker.nodes)?.id ?? node.id
-  const fate = chance(walker, 8)
-  if (fate < walker.weather.heals) cut.clear()
-  else if (fate < 6) cut.add(EngineCluster.link(node.id, other))
+  const roll = randomBelow(walker, 8)
+  if (roll < walker.weather.heals) cut.clear()
+  else if (roll < 6) cut.add(EngineCluster.link(node.id, other))
   else {
     for (const { id } of walker.nodes) {
       cut.add(EngineCluster.link(node.id, id))
       cut.add(EngineCluster.link(id, node.id))
     }
   }
-  if (chance(walker, 4) === 0) walker.cluster.blocked.add(EngineCluster.link(node.id, other))
+  if (randomBelow(walker, 4) === 0) walker.cluster.blocked.add(EngineCluster.link(node.id, other))
   else walker.cluster.blocked.clear()
 }
 
 const leaders = ({ nodes }: Walker): ReadonlyArray<EngineCluster.Node> =>
   nodes.filter(({ isUp, state }) => isUp && state.role._tag === "Leader")
 
-const wantSnapshot = (walker: Walker): void => {
+const requestSnapshot = (walker: Walker): void => {
   const node = oneOf(walker, walker.nodes)
   if (node?.isUp === true) EngineCluster.take(walker.cluster, node, [Requests.snapshot(walker.cluster)])
 }
 
-const happen = (walker: Walker): void => {
-  const { cluster, weather: { changes, deaths, wishes } } = walker
-  if (wishes > 0 && chance(walker, 200) < wishes) {
+const randomEvent = (walker: Walker): void => {
+  const { cluster, weather: { changes, deaths: crashes, wishes: adminRequests } } = walker
+  if (adminRequests > 0 && randomBelow(walker, 200) < adminRequests) {
     return RandomAdminRequests.wish(walker, walker.cluster, walker.nodes, walker.members)
   }
-  if (chance(walker, 60) === 0) return wantSnapshot(walker)
-  if (chance(walker, 20) === 0 && mayWipe(walker)) return loseDisk(walker)
-  const kind = chance(walker, 100)
-  const node = oneOf(walker, walker.isManaged && chance(walker, 2) === 0 ? leaders(walker) : walker.nodes)
+  if (randomBelow(walker, 60) === 0) return requestSnapshot(walker)
+  if (randomBelow(walker, 20) === 0 && mayWipe(walker)) return loseDisk(walker)
+  const kind = randomBelow(walker, 100)
+  const node = oneOf(walker, walker.isManaged && randomBelow(walker, 2) === 0 ? leaders(walker) : walker.nodes)
   if (kind < 52) return deliverSome(walker)
   if (kind < 66) return passTime(walker)
   if (node === undefined) return
   if (kind >= 100 - changes) return changeNetwork(walker, node)
-  if (kind >= 100 - changes - deaths || !node.isUp && kind > 90) return dieOrRise(walker, node)
+  if (kind >= 100 - changes - crashes || !node.isUp && kind > 90) return crashOrRestart(walker, node)
   if (!node.isUp) return
   if (kind < 74) {
-    const proposal = Requests.proposal(cluster, node, 1 + chance(walker, 3), bytesOf(walker))
+    const proposal = Requests.proposal(cluster, node, 1 + randomBelow(walker, 3), bytesOf(walker))
     return EngineCluster.take(cluster, node, [proposal])
   }
-  if (kind < 78) return EngineCluster.take(cluster, node, [Requests.read(cluster, chance(walker, 2) === 0)])
+  if (kind < 78) return EngineCluster.take(cluster, node, [Requests.read(cluster, randomBelow(walker, 2) === 0)])
   if (kind < 84) return deliverMany(walker, node)
-  return kind < 90 ? useDisk(walker, node) : useLane(walker, node)
+  return kind < 90 ? useDisk(walker, node) : useStateMachine(walker, node)
 }
 
 /** Chooses the members. Some have priorities, and one may be a witness or have priority 0. */
 const membersOf = (
   walker: RandomAdminRequests.Chooser,
   count: number,
-  founders: number
+  initialCount: number
 ): ReadonlyArray<Membership.Member> => {
-  const isRanked = chance(walker, 3) === 0
-  const kind = founders < 3 ? 0 : chance(walker, 4)
-  const special = chance(walker, founders)
-  return Array.from({ length: count }, (_, place) => {
-    const member = { id: `n${place + 1}`, address: "" }
-    if (kind === 1 && place === special) return { ...member, isWitness: true }
-    if (kind === 2 && place === special) return { ...member, priority: 0 }
-    return isRanked ? { ...member, priority: 1 + chance(walker, 3) } : member
+  const isRanked = randomBelow(walker, 3) === 0
+  const kind = initialCount < 3 ? 0 : randomBelow(walker, 4)
+  const special = randomBelow(walker, initialCount)
+  return Array.from({ length: count }, (_, index) => {
+    const member = { id: `n${index + 1}`, address: "" }
+    if (kind === 1 && index === special) return { ...member, isWitness: true }
+    if (kind === 2 && index === special) return { ...member, priority: 0 }
+    return isRanked ? { ...member, priority: 1 + randomBelow(walker, 3) } : member
   })
 }
 
-/** Adds the founders, and the nodes that may join later. */
+/** Adds the initial members and the nodes that may join later. */
 const populate = (
   cluster: EngineCluster.Cluster,
   members: ReadonlyArray<Membership.Member>,
-  founders: number,
+  initialCount: number,
   seed: number
 ): ReadonlyArray<EngineCluster.Node> => {
-  const founding = Membership.make(members.slice(0, founders))
-  const nothing = { hardState: { term: 0, votedFor: undefined }, entries: [], commit: 0 }
-  return members.map(({ id }, place) => {
-    const membership = place < founders ? founding : Membership.none
-    const node = EngineCluster.add(cluster, { id, membership, ...nothing }, seed * 10 + place)
+  const initial = Membership.make(members.slice(0, initialCount))
+  const emptyDisk = { hardState: { term: 0, votedFor: undefined }, entries: [], commit: 0 }
+  return members.map(({ id }, index) => {
+    const membership = index < initialCount ? initial : Membership.none
+    const node = EngineCluster.add(cluster, { id, membership, ...emptyDisk }, seed * 10 + index)
     // On some walks, nodes encode the same state in different bytes.
-    node.dialect = seed % 4 === 0 ? place : 0
+    node.dialect = seed % 4 === 0 ? index : 0
     return node
   })
 }
 
-/** Whether an event is allowed. A node may stop itself only because it has lost its disk. */
-const isStoppedRightly = ({ history }: EngineCluster.Cluster, event: EngineCluster.Event): boolean =>
+/** Whether an event is allowed. A node may halt only because it has lost its disk. */
+const isAllowed = ({ history }: EngineCluster.Cluster, event: EngineCluster.Event): boolean =>
   event._tag !== "Halted" || (history.wiped.has(event.node.id) && event.sentence.includes("use another id"))
 
-const begin = ({ joiners = 0, nodes: count, observe, seed }: Options): Walker => {
-  const chooser = { seed: seed ^ 0x5eed }
-  const members = membersOf(chooser, count + joiners, count)
+const setUp = ({ joiners = 0, nodes: count, observe, seed }: Options): Walker => {
+  const rng = { seed: seed ^ 0x5eed }
+  const members = membersOf(rng, count + joiners, count)
   const cluster = EngineCluster.make((event) => {
     observe?.(event)
     if (event._tag === "Moved") walker.restored += event.outputs.filter(isReceived).length
-    if (!isStoppedRightly(cluster, event) && event._tag === "Halted") {
+    if (!isAllowed(cluster, event) && event._tag === "Halted") {
       throw new Error(`${event.node.id} halts: ${event.sentence}`)
     }
   })
-  cluster.settings = settingsOf(chooser)
-  if (chance(chooser, 2) === 0) cluster.disks = 0
-  const calm = { pace: 1, bandwidth: 1, deaths: 0, changes: 0, heals: 8, loss: 100, disorder: 100, wishes: 0 }
+  cluster.settings = settingsOf(rng)
+  if (randomBelow(rng, 2) === 0) cluster.disks = 0
+  const noFaults = { pace: 1, bandwidth: 1, deaths: 0, changes: 0, heals: 8, loss: 100, disorder: 100, wishes: 0 }
   const special = members.find((each) => each.isWitness === true || each.priority === 0)?.id
   const counts = { crashes: 0, restored: 0 }
   const walker: Walker = {
     cluster,
     members,
     nodes: [],
-    weather: calm,
+    weather: noFaults,
     seed,
     isManaged: joiners > 0,
     special,
     ...counts
   }
   walker.nodes = populate(cluster, members, count, seed)
-  walker.weather = forecast(walker)
+  walker.weather = randomRates(walker)
   return walker
 }
 
 const isReceived = (output: Output.Output): boolean => output._tag === "RestoreSnapshot" && output.after > 0
 
-/** Runs a walk. Throws an error with the seed and the first invariant that did not hold. */
+/** Runs a walk. On the first invariant violation, throws an error that includes the seed. */
 export const run = (options: Options): Report => {
   const { seed, steps } = options
-  const walker = begin(options)
+  const walker = setUp(options)
   const { cluster } = walker
   let step = 0
   try {
     for (; step < steps; step++) {
-      happen(walker)
+      randomEvent(walker)
       cluster.flights = cluster.flights.slice(-maxFlights)
     }
     Healing.checkEnd(cluster, walker.nodes)
@@ -333,15 +334,15 @@ export const run = (options: Options): Report => {
   }
   const { history } = cluster
   const outcomes = [...history.outcomes.values()]
-  const answers = (tag: Output.Output["_tag"]) => history.changes.answers.get(tag) ?? 0
+  const responses = (tag: Output.Output["_tag"]) => history.changes.answers.get(tag) ?? 0
   return {
     terms: history.reigns.size,
     committed: history.committed.length,
     resolved: outcomes.filter((outcome) => outcome === "resolved").length,
     superseded: outcomes.filter((outcome) => outcome === "superseded").length,
     crashes: walker.crashes,
-    changed: answers("ChangeDone"),
-    transferred: answers("TransferDone"),
+    changed: responses("ChangeDone"),
+    transferred: responses("TransferDone"),
     taken: history.snapshots.done,
     restored: walker.restored,
     wiped: history.wiped.size

@@ -1,6 +1,6 @@
 /**
- * A service with lists of words, and its clients. Each word is added once, and each answer is a whole list. So the
- * answers show a command that has counted twice, or although it was refused, and one that was lost.
+ * A service with lists of words, and its client workload. Each word is added once and each response is a whole list, so
+ * responses reveal a command that was applied twice, applied although rejected, or lost.
  */
 import type { Model } from "@effect-raft/testing/Model"
 import type * as TestCluster from "@effect-raft/testing/TestCluster"
@@ -26,7 +26,7 @@ export class Lists extends Replicated.Service<Lists>()("test/Lists", {
   )
 }
 
-/** What a cluster of several releases needs of this one. */
+/** This version of the service, for mixed-version clusters. */
 export const release: TestCluster.Release<Lists> = {
   layer: Lists.layer,
   answer: Replicated.answer,
@@ -48,7 +48,7 @@ const model: Model<string, Action, string> = {
     return [longer, longer]
   },
   isRead: ({ word }) => word === undefined,
-  // Words that no later answer shows are all the same.
+  // Words that appear in no later response are interchangeable.
   kindOf: (history) => {
     const shown = new Map<string, number>()
     for (const { outcome, returned = Number.POSITIVE_INFINITY } of history) {
@@ -61,7 +61,7 @@ const model: Model<string, Action, string> = {
 
 export type Subject = TestCluster.Subject<Lists, Lists["Service"], string, Action, string>
 
-/** Each run needs a subject of its own, so that the same seed gives the same words. */
+/** Creates a subject. Each run needs its own, so that the same seed gives the same words. */
 export const subject = (mayShrink = false): Subject => {
   let words = 0
   return {

@@ -1,4 +1,4 @@
-/** What tests of whole clusters have tried, for `docs/evidence.md`. */
+/** Coverage counts of whole-cluster tests, for `docs/evidence.md`. */
 import type * as TestCluster from "@effect-raft/testing/TestCluster"
 import type { TaskMeta } from "vitest"
 import { add } from "../../../test/TestCounts.ts"

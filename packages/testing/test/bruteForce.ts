@@ -1,7 +1,7 @@
 /**
- * Checks linearizability by its definition: it tries every order.
+ * A brute-force linearizability checker that tries every order.
  *
- * It works for a few operations only. It shares no rule with the real checker, so that both cannot have the same fault.
+ * It handles only a few operations. It shares no logic with the real checker, so the two cannot have a bug in common.
  */
 import type { Model } from "@effect-raft/testing/Model"
 import type { Operation } from "@effect-raft/testing/Operation"

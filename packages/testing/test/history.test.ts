@@ -1,6 +1,4 @@
-/**
- * Tests how operations are recorded, and that a recorded history can be read again.
- */
+/** Tests recording, encoding and rendering of histories. */
 import * as History from "@effect-raft/testing/History"
 import { assert, describe, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
@@ -15,7 +13,7 @@ const classify = History.classify({
 })
 
 describe("the recorder", () => {
-  it.effect("records what the caller may conclude, in the order of events", () =>
+  it.effect("records the outcomes visible to the caller, in event order", () =>
     Effect.gen(function*() {
       const history = yield* History.make<string, number>()
       const sleeper = yield* Effect.forkChild(history.record("c1", "sleep", Effect.never, classify), {
@@ -48,7 +46,7 @@ describe("the recorder", () => {
       )
     }))
 
-  it.effect("refuses a client that begins an operation before its last one has ended", () =>
+  it.effect("rejects an operation while the client's previous one is pending", () =>
     Effect.gen(function*() {
       const history = yield* History.make<string, number>()
       yield* Effect.forkChild(history.record("c1", "wait", Effect.never, classify), { startImmediately: true })
@@ -57,7 +55,7 @@ describe("the recorder", () => {
     }))
 })
 
-describe("a history as lines of JSON", () => {
+describe("a history as JSON Lines", () => {
   const lines = History.lines(Schema.String, Schema.BigInt)
   const events: ReadonlyArray<History.Event<string, bigint>> = [
     { _tag: "Invoke", order: 0, at: 5, client: "c1", action: "read\n" },
@@ -66,14 +64,14 @@ describe("a history as lines of JSON", () => {
     { _tag: "Unknown", order: 3, at: 7, client: "c2" }
   ]
 
-  it.effect("is read back unchanged, with one event on each line", () =>
+  it.effect("round-trips, with one event per line", () =>
     Effect.gen(function*() {
       const text = lines.encode(events)
       assert.strictEqual(text.split("\n").length, 5)
       assert.deepStrictEqual(yield* lines.decode(text), events)
     }))
 
-  it.effect("is refused if a line is no event, or is out of order", () =>
+  it.effect("fails to decode if a line is invalid or out of order", () =>
     Effect.gen(function*() {
       const [first = "", second = ""] = lines.encode(events).split("\n")
       for (const text of ["{", "{}", `${second}\n${first}`, `${first}\n${first}`]) {
@@ -82,8 +80,8 @@ describe("a history as lines of JSON", () => {
     }))
 })
 
-describe("a picture", () => {
-  it("draws each key by itself, and leaves unknown operations open to the right", () => {
+describe("a timeline", () => {
+  it("renders each key separately, and extends unknown operations to the right edge", () => {
     const ok = { _tag: "Ok", result: 1 } as const
     const picture = History.picture(
       [

@@ -1,6 +1,6 @@
 /**
- * Tests the linearizability checker with histories whose verdict is known, with thousands of small ones against the
- * definition, and with a large one.
+ * Tests the linearizability checker on histories with known verdicts, on thousands of small ones against a brute-force
+ * checker, and on a large one.
  */
 import * as History from "@effect-raft/testing/History"
 import * as Linearizability from "@effect-raft/testing/Linearizability"
@@ -10,7 +10,7 @@ import type { Operation, Outcome } from "@effect-raft/testing/Operation"
 import { assert, describe, it } from "@effect/vitest"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import { isLinearizable } from "./bruteForce.ts"
-import { makeChance, randomHistory, register, simulatedHistory, unknownHistory } from "./randomHistory.ts"
+import { makeRng, randomHistory, register, simulatedHistory, unknownHistory } from "./randomHistory.ts"
 
 type Action = Models.RegisterAction<number>
 type Result = Models.RegisterResult<number>
@@ -23,7 +23,7 @@ const done = { _tag: "Ok", result: true } as const
 const fail = { _tag: "Fail" } as const
 const unknown = { _tag: "Unknown" } as const
 
-/** One operation: its client, its begin and end, its action and its result. */
+/** Builds an operation from its client, interval, action and result. */
 const op = <A, R = Result>(
   client: string,
   invoked: number,
@@ -35,11 +35,11 @@ const op = <A, R = Result>(
 const verdict = (...history: ReadonlyArray<Operation<Action, Result>>) =>
   Linearizability.check(history, Models.register<number>(0))._tag
 
-/** A counter that answers with the sum, so that a command that was applied twice is visible. */
+/** A counter that returns the sum, which reveals a command that was applied twice. */
 const counter: Model<number, number, number> = { initial: 0, apply: (sum, add) => [sum + add, sum + add] }
 
 describe("a history is linearizable when", () => {
-  it("nothing has happened", () => {
+  it("it is empty", () => {
     assert.strictEqual(verdict(), "Linearizable")
   })
 
@@ -50,7 +50,7 @@ describe("a history is linearizable when", () => {
     }
   })
 
-  it("an unknown write takes effect long after its caller gave up", () => {
+  it("an unknown write takes effect long after its caller timed out", () => {
     const lost = op("c1", 1, 2, write(1), unknown)
     const before = op("c2", 3, 4, read, ok<Result>(0))
     const after = op("c2", 5, 6, read, ok<Result>(1))
@@ -62,7 +62,7 @@ describe("a history is linearizable when", () => {
     for (const seen of [0, 1]) assert.strictEqual(verdict(open, op("c2", 3, 4, read, ok<Result>(seen))), "Linearizable")
   })
 
-  it("two operations touch: one ends at the moment at which the other begins", () => {
+  it("one operation returns at the moment at which another is invoked", () => {
     const wrote = op("c1", 1, 2, write(1), done)
     assert.strictEqual(verdict(wrote, op("c2", 2, 3, read, ok<Result>(0))), "Linearizable")
   })
@@ -120,12 +120,12 @@ describe("a history is not linearizable when", () => {
   })
 
   it("a failed operation took effect", () => {
-    const refused = op("c1", 1, 2, write(1), fail)
-    assert.strictEqual(verdict(refused, op("c2", 3, 4, read, ok<Result>(0))), "Linearizable")
-    assert.strictEqual(verdict(refused, op("c2", 3, 4, read, ok<Result>(1))), "NotLinearizable")
+    const rejected = op("c1", 1, 2, write(1), fail)
+    assert.strictEqual(verdict(rejected, op("c2", 3, 4, read, ok<Result>(0))), "Linearizable")
+    assert.strictEqual(verdict(rejected, op("c2", 3, 4, read, ok<Result>(1))), "NotLinearizable")
   })
 
-  it("one key of many has such a fault", () => {
+  it("one of many keys has a violation", () => {
     const on = (key: string, action: Action) => ({ ...action, key })
     const history = [
       op("c1", 1, 2, on("a", write(1)), done),
@@ -138,7 +138,7 @@ describe("a history is not linearizable when", () => {
 })
 
 describe("the verdict", () => {
-  it("names the operation that fits nowhere and the possible results, and draws them", () => {
+  it("reports the stuck operation and the possible states, with a timeline", () => {
     const history = [
       op("c1", 1, 2, write(1), done),
       op("c2", 3, 7, write(2), unknown),
@@ -163,15 +163,15 @@ describe("the verdict", () => {
     )
   })
 
-  it("is an order that the model accepts, in which unread writes have a place too", () => {
-    const next = makeChance(7)
+  it("has a prefix that the model accepts, including unread writes", () => {
+    const next = makeRng(7)
     for (let turn = 0; turn < 2000; turn++) {
       const history = randomHistory(next)
       const found = Linearizability.check(history, register)
       if (found._tag !== "NotLinearizable") continue
       const end = found.stuck.returned ?? 0
-      const answered = history.filter(({ outcome, returned = end }) => outcome._tag === "Ok" && returned < end)
-      assert.includeMembers([...found.prefix], answered)
+      const completed = history.filter(({ outcome, returned = end }) => outcome._tag === "Ok" && returned < end)
+      assert.includeMembers([...found.prefix], completed)
       let state = register.initial
       for (const { action, outcome } of found.prefix) {
         const [after, result] = register.apply(state, action)
@@ -188,15 +188,15 @@ const label = ({ action, outcome }: Operation<Action, Result>) =>
 describe("the checker", () => {
   const plain: Model<number, Action, Result> = { initial: register.initial, apply: register.apply }
 
-  it("agrees with the definition on thousands of small histories, with hints and without", () => {
+  it("agrees with brute force on thousands of small histories, with and without hints", () => {
     const verdicts = { Linearizable: 0, NotLinearizable: 0 }
-    const next = makeChance(1)
+    const next = makeRng(1)
     for (let turn = 0; turn < 8000; turn++) {
       const history = randomHistory(next)
       const expected = isLinearizable(history, register) ? "Linearizable" : "NotLinearizable"
       for (const model of [register, plain]) {
         const found = Linearizability.check(history, model)._tag
-        if (found !== expected) assert.fail(`${found}, and it is ${expected}:\n${History.picture(history)}`)
+        if (found !== expected) assert.fail(`got ${found}, expected ${expected}:\n${History.picture(history)}`)
       }
       verdicts[expected] += 1
     }
@@ -204,13 +204,13 @@ describe("the checker", () => {
     assert.isAbove(Math.min(verdicts.Linearizable, verdicts.NotLinearizable), 2000)
   })
 
-  it("agrees with the definition on histories with many unknown operations", () => {
-    const next = makeChance(2)
+  it("agrees with brute force on histories with many unknown operations", () => {
+    const next = makeRng(2)
     for (let turn = 0; turn < 4000; turn++) {
       const history = unknownHistory(next)
       const expected = isLinearizable(history, register) ? "Linearizable" : "NotLinearizable"
       const found = Linearizability.check(history, register)._tag
-      if (found !== expected) assert.fail(`${found}, and it is ${expected}:\n${History.picture(history)}`)
+      if (found !== expected) assert.fail(`got ${found}, expected ${expected}:\n${History.picture(history)}`)
     }
   })
 

@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Membership } from "effect-raft/engine"
 
 const entries = (from: number, to: number): ReadonlyArray<Disk.Entry> =>
-  Array.from({ length: to - from + 1 }, (_, place) => ({ term: 1, content: `${from + place}` }))
+  Array.from({ length: to - from + 1 }, (_, offset) => ({ term: 1, content: `${from + offset}` }))
 
 const apply = (from: number, to: number): Machine.Task => ({ _tag: "Apply", from, entries: entries(from, to) })
 
@@ -26,10 +26,10 @@ describe("a recording state machine", () => {
 
     assert.deepStrictEqual(some.contents, entries(1, 2))
     assert.deepStrictEqual(run(some, 5).contents, entries(1, 5))
-    assert.throws(() => run(machine(apply(2, 3)), 3), /entry 2 is to be applied to a state of 0/)
+    assert.throws(() => run(machine(apply(2, 3)), 3), /cannot apply entry 2 to a state at index 0/)
   })
 
-  it("restores a snapshot once it is durable, and then drops older entries that waited", () => {
+  it("restores a snapshot once it is durable, and drops older queued entries", () => {
     const waiting = run(machine(apply(1, 2), restore(7, 3), apply(8, 9)), 1)
 
     const restored = run(waiting, 9, 3)
@@ -40,17 +40,17 @@ describe("a recording state machine", () => {
     assert.deepStrictEqual(run(machine(apply(5, 6), restore(7)), 9).contents, entries(1, 7))
   })
 
-  it("writes a snapshot of the state at the last entry before the request", () => {
+  it("snapshots the state at the last entry before the request", () => {
     const taken = run(machine(apply(1, 2), { _tag: "Take", index: 2 }, apply(3, 4)), 4)
 
     assert.deepStrictEqual(taken.taking, entries(1, 2))
     assert.throws(
       () => run(machine(apply(1, 2), { _tag: "Take", index: 3 }), 4),
-      /a snapshot of 3 is wanted of a state of 2/
+      /cannot take a snapshot at index 3 of a state at index 2/
     )
   })
 
-  it("has equal digests for equal contents, and others for other contents", () => {
+  it("has equal checksums for equal contents, and different ones otherwise", () => {
     const written = Machine.writeDown(entries(1, 3), 0)
 
     assert.deepStrictEqual(Machine.writeDown(entries(1, 3), 0), written)

@@ -1,5 +1,6 @@
 /**
- * Makes histories from a seed: small ones, of which about half are wrong, and large ones of a correct register.
+ * Generates histories from a seed: small ones, about half of them not linearizable, and large ones of a correct
+ * register.
  */
 import * as Models from "@effect-raft/testing/Models"
 import type { Operation, Outcome } from "@effect-raft/testing/Operation"
@@ -7,11 +8,11 @@ import type { Operation, Outcome } from "@effect-raft/testing/Operation"
 type Action = Models.RegisterAction<number>
 type Result = Models.RegisterResult<number>
 
-/** A whole number from 0 up to, but not including, `bound`. */
-export type Chance = (bound: number) => number
+/** Generates an integer in [0, bound). */
+export type Rng = (bound: number) => number
 
 /** A linear congruential generator. Its upper bits are random enough for tests. */
-export const makeChance = (seed: number): Chance => {
+export const makeRng = (seed: number): Rng => {
   let state = BigInt(seed) * 2654435769n + 12345n
   return (bound) => {
     state = (state * 6364136223846793005n + 1442695040888963407n) & 0xffffffffffffffffn
@@ -21,7 +22,7 @@ export const makeChance = (seed: number): Chance => {
 
 export const register = Models.register<number>(0)
 
-const randomAction = (next: Chance): Action => {
+const randomAction = (next: Rng): Action => {
   const value = 1 + next(3)
   const kind = next(8)
   if (kind < 3) return { _tag: "Read" }
@@ -34,9 +35,9 @@ interface Call {
   result: Result | undefined
 }
 
-/** Up to seven operations of up to five clients: the results of a real register, except for a few wrong ones. */
-export const randomHistory = (next: Chance): ReadonlyArray<Operation<Action, Result>> => {
-  const liars = next(3)
+/** Up to seven operations of up to five clients, with the results of a real register except for a few wrong ones. */
+export const randomHistory = (next: Rng): ReadonlyArray<Operation<Action, Result>> => {
+  const corruption = next(3)
   const clients = 2 + next(4)
   const open = new Map<string, Call>()
   const history: Array<Operation<Action, Result>> = []
@@ -52,7 +53,7 @@ export const randomHistory = (next: Chance): ReadonlyArray<Operation<Action, Res
     } else if (call.result === undefined && next(8) > 0) {
       const [after, result] = register.apply(state, call.action)
       state = after
-      call.result = next(4) < liars ? lie(call.action, next) : result
+      call.result = next(4) < corruption ? isWrong(call.action, next) : result
     } else {
       open.delete(client)
       const outcome = end(call.result, next)
@@ -62,24 +63,24 @@ export const randomHistory = (next: Chance): ReadonlyArray<Operation<Action, Res
   return history
 }
 
-/** Up to five unknown changes, one after the other, and then two clients that read. */
-export const unknownHistory = (next: Chance): ReadonlyArray<Operation<Action, Result>> => {
+/** Up to five sequential updates of unknown outcome, followed by two reading clients. */
+export const unknownHistory = (next: Rng): ReadonlyArray<Operation<Action, Result>> => {
   const change = (): Action => {
     const value = 1 + next(4)
     return next(4) === 0 ? { _tag: "CompareAndSet", from: next(5), to: value } : { _tag: "Write", value }
   }
-  const lost = Array.from({ length: 2 + next(4) }, (_, place): Operation<Action, Result> => {
-    return { client: `u${place}`, action: change(), invoked: place, returned: undefined, outcome: { _tag: "Unknown" } }
+  const lost = Array.from({ length: 2 + next(4) }, (_, index): Operation<Action, Result> => {
+    return { client: `u${index}`, action: change(), invoked: index, returned: undefined, outcome: { _tag: "Unknown" } }
   })
-  const seen = Array.from({ length: 3 + next(3) }, (_, place): Operation<Action, Result> => {
-    const isLook = next(3) > 0
-    const action: Action = isLook
+  const seen = Array.from({ length: 3 + next(3) }, (_, index): Operation<Action, Result> => {
+    const isRead = next(3) > 0
+    const action: Action = isRead
       ? (next(2) === 0 ? { _tag: "Read" } : { _tag: "CompareAndSet", from: next(5), to: 0 })
       : change()
     const result = action._tag === "Read" ? next(5) : action._tag === "Write" || next(2) === 0
-    const invoked = 10 + place * 2
+    const invoked = 10 + index * 2
     return {
-      client: `c${place % 2}`,
+      client: `c${index % 2}`,
       action,
       invoked,
       returned: invoked + 1 + next(2) * 2 + 0.5,
@@ -89,15 +90,15 @@ export const unknownHistory = (next: Chance): ReadonlyArray<Operation<Action, Re
   return [...lost, ...seen]
 }
 
-const lie = (action: Action, next: Chance): Result => (action._tag === "Read" ? next(4) : next(2) === 0)
+const isWrong = (action: Action, next: Rng): Result => (action._tag === "Read" ? next(4) : next(2) === 0)
 
-const end = (result: Result | undefined, next: Chance): Outcome<Result> => {
+const end = (result: Result | undefined, next: Rng): Outcome<Result> => {
   if (result === undefined) return { _tag: next(2) === 0 ? "Fail" : "Unknown" }
   if (next(8) === 0) return { _tag: "Unknown" }
   return next(40) === 0 ? { _tag: "Fail" } : { _tag: "Ok", result }
 }
 
-/** The operations of `clients` on `keys` correct registers. Some clients never get an answer. */
+/** The operations of `clients` clients on `keys` correct registers. Some operations never get a response. */
 export const simulatedHistory = (options: {
   readonly operations: number
   readonly clients: number
@@ -105,7 +106,7 @@ export const simulatedHistory = (options: {
   readonly unknown: number
   readonly seed: number
 }): ReadonlyArray<Operation<Models.KeyValueAction<number>, Result>> => {
-  const next = makeChance(options.seed)
+  const next = makeRng(options.seed)
   const states = new Map<string, number>()
   const history: Array<Operation<Models.KeyValueAction<number>, Result>> = []
   const slots = Array.from({ length: options.clients }, () => idle)
@@ -140,7 +141,7 @@ export const simulatedHistory = (options: {
     history.push({ client: `c${client}`, action, invoked, returned: moment, outcome })
     slots[client] = idle
   }
-  // Operations without an answer may have taken effect too.
+  // Operations without a response may have taken effect too.
   for (const [client, { action, invoked }] of slots.entries()) {
     if (action !== undefined) {
       history.push({ client: `c${client}`, action, invoked, returned: undefined, outcome: { _tag: "Unknown" } })

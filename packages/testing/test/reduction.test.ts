@@ -1,8 +1,7 @@
 /**
- * Tests that the model checker misses nothing when it treats similar states as one.
+ * Tests that the model checker's state reduction is sound.
  *
- * Small models are searched again with complete states. The complete search must find no state that the usual one does
- * not know.
+ * Small models are searched again without reduction, which must find no state that the reduced search misses.
  */
 import * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import * as Script from "@effect-raft/testing/Script"
@@ -18,11 +17,11 @@ interface Small {
   readonly readers?: Transitions.Limits["readers"]
 }
 
-const reign = ["node n1 n2 n3", "timeout n1", "deliver"]
+const elected = ["node n1 n2 n3", "timeout n1", "deliver"]
 
 const models: Readonly<Record<string, Small>> = {
   "commands on slow disks, and a crash": {
-    setup: [...reign, "disk n2 slow", "disk n3 slow"],
+    setup: [...elected, "disk n2 slow", "disk n3 slow"],
     allowance: { proposals: 1, crashes: 1 }
   },
   "two nodes that crash before they have voted": {
@@ -33,19 +32,19 @@ const models: Readonly<Record<string, Small>> = {
     setup: ["node n1 n2", "timeout n1", "deliver"],
     allowance: { timeouts: 2, heartbeats: 1, leaseReads: 1 }
   },
-  "damage to a disk": {
+  "disk corruption": {
     setup: ["node n1 n2", "timeout n1", "deliver"],
     allowance: { timeouts: 2, crashes: 1, damages: 1 }
   },
-  "loss of a disk": {
+  "disk loss": {
     setup: ["disks named", "node n1 n2", "timeout n1", "deliver", "timeout n1", "deliver"],
     allowance: { timeouts: 1, crashes: 1, wipes: 1 }
   },
-  "a loss without a trace": {
+  "an undetectable loss of entries": {
     setup: ["node n1 n2", "timeout n1", "deliver", "propose n1", "deliver", "crash n2", "tear n2 from 2", "restart n2"],
     allowance: { timeouts: 1, heartbeats: 2 }
   },
-  "reads on any node": { setup: reign, allowance: { timeouts: 0, heartbeats: 1, reads: 1 }, readers: "all" },
+  "reads on any node": { setup: elected, allowance: { timeouts: 0, heartbeats: 1, reads: 1 }, readers: "all" },
   "a leader that is removed": {
     setup: ["node n1 n2", "timeout n1", "deliver"],
     allowance: { timeouts: 1, crashes: 1 },
@@ -79,16 +78,16 @@ const limitsOf = ({ allowance, readers = "leaders", wishes = [] }: Small): Trans
   }
 }
 
-const numberOf = (world: Transitions.World, fixed: ReadonlySet<string>): number => {
+const hashOf = (world: Transitions.World, fixed: ReadonlySet<string>): number => {
   const flights = Transitions.openFlights(world)
-  return StateHash.numberOf(Symmetry.make(world.cluster, fixed, flights), world.left, flights, true)
+  return StateHash.hashOf(Symmetry.make(world.cluster, fixed, flights), world.left, flights, true)
 }
 
 /**
- * What is visible of a state, without names of nodes. It is written independently of the checker, so that both do not
- * miss the same.
+ * Summarizes the observable state without node IDs. It is independent of the checker, so the two cannot omit the same
+ * field.
  */
-const sketchOf = ({ cluster: { flights, history, nodes }, left, spent }: Transitions.World): string => {
+const summaryOf = ({ cluster: { flights, history, nodes }, left, stale }: Transitions.World): string => {
   const seen = [...nodes.values()].map(({ disk, held, id, isUp, state, stored }) => {
     const { entries, hardState } = stored
     const kept = [hardState.term, hardState.votedFor === id, entries.map(({ term }) => term), stored.snapshot?.index]
@@ -106,33 +105,33 @@ const sketchOf = ({ cluster: { flights, history, nodes }, left, spent }: Transit
       held.length
     ])
   })
-  const said = flights.filter((flight) => !spent.includes(flight)).map(({ message }) => {
+  const messages = flights.filter((flight) => !stale.includes(flight)).map(({ message }) => {
     const { from: _, ...others } = message
     return JSON.stringify({ ...others, round: 0, read: 0, sequence: 0, snapshot: 0, memberships: 0 })
   })
   const reads = [...history.reads.values()]
-  return JSON.stringify([seen.sort(), said.sort(), reads, history.committed.length, history.outcomes.size, left])
+  return JSON.stringify([seen.sort(), messages.sort(), reads, history.committed.length, history.outcomes.size, left])
 }
 
 /** Fields on which no rule depends. */
-const idle = ["seed", "tidings", "freshAt", "refused"]
+const irrelevant = ["seed", "tidings", "freshAt", "refused"]
 
-/** All parts of a state. */
-const textOf = (world: Transitions.World): string => {
+/** Serializes a whole state. */
+const serialize = (world: Transitions.World): string => {
   const { cluster: { history, nodes, now }, left } = world
   const { accepted, committed, committedIn, outcomes, reads } = history
   const held = [...nodes.values()].map(({ contents, disk, held, isUp, state, stored }) =>
     isUp ? [stored, state, disk.waiting, held, contents.length] : [stored]
   )
   const flights = Transitions.openFlights(world).map(({ message, to }) => [to, message])
-  const told = [committed, committedIn, [...outcomes], [...reads], [...accepted]]
+  const details = [committed, committedIn, [...outcomes], [...reads], [...accepted]]
   return JSON.stringify(
-    [held, flights, left, now, told],
-    (key, value: unknown) => idle.includes(key) ? undefined : value === Number.NEGATIVE_INFINITY ? "never" : value
+    [held, flights, left, now, details],
+    (key, value: unknown) => irrelevant.includes(key) ? undefined : value === Number.NEGATIVE_INFINITY ? "never" : value
   )
 }
 
-/** All reachable states. States with the same name count as one. */
+/** Returns all reachable states, deduplicated by key. */
 const search = (
   model: Small,
   nameOf: (world: Transitions.World) => string | number
@@ -141,7 +140,7 @@ const search = (
   const lines = ["settings electionTimeout=1 heartbeatInterval=0.5", ...model.setup].map((line) => `> ${line}`)
   const { cluster, text } = Script.play(lines.join("\n"))
   assert.notMatch(text, /^✗/m)
-  const first = Transitions.begin(EngineCluster.copy(cluster, undefined, () => {}), limits)
+  const first = Transitions.initial(EngineCluster.copy(cluster, undefined, () => {}), limits)
   const known = new Set([nameOf(first)])
   const found = [first]
   for (const world of found) {
@@ -160,11 +159,11 @@ describe("the search of a model", () => {
   for (const [name, model] of Object.entries(models)) {
     it(`misses no state of ${name}`, () => {
       const fixed = new Set(model.wishes === undefined ? [] : ["n1"])
-      const all = search(model, textOf)
-      const few = search(model, (world) => numberOf(world, fixed))
+      const all = search(model, serialize)
+      const few = search(model, (world) => hashOf(world, fixed))
 
-      const sketches = (worlds: ReadonlyArray<Transitions.World>) => [...new Set(worlds.map(sketchOf))].sort()
-      assert.deepStrictEqual(sketches(few), sketches(all))
+      const summaries = (worlds: ReadonlyArray<Transitions.World>) => [...new Set(worlds.map(summaryOf))].sort()
+      assert.deepStrictEqual(summaries(few), summaries(all))
       assert.isBelow(few.length, all.length)
     })
   }

@@ -1,4 +1,4 @@
-/** Each row of the guide's table of changes, as it says and as it warns of, under `ReleaseTest`. */
+/** Runs `ReleaseTest` on each row of the guide's table of changes: the recommended change and the incorrect one. */
 import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Schema } from "effect"
@@ -15,7 +15,7 @@ interface Order {
 
 type Apply = (total: number, order: Order) => number
 
-/** A release of a shop. Its functions get the sum of all orders. */
+/** A version of a shop service. Its handlers receive the sum of all orders. */
 const shop = (
   commands: Readonly<Record<string, readonly [fields: Schema.Struct.Fields, apply: Apply]>>,
   options: Replicated.LayerOptions<number> = {}
@@ -41,7 +41,7 @@ const first = shop({ Order: [euros, add] })
 const discounts = shop({ Order: [both, reduced] })
 const ending = { due: (total: number) => total > 50 ? 1000 : Infinity, onDue: () => 0 }
 
-/** The next release has another state, which `earlier` makes of the sum. */
+/** A version with a different state, which `earlier` migrates from the sum. */
 const inCents = (earlier: (total: number) => { readonly cents: number }) =>
   Replicated.Service()("app/Shop", {
     state: Struct({ cents: Int }),
@@ -61,14 +61,14 @@ interface Row {
   readonly before?: Services
   readonly right: Services
   readonly options?: ReleaseTest.Options
-  /** What somebody might do in its place. */
+  /** A plausible but incorrect way to make the change. */
   readonly wrong?: Services
 }
 
 const rows: Readonly<Record<string, Row>> = {
-  "a new command": { right: shop({ Order: [euros, add], Return: [euros, (total, order) => total - order.euros] }) },
-  "a new query": { right: first },
-  "a new field of a command": {
+  "add a command": { right: shop({ Order: [euros, add], Return: [euros, (total, order) => total - order.euros] }) },
+  "add a query": { right: first },
+  "add an optional field": {
     right: shop({
       Order: [
         { ...euros, isGift: optionalKey(Schema.Boolean) },
@@ -79,29 +79,29 @@ const rows: Readonly<Record<string, Row>> = {
       Order: [{ ...euros, discount: optionalKey(Int) }, (total, order) => total + order.euros - (order.discount ?? 1)]
     })
   },
-  "a field of a command less": {
+  "remove a field": {
     before: discounts,
     right: shop({ Order: [{ ...euros, discount: optionalKey(Int) }, reduced] }),
     wrong: shop({ Order: [{ ...euros, discount: optionalKey(Int) }, add] })
   },
-  "a field that must be there, or a value that was not possible before": {
+  "add a required field, or allow a new value": {
     right: shop({ Order: [euros, add], Reduced: [both, reduced] }),
     wrong: discounts
   },
-  "another meaning of a command, or a mistake in its handler corrected": {
+  "change or fix a handler": {
     right: shop({ Order: [euros, add], OrderSome: [euros, (total, order) => total + Math.max(0, order.euros)] }),
     wrong: shop({ Order: [euros, (total, order) => total + Math.max(0, order.euros)] })
   },
-  "another state": {
+  "change the state schema": {
     right: inCents((total) => ({ cents: 100 * total })),
     wrong: inCents((total) => ({ cents: total }))
   },
-  "no changes by time any more": {
+  "remove time-based changes": {
     before: shop({ Order: [euros, add] }, { due: () => Infinity }),
     right: shop({ Order: [euros, add] }, { due: () => Infinity }),
     wrong: first
   },
-  "a command less": {
+  "remove a command": {
     before: shop({ Order: [euros, add], Gift: [euros, (total) => total] }),
     right: first,
     options: { payloads: { Gift: [] } }
@@ -114,23 +114,23 @@ const passes = (before: Services, after: Services, options?: ReleaseTest.Options
 describe("the guide's table of changes", () => {
   it("has these rows", () => {
     const page = readFileSync(new URL("../../../docs/guide/upgrading-services.md", import.meta.url), "utf8")
-    const [, table = ""] = /^\| you want .*\n\| --- .*\n((?:\| .*\n)+)/m.exec(page) ?? []
+    const [, table = ""] = /^\| change .*\n\| --- .*\n((?:\| .*\n)+)/m.exec(page) ?? []
     assert.deepStrictEqual([...table.matchAll(/^\| (.*?) \|/gm)].map(([, name]) => name), Object.keys(rows))
   })
 
   it.effect.each(Object.entries(rows))(
-    "is right about %s",
+    "gives correct advice on how to %s",
     ([, { before = first, options, right, wrong }]) =>
       Effect.gen(function*() {
         assert.isTrue(yield* passes(before, right, options))
         if (wrong !== undefined) assert.isFalse(yield* passes(before, wrong))
-        // What was left out is found without the option.
+        // Without the option, the removed command is detected.
         if (options !== undefined) assert.isFalse(yield* passes(before, right))
       })
   )
 })
 
-it.effect("changes by time must be those of the release before", () =>
+it.effect("a version must keep the timed changes of the previous one", () =>
   Effect.gen(function*() {
     const orders = { Order: [euros, add] } as const
     assert.isTrue(yield* passes(shop(orders, ending), shop(orders, ending)))

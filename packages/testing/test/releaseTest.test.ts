@@ -1,4 +1,4 @@
-/** Tests that `ReleaseTest` finds what makes the states of nodes differ while they are upgraded, and nothing else. */
+/** Tests that `ReleaseTest` detects changes that make nodes diverge during an upgrade, and accepts all others. */
 import * as ReleaseTest from "@effect-raft/testing/ReleaseTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, HashMap, Schema } from "effect"
@@ -24,7 +24,7 @@ class First extends Replicated.Service<First>()("app/Shop", { state: Int, comman
 
 const Sums = Struct({ cents: Int, gifts: Int })
 
-/** It has another state, new fields and a new command, and another name for a field. */
+/** A version with a different state, new fields, a renamed field and a new command. */
 class Second extends Replicated.Service<Second>()("app/Shop", {
   state: Sums,
   commands: {
@@ -53,49 +53,49 @@ class Second extends Replicated.Service<Second>()("app/Shop", {
     )
 }
 
-/** It has a field less. */
+/** A version with a removed field. */
 const withoutDiscount = Replicated.Service()("app/Shop", {
   state: Int,
   commands: { Order: Replicated.command({ payload: { euros: Int } }) },
   queries: {}
 }).toLayer(0, { Order: (sum: number, { euros }: { readonly euros: number }) => [sum + euros, undefined] })
 
-describe("a release passes", () => {
+describe("a new version passes", () => {
   it.effect.each(
     [
-      ["if it is the same again", First.layer],
-      ["with another state, new and renamed fields, and a new command", Second.make({})]
+      ["if it is unchanged", First.layer],
+      ["with a different state, new and renamed fields, and a new command", Second.make({})]
     ] as const
   )("%s", ([, next]) => Effect.map(messageOf(First.layer, next), (found) => assert.strictEqual(found, "passes")))
 })
 
-describe("a release fails", () => {
+describe("a new version fails", () => {
   it.effect.each(
     [
       [
-        "with a corrected function",
+        "with a corrected handler",
         First.by(({ discount = 0, euros }) => Math.max(0, euros - discount)),
         /Order [^]*\n {2}0\n[^]*\n {2}-1\n/
       ],
-      ["if it passes over a field", First.by(({ euros }) => euros), /Order \{"euros":0,"discount":1\}/],
-      ["without a field", withoutDiscount, /next release stops applying [^]*a field that this release does not know/],
+      ["if it ignores a field", First.by(({ euros }) => euros), /Order \{"euros":0,"discount":1\}/],
+      ["if it removes a field", withoutDiscount, /new version stops applying [^]*a field unknown to this version/],
       [
-        "with another state, and no `earlier`",
+        "with a different state and no `earlier`",
         Replicated.Service()("app/Shop", { state: Text, commands: { Order }, queries: {} }).toLayer("", {
           Order: (all: string) => [all, undefined]
         }),
-        /stops applying before the first command\napp\/Shop: the snapshot does not fit/
+        /stops applying before the first command\napp\/Shop: the snapshot does not match/
       ],
-      ["with chance", First.by(({ euros }) => euros + Math.floor(10 * Math.random())), /uses chance, the time/],
-      ["with the time", First.by(({ euros }) => euros + new Date().getDate()), /uses chance, the time/],
-      ["with the time in a new command", Second.make({ now: () => Date.now() }), /uses chance, the time/],
-      ["if its state begins to count", Second.make({ first: 1 }), /\{"cents":0,"gifts":1\}[^]*\{"cents":0,"gifts":0\}/],
-      ["if `earlier` loses something", Second.make({ migrate: () => ({ cents: 0, gifts: 0 }) }), /Order \{"euros":1\}/]
+      ["if it uses randomness", First.by(({ euros }) => euros + Math.floor(10 * Math.random())), /depends on randomness, the time/],
+      ["if it reads the clock", First.by(({ euros }) => euros + new Date().getDate()), /depends on randomness, the time/],
+      ["if a new command reads the clock", Second.make({ now: () => Date.now() }), /depends on randomness, the time/],
+      ["if its initial state differs from the migrated one", Second.make({ first: 1 }), /\{"cents":0,"gifts":1\}[^]*\{"cents":0,"gifts":0\}/],
+      ["if `earlier` loses data", Second.make({ migrate: () => ({ cents: 0, gifts: 0 }) }), /Order \{"euros":1\}/]
     ] as const
-  )("%s", ([, next, why]) => Effect.map(messageOf(First.layer, next), (found) => assert.match(found, why)))
+  )("%s", ([, next, expected]) => Effect.map(messageOf(First.layer, next), (found) => assert.match(found, expected)))
 })
 
-/** Things that are forgotten after a while. `late` is how long after their time. */
+/** A cache whose entries expire `late` milliseconds after their deadline. */
 const cache = (late: number) => {
   class Cache extends Replicated.Service<Cache>()("app/Cache", {
     state: Record(Text, Int),
@@ -112,14 +112,14 @@ const cache = (late: number) => {
   )
 }
 
-describe("changes by time", () => {
+describe("timed changes", () => {
   it.effect("pass if they stay the same", () =>
     Effect.map(messageOf(cache(0), cache(0)), (found) => assert.strictEqual(found, "passes")))
 
-  it.effect("fail if they come later than before", () =>
+  it.effect("fail if they are delayed", () =>
     Effect.map(messageOf(cache(0), cache(500)), (found) => assert.match(found, /later: |due to change: /)))
 
-  it.effect("fail if the next release has none", () => {
+  it.effect("fail if the new version has none", () => {
     const Without = Replicated.Service()("app/Cache", {
       state: Record(Text, Int),
       commands: { Put: Replicated.command({ payload: { key: Text, seconds: Int } }) },
@@ -129,11 +129,11 @@ describe("changes by time", () => {
       {},
       { Put: (all, { key, seconds }, _, now) => [{ ...all, [key]: now + 1000 * seconds }, undefined] }
     )
-    return Effect.map(messageOf(cache(0), layer), (found) => assert.match(found, /all members can do app\/Cache\+due/))
+    return Effect.map(messageOf(cache(0), layer), (found) => assert.match(found, /all members support app\/Cache\+due/))
   })
 })
 
-/** Keeps words, in a state of this schema. */
+/** A service that stores words in a state of this schema. */
 const words = <A>(state: Schema.Codec<A, unknown>, initial: A, put: (all: A, word: string) => A, options = {}) =>
   Replicated.Service()("app/Words", {
     state,
@@ -150,12 +150,12 @@ const set = (all: Readonly<Record<string, number>>, word: string) => ({ ...all, 
 describe("the order of keys", () => {
   const record = words(Record(Text, Int), {}, set)
 
-  it.effect("fails if a record is made in another order", () => {
+  it.effect("fails if a record is built in a different order", () => {
     const next = words(Record(Text, Int), {}, (all, word) => ({ [word]: 1, ...all }))
     return Effect.map(messageOf(record, next), (found) => assert.match(found, /Put .*\n {2}Put .*\n/))
   })
 
-  it.effect("fails if a map keeps another order than the record that it was made of", () => {
+  it.effect("fails if a map is ordered differently from the record that it was migrated from", () => {
     const next = words(
       Schema.ReadonlyMap(Text, Int),
       new Map(),
@@ -165,7 +165,7 @@ describe("the order of keys", () => {
     return Effect.map(messageOf(record, next), (found) => assert.match(found, /\[\["",1\],\["2",1\]\]/))
   })
 
-  it.effect("passes if a map has an order of its own", () => {
+  it.effect("passes if a map's order is independent of insertion", () => {
     const next = words(
       Schema.HashMap(Text, Int),
       HashMap.empty(),
@@ -185,11 +185,11 @@ describe("several services on a node", () => {
 
   it.effect.each(
     [
-      ["with another service", [a], [a, b], /^passes$/],
-      ["with a service that is retired", [a, b], [a, Replicated.retired("app/B")], /^passes$/],
-      ["with a service that is missing", [a, b], [a], /all members can do app\/B beside app\/A/],
-      ["in another order", [a, b], [b, a], /stops applying/],
-      ["if a later service does something else", [a, b], [a, counter("app/B", 2)], /app\/B\/Count/]
+      ["pass if a service is added", [a], [a, b], /^passes$/],
+      ["pass if a service is retired", [a, b], [a, Replicated.retired("app/B")], /^passes$/],
+      ["fail if a service is missing", [a, b], [a], /all members support app\/B beside app\/A/],
+      ["fail if they are reordered", [a, b], [b, a], /stops applying/],
+      ["fail if a service after the first changes its behaviour", [a, b], [a, counter("app/B", 2)], /app\/B\/Count/]
     ] as const
   )(
     "%s",
@@ -198,8 +198,8 @@ describe("several services on a node", () => {
 })
 
 describe("payloads", () => {
-  /** A door that opens by a word. */
-  const door = (password: Schema.Codec<string, unknown>, isCorrected = false) =>
+  /** A service that counts correct passwords. */
+  const login = (password: Schema.Codec<string, unknown>, isCorrected = false) =>
     Replicated.Service()("app/Door", {
       state: Int,
       commands: { Open: Replicated.command({ payload: { password } }) },
@@ -214,25 +214,25 @@ describe("payloads", () => {
 
   it.effect.each(
     [
-      ["are needed if no random one does anything", Text, {}, /no random command has changed the state.*payloads/],
-      ["of the caller find what random ones do not", Text, opened, /Open \{"password":"sesame"\}/],
+      ["are required if no random payload changes the state", Text, {}, /no random command changed the state.*payloads/],
+      ["that are provided find differences that random ones miss", Text, opened, /Open \{"password":"sesame"\}/],
       [
-        "that cannot be made are named",
+        "that cannot be generated are reported",
         Text.check(Schema.makeFilter((word) => word === "sesame")),
         {},
-        /Open: hardly any/
+        /Open: almost no generated value/
       ],
-      ["that do not fit are named", Text, { payloads: { Open: [{ word: "sesame" }] } }, /none of the given .* Open: /],
-      ["for an unknown command are refused", Text, { payloads: { Close: [{}] } }, /no command Close/]
+      ["that are invalid are reported", Text, { payloads: { Open: [{ word: "sesame" }] } }, /none of the given .* Open: /],
+      ["for an unknown command are rejected", Text, { payloads: { Close: [{}] } }, /unknown command Close/]
     ] as const
   )(
     "%s",
     ([, password, options, expected]) =>
-      Effect.map(messageOf(door(password), door(password, true), options), (found) => assert.match(found, expected))
+      Effect.map(messageOf(login(password), login(password, true), options), (found) => assert.match(found, expected))
   )
 })
 
-it.effect("what the earlier release cannot read comes once all nodes are upgraded", () => {
+it.effect("commands that the old version cannot read are sent only after all nodes are upgraded", () => {
   const level = (max: number) =>
     Replicated.Service()("app/Level", {
       state: Int,
@@ -243,6 +243,6 @@ it.effect("what the earlier release cannot read comes once all nodes are upgrade
     }).toLayer(0, { Set: (_: number, { level }: { readonly level: number }) => [level, undefined] })
   return Effect.gen(function*() {
     assert.strictEqual(yield* messageOf(level(5), level(9)), "passes")
-    assert.match(yield* messageOf(level(9), level(5)), /next release stops applying after\n\n {2}Set \{"level":6\}/)
+    assert.match(yield* messageOf(level(9), level(5)), /new version stops applying after\n\n {2}Set \{"level":6\}/)
   })
 })

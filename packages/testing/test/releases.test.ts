@@ -1,4 +1,4 @@
-/** The suite for state machines finds a release that does not fit to what an earlier one has written. */
+/** Tests that `StateMachineTest` detects a version that is incompatible with the history of an older one. */
 import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Schema } from "effect"
@@ -10,7 +10,7 @@ const Total = Replicated.query({ success: Schema.Int })
 const add = (total: number, { cents }: { readonly cents: number }) => [total + cents, total + cents] as const
 const same = (total: number) => total
 
-/** What the first release was. */
+/** The first version. */
 const First = Replicated.Service()("test/Shop", { state: Schema.Int, commands: { Add }, queries: { Total } })
 
 const WithoutCommand = Replicated.Service()("test/Shop", {
@@ -30,7 +30,7 @@ const WithState = Replicated.Service()("test/Shop", {
   commands: { Add },
   queries: { Total }
 })
-const Sound = Replicated.Service()("test/Shop", {
+const Compatible = Replicated.Service()("test/Shop", {
   state: Schema.Struct({ total: Schema.Int }),
   commands: {
     Add: Replicated.command({
@@ -58,23 +58,23 @@ const first = subject(
   First.encodeCommand("Add", { cents: 3 })
 )
 
-/** Runs the suite for a later release with the history of the first one, and says what fails and why. */
-const complaints = Effect.fnUntraced(function*(later: StateMachineTest.Subject) {
-  const histories = { "the first release": yield* StateMachineTest.record(first) }
+/** Runs the suite on a newer version with the history of the first. Returns the failed cases and their reasons. */
+const failures = Effect.fnUntraced(function*(newer: StateMachineTest.Subject) {
+  const histories = { "the first version": yield* StateMachineTest.record(first) }
   const found: Array<string> = []
-  for (const [sentence, check] of StateMachineTest.cases({ ...later, histories })) {
+  for (const [title, check] of StateMachineTest.cases({ ...newer, histories })) {
     const exit = yield* Effect.exit(check)
-    if (Exit.isFailure(exit)) found.push(`${sentence}: ${String(Cause.squash(exit.cause))}`)
+    if (Exit.isFailure(exit)) found.push(`${title}: ${String(Cause.squash(exit.cause))}`)
   }
   return found.join("\n")
 })
 
-describe("a later release of a service", () => {
-  it.effect("passes if it knows the commands, fields and states of the earlier one", () => {
+describe("a newer version of a service", () => {
+  it.effect("passes if it supports the commands, fields and states of the older one", () => {
     const earlier = [Replicated.earlierState(Schema.Int, (total) => ({ total }))]
-    const { machine } = Sound.toLayer({ total: 0 }, { ...inStruct, Put: inStruct.Add }, { earlier })
+    const { machine } = Compatible.toLayer({ total: 0 }, { ...inStruct, Put: inStruct.Add }, { earlier })
     return Effect.map(
-      complaints(subject(machine, Sound.encodeCommand("Add", { cents: 1, currency: "EUR" }))),
+      failures(subject(machine, Compatible.encodeCommand("Add", { cents: 1, currency: "EUR" }))),
       (found) => assert.strictEqual(found, "")
     )
   })
@@ -85,31 +85,31 @@ describe("a later release of a service", () => {
   it.effect.each(
     [
       [
-        "a command is gone",
+        "a command is removed",
         subject(WithoutCommand.toLayer(0, { Put: add, Total: same }).machine, put),
-        /test\/Shop: this release has no command Add/
+        /test\/Shop: this version has no command Add/
       ],
       [
-        "a field must be there that was not",
+        "a required field is added",
         subject(WithField.toLayer(0, { Add: add, Total: same }).machine, inEuros),
-        /test\/Shop: the payload of Add does not fit its schema .*currency/
+        /test\/Shop: the payload of Add does not match its schema .*currency/
       ],
       [
-        "a handler does something else",
+        "a handler changes its behaviour",
         subject(
           First.toLayer(0, { Add: (total, { cents }) => add(total, { cents: 2 * cents }), Total: same }).machine,
           plain
         ),
-        /gives the answers that the first release has recorded/
+        /reproduces the results recorded by the first version/
       ],
       [
-        "the state is another, and the earlier one is not named",
+        "the state changes without a migration",
         subject(WithState.toLayer({ total: 0 }, inStruct).machine, plain),
-        /test\/Shop: the snapshot does not fit the schema of the state/
+        /test\/Shop: the snapshot does not match the state schema/
       ]
     ] as const
   )(
-    "is found before it is released if %s",
-    ([, later, message]) => Effect.map(complaints(later), (found) => assert.match(found, message))
+    "fails if %s",
+    ([, newer, message]) => Effect.map(failures(newer), (found) => assert.match(found, message))
   )
 })

@@ -64,7 +64,7 @@ describe("RunningClock", () => {
       assert.deepStrictEqual(yield* termOf, before)
     }).pipe(Effect.provide([MemoryNetwork.layer(), RunningClock.layer])))
 
-  it.live("refuses a clock that cannot be moved", () =>
+  it.live("dies without a TestClock", () =>
     Effect.gen(function*() {
       const exit = yield* Effect.exit(Effect.scoped(Layer.build(RunningClock.layer)))
       assert.include(String(exit), "it.effect")

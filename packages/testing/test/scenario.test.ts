@@ -20,7 +20,7 @@ const total = Counter.use((counter) => counter.Total())
 
 describe("a scenario", () => {
   for (const end of ["stop", "kill", "isolate", "pause"] as const) {
-    it.effect(`goes on with another leader after ${end}`, () =>
+    it.effect(`elects another leader after ${end}`, () =>
       TestCluster.scenario(Counter.layer, (cluster) =>
         Effect.gen(function*() {
           assert.strictEqual(yield* cluster.leader.run(add(3)), 3)
@@ -35,7 +35,7 @@ describe("a scenario", () => {
         })))
   }
 
-  it.effect("lets an hour pass in a moment", () =>
+  it.effect("simulates an hour within seconds", () =>
     Effect.gen(function*() {
       const before = process.cpuUsage()
       const now = yield* TestCluster.scenario(Counter.layer, (cluster) =>
@@ -47,11 +47,11 @@ describe("a scenario", () => {
         }))
       assert.isAbove(now, 3_600_000)
       const { system, user } = process.cpuUsage(before)
-      // It is a third of a second once the code is warm.
+      // It takes a third of a second after warm-up.
       assert.isBelow((system + user) / 1e6, 5)
     }))
 
-  it.effect("fails as its program does, and says what a node did not answer", () =>
+  it.effect("propagates the program's failure, and reports a node that exits during an effect", () =>
     Effect.gen(function*() {
       const failed = TestCluster.scenario(Counter.layer, () => Effect.fail("no"))
       assert.strictEqual(yield* Effect.flip(failed), "no")
@@ -62,16 +62,16 @@ describe("a scenario", () => {
           yield* cluster.node("n1").kill
           return yield* Fiber.join(waiting)
         }))
-      assert.match(String(yield* Effect.exit(killed)), /n1 has ended while it was asked/)
+      assert.match(String(yield* Effect.exit(killed)), /n1 exited while an effect was running on it/)
       const alone = TestCluster.scenario(Counter.layer, (cluster) => cluster.leader.stop, { nodes: 1 })
       assert.strictEqual(yield* alone, "n1")
     }))
 })
 
-it.effect("a scenario fails if its nodes come to different states", () =>
+it.effect("a scenario fails if its nodes diverge", () =>
   Effect.gen(function*() {
-    const chance = Counter.toLayer(0, { Add: (total) => [total + Math.random(), total], Total: (total) => total })
-    const asserts = TestCluster.scenario(chance, (cluster) => cluster.leader.run(add(1)))
+    const nondeterministic = Counter.toLayer(0, { Add: (total) => [total + Math.random(), total], Total: (total) => total })
+    const asserts = TestCluster.scenario(nondeterministic, (cluster) => cluster.leader.run(add(1)))
     assert.match(String(yield* Effect.exit(asserts)), /n\d has an alarm: /)
   }))
 
@@ -79,44 +79,44 @@ type Program = (cluster: TestCluster.ScenarioCluster<Counter>) => Effect.Effect<
 
 const settled = Effect.promise(() => Promise.resolve())
 
-describe("a scenario that would hang says why", () => {
+describe("a scenario that would hang reports the cause", () => {
   const programs: ReadonlyArray<readonly [what: string, program: Program, why: RegExp]> = [
     ["a promise", () => settled, /waited for a promise, a file or a socket/],
     ["a promise on a node", (cluster) => cluster.leader.run(settled), /waited for a promise, a file or a socket/],
-    ["something that never comes", () => Effect.never, /waited for hours for something that never comes$/],
+    ["an effect that never completes", () => Effect.never, /blocked for hours, and nothing can wake it$/],
     [
-      "a node that is paused",
+      "a paused node",
       (cluster) => Effect.andThen(cluster.node("n1").pause, cluster.node("n1").run(total)),
-      /never comes. n1 is paused$/
+      /nothing can wake it. n1 is paused$/
     ],
     [
-      "nodes that are all gone",
+      "no running nodes",
       (cluster) => Effect.andThen(Effect.forEach(["n1", "n2", "n3"], (id) => cluster.node(id).kill), Effect.never),
-      /nothing else runs$/
+      /nothing else is running$/
     ],
-    ["a loop without a pause", () => Effect.forever(Effect.yieldNow), /runs without a pause/]
+    ["a busy loop", () => Effect.forever(Effect.yieldNow), /never sleeps/]
   ]
-  it.effect.each(programs)("%s", ([, program, why]) =>
+  it.effect.each(programs)("%s", ([, program, expected]) =>
     Effect.gen(function*() {
       const defect = yield* Effect.flip(Effect.sandbox(TestCluster.scenario(Counter.layer, program)))
-      assert.match((Cause.squash(defect) as Error).message, why)
+      assert.match((Cause.squash(defect) as Error).message, expected)
     }))
 
   const within = (more: Layer.Layer<never, never, Counter>) => (options: Raft.Options) =>
     Layer.provideMerge(more, Counter.layer(options))
 
-  it.effect("the layer of a node", () =>
+  it.effect("a blocked node layer", () =>
     Effect.gen(function*() {
       const never = TestCluster.scenario(within(Layer.effectDiscard(Effect.never)), () => Effect.void)
-      assert.match(String(yield* Effect.exit(never)), /n1 did not start within an hour. Its layer waits/)
-      const asks = TestCluster.scenario(
+      assert.match(String(yield* Effect.exit(never)), /n1 did not start within an hour: its layer is blocked/)
+      const request = TestCluster.scenario(
         within(Layer.effectDiscard(Effect.orDie(add(1)))),
         (cluster) => cluster.leader.run(total)
       )
-      assert.isAtLeast(yield* asks, 1)
+      assert.isAtLeast(yield* request, 1)
     }))
 
-  it.effect("a part that cannot be interrupted, on a node that is killed", () =>
+  it.effect("an uninterruptible region on a killed node", () =>
     Effect.gen(function*() {
       const killed = TestCluster.scenario(Counter.layer, (cluster) =>
         Effect.gen(function*() {
@@ -125,10 +125,10 @@ describe("a scenario that would hang says why", () => {
           yield* cluster.node("n1").kill
           return yield* Fiber.join(waiting)
         }))
-      assert.match(String(yield* Effect.exit(killed)), /n1 has ended while it was asked/)
+      assert.match(String(yield* Effect.exit(killed)), /n1 exited while an effect was running on it/)
     }))
 
-  it.effect("but not one that waits for a timer of some hours", () =>
+  it.effect("but does not fail on a sleep of several hours", () =>
     TestCluster.scenario(Counter.layer, () =>
       Effect.gen(function*() {
         const { exit } = yield* Simulation.spawn("cron", Effect.sleep("3 hours"))

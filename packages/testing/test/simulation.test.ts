@@ -1,7 +1,4 @@
-/**
- * Tests the simulation itself: it is repeatable, varies with the seed, has its own time, and uses nothing of the
- * platform.
- */
+/** Tests that the simulation is deterministic, varies with the seed, has virtual time and does not use the platform. */
 import * as Simulation from "@effect-raft/testing/Simulation"
 import { assert, describe, it } from "@effect/vitest"
 import * as Clock from "effect/Clock"
@@ -27,8 +24,8 @@ const valueOf = <A, E>({ ending }: Simulation.Run<A, E>): A => {
   return Exit.isSuccess(ending.exit) ? ending.exit.value : assert.fail(String(ending.exit.cause))
 }
 
-/** Three fibers that write their names in an order that only the seed decides. */
-const crowd = Effect.forEach(["a", "b", "c"], (name) =>
+/** Three fibers that write their names in an order that depends only on the seed. */
+const threeFibers = Effect.forEach(["a", "b", "c"], (name) =>
   Effect.gen(function*() {
     for (let turn = 0; turn < 5; turn++) {
       yield* Effect.sleep(yield* Random.nextIntBetween(1, 9))
@@ -36,7 +33,7 @@ const crowd = Effect.forEach(["a", "b", "c"], (name) =>
     }
   }), { concurrency: "unbounded" })
 
-/** A program with most of what Effect offers for several fibers. */
+/** A program that uses most of Effect's concurrency primitives. */
 const everything = Effect.gen(function*() {
   const queue = yield* Queue.bounded<number>(2)
   const deferred = yield* Deferred.make<number>()
@@ -89,21 +86,21 @@ const everything = Effect.gen(function*() {
 })
 
 describe("a simulation", () => {
-  it("gives the same trace under the same seed", () => {
+  it("gives the same trace for the same seed", () => {
     for (const seed of [1, 2, 3]) {
-      assert.deepStrictEqual(Simulation.run(crowd, { seed }), Simulation.run(crowd, { seed }))
+      assert.deepStrictEqual(Simulation.run(threeFibers, { seed }), Simulation.run(threeFibers, { seed }))
       const [one, other] = [Simulation.run(everything, { seed }), Simulation.run(everything, { seed })]
       assert.deepStrictEqual([one.trace, one.fingerprint, one.steps], [other.trace, other.fingerprint, other.steps])
     }
   })
 
-  it("gives another trace under every other seed", () => {
-    const runs = Array.from({ length: 50 }, (_, seed) => Simulation.run(crowd, { seed }))
+  it("gives a different trace for every other seed", () => {
+    const runs = Array.from({ length: 50 }, (_, seed) => Simulation.run(threeFibers, { seed }))
     assert.strictEqual(new Set(runs.map(({ fingerprint }) => fingerprint)).size, 50)
     assert.strictEqual(new Set(runs.map(({ trace }) => trace.join())).size, 50)
   })
 
-  it("has a fingerprint that also covers what the trace does not show", () => {
+  it("has a fingerprint that also covers choices without a trace line", () => {
     const silent = Effect.forEach([1, 2, 3, 4], () => Effect.yieldNow, { concurrency: "unbounded" })
     const prints = [1, 2, 3, 4].map((seed) => Simulation.run(silent, { seed }).fingerprint)
     assert.isAbove(new Set(prints).size, 1)
@@ -120,7 +117,7 @@ describe("a simulation", () => {
     assert.deepStrictEqual([...orders].sort(), ["ab", "ba"])
   })
 
-  it("interrupts a fiber between any two operations, and so finds a lost update", () => {
+  it("preempts a fiber between any two operations, which exposes a lost update", () => {
     const program = Effect.gen(function*() {
       let sum = 0
       const add = Effect.gen(function*() {
@@ -135,7 +132,7 @@ describe("a simulation", () => {
     assert.deepStrictEqual([...new Set(sums)].sort(), [1, 2])
   })
 
-  it("runs queues, deferreds, forks, races, timeouts and streams to their end, without the platform", () => {
+  it("runs queues, deferreds, forks, races, timeouts and streams to completion without the platform", () => {
     const timers = ["setTimeout", "setImmediate", "setInterval", "queueMicrotask"] as const
     const spies = [
       ...timers.map((name) => vi.spyOn(globalThis, name)),
@@ -166,7 +163,7 @@ describe("a simulation", () => {
 })
 
 describe("time", () => {
-  it("stands still while any fiber runs, and jumps to the next timer", () => {
+  it("does not advance while a fiber runs, and jumps to the next timer", () => {
     const program = Effect.gen(function*() {
       for (let turn = 0; turn < 1000; turn++) yield* Effect.yieldNow
       const before = yield* Clock.currentTimeMillis
@@ -198,7 +195,7 @@ describe("time", () => {
     assert.deepStrictEqual(fired, sorted)
   })
 
-  it("forgets the timers of interrupted fibers", () => {
+  it("cancels the timers of interrupted fibers", () => {
     const program = Effect.gen(function*() {
       const sleeper = yield* Effect.forkChild(Effect.sleep("1 day"), { startImmediately: true })
       yield* Effect.sleep("1 second")
@@ -216,7 +213,7 @@ describe("a run ends", () => {
     assert.strictEqual(Simulation.run(program, { seed: 1 }).ending._tag, "Deadlock")
   })
 
-  it("at its limit of steps if a fiber spins", () => {
+  it("at the step limit if a fiber spins", () => {
     const program = Effect.forever(Effect.void)
     const { ending, steps } = Simulation.run(program, { seed: 1, maxSteps: 100 })
     assert.deepStrictEqual([ending._tag, steps], ["StepsExceeded", 100])
@@ -227,7 +224,7 @@ describe("a run ends", () => {
     assert.deepStrictEqual(ending, { _tag: "Done", exit: Exit.fail("no") })
   })
 
-  it("as soon as an invariant is broken", () => {
+  it("as soon as an invariant is violated", () => {
     const program = Effect.gen(function*() {
       let sum = 0
       yield* Simulation.always("the sum is below three", () => sum < 3)
@@ -242,7 +239,7 @@ describe("a run ends", () => {
 })
 
 describe("a process", () => {
-  /** Counts milliseconds while it lives, and notes its end if it can. */
+  /** Counts milliseconds while it runs, and logs its exit in a finalizer. */
   const ticking = (log: Array<string>) =>
     Effect.gen(function*() {
       yield* Effect.addFinalizer(() => Effect.sync(() => void log.push("goodbye")))
@@ -258,16 +255,16 @@ describe("a process", () => {
       const process = yield* Simulation.spawn("n1", ticking(log))
       yield* Effect.sleep(3)
       yield* process.kill
-      const atDeath = log.length
+      const atKill = log.length
       yield* Effect.sleep("1 minute")
-      return [log.length - atDeath, log.includes("goodbye"), Exit.hasInterrupts(yield* process.exit)]
+      return [log.length - atKill, log.includes("goodbye"), Exit.hasInterrupts(yield* process.exit)]
     })
     for (let seed = 0; seed < 20; seed++) {
       assert.deepStrictEqual(valueOf(Simulation.run(program, { seed })), [0, false, true])
     }
   })
 
-  it("that is killed does not react when others wake it", () => {
+  it("that is killed does not run when another process wakes it", () => {
     const program = Effect.gen(function*() {
       const log: Array<string> = []
       const wake = yield* Deferred.make<void>()
@@ -293,16 +290,16 @@ describe("a process", () => {
     for (let seed = 0; seed < 20; seed++) assert.deepStrictEqual(valueOf(Simulation.run(program, { seed })), [])
   })
 
-  it("that is killed by a process that it has just woken does not go on", () => {
+  it("that is killed by a process that it has just woken does not continue", () => {
     const program = Effect.gen(function*() {
       let steps = 0
       const signal = yield* Deferred.make<void>()
       const process = yield* Simulation.spawn("n1", Effect.map(Deferred.succeed(signal, undefined), () => (steps += 1)))
       yield* Deferred.await(signal)
       yield* process.kill
-      const atDeath = steps
+      const atKill = steps
       yield* Effect.sleep("1 minute")
-      return steps - atDeath
+      return steps - atKill
     })
     for (let seed = 0; seed < 20; seed++) assert.strictEqual(valueOf(Simulation.run(program, { seed })), 0)
   })
@@ -317,7 +314,7 @@ describe("a process", () => {
     assert.strictEqual(Simulation.run(program, { seed: 1 }).duration, 1000)
   })
 
-  it("that is paused while it is busy goes on afterwards", () => {
+  it("that is paused while busy continues after resuming", () => {
     const program = Effect.gen(function*() {
       let turns = 0
       const busy = Effect.repeat(Effect.sync(() => (turns += 1)), { times: 10_000 })
@@ -347,7 +344,7 @@ describe("a process", () => {
     assert.deepStrictEqual(ran.trace, ["0 n1: starts", "3 n1: fails"])
   })
 
-  it("that is paused goes on where it was, later", () => {
+  it("that is paused resumes where it stopped, at a later time", () => {
     const program = Effect.gen(function*() {
       const log: Array<string> = []
       const process = yield* Simulation.spawn("n1", ticking(log))
@@ -363,7 +360,7 @@ describe("a process", () => {
     assert.deepStrictEqual(valueOf(Simulation.run(program, { seed: 1 })), [0, "103"])
   })
 
-  it("shares no layer with another process, but has the services of the one that started it", () => {
+  it("shares no layer with another process, but inherits its parent's services", () => {
     class Built extends Context.Service<Built, number>()("test/Built") {}
     class Given extends Context.Service<Given, string>()("test/Given") {}
     let builds = 0

@@ -43,7 +43,7 @@ StateMachineTest.suite("a typed service", words)
 const text = new TextDecoder()
 const bytes = (value: unknown) => new TextEncoder().encode(JSON.stringify(value))
 
-/** A list of words by hand, and with each of these bugs. */
+/** A custom state machine for a list of words, with an optional injected bug. */
 const list = (
   bug?: "clock" | "chance" | "batch" | "read" | "restore" | "late" | "order"
 ): StateMachineTest.Subject => ({
@@ -78,57 +78,57 @@ const list = (
 
 const failing = Effect.fnUntraced(function*(subject: StateMachineTest.Subject) {
   const failed: Array<string> = []
-  for (const [sentence, check] of StateMachineTest.cases(subject)) {
-    if (Exit.isFailure(yield* Effect.exit(check))) failed.push(sentence)
+  for (const [title, check] of StateMachineTest.cases(subject)) {
+    if (Exit.isFailure(yield* Effect.exit(check))) failed.push(title)
   }
   return failed
 })
 
-describe("the suite for state machines", () => {
-  it.effect("finds nothing wrong with a list of words", () =>
+describe("the state machine suite", () => {
+  it.effect("passes a correct list of words", () =>
     Effect.map(failing(list()), (failed) => assert.deepStrictEqual(failed, [])))
 
   it.effect.each(
     [
-      ["clock", "with every clock"],
-      ["chance", "with every clock"],
-      ["batch", "every division of the commands"],
+      ["clock", "regardless of the clock"],
+      ["chance", "regardless of the clock"],
+      ["batch", "regardless of how commands are batched"],
       ["read", "not changed by queries"],
       ["restore", "replaces its whole state"],
-      ["late", "nothing that is applied later"],
-      ["order", "continues from a snapshot"]
+      ["late", "excluding later commands"],
+      ["order", "when restored from a snapshot"]
     ] as const
-  )("finds the bug in one: %s", ([bug, sentence]) =>
+  )("detects an injected bug: %s", ([bug, title]) =>
     Effect.map(failing(list(bug)), (failed) => {
-      assert.isTrue(failed.some((each) => each.includes(sentence)), failed.join("; "))
+      assert.isTrue(failed.some((each) => each.includes(title)), failed.join("; "))
     }))
 
-  it.effect("finds a clock in a part of the state that no query shows", () =>
+  it.effect("detects a clock value in state that no query returns", () =>
     Effect.gen(function*() {
       const [first] = yield* failing({ ...list("clock"), queries: [] })
-      assert.match(String(first), /with every clock/)
+      assert.match(String(first), /regardless of the clock/)
       const binary = (snapshot: () => Uint8Array): StateMachineTest.Subject => ({
         machine: Effect.sync(() => StateMachine.make({ apply: () => 1, read: () => 1, restore: () => {}, snapshot })),
         commands: [bytes("a")],
         queries: []
       })
       assert.deepStrictEqual(yield* failing(binary(() => Uint8Array.of(255, 1))), [])
-      assert.match(String((yield* failing(binary(() => Uint8Array.of(255, Date.now() % 251))))[0]), /with every clock/)
+      assert.match(String((yield* failing(binary(() => Uint8Array.of(255, Date.now() % 251))))[0]), /regardless of the clock/)
     }))
 
-  it.effect("finds a command of an older version that the code of today does not know", () =>
+  it.effect("detects a recorded command that the current version does not support", () =>
     Effect.gen(function*() {
       const recorded = yield* StateMachineTest.record(words)
       const renamed = { ...recorded, commands: [btoa(JSON.stringify(["Tell", { word: "a" }])), ...recorded.commands] }
 
       const failed = yield* failing({ ...words, histories: { old: renamed } })
 
-      assert.deepStrictEqual(failed, ["gives the answers that old has recorded"])
+      assert.deepStrictEqual(failed, ["reproduces the results recorded by old"])
     }))
 })
 
-/** A bill with one of the mistakes that stop nobody, and still lose money. */
-const bill = (mistake?: "throws" | "breaks its schema" | "cannot be saved" | "mutates") => {
+/** A billing service with an optional bug that loses money without stopping a node. */
+const bill = (bug?: "throws" | "breaks its schema" | "cannot be saved" | "mutates") => {
   class Bill extends Replicated.Service<Bill>()("test/Bill", {
     state: Schema.Struct({ cents: Schema.Int, notes: Schema.Array(Schema.Any) }),
     commands: { Add: Replicated.command({ payload: { cents: Schema.Int }, success: Schema.Int }) },
@@ -138,10 +138,10 @@ const bill = (mistake?: "throws" | "breaks its schema" | "cannot be saved" | "mu
       { cents: 0, notes: [] },
       {
         Add: (state, { cents }) => {
-          if (mistake === "throws" && cents === 3) throw new Error("three")
-          if (mistake === "breaks its schema") return [{ ...state, cents: state.cents + cents * 0.85 }, cents]
-          if (mistake === "cannot be saved") return [{ ...state, notes: [new Date(cents)] }, cents]
-          if (mistake === "mutates") {
+          if (bug === "throws" && cents === 3) throw new Error("three")
+          if (bug === "breaks its schema") return [{ ...state, cents: state.cents + cents * 0.85 }, cents]
+          if (bug === "cannot be saved") return [{ ...state, notes: [new Date(cents)] }, cents]
+          if (bug === "mutates") {
             Object.assign(state, { cents: state.cents + cents })
             return [state, cents]
           }
@@ -155,8 +155,8 @@ const bill = (mistake?: "throws" | "breaks its schema" | "cannot be saved" | "mu
   return { machine: Bill.layer.machine, commands, queries: [{ tag: "All", payload: {} }] }
 }
 
-describe("a mistake in a typed service", () => {
-  it.effect("is none where there is none", () =>
+describe("a bug in a typed service", () => {
+  it.effect("is not reported for a correct service", () =>
     Effect.map(failing(bill()), (failed) => assert.deepStrictEqual(failed, [])))
 
   it.effect.each(
@@ -166,8 +166,8 @@ describe("a mistake in a typed service", () => {
       ["cannot be saved", "applies every command"],
       ["mutates", "the state at the time of the request"]
     ] as const
-  )("is found before its release: %s", ([mistake, sentence]) =>
-    Effect.map(failing(bill(mistake)), (failed) => {
-      assert.isTrue(failed.some((each) => each.includes(sentence)), failed.join("; "))
+  )("is detected: %s", ([bug, title]) =>
+    Effect.map(failing(bill(bug)), (failed) => {
+      assert.isTrue(failed.some((each) => each.includes(title)), failed.join("; "))
     }))
 })

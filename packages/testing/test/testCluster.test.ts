@@ -66,7 +66,7 @@ const perform = (
 
 const subject = { service: Registers, layer: Registers.layer, model: Models.keyValue(""), action, perform }
 
-const seeds = (count: number) => Array.from({ length: count }, (_, place) => Seeds.first + place)
+const seeds = (count: number) => Array.from({ length: count }, (_, index) => Seeds.first + index)
 
 /** Every fourth run has plain members only. */
 const members: ReadonlyArray<NonNullable<TestCluster.Options["members"]>> = [
@@ -82,23 +82,23 @@ const runOf = (seed: number, options: Partial<TestCluster.Options> = {}) => {
 }
 
 describe("a service on a cluster with faults", () => {
-  it("stays linearizable for clients outside of the cluster", () => {
-    let answered = 0
+  it("stays linearizable for remote clients", () => {
+    let succeeded = 0
     for (const seed of seeds(Seeds.amount(2, 50))) {
       const report = runOf(seed, { clients: 1, outside: 2, members: members[seed % 4] ?? {} })
       assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}\n${report.trace.slice(-30).join("\n")}`)
-      answered +=
+      succeeded +=
         report.operations.filter(({ client, outcome }) => client.startsWith("outside") && outcome._tag === "Ok")
           .length
     }
-    assert.isAbove(answered, 100)
+    assert.isAbove(succeeded, 100)
   })
 
   it("stays linearizable under every kind of fault", () => {
     const kinds = new Set<string>()
     const free = Seeds.first + Seeds.amount(4, 20)
     const isDone = (seed: number) => seed >= free && kinds.size === Nemesis.all.length
-    // Each run has some kinds only. After the first ones, those that are left come first.
+    // Each run injects only some kinds, so later runs prefer the kinds not seen yet.
     for (let seed = Seeds.first; !isDone(seed) && seed < Seeds.first + 100; seed++) {
       const left = Nemesis.all.filter(({ name }) => !kinds.has(name))
       const report = runOf(seed, { nodes: 3 + (seed % 2) * 2, ...(seed >= free && { kinds: left }) })
@@ -109,7 +109,7 @@ describe("a service on a cluster with faults", () => {
     assert.strictEqual(kinds.size, Nemesis.all.length, [...kinds].join())
   })
 
-  it("gives the same run for the same seed, to the last byte", () => {
+  it("is deterministic for a given seed", () => {
     const [first, second] = [runOf(4), runOf(4)]
 
     assert.strictEqual(first.fingerprint, second.fingerprint)
@@ -117,35 +117,35 @@ describe("a service on a cluster with faults", () => {
   })
 })
 
-/** A fault that only looks at the members, as the leader knows them, and at the disks that may be damaged. */
-const look = (see: (members: ReadonlyArray<Membership.Member>, spare: number) => void): Nemesis.Fault => ({
+/** A fault that only observes the leader's member list and the number of disks that may be corrupted. */
+const observer = (observe: (members: ReadonlyArray<Membership.Member>, spare: number) => void): Nemesis.Fault => ({
   name: "look",
   happen: Effect.fnUntraced(function*({ disks, leader }) {
     const leading = yield* leader
     if (leading === undefined) return
-    see((yield* leading.raft.status).members, yield* disks?.spare ?? Effect.succeed(-1))
+    observe((yield* leading.raft.status).members, yield* disks?.spare ?? Effect.succeed(-1))
   })
 })
 
-/** Goes on looking while a fault happens. */
-const during = (fault: Nemesis.Fault, looking: Nemesis.Fault): Nemesis.Fault => ({
+/** Runs an observer repeatedly while a fault is injected. */
+const during = (fault: Nemesis.Fault, observing: Nemesis.Fault): Nemesis.Fault => ({
   name: fault.name,
-  happen: (hands) =>
+  happen: (controls) =>
     Effect.raceFirst(
-      fault.happen(hands),
-      Effect.forever(Effect.andThen(looking.happen(hands), Effect.sleep(5)))
+      fault.happen(controls),
+      Effect.forever(Effect.andThen(observing.happen(controls), Effect.sleep(5)))
     )
 })
 
 describe("the members of a cluster with faults", () => {
-  it("are what the test says", () => {
+  it("have the configured attributes", () => {
     const seen = new Set<string>()
-    const looking = look((members) => {
+    const observing = observer((members) => {
       for (const { id, isWitness, priority } of members) seen.add(`${id} ${priority} ${isWitness}`)
     })
     const report = runOf(1, {
       members: { n1: { priority: 2 }, n3: { isWitness: true } },
-      kinds: [during(Nemesis.kill, looking)]
+      kinds: [during(Nemesis.kill, observing)]
     })
 
     assert.strictEqual(report.verdict, "good", report.why)
@@ -153,13 +153,13 @@ describe("the members of a cluster with faults", () => {
   })
 
   it("exist", () => {
-    assert.throws(() => runOf(1, { members: { n4: { priority: 2 } } }), "there is no node n4: the nodes are n1, n2, n3")
+    assert.throws(() => runOf(1, { members: { n4: { priority: 2 } } }), "unknown node n4: the nodes are n1, n2, n3")
   })
 
-  it("change their priorities for a while", () => {
+  it("change their priorities temporarily", () => {
     const seen = new Set<string>()
-    const looking = look((members) => seen.add(members.map(({ priority = 1 }) => priority).join()))
-    const options = { members: { n2: { priority: 0 } }, kinds: [during(Nemesis.priorities, looking)], faults: 6 }
+    const observing = observer((members) => seen.add(members.map(({ priority = 1 }) => priority).join()))
+    const options = { members: { n2: { priority: 0 } }, kinds: [during(Nemesis.priorities, observing)], faults: 6 }
     const report = runOf(1, options)
 
     assert.strictEqual(report.verdict, "good", report.why)
@@ -170,29 +170,29 @@ describe("the members of a cluster with faults", () => {
 })
 
 describe("the disks of a cluster with faults", () => {
-  it("are damaged, and the leader sends what they lack", () => {
+  it("are corrupted, and the leader sends the missing entries", () => {
     const report = runOf(2, { kinds: [Nemesis.damagedDisk], faults: 5 })
 
     assert.strictEqual(report.verdict, "good", report.why)
-    // The status of a node names what its disk has lost, until it is there again.
+    // A node's status reports its lost entries until they are restored.
     assert.isTrue(report.trace.some((line) => line.includes(" lost=")))
   })
 
-  it("are lost, and new nodes take the place of the old ones", () => {
+  it("are lost, and new nodes replace the old ones", () => {
     const names = new Set<string>()
-    const looking = look((members) => names.add(members.map(({ id }) => id).join()))
-    const report = runOf(1, { clients: 1, outside: 2, kinds: [during(Nemesis.lostDisk, looking)], faults: 9 })
+    const observing = observer((members) => names.add(members.map(({ id }) => id).join()))
+    const report = runOf(1, { clients: 1, outside: 2, kinds: [during(Nemesis.lostDisk, observing)], faults: 9 })
 
     assert.strictEqual(report.verdict, "good", report.why)
     assert.isFalse([...names].at(-1)?.split(",").some((id) => ["n1", "n2", "n3"].includes(id)), [...names].join(" "))
   })
 
-  it("are left alone where the cluster would not survive it", () => {
+  it("are not affected if the cluster would not survive it", () => {
     const run = (nodes: number, members: TestCluster.Options["members"] = {}) => {
       const spares = new Set<number>()
-      const looking = look((_, spare) => spares.add(spare))
-      const harmful = [Nemesis.damagedDisk, Nemesis.lostDisk].map((fault) => during(fault, looking))
-      const report = runOf(3, { nodes, members, faults: 3, clients: 1, kinds: [looking, ...harmful] })
+      const observing = observer((_, spare) => spares.add(spare))
+      const diskFaults = [Nemesis.damagedDisk, Nemesis.lostDisk].map((fault) => during(fault, observing))
+      const report = runOf(3, { nodes, members, faults: 3, clients: 1, kinds: [observing, ...diskFaults] })
       assert.strictEqual(report.verdict, "good", report.why)
       return Math.max(...spares)
     }
@@ -205,32 +205,32 @@ describe("the disks of a cluster with faults", () => {
     assert.strictEqual(run(5, { n3: { isWitness: true } }), 1)
   })
 
-  it("are harmed again only when they are whole", () => {
+  it("are affected again only after they are repaired", () => {
     const spares: Array<number> = []
-    const harm: Nemesis.Fault = {
+    const inject: Nemesis.Fault = {
       name: "harm",
-      happen: Effect.fnUntraced(function*(hands) {
-        const { disks } = hands
+      happen: Effect.fnUntraced(function*(controls) {
+        const { disks } = controls
         if (disks === undefined || (yield* disks.spare) === 0) return
         yield* disks.damage("n1")
         spares.push(yield* disks.spare)
-        yield* hands.start("n1")
+        yield* controls.start("n1")
         spares.push(yield* disks.spare)
         while (!(yield* disks.repair)) yield* Effect.sleep(10)
         yield* Effect.sleep(1000)
         spares.push(yield* disks.spare)
       })
     }
-    const report = runOf(1, { kinds: [harm], faults: 3 })
+    const report = runOf(1, { kinds: [inject], faults: 3 })
 
     assert.strictEqual(report.verdict, "good", report.why)
     assert.deepStrictEqual(spares.slice(0, 3), [0, 0, 1])
   })
 })
 
-describe("a mistake", () => {
-  it("of a client that repeats what may have happened is found, drawn and reduced", () => {
-    const careless = {
+describe("a bug", () => {
+  it("in a client that retries an unknown outcome is detected, rendered and shrunk", () => {
+    const retrying = {
       service: Counter,
       layer: Counter.layer,
       model: {
@@ -238,7 +238,7 @@ describe("a mistake", () => {
         apply: (total: number, amount: number): readonly [number, number] => [total + amount, total + amount]
       },
       action: Random.nextIntBetween(1, 9),
-      // The bug: the client sends the command again after 100 ms without an answer.
+      // The bug: the client resends the command after 100 ms without a response.
       perform: (counter: Counter["Service"], amount: number) =>
         Effect.timeoutOption(counter.Add({ amount }), 100).pipe(
           Effect.flatMap(Option.match({ onNone: () => counter.Add({ amount }), onSome: Effect.succeed }))
@@ -246,8 +246,8 @@ describe("a mistake", () => {
     }
 
     const kinds = [Nemesis.kill, Nemesis.isolate, Nemesis.partition, Nemesis.pause]
-    const found = TestCluster.search(careless, { seed: 1, count: 40, kinds })
-    const { options, report } = TestCluster.shrink(careless, { seed: found.seed, kinds })
+    const found = TestCluster.search(retrying, { seed: 1, count: 40, kinds })
+    const { options, report } = TestCluster.shrink(retrying, { seed: found.seed, kinds })
 
     assert.strictEqual(found.verdict, "not linearizable")
     assert.include(found.why, "client")
@@ -255,35 +255,35 @@ describe("a mistake", () => {
     assert.isBelow(options.kinds?.length ?? kinds.length, kinds.length)
   })
 
-  it("of a handler that uses random numbers is found, because the nodes have different totals", () => {
-    // The same numbers in each run of the test. The nodes draw them in turn, so each gets others.
-    let drawn = 1
+  it("in a handler that uses random numbers is detected, because the nodes' totals differ", () => {
+    // A fixed sequence keeps the test deterministic. The nodes share it, so each gets different numbers.
+    let generated = 1
     const random = () => {
-      drawn = drawn * 48_271 % 0x7fff_ffff
-      return drawn / 0x7fff_ffff
+      generated = generated * 48_271 % 0x7fff_ffff
+      return generated / 0x7fff_ffff
     }
-    class Moody extends Replicated.Service<Moody>()("test/Moody", {
+    class Flaky extends Replicated.Service<Flaky>()("test/Moody", {
       state: Schema.Int,
       commands: { Add: Replicated.command({ payload: {}, success: Schema.Boolean }) },
       queries: { Total: Replicated.query({ success: Schema.Int }) }
     }) {
-      // The bug: sometimes the handler changes nothing, and still reports success.
-      static readonly layer = Moody.toLayer(0, {
+      // The bug: the handler sometimes changes nothing but still reports success.
+      static readonly layer = Flaky.toLayer(0, {
         Add: (total) => [total + (random() < 0.9 ? 1 : 0), true],
         Total: (total) => total
       })
     }
     const subject = {
-      service: Moody,
-      layer: Moody.layer,
+      service: Flaky,
+      layer: Flaky.layer,
       model: {
         initial: 0,
         apply: (total: number, adds: boolean): readonly [number, number | boolean] =>
           adds ? [total + 1, true] : [total, total]
       },
       action: Effect.map(Random.nextIntBetween(0, 1), (kind) => kind === 0),
-      perform: (moody: Moody["Service"], adds: boolean): Effect.Effect<number | boolean, Replicated.RequestError> =>
-        adds ? moody.Add() : moody.Total()
+      perform: (flaky: Flaky["Service"], adds: boolean): Effect.Effect<number | boolean, Replicated.RequestError> =>
+        adds ? flaky.Add() : flaky.Total()
     }
 
     const report = TestCluster.run(subject, { seed: 1, faults: 3 })

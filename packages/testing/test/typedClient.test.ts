@@ -1,4 +1,4 @@
-/** What the client of a typed service hears of mistakes, and that its node goes on. */
+/** Tests the defects that a typed client receives, and that its node keeps running. */
 import * as RunningClock from "@effect-raft/testing/RunningClock"
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Layer, Schedule, Schema } from "effect"
@@ -28,7 +28,7 @@ const layer = (isStrict: boolean) =>
     Layer.provide(Layer.succeed(Replicated.RefusesInvalidStates, isStrict))
   )
 
-const patiently = <A>(effect: Effect.Effect<A, Replicated.RequestError>) =>
+const retryUntilLeader = <A>(effect: Effect.Effect<A, Replicated.RequestError>) =>
   Effect.retry(effect, { while: ({ _tag }) => _tag === "NotLeader", schedule: Schedule.spaced("20 millis") })
 
 const defectOf = (exit: Exit.Exit<unknown, unknown>): string =>
@@ -38,17 +38,17 @@ const run = <A, E>(isStrict: boolean, effect: Effect.Effect<A, E, Notes | Raft.R
   effect.pipe(Effect.provide(Layer.provideMerge(layer(isStrict), RunningClock.layer)))
 
 describe("the client of a typed service", () => {
-  it.effect("gets the defect of a handler, and of what was never written", () =>
+  it.effect("gets a defect if a handler throws or a command is invalid", () =>
     run(
       false,
       Effect.gen(function*() {
         const notes = yield* Notes
         const raft = yield* Raft.Raft
-        assert.strictEqual(yield* patiently(notes.Add({ note: "a", weight: 1 })), 1)
+        assert.strictEqual(yield* retryUntilLeader(notes.Add({ note: "a", weight: 1 })), 1)
         const { last } = yield* raft.status
 
         assert.match(defectOf(yield* Effect.exit(notes.Add({ note: undefined, weight: 1 }))), /not written to the log/)
-        // Another release may know it.
+        // Another version may support it.
         assert.strictEqual((yield* Effect.flip(raft.propose(`["Nothing",{}]`)))._tag, "Busy")
         const raw = [`["Add",{"note":1}]`, "text", Uint8Array.of(0xff)]
         for (const command of raw) assert.isString(defectOf(yield* Effect.exit(raft.propose(command))))
@@ -60,12 +60,12 @@ describe("the client of a typed service", () => {
       })
     ))
 
-  it.effect("gets a defect for a state that breaks its schema, if the service refuses these", () =>
+  it.effect("gets a defect for a state that violates its schema, if the service rejects invalid states", () =>
     run(
       true,
       Effect.gen(function*() {
         const notes = yield* Notes
-        yield* patiently(notes.Add({ note: "a", weight: 1 }))
+        yield* retryUntilLeader(notes.Add({ note: "a", weight: 1 }))
 
         assert.match(defectOf(yield* Effect.exit(notes.Add({ note: "b", weight: 0.5 }))), /fails a check.*count/)
         assert.strictEqual(yield* notes.Count(), 1)

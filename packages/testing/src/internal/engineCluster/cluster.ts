@@ -4,7 +4,7 @@ import * as ClusterInvariants from "../../ClusterInvariants.ts"
 import type { Flight, Node } from "./engineNode.ts"
 import * as Handshakes from "./handshakes.ts"
 
-/** What a node did. */
+/** An event that a node produced: a step, a sent message or a halt. */
 export type Event =
   | {
     readonly _tag: "Moved"
@@ -20,40 +20,42 @@ export type Event =
     readonly isLate: boolean
     readonly isLost: boolean
   }
-  /** A node has stopped itself. A node that has lost its disk is told to do so. */
+  /** A node hit a fatal error. This is expected of a node that has lost its disk. */
   | { readonly _tag: "Halted"; readonly node: Node; readonly sentence: string; readonly isWiped: boolean }
 
 /** The engine, as a function from a state and inputs to the next state and outputs. */
 export type Reduce = (state: State.State, inputs: ReadonlyArray<Input.Input>) => Next.Next
 
+/** The mutable state of a simulated cluster. */
 export interface Cluster {
   now: number
-  /** Counts proposals, reads, changes of membership and transfers, which get these numbers as handles. */
+  /** The last handle assigned to a proposal, read, membership change or leadership transfer. */
   handles: number
-  /** Counts messages with entries. Their handles are far above those of proposals, which are #1, #2, … in a script. */
+  /** The last handle assigned to a received message. These start high, so proposals are #1, #2, … in a script. */
   arrivals: number
   settings: Settings.Settings
-  /** Counts disks, which get these numbers as names. Undefined if disks have no names. */
+  /** The last disk ID assigned. Undefined if disk IDs are disabled. */
   disks: number | undefined
-  /** Undefined if clusters have no origin. Then all nodes accept each other. */
+  /** The handshake state. Undefined if cluster IDs are disabled, in which case all nodes accept each other. */
   introductions?: Handshakes.Introductions | undefined
   readonly nodes: Map<LogPosition.NodeId, Node>
   flights: ReadonlyArray<Flight>
-  /** The links that lose every message, by name: `n1→n2`. */
+  /** The links that drop every message, such as `n1→n2`. */
   readonly cut: Set<string>
-  /** The links that refuse every message, so that the sender knows. */
+  /** The links that reject every message and report the failure to the sender. */
   readonly blocked: Set<string>
   readonly history: ClusterInvariants.History
   readonly observe: (event: Event) => void
-  /** The engine that the nodes run. Tests replace it by one with a mistake. */
+  /** The engine that the nodes run. Tests substitute one with an injected bug. */
   readonly reduce: Reduce
 }
 
+/** Creates a cluster without nodes. `reduce` defaults to the real engine. */
 export const make = (observe: (event: Event) => void = () => {}, reduce: Reduce = Engine.stepAll): Cluster => ({
   now: 0,
   handles: 0,
   arrivals: 1_000_000,
-  // Followers learn of a commit at once, which makes scripts easier to read.
+  // Followers receive the commit index immediately, which makes scripts easier to read.
   settings: { ...Settings.defaults, commitDelay: 0 },
   disks: undefined,
   nodes: new Map(),
@@ -65,15 +67,12 @@ export const make = (observe: (event: Event) => void = () => {}, reduce: Reduce 
   reduce
 })
 
-/**
- * Copies a cluster, so that it can continue in another way. Only `moving` may change in the copy, or all nodes by
- * default.
- */
+/** Copies a cluster to branch its execution. If `moving` is given, only that node may change in the copy. */
 export const copy = (cluster: Cluster, moving?: LogPosition.NodeId, observe = cluster.observe): Cluster => {
   const nodes = new Map(cluster.nodes)
   const introductions = cluster.introductions && Handshakes.copy(cluster.introductions)
   for (const [id, node] of cluster.nodes) {
-    // An introduction changes both nodes.
+    // A handshake changes both nodes.
     if (moving !== undefined && id !== moving && introductions === undefined) continue
     nodes.set(id, { ...node, payloads: new Map(node.payloads), covered: new Map(node.covered) })
   }
@@ -82,16 +81,17 @@ export const copy = (cluster: Cluster, moving?: LogPosition.NodeId, observe = cl
   return { ...cluster, nodes, ...links, introductions, history, observe }
 }
 
-/** The name of a link: `n1→n2`. */
+/** Returns the name of a link, such as `n1→n2`. */
 export const link = (from: string, to: string): string => `${from}→${to}`
 
+/** Returns the node with this ID. Throws if there is none. */
 export const nodeOf = (cluster: Cluster, id: LogPosition.NodeId): Node => {
   const node = cluster.nodes.get(id)
-  if (node === undefined) throw new Error(`there is no node ${id}`)
+  if (node === undefined) throw new Error(`unknown node ${id}`)
   return node
 }
 
-/** Introduces a node to the others, if clusters have an origin. */
+/** Performs the handshakes between a node and its reachable peers, if cluster IDs are enabled. */
 export const introduce = ({ blocked, cut, introductions, nodes }: Cluster, node: Node): void => {
   if (introductions === undefined) return
   const canReach = (from: string, to: string) => !cut.has(link(from, to)) && !blocked.has(link(from, to))

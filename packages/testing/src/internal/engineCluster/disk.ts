@@ -1,15 +1,15 @@
 /**
- * A simulated disk with a queue of writes. Each write is stored as a whole or not at all.
+ * A simulated disk with a queue of atomic writes.
  *
- * Writes are stored in order, so a crash keeps a prefix of the queue. A disk is an immutable value, so a model checker
- * can copy and compare disks.
+ * Writes are stored in order, so a crash keeps a prefix of the queue. A disk is an immutable value, so the model
+ * checker can copy and compare disks.
  *
- * The bytes of a snapshot are the entries that it replaces, one byte for each. Compacted entries stay in `entries` for
- * the invariants. Nodes do not read them.
+ * A snapshot's bytes are the entries that it covers, one byte per entry. Compacted entries stay in `entries` for the
+ * invariants, but nodes do not read them.
  */
 import { type Durability, type Log, LogPosition, Membership, type Output, type State } from "effect-raft/engine"
 
-/** An entry. `content` stands for the payload: equal contents mean equal payloads. */
+/** A log entry. `content` represents the payload: equal contents mean equal payloads. */
 export interface Entry {
   readonly term: LogPosition.Term
   readonly content: string
@@ -19,10 +19,10 @@ export interface Entry {
   readonly bytes?: number
 }
 
-/** The content of an entry on a witness, which gets no payloads. */
+/** The content of an entry on a witness, which receives no payloads. */
 export const withheld = "(withheld)"
 
-/** Removes the payload for a witness. Memberships stay. */
+/** Removes the payload for a witness. Membership entries are unchanged. */
 export const withhold = (entry: Entry): Entry =>
   entry.membership === undefined ? { term: entry.term, content: withheld } : entry
 
@@ -31,7 +31,7 @@ export const isSame = (left: Entry | undefined, right: Entry | undefined): boole
   left !== undefined && right !== undefined && left.term === right.term
   && (left.content === right.content || left.content === withheld || right.content === withheld)
 
-/** A snapshot from the state machine. It becomes current when a write names it. */
+/** A snapshot from the state machine. It becomes current when a write references it. */
 export interface Taken {
   readonly index: LogPosition.Index
   readonly size: number
@@ -50,7 +50,7 @@ export interface Received {
   readonly bytes: ReadonlyArray<Entry>
 }
 
-/** What a restarted node finds. `entries[0]` is the entry with index 1. */
+/** The durable state that a restarted node recovers. `entries[0]` has index 1. */
 export interface Stored {
   readonly hardState: State.HardState
   /** The membership at the boundary of the log. Later memberships are in entries. */
@@ -61,22 +61,23 @@ export interface Stored {
   readonly snapshot?: StoredSnapshot
   readonly taken?: Taken
   readonly received?: Received
-  /** The last entry of the log before a part of the log was lost. */
+  /** The last entry of the log before part of it was lost to corruption. */
   readonly damaged?: { readonly last: LogPosition.Index; readonly lastTerm: LogPosition.Term }
 }
 
-/** A pending write, with the contents that the engine does not know. */
+/** A pending write, with the payloads that the engine does not hold. */
 export interface Waiting {
   readonly write: Output.Write
   readonly entries: ReadonlyArray<Entry>
   /** The bytes of the snapshot chunk in this write. */
   readonly bytes?: ReadonlyArray<Entry>
   /**
-   * The entries that an empty snapshot replaces. A witness does not get them, but the invariants compare their terms.
+   * The entries that an empty snapshot covers. A witness does not receive them, but the invariants compare their terms.
    */
   readonly covered?: ReadonlyArray<Entry>
 }
 
+/** The durable state and the queue of pending writes. */
 export interface Disk {
   readonly stored: Stored
   readonly waiting: ReadonlyArray<Waiting>
@@ -85,6 +86,7 @@ export interface Disk {
 /** The contents of a new disk. */
 export const empty: Stored = { hardState: { term: 0, votedFor: undefined }, membership: Membership.none, entries: [] }
 
+/** Creates a disk without pending writes. */
 export const make = (stored: Stored): Disk => ({ stored, waiting: [] })
 
 /** Adds a write to the end of the queue. */
@@ -93,15 +95,15 @@ export const submit = (disk: Disk, waiting: Waiting): Disk => ({ ...disk, waitin
 /** Stores a snapshot from the state machine. It replaces an earlier one that has not become current. */
 export const keep = (disk: Disk, taken: Taken): Disk => ({ ...disk, stored: { ...disk.stored, taken } })
 
-const isOne = (left: Log.Snapshot, right: Log.Snapshot): boolean =>
+const isSameSnapshot = (left: Log.Snapshot, right: Log.Snapshot): boolean =>
   left.index === right.index && left.term === right.term && left.size === right.size && left.checksum === right.checksum
 
 /** Appends a chunk to the received part of a snapshot. */
 const receive = ({ received }: Stored, { bytes = [], write: { chunk, write } }: Waiting): Received | undefined => {
   if (chunk === undefined) return received
-  const before = received !== undefined && isOne(received.snapshot, chunk.snapshot) ? received.bytes : []
+  const before = received !== undefined && isSameSnapshot(received.snapshot, chunk.snapshot) ? received.bytes : []
   if (chunk.offset !== (chunk.offset === 0 ? 0 : before.length) || chunk.length !== bytes.length) {
-    throw new Error(`write ${write} keeps a chunk at ${chunk.offset}, and what is there ends at ${before.length}`)
+    throw new Error(`write ${write} stores a chunk at offset ${chunk.offset}, but the received bytes end at ${before.length}`)
   }
   return { snapshot: chunk.snapshot, bytes: chunk.offset === 0 ? bytes : [...before, ...bytes] }
 }
@@ -114,15 +116,17 @@ const adopt = (
 ): StoredSnapshot | undefined => {
   if (snapshot === undefined) return undefined
   const { index, size } = snapshot
-  if (received !== undefined && isOne(received.snapshot, snapshot) && received.bytes.length === size) {
+  if (received !== undefined && isSameSnapshot(received.snapshot, snapshot) && received.bytes.length === size) {
     return { ...snapshot, bytes: received.bytes }
   }
   if (size === 0) return { ...snapshot, bytes: [] }
   if (taken?.index === index && taken.size === size) return { ...snapshot, bytes: taken.bytes }
-  throw new Error(`write ${write} makes a snapshot of ${index} count that is not there`)
+  throw new Error(`write ${write} references a snapshot at index ${index} that does not exist`)
 }
 
-/** The entries after a boundary was set. If the log was shorter, they are those that the snapshot replaces. */
+/**
+ * Returns the entries after setting a boundary. If the log is shorter, they are the entries that the snapshot covers.
+ */
 export const beginAt = (
   entries: ReadonlyArray<Entry>,
   boundary: LogPosition.LogPosition | undefined,
@@ -130,7 +134,7 @@ export const beginAt = (
 ): ReadonlyArray<Entry> =>
   boundary === undefined || boundary.index <= entries.length ? entries : covered.slice(0, boundary.index)
 
-const carryOut = (stored: Stored, waiting: Waiting): Stored => {
+const applyWrite = (stored: Stored, waiting: Waiting): Stored => {
   const { covered = [], entries, write } = waiting
   const { append, boundary, hardState, truncateAfter } = write
   const received = receive(stored, waiting)
@@ -156,7 +160,10 @@ const carryOut = (stored: Stored, waiting: Waiting): Stored => {
   }
 }
 
-/** Removes the entries from `from` on, and the vote. The disk knows its term and how far the log had gone. */
+/**
+ * Simulates detectable corruption: removes the vote and the entries starting at `from`. The disk retains its term and
+ * its former last position.
+ */
 export const damage = (disk: Disk, from: LogPosition.Index): Disk => {
   const { damaged, entries, hardState: { term } } = disk.stored
   const last = entries.length
@@ -171,34 +178,34 @@ export const damage = (disk: Disk, from: LogPosition.Index): Disk => {
   })
 }
 
-/** Removes the entries from `from` on without a trace, as if they had never been written. */
+/** Removes the entries starting at `from` undetectably, as if they had never been written. */
 export const tear = (disk: Disk, from: LogPosition.Index): Disk =>
   make({ ...disk.stored, entries: disk.stored.entries.slice(0, from - 1) })
 
 /** Makes everything up to `write` durable. */
 export const persist = (disk: Disk, write: Durability.WriteId): Disk => ({
-  stored: disk.waiting.filter((each) => each.write.write <= write).reduce(carryOut, disk.stored),
+  stored: disk.waiting.filter((each) => each.write.write <= write).reduce(applyWrite, disk.stored),
   waiting: disk.waiting.filter((each) => each.write.write > write)
 })
 
-/** The disk after a crash, if the first `keeping` pending writes had become durable. */
+/** Returns the disk after a crash in which the first `keeping` pending writes became durable. */
 export const crash = (disk: Disk, keeping: number): Disk => {
-  const { received: _, taken: __, ...stored } = disk.waiting.slice(0, keeping).reduce(carryOut, disk.stored)
+  const { received: _, taken: __, ...stored } = disk.waiting.slice(0, keeping).reduce(applyWrite, disk.stored)
   // Snapshots that are not current are lost.
   return make(stored)
 }
 
-/** The terms of the entries after `previous`, in the engine's form. */
+/** Returns the term runs of the entries that follow index `previous`. */
 export const runs = (entries: ReadonlyArray<Entry>, previous = 0): ReadonlyArray<Log.Run> =>
-  entries.flatMap(({ term }, place) => entries[place - 1]?.term === term ? [] : [{ start: previous + place + 1, term }])
+  entries.flatMap(({ term }, offset) => entries[offset - 1]?.term === term ? [] : [{ start: previous + offset + 1, term }])
 
-/** The memberships in the entries, in the engine's form. */
+/** Returns the membership entries among the entries that follow index `previous`. */
 export const memberships = (entries: ReadonlyArray<Entry>, previous = 0): ReadonlyArray<Log.MembershipEntry> =>
-  entries.flatMap(({ membership }, place) =>
-    membership === undefined ? [] : [{ index: previous + place + 1, membership }]
+  entries.flatMap(({ membership }, offset) =>
+    membership === undefined ? [] : [{ index: previous + offset + 1, membership }]
   )
 
-/** What the engine is given when a node starts. */
+/** Returns the recovered state that the engine starts from. */
 export const recover = ({ boundary, damaged, entries, hardState, membership, snapshot }: Stored): State.Found => {
   const { index, term } = boundary ?? { index: 0, term: 0 }
   const held = entries.slice(index)

@@ -1,8 +1,8 @@
 /**
- * A simulated node: the state of the engine, a disk, a state machine, and payloads.
+ * A simulated node: engine state, a disk, a state machine and payloads.
  *
- * Payloads are short names. They come from a request or a message into the log, and from the log of a leader into its
- * messages. `EngineCluster` decides when a node does what.
+ * Payloads are short strings. They move from a request or message into the log, and from a leader's log into its
+ * messages. `EngineCluster` schedules the node's work.
  */
 import {
   Describe,
@@ -18,16 +18,16 @@ import type * as ClusterInvariants from "../../ClusterInvariants.ts"
 import * as Disk from "./disk.ts"
 import * as StateMachine from "./stateMachine.ts"
 
-/** A message on the network, with its entries or the bytes of its snapshot chunk. */
+/** A message in flight, with its entries or the bytes of its snapshot chunk. */
 export interface Flight {
   readonly to: LogPosition.NodeId
   readonly message: Message.Message
   readonly entries: ReadonlyArray<Disk.Entry>
-  /** The sender's disk, if disks have names. */
+  /** The sender's disk ID, if disk IDs are enabled. */
   readonly incarnation?: number | undefined
-  /** What the sender tells about its cluster, if clusters have an origin. */
+  /** The sender's cluster ID and initial members, if cluster IDs are enabled. */
   readonly past?: Input.Receive["past"]
-  /** The entries that a snapshot without bytes replaces. */
+  /** The entries that an empty snapshot covers. */
   readonly covered?: ReadonlyArray<Disk.Entry>
 }
 
@@ -36,40 +36,39 @@ export interface Held extends Flight {
   readonly after: number
 }
 
-/**
- * The contents of a batch. `first` is the index of the first one, and undefined for proposals, which have no index yet.
- */
+/** The contents of a batch. `first` is its first index, or undefined for proposals, which have no index yet. */
 export interface Payload {
   readonly first: LogPosition.Index | undefined
   readonly contents: ReadonlyArray<Omit<Disk.Entry, "term">>
 }
 
+/** The mutable state of a simulated node. */
 export interface Node extends ClusterInvariants.Observed {
   isUp: boolean
   state: State.State
   entries: ReadonlyArray<Disk.Entry>
   stored: Disk.Stored
   contents: ReadonlyArray<Disk.Entry>
-  /** Its disk, if disks have names. */
+  /** The disk ID, if disk IDs are enabled. */
   incarnation: number | undefined
   disk: Disk.Disk
   machine: StateMachine.Machine
   isDiskSlow: boolean
   isApplySlow: boolean
   isSnapshotSlow: boolean
-  /** State machines with different dialects encode the same state in different bytes. */
+  /** Selects a snapshot encoding: different values encode the same state in different bytes. */
   dialect: number
   held: ReadonlyArray<Held>
-  /** The entries that received snapshots replace, by the positions of the snapshots. */
+  /** The entries that received snapshots cover, by snapshot position. */
   readonly covered: Map<string, ReadonlyArray<Disk.Entry>>
   readonly payloads: Map<State.Handle, Payload>
   readonly seed: number
 }
 
-/** The beginning of a node, as if it had run before. */
+/** The initial state of a node, as if it had run before. */
 export interface Birth {
   readonly id: LogPosition.NodeId
-  /** The founding membership. Empty for a node that joins. */
+  /** The initial membership. Empty for a joining node. */
   readonly membership: Membership.Membership
   readonly hardState: State.HardState
   readonly entries: ReadonlyArray<Disk.Entry>
@@ -79,11 +78,11 @@ export interface Birth {
   readonly first?: LogPosition.Index
 }
 
-/** The membership in force at an index of an uncompacted log. */
-const membershipAt = (founding: Membership.Membership, entries: ReadonlyArray<Disk.Entry>, index: number) =>
-  entries.slice(0, index).findLast(({ membership }) => membership !== undefined)?.membership ?? founding
+/** Returns the membership in effect at an index of an uncompacted log. */
+const membershipAt = (initial: Membership.Membership, entries: ReadonlyArray<Disk.Entry>, index: number) =>
+  entries.slice(0, index).findLast(({ membership }) => membership !== undefined)?.membership ?? initial
 
-/** What is on the disk of a node at its birth. */
+/** Returns the initial contents of a node's disk. */
 export const born = ({ entries, first = 1, hardState, membership, snapshot = 0 }: Birth): Disk.Stored => {
   if (snapshot === 0) return { hardState, membership, entries }
   const at = (index: number) => ({
@@ -93,11 +92,11 @@ export const born = ({ entries, first = 1, hardState, membership, snapshot = 0 }
   })
   const { bytes, checksum, size } = StateMachine.writeDown(entries.slice(0, snapshot), 0)
   const kept: Disk.StoredSnapshot = { ...at(snapshot), size, checksum, bytes }
-  const { index, membership: founding, term } = at(first - 1)
-  return { hardState, membership: founding, entries, snapshot: kept, ...(index > 0 && { boundary: { index, term } }) }
+  const { index, membership: initial, term } = at(first - 1)
+  return { hardState, membership: initial, entries, snapshot: kept, ...(index > 0 && { boundary: { index, term } }) }
 }
 
-/** What a leader makes itself: the entry that opens its term, or a membership. */
+/** Builds an entry that the leader generates: the no-op that starts its term, or a membership. */
 const ownContent = (node: Node, term: number, membership: Membership.Membership | undefined): Disk.Entry =>
   membership === undefined
     ? { term, content: `noop ${node.id}@${term}` }
@@ -105,12 +104,15 @@ const ownContent = (node: Node, term: number, membership: Membership.Membership 
 
 const originOf = ({ origin }: Membership.Membership): string => origin === undefined ? "" : ` of cluster ${origin}`
 
-/** What others sent is taken from the payload, memberships too: a disk knows nothing of the engine's picture. */
+/**
+ * Returns the entries of an append. Received entries, including memberships, come from the payload, so that the disk is
+ * independent of the engine's log metadata.
+ */
 export const contentsOf = (node: Node, append: Output.Append): ReadonlyArray<Disk.Entry> => {
   const { batch, from, memberships, runs, to } = append
   const payload = batch === undefined ? undefined : node.payloads.get(batch)
-  return Array.from({ length: to - from + 1 }, (_, place) => {
-    const index = from + place
+  return Array.from({ length: to - from + 1 }, (_, offset) => {
+    const index = from + offset
     const term = runs.findLast((run) => run.start <= index)?.term ?? 0
     if (batch === undefined) {
       return ownContent(
@@ -119,26 +121,26 @@ export const contentsOf = (node: Node, append: Output.Append): ReadonlyArray<Dis
         memberships.find((entry) => entry.index === index)?.membership
       )
     }
-    const content = payload?.contents[payload.first === undefined ? place : index - payload.first]
-    if (content === undefined) throw new Error(`${node.id} appends ${index}, of which no payload came`)
+    const content = payload?.contents[payload.first === undefined ? offset : index - payload.first]
+    if (content === undefined) throw new Error(`${node.id} appends index ${index}, but received no payload for it`)
     return { ...content, term }
   })
 }
 
-/** The bytes of a chunk that a message brought. */
+/** Returns the bytes of a received chunk. */
 const bytesOf = (node: Node, { batch, length }: Output.Chunk): ReadonlyArray<Disk.Entry> => {
   const bytes = batch === undefined ? [] : node.payloads.get(batch)?.contents ?? []
-  if (bytes.length !== length) throw new Error(`${node.id} keeps a chunk of ${length} bytes, and ${bytes.length} came`)
+  if (bytes.length !== length) throw new Error(`${node.id} stores a chunk of ${length} bytes, but received ${bytes.length}`)
   return bytes.map((byte) => ({ term: 0, ...byte }))
 }
 
-/** Adds a write to the disk's queue, and applies it to the accepted log. */
+/** Queues a write on the disk, and applies it to the in-memory log. */
 export const submit = (node: Node, write: Output.Write): void => {
   const { append, boundary, chunk, snapshot, truncateAfter } = write
   const entries = append === undefined ? [] : contentsOf(node, append)
   const bytes = chunk === undefined ? [] : bytesOf(node, chunk)
-  const told = snapshot === undefined ? [] : node.covered.get(Describe.position(snapshot)) ?? []
-  const covered = snapshot?.size === 0 ? told.map(Disk.withhold) : told
+  const receivedEntries = snapshot === undefined ? [] : node.covered.get(Describe.position(snapshot)) ?? []
+  const covered = snapshot?.size === 0 ? receivedEntries.map(Disk.withhold) : receivedEntries
   node.disk = Disk.submit(node.disk, { write, entries, bytes, covered })
   const left = truncateAfter === undefined ? node.entries : node.entries.slice(0, truncateAfter)
   const kept = Disk.beginAt(left, boundary, covered)
@@ -152,11 +154,11 @@ const chunkOf = (node: Node, { length, offset, snapshot }: Message.InstallSnapsh
   const bytes = [kept, taken].find((each) =>
     each?.index === snapshot.index && each.size === snapshot.size && each.checksum === snapshot.checksum
   )?.bytes
-  if (bytes === undefined) throw new Error(`${node.id} sends a snapshot of ${snapshot.index} that it does not have`)
+  if (bytes === undefined) throw new Error(`${node.id} sends a snapshot at index ${snapshot.index} that it does not have`)
   return bytes.slice(offset, offset + length)
 }
 
-/** Adds entries or bytes to a message that is sent. */
+/** Attaches the entries or snapshot bytes to an outgoing message. */
 export const flightOf = (node: Node, { message, to }: Output.Send): Flight => {
   const flight = { to, message, incarnation: node.incarnation, entries: [] }
   if (message._tag === "InstallSnapshot") {
@@ -165,7 +167,7 @@ export const flightOf = (node: Node, { message, to }: Output.Send): Flight => {
   if (message._tag !== "AppendEntries") return flight
   const { log } = node.state
   if (message.runs.length > 0 && message.previous.index < log.boundary.index) {
-    throw new Error(`${node.id} sends what its log no longer has`)
+    throw new Error(`${node.id} sends entries that it has compacted`)
   }
   const entries = node.entries.slice(message.previous.index, message.last)
   return {
@@ -174,14 +176,14 @@ export const flightOf = (node: Node, { message, to }: Output.Send): Flight => {
   }
 }
 
-/** Reads the snapshot for the state machine. A witness knows only the terms of the entries. */
+/** Reads the snapshot for the state machine. A witness has only the terms of the entries. */
 export const restorable = ({ disk: { stored }, entries }: Node) => (index: LogPosition.Index) => {
   const { snapshot } = stored
   if (snapshot?.index !== index) return undefined
   return snapshot.size === 0 ? entries.slice(0, index).map(Disk.withhold) : snapshot.bytes.slice(0, index)
 }
 
-/** The task for the state machine in an output. Undefined if there is none. */
+/** Returns the state machine task for an output, or undefined if there is none. */
 export const taskOf = (node: Node, output: Output.Output): StateMachine.Task | undefined => {
   switch (output._tag) {
     case "Apply":
@@ -195,16 +197,16 @@ export const taskOf = (node: Node, output: Output.Output): StateMachine.Task | u
   }
 }
 
-/** The input for a received message. Its entries or bytes get the handle `batch`. */
+/** Returns the input for a received message. Its entries or bytes get the handle `batch`. */
 export const received = (node: Node, flight: Flight, now: number, batch: State.Handle): Input.Receive => {
   const { covered, entries, incarnation, message, past } = flight
-  const named = { ...(incarnation !== undefined && { incarnation }), ...(past !== undefined && { past }) }
+  const ids = { ...(incarnation !== undefined && { incarnation }), ...(past !== undefined && { past }) }
   if (message._tag === "InstallSnapshot" && covered !== undefined) {
     node.covered.set(Describe.position(message.snapshot), covered)
   }
-  if (entries.length === 0) return { _tag: "Receive", now, message, batch: undefined, ...named }
+  if (entries.length === 0) return { _tag: "Receive", now, message, batch: undefined, ...ids }
   const first = message._tag === "AppendEntries" ? message.previous.index + 1 : undefined
   node.payloads.set(batch, { first, contents: entries })
   const bytes = entries.reduce((sum, entry) => sum + (entry.bytes ?? 0), 0)
-  return { _tag: "Receive", now, message, batch, ...named, ...(bytes > 0 && { bytes }) }
+  return { _tag: "Receive", now, message, batch, ...ids, ...(bytes > 0 && { bytes }) }
 }

@@ -1,12 +1,12 @@
 /**
- * How simulated nodes tell each other which cluster their logs belong to, as a transport does when it connects them.
+ * Simulated handshakes, in which nodes exchange cluster IDs as a transport does when it connects them.
  *
- * Nodes introduce themselves when they start, when the network heals, and whenever what they tell has changed. If one
- * of two nodes refuses the other, no message passes between them until they introduce themselves again.
+ * A handshake runs when a node starts, when the network heals, and when a node's handshake data changes. If either node
+ * rejects the other, no messages pass between them until the next handshake.
  */
 import { Engine, Log, type LogPosition, Membership, type State } from "effect-raft/engine"
 
-/** One node, as far as an introduction concerns it. */
+/** The parts of a node that a handshake uses. */
 export interface Introduced {
   readonly id: LogPosition.NodeId
   readonly isUp: boolean
@@ -14,38 +14,41 @@ export interface Introduced {
   state: State.State
 }
 
+/** The handshake state of a cluster. */
 export interface Introductions {
-  /** How many origins were drawn: each is drawn once. */
+  /** The number of cluster IDs generated, which keeps them unique. */
   drawn: number
-  /** Links, as `n1→n2`, between nodes of which one has refused the other. */
+  /** The links, such as `n1→n2`, on which either node rejected the other. */
   readonly refused: Set<string>
-  /** What nodes can read, if it is not format 1. */
+  /** The log format that each node can read. Default: 1. */
   readonly formats: Map<LogPosition.NodeId, number>
 }
 
+/** Creates an empty handshake state. */
 export const make = (): Introductions => ({ drawn: 0, refused: new Set(), formats: new Map() })
 
+/** Copies the handshake state to branch an execution. */
 export const copy = ({ drawn, formats, refused }: Introductions): Introductions => ({
   drawn,
   refused: new Set(refused),
   formats: new Map(formats)
 })
 
-/** What a node is given at its start, beside what its disk holds. */
+/** Generates a node's start options: a candidate cluster ID (`drawn`) and the hash of its initial members. */
 export const draw = (
   introductions: Introductions,
-  founders: Membership.Membership
+  initialMembers: Membership.Membership
 ): Required<Pick<Engine.Start, "drawn" | "founders">> => {
   const drawn = 2 + introductions.drawn++
-  const text = founders.members.map(({ address, id }) => `${id}=${address}`).join()
+  const text = initialMembers.members.map(({ address, id }) => `${id}=${address}`).join()
   return { drawn, founders: [...text].reduce((sum, char) => (Math.imul(sum, 31) + char.charCodeAt(0)) >>> 0, 1) }
 }
 
-/** Whether what a node tells, or the members that it connects to, have changed. */
+/** Whether a handshake is due because the node's handshake data or its members changed. */
 export const isDue = (before: State.State, after: State.State): boolean => {
   if (before.log === after.log) return false
-  const [told, tells] = [Engine.past(before), Engine.past(after)]
-  return told.origin !== tells.origin || told.founders !== tells.founders
+  const [previous, current] = [Engine.past(before), Engine.past(after)]
+  return previous.origin !== current.origin || previous.founders !== current.founders
     || Log.membership(before.log) !== Log.membership(after.log)
 }
 
@@ -54,40 +57,40 @@ const dials = ({ state: { log } }: Introduced, { id }: Introduced): boolean =>
 
 const peerOf = ({ id, incarnation = 0, state }: Introduced) => ({ id, incarnation, past: Engine.past(state) })
 
-const learnFormat = ({ formats }: Introductions, state: State.State, { id, settings }: State.State): State.State => {
+const recordFormat = ({ formats }: Introductions, state: State.State, { id, settings }: State.State): State.State => {
   const others = (state.identity?.readers ?? []).filter((reader) => reader.id !== id)
   const { electionTimeout } = settings
   return Engine.learnFormats(state, [...others, { id, format: formats.get(id) ?? 1, electionTimeout }])
 }
 
-/** A node that has met nobody yet knows what it can read itself. */
+/** Records a node's own log format, before any handshake. */
 export const begin = (introductions: Introductions, state: State.State): State.State =>
-  learnFormat(introductions, state, state)
+  recordFormat(introductions, state, state)
 
-const meet = (
+const recordPeer = (
   introductions: Introductions,
   { state }: Introduced,
   other: Introduced,
   isDialled: boolean
-): State.State => learnFormat(introductions, Engine.meet(state, peerOf(other), isDialled), other.state)
+): State.State => recordFormat(introductions, Engine.meet(state, peerOf(other), isDialled), other.state)
 
-/** Connects two nodes, if one of them knows the address of the other and neither refuses. */
+/** Connects two nodes if either has the other's address and neither rejects the handshake. */
 const connect = (introductions: Introductions, one: Introduced, other: Introduced): void => {
   const { refused } = introductions
   const [isDialled, dialsBack] = [dials(one, other), dials(other, one)]
   if (!isDialled && !dialsBack) return
-  const isRefused = Engine.judge(one.state, peerOf(other), isDialled) !== undefined
+  const isRejected = Engine.judge(one.state, peerOf(other), isDialled) !== undefined
     || Engine.judge(other.state, peerOf(one), dialsBack) !== undefined
   for (const link of [`${one.id}→${other.id}`, `${other.id}→${one.id}`]) {
-    if (isRefused) refused.add(link)
+    if (isRejected) refused.add(link)
     else refused.delete(link)
   }
-  const met = [meet(introductions, one, other, isDialled), meet(introductions, other, one, dialsBack)] as const
-  one.state = met[0]
-  other.state = met[1]
+  const states = [recordPeer(introductions, one, other, isDialled), recordPeer(introductions, other, one, dialsBack)] as const
+  one.state = states[0]
+  other.state = states[1]
 }
 
-/** Introduces a node to all others that it can reach. */
+/** Performs the handshakes between a node and all reachable peers. */
 export const introduce = (
   introductions: Introductions,
   node: Introduced,

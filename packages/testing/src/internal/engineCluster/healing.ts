@@ -1,9 +1,9 @@
 /**
- * Repairs a simulated cluster and checks that it recovers.
+ * Liveness check: heals all faults of a simulated cluster and checks that it recovers.
  *
- * After the repair every node is up, disks are fast, messages arrive, and timers fire in time. Then one node must
- * become leader, all logs must become equal, and every request must get an answer. Nodes that have lost their disk are
- * left out, because they can return only under another id.
+ * After healing, every node is up, disks are fast, messages arrive and timers fire on time. One node must then become
+ * leader, all logs must converge, and every request must get a response. Nodes that lost their disk are excluded,
+ * because they can rejoin only under a new ID.
  */
 import { Engine, Log, Membership } from "effect-raft/engine"
 import * as ClusterInvariants from "../../ClusterInvariants.ts"
@@ -12,8 +12,8 @@ import * as Requests from "./requests.ts"
 
 type Nodes = ReadonlyArray<EngineCluster.Node>
 
-/** An operator gives the first list of founders to a node that has another one and founded nothing. */
-const correctFounders = (cluster: EngineCluster.Cluster, node: EngineCluster.Node): void => {
+/** Restarts a node that has an empty log and different initial members with the cluster's, as an operator would. */
+const correctInitialMembers = (cluster: EngineCluster.Cluster, node: EngineCluster.Node): void => {
   const { founding } = cluster.history.snapshots
   const { identity, log } = node.state
   if (founding === undefined || log.last > 0 || identity === undefined || identity.drawn === 0) return
@@ -23,13 +23,13 @@ const correctFounders = (cluster: EngineCluster.Cluster, node: EngineCluster.Nod
   EngineCluster.restart(cluster, node, founding)
 }
 
-/** Repairs everything that has failed. */
+/** Heals all faults. */
 const repair = (cluster: EngineCluster.Cluster, nodes: Nodes): void => {
   cluster.cut.clear()
   cluster.blocked.clear()
   for (const node of nodes) {
     if (!node.isUp) EngineCluster.restart(cluster, node)
-    correctFounders(cluster, node)
+    correctInitialMembers(cluster, node)
     EngineCluster.introduce(cluster, node)
     node.isDiskSlow = false
     if (node.state.isBlocked === true) EngineCluster.block(cluster, node, false)
@@ -41,15 +41,15 @@ const repair = (cluster: EngineCluster.Cluster, nodes: Nodes): void => {
   }
 }
 
-/** The largest number of rounds of messages that may follow one event. */
+/** The maximum number of message rounds that may follow one event. */
 const maxRounds = 1000
 
 const settle = (cluster: EngineCluster.Cluster): void =>
-  expect("the nodes come to an end with what they say", EngineCluster.settle(cluster, maxRounds))
+  expect("the nodes stop sending messages", EngineCluster.settle(cluster, maxRounds))
 
 /**
- * Runs the repaired cluster for some election timeouts. All messages are delivered between two timers. Otherwise nodes
- * with equal timeouts would stand for election at the same time again and again.
+ * Heals the cluster and runs it for `timeouts` election timeouts. All messages are delivered between timers; otherwise
+ * nodes with equal timeouts would split the vote repeatedly.
  */
 const heal = (cluster: EngineCluster.Cluster, nodes: Nodes, timeouts: number): void => {
   repair(cluster, nodes)
@@ -67,55 +67,55 @@ const heal = (cluster: EngineCluster.Cluster, nodes: Nodes, timeouts: number): v
   }
 }
 
-/** The repaired cluster has not recovered. Any other error is a broken invariant. */
+/** The error thrown when a healed cluster does not recover. Any other error is an invariant violation. */
 export class Unhealed extends Error {}
 
-const expect = (sentence: string, isTrue: boolean): void => {
-  if (!isTrue) throw new Unhealed(`not so, after all has healed: ${sentence}`)
+const expect = (description: string, isTrue: boolean): void => {
+  if (!isTrue) throw new Unhealed(`liveness violated after healing: ${description}`)
 }
 
-/** Changes of membership are finished or undone, and all operators have their answers. */
+/** Checks that membership changes are complete or rolled back, and that every operator request has a response. */
 const checkChanges = (cluster: EngineCluster.Cluster, { state: { log } }: EngineCluster.Node): void => {
   const membership = Log.membership(log)
   const { open } = cluster.history.changes
-  expect("one membership is in force", !Membership.isJoint(membership))
-  expect("learners that are to vote do", membership.promoting.length === 0)
-  expect(`every operator has an answer, and ${[...open.values()].map(({ _tag }) => _tag).join()} none`, open.size === 0)
+  expect("joint consensus has ended", !Membership.isJoint(membership))
+  expect("pending promotions are complete", membership.promoting.length === 0)
+  expect(`no operator request is pending (${[...open.values()].map(({ _tag }) => _tag).join()})`, open.size === 0)
 }
 
 const checkNode = (leader: EngineCluster.Node, { entries, id, state }: EngineCluster.Node): void => {
   expect(`${id} has the leader's log`, entries.length === leader.entries.length)
-  expect(`${id} has committed and applied all of it`, state.commit === entries.length && state.applied === state.commit)
-  expect(`${id} has told what became of every proposal`, state.waiters.length === 0)
+  expect(`${id} has committed and applied its whole log`, state.commit === entries.length && state.applied === state.commit)
+  expect(`${id} has reported the outcome of every proposal`, state.waiters.length === 0)
   const reads = state.role._tag === "Leader" ? state.role.reads : []
-  expect(`${id} has answered every read`, reads.length === 0 && state.forwarded.length === 0)
+  expect(`${id} has responded to every read`, reads.length === 0 && state.forwarded.length === 0)
 }
 
-/** Repairs the cluster and checks that it recovers within ten election timeouts. */
+/** Heals the cluster and checks that it recovers within ten election timeouts. */
 export const checkEnd = (cluster: EngineCluster.Cluster, all: Nodes): void => {
   const nodes = all.filter(({ id }) => !cluster.history.wiped.has(id))
   heal(cluster, nodes, 10)
   const leaders = nodes.filter(({ state }) => state.role._tag === "Leader")
   const leader = leaders[0]
-  expect(`one node leads, not ${leaders.length}`, leaders.length === 1)
+  expect(`there is exactly one leader (found ${leaders.length})`, leaders.length === 1)
   if (leader === undefined) return
   checkChanges(cluster, leader)
   const membership = Log.membership(leader.state.log)
   const members = nodes.filter(({ id }) => Membership.isMember(membership, id))
-  // A proposal of a former leader is answered when an entry is committed at its index. So the log must get that long.
+  // A former leader's proposal resolves only when an entry is committed at its index, so the log must grow that far.
   const waited = Math.max(...members.flatMap(({ state }) => state.waiters.map(({ to }) => to)), 0)
   while (leader.state.log.last <= waited && leader.state.role._tag === "Leader") {
     EngineCluster.take(cluster, leader, [Requests.proposal(cluster, leader, 5)])
     heal(cluster, nodes, 1)
   }
-  const wanting = new Set(cluster.history.snapshots.open.values())
+  const pendingSnapshots = new Set(cluster.history.snapshots.open.values())
   for (const node of members) {
     checkNode(leader, node)
-    expect(`whoever wanted a snapshot of ${node.id} has it`, !wanting.has(node.id))
+    expect(`every snapshot request to ${node.id} is complete`, !pendingSnapshots.has(node.id))
   }
 }
 
-/** The same as `checkEnd`. Then the leader must commit a command within an election timeout. */
+/** Runs `checkEnd`, then checks that the leader commits a command within one election timeout. */
 export const checkRecovery = (cluster: EngineCluster.Cluster, all: Nodes): void => {
   checkEnd(cluster, all)
   const leader = all.find(({ state }) => state.role._tag === "Leader")
@@ -126,5 +126,5 @@ export const checkRecovery = (cluster: EngineCluster.Cluster, all: Nodes): void 
   const outcome = proposal._tag === "Propose"
     ? cluster.history.outcomes.get(ClusterInvariants.contentOf(proposal.batch, 0))
     : undefined
-  expect(`a write comes through, and is not ${outcome ?? "open"}`, outcome === "resolved")
+  expect(`a write is committed (outcome: ${outcome ?? "pending"})`, outcome === "resolved")
 }

@@ -1,8 +1,8 @@
 /**
- * The requests of operators on a random walk: changes of membership, and transfers of leadership.
+ * Random operator requests for walks: membership changes and leadership transfers.
  *
- * The operators make mistakes. They ask followers, request what is already in force, and transfer the leadership to
- * nodes that are down. None of this may harm committed entries, or keep the cluster from recovering.
+ * Some requests are invalid: they go to followers, repeat the current membership, or transfer leadership to a node that
+ * is down. None of them may lose committed entries or prevent recovery.
  */
 import { Chance, Log, type Membership } from "effect-raft/engine"
 import * as EngineCluster from "../../EngineCluster.ts"
@@ -13,21 +13,22 @@ export interface Chooser {
   seed: Chance.Seed
 }
 
-/** Draws a whole number in [0, below). */
-export const chance = (chooser: Chooser, below: number): number => {
-  const [value, seed] = Chance.between(chooser.seed, 0, below)
-  chooser.seed = seed
+/** Generates an integer in [0, below). */
+export const chance = (rng: Chooser, below: number): number => {
+  const [value, seed] = Chance.between(rng.seed, 0, below)
+  rng.seed = seed
   return value
 }
 
-export const oneOf = <A>(chooser: Chooser, options: ReadonlyArray<A>): A | undefined =>
-  options[chance(chooser, options.length)]
+/** Picks a random element, or undefined from an empty list. */
+export const oneOf = <A>(rng: Chooser, options: ReadonlyArray<A>): A | undefined =>
+  options[chance(rng, options.length)]
 
-/** Draws a change of membership. Most of them are possible. */
-const anyChange = (chooser: Chooser, all: ReadonlyArray<Membership.Member>): Membership.Change => {
-  const member = oneOf(chooser, all) ?? { id: "", address: "" }
+/** Generates a membership change, which is usually valid. */
+const anyChange = (rng: Chooser, all: ReadonlyArray<Membership.Member>): Membership.Change => {
+  const member = oneOf(rng, all) ?? { id: "", address: "" }
   const { id } = member
-  switch (chance(chooser, 6)) {
+  switch (chance(rng, 6)) {
     case 0:
       return { _tag: "AddVoter", member }
     case 1:
@@ -39,33 +40,33 @@ const anyChange = (chooser: Chooser, all: ReadonlyArray<Membership.Member>): Mem
     case 4:
       return { _tag: "Remove", id }
     default: {
-      const members = all.filter(() => chance(chooser, 3) > 0)
-      const voters = members.filter(() => chance(chooser, 4) > 0).map((each) => each.id)
+      const members = all.filter(() => chance(rng, 3) > 0)
+      const voters = members.filter(() => chance(rng, 4) > 0).map((each) => each.id)
       return { _tag: "Replace", voters, members }
     }
   }
 }
 
-/** Sends the request of an operator to a node, which usually is the leader. */
+/** Sends a random operator request to a node, usually the leader. */
 export const wish = (
-  chooser: Chooser,
+  rng: Chooser,
   cluster: EngineCluster.Cluster,
   nodes: ReadonlyArray<EngineCluster.Node>,
   members: ReadonlyArray<Membership.Member>
 ): void => {
   const leaders = nodes.filter(({ isUp, state }) => isUp && state.role._tag === "Leader")
-  const asked = oneOf(chooser, chance(chooser, 20) === 0 ? nodes : leaders)
-  if (asked === undefined || !asked.isUp) return
-  if (chance(chooser, 12) === 0) {
-    return EngineCluster.take(cluster, asked, [{ _tag: "AbortTransfer", now: cluster.now }])
+  const target = oneOf(rng, chance(rng, 20) === 0 ? nodes : leaders)
+  if (target === undefined || !target.isUp) return
+  if (chance(rng, 12) === 0) {
+    return EngineCluster.take(cluster, target, [{ _tag: "AbortTransfer", now: cluster.now }])
   }
-  if (chance(chooser, 5) === 0) {
-    // A node with priority 0 would not stand again, and might be the only one with a committed entry.
-    const to = oneOf(chooser, members.filter(({ priority }) => priority !== 0))?.id ?? asked.id
-    return EngineCluster.take(cluster, asked, [Requests.transfer(cluster, to, 50 + chance(chooser, 600))])
+  if (chance(rng, 5) === 0) {
+    // A node with priority 0 never starts another election, and could be the only one with a committed entry.
+    const to = oneOf(rng, members.filter(({ priority }) => priority !== 0))?.id ?? target.id
+    return EngineCluster.take(cluster, target, [Requests.transfer(cluster, to, 50 + chance(rng, 600))])
   }
-  const change = anyChange(chooser, members)
-  const seen = Log.membershipIndex(asked.state.log)
-  const expected = chance(chooser, 4) === 0 ? seen - chance(chooser, 2) : undefined
-  EngineCluster.take(cluster, asked, [Requests.change(cluster, change, expected)])
+  const change = anyChange(rng, members)
+  const seen = Log.membershipIndex(target.state.log)
+  const expected = chance(rng, 4) === 0 ? seen - chance(rng, 2) : undefined
+  EngineCluster.take(cluster, target, [Requests.change(cluster, change, expected)])
 }

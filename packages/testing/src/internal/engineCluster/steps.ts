@@ -1,4 +1,6 @@
-/** Steps of single nodes: their inputs, and what their disks, state machines and the network do with the outputs. */
+/**
+ * The steps of simulated nodes: feeds inputs to the engine and executes its outputs on disk, state machine and network.
+ */
 import type { Input, LogPosition, Output } from "effect-raft/engine"
 import { Engine } from "effect-raft/engine"
 import * as ClusterInvariants from "../../ClusterInvariants.ts"
@@ -13,14 +15,14 @@ import * as StateMachine from "./stateMachine.ts"
 type Flight = EngineNode.Flight
 type Node = EngineNode.Node
 
-/** Replaces the disk of a node, and checks what is stored. */
+/** Replaces a node's disk and checks the stored state. */
 export const store = (cluster: Cluster, node: Node, disk: Disk.Disk): void => {
   node.disk = disk
   node.stored = disk.stored
   ClusterInvariants.stored(cluster.history, node)
 }
 
-/** The inputs that tell a node that the network refused its message. */
+/** Returns the inputs that report a failed send to the sender. */
 const unsent = (cluster: Cluster, { message, to }: Flight): ReadonlyArray<Input.Input> => {
   const { now } = cluster
   if (message._tag === "AppendEntries" && message.last > message.previous.index) {
@@ -31,29 +33,29 @@ const unsent = (cluster: Cluster, { message, to }: Flight): ReadonlyArray<Input.
     : []
 }
 
-/** Sends a message. Returns the inputs for the node if the network refused it. */
-const release = (cluster: Cluster, node: Node, held: Flight, isLate: boolean): ReadonlyArray<Input.Input> => {
+/** Sends a message. Returns the inputs for the sender if the network rejected it. */
+const transmit = (cluster: Cluster, node: Node, held: Flight, isLate: boolean): ReadonlyArray<Input.Input> => {
   const flight = cluster.introductions === undefined ? held : { ...held, past: Engine.past(node.state) }
   const { message, to } = flight
   ClusterInvariants.released(cluster.history, node, message, cluster.nodes.get(to))
   if (message._tag === "VoteReply") ClusterInvariants.granted(node, message, to)
-  const way = link(node.id, to)
-  const isLost = cluster.cut.has(way) || cluster.blocked.has(way) || cluster.introductions?.refused.has(way) === true
+  const route = link(node.id, to)
+  const isLost = cluster.cut.has(route) || cluster.blocked.has(route) || cluster.introductions?.refused.has(route) === true
   if (!isLost) cluster.flights = [...cluster.flights, flight]
   cluster.observe({ _tag: "Sent", node, flight, isLate, isLost })
-  return cluster.blocked.has(way) ? unsent(cluster, flight) : []
+  return cluster.blocked.has(route) ? unsent(cluster, flight) : []
 }
 
 /** Sends a message now, or once the write that it waits for is durable. */
 const onSend = (cluster: Cluster, node: Node, output: Output.Send): ReadonlyArray<Input.Input> => {
   const flight = EngineNode.flightOf(node, output)
-  if (output.after === 0) return release(cluster, node, flight, false)
+  if (output.after === 0) return transmit(cluster, node, flight, false)
   node.held = [...node.held, { ...flight, after: output.after }]
   return []
 }
 
-/** Runs the state machine up to an entry. Returns the inputs that report this to the engine. */
-const work = (cluster: Cluster, node: Node, upTo: LogPosition.Index): ReadonlyArray<Input.Input> => {
+/** Runs the state machine up to an entry. Returns the inputs that report its progress to the engine. */
+const runStateMachine = (cluster: Cluster, node: Node, upTo: LogPosition.Index): ReadonlyArray<Input.Input> => {
   const { now } = cluster
   const before = node.contents.length
   node.machine = StateMachine.run(node.machine, upTo, node.state.durability.persisted, EngineNode.restorable(node))
@@ -61,11 +63,11 @@ const work = (cluster: Cluster, node: Node, upTo: LogPosition.Index): ReadonlyAr
   const applied: ReadonlyArray<Input.Input> = node.contents.length > before
     ? [{ _tag: "Applied", now, index: node.contents.length }]
     : []
-  return node.isSnapshotSlow ? applied : [...applied, ...writeDown(cluster, node)]
+  return node.isSnapshotSlow ? applied : [...applied, ...finishSnapshot(cluster, node)]
 }
 
 /** Finishes the snapshot that the state machine is taking, if any. */
-const writeDown = (cluster: Cluster, node: Node): ReadonlyArray<Input.Input> => {
+const finishSnapshot = (cluster: Cluster, node: Node): ReadonlyArray<Input.Input> => {
   if (node.machine.taking === undefined) return []
   const taken = StateMachine.writeDown(node.machine.taking, node.dialect)
   node.machine = { ...node.machine, taking: undefined }
@@ -74,20 +76,20 @@ const writeDown = (cluster: Cluster, node: Node): ReadonlyArray<Input.Input> => 
   return [{ _tag: "SnapshotTaken", now: cluster.now, index, size, checksum }]
 }
 
-/** Executes the outputs of a step. Returns the inputs that follow at once. */
+/** Executes the outputs of a step. Returns the inputs that follow immediately. */
 export const perform = (
   cluster: Cluster,
   node: Node,
   outputs: ReadonlyArray<Output.Output>
 ): ReadonlyArray<Input.Input> => {
-  const refused = outputs.flatMap((output): ReadonlyArray<Input.Input> => {
+  const unsentInputs = outputs.flatMap((output): ReadonlyArray<Input.Input> => {
     if (output._tag === "Write") EngineNode.submit(node, output)
     if (output._tag === "Send") return onSend(cluster, node, output)
     const task = EngineNode.taskOf(node, output)
     if (task !== undefined) node.machine = StateMachine.enqueue(node.machine, task)
     return []
   })
-  return node.isApplySlow ? refused : [...refused, ...work(cluster, node, node.state.handed)]
+  return node.isApplySlow ? unsentInputs : [...unsentInputs, ...runStateMachine(cluster, node, node.state.handed)]
 }
 
 /** Makes the writes up to `write` durable, and sends the messages that waited for them. */
@@ -95,11 +97,11 @@ const complete = (cluster: Cluster, node: Node, write: number): ReadonlyArray<In
   store(cluster, node, Disk.persist(node.disk, write))
   const ready = node.held.filter((held) => held.after <= write)
   node.held = node.held.filter((held) => held.after > write)
-  const refused = ready.flatMap((held) => release(cluster, node, held, node.isDiskSlow))
-  return [{ _tag: "Persisted", now: cluster.now, write }, ...refused]
+  const unsentInputs = ready.flatMap((held) => transmit(cluster, node, held, node.isDiskSlow))
+  return [{ _tag: "Persisted", now: cluster.now, write }, ...unsentInputs]
 }
 
-/** Runs the engine. A node whose engine throws has stopped itself. Returns undefined then. */
+/** Runs the engine. If it throws, halts the node and returns undefined. */
 const tryStep = (
   cluster: Cluster,
   node: Node,
@@ -122,25 +124,25 @@ const tryStep = (
   }
 }
 
-/** Checks that a node stores no membership with a format that its program cannot read. */
+/** Checks that a node stores no membership in a format that its version cannot read. */
 const checkFormat = ({ introductions }: Cluster, { id, state: { log } }: Node): void => {
   if (introductions?.formats.get(id) !== 0) return
   const found = [log.boundary, ...log.memberships].find(({ membership }) => membership.format !== undefined)
-  hold("a node can read what it stores", found === undefined, () => `entry ${found?.index} on ${id}`)
+  hold("a node stores only formats that it can read", found === undefined, () => `entry ${found?.index} on ${id}`)
 }
 
-/** Gives a node all inputs in one step, and then the inputs that follow from its outputs. */
+/** Passes the inputs to a node in one step, followed by the inputs that result from its outputs. */
 export const take = (cluster: Cluster, node: Node, inputs: ReadonlyArray<Input.Input>): void => {
   const before = node.state
-  const told: Array<Output.Output> = []
+  const allOutputs: Array<Output.Output> = []
   let waiting = inputs
   while (waiting.length > 0 && node.isUp) {
     for (const input of waiting) ClusterInvariants.asked(cluster.history, node.id, input)
-    const standing = node.state
+    const previous = node.state
     const outputs = tryStep(cluster, node, waiting)
     if (outputs === undefined) break
-    MembershipInvariants.checkStrangers(cluster.history.changes, standing, waiting, node.state)
-    told.push(...outputs)
+    MembershipInvariants.checkStrangers(cluster.history.changes, previous, waiting, node.state)
+    allOutputs.push(...outputs)
     waiting = perform(cluster, node, outputs)
     ClusterInvariants.stepped(cluster.history, cluster.nodes, node, outputs)
     checkFormat(cluster, node)
@@ -148,10 +150,10 @@ export const take = (cluster: Cluster, node: Node, inputs: ReadonlyArray<Input.I
       waiting = [...waiting, ...complete(cluster, node, node.state.durability.issued)]
     }
   }
-  cluster.observe({ _tag: "Moved", node, before, inputs, outputs: told })
+  cluster.observe({ _tag: "Moved", node, before, inputs, outputs: allOutputs })
 }
 
-/** The input for a message that arrives at a node. */
+/** Returns the input for a message that arrives at a node. */
 export const received = (cluster: Cluster, node: Node, flight: Flight): Input.Input =>
   EngineNode.received(node, flight, cluster.now, ++cluster.arrivals)
 
@@ -162,33 +164,34 @@ export const deliver = (cluster: Cluster, to: LogPosition.NodeId, flights: Reado
   if (node?.isUp === true) take(cluster, node, flights.map((flight) => received(cluster, node, flight)))
 }
 
+/** Fires a node's timer at the current time. */
 export const timer = (cluster: Cluster, node: Node): void => take(cluster, node, [{ _tag: "Timer", now: cluster.now }])
 
-/** Finishes the writes of a slow disk up to `write`. */
+/** Completes a slow disk's writes up to `write`. */
 export const persist = (cluster: Cluster, node: Node, write: number): void => {
   if (write > node.state.durability.persisted) take(cluster, node, complete(cluster, node, write))
 }
 
-/** Lets a slow state machine apply entries up to `index`. */
+/** Makes a slow state machine apply entries up to `index`. */
 export const applied = (cluster: Cluster, node: Node, index: LogPosition.Index): void => {
-  const inputs = work(cluster, node, index)
+  const inputs = runStateMachine(cluster, node, index)
   if (inputs.length > 0) take(cluster, node, inputs)
 }
 
-/** Lets a state machine wait for another release of the program, or work again. */
+/** Blocks a state machine, as if it needed a newer application version, or unblocks it. */
 export const block = (cluster: Cluster, node: Node, isBlocked: boolean): void => {
   node.isApplySlow = isBlocked
   take(cluster, node, [{ _tag: "Applied", now: cluster.now, index: node.state.applied, isBlocked }])
   if (!isBlocked) applied(cluster, node, node.state.handed)
 }
 
-/** Lets a slow state machine finish its snapshot. */
+/** Completes a slow state machine's snapshot. */
 export const taken = (cluster: Cluster, node: Node): void => {
-  const inputs = writeDown(cluster, node)
+  const inputs = finishSnapshot(cluster, node)
   if (inputs.length > 0) take(cluster, node, inputs)
 }
 
-/** Lets the snapshot of a slow state machine fail. */
+/** Fails a slow state machine's snapshot. */
 export const untaken = (cluster: Cluster, node: Node): void => {
   const index = node.machine.taking?.length
   if (index === undefined) return
@@ -196,13 +199,13 @@ export const untaken = (cluster: Cluster, node: Node): void => {
   take(cluster, node, [{ _tag: "SnapshotTaken", now: cluster.now, index, size: 0, checksum: 0, isFailed: true }])
 }
 
-/** Delivers messages, and the replies to them, for at most `rounds` rounds. Returns whether none are left. */
+/** Delivers messages and their replies for at most `rounds` rounds. Returns whether none are left. */
 export const settle = (cluster: Cluster, rounds: number): boolean => {
   for (let round = 0; round < rounds && cluster.flights.length > 0; round++) deliverRound(cluster)
   return cluster.flights.length === 0
 }
 
-/** Delivers the messages that are on the network now, one by one. */
+/** Delivers the messages currently in flight, one at a time. */
 export const deliverRound = (cluster: Cluster): void => {
   for (const flight of cluster.flights) deliver(cluster, flight.to, [flight])
 }

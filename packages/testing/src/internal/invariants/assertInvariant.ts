@@ -1,6 +1,4 @@
-/**
- * A sentence about a cluster that must hold. When it does not, it is what the failure says.
- */
-export const hold = (sentence: string, isTrue: boolean, detail: () => string): void => {
-  if (!isTrue) throw new Error(`not so: ${sentence} (${detail()})`)
+/** Asserts a cluster invariant. On a violation, throws an error with its description and details. */
+export const hold = (description: string, isTrue: boolean, detail: () => string): void => {
+  if (!isTrue) throw new Error(`invariant violated: ${description} (${detail()})`)
 }

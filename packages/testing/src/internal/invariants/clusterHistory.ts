@@ -1,6 +1,4 @@
-/**
- * The history of a cluster, as far as the invariants need it.
- */
+/** The history of a cluster that the invariants need. */
 import type { LogPosition, Membership, Output, State } from "effect-raft/engine"
 import type { Entry } from "../engineCluster/disk.ts"
 import * as MembershipInvariants from "./membershipInvariants.ts"
@@ -11,51 +9,52 @@ interface SeenEntry {
   readonly termBefore: LogPosition.Term
 }
 
-/** A leader, and its log when it was elected. */
-interface Reign {
+/** A leader and its log at the time of its election. */
+interface ElectedLeader {
   readonly id: LogPosition.NodeId
   readonly entries: ReadonlyArray<Entry>
 }
 
-/** The highest index that a leader has committed by counting, and the membership by which it counted. */
-interface Counted {
+/** The highest index that a leader has committed by quorum, and the membership of that quorum. */
+interface QuorumCommit {
   readonly index: LogPosition.Index
   readonly membership: Membership.Membership
 }
 
-/** What was committed before a membership was forced. Nodes that have not learned of this still rely on it. */
-interface Chapter {
+/** The entries committed before a forced reconfiguration. Nodes that are still in that epoch rely on them. */
+interface PastEpoch {
   readonly epoch: number
   readonly committed: Array<Entry>
-  readonly counted: Counted | undefined
+  readonly counted: QuorumCommit | undefined
 }
 
-/** What later steps are checked against. */
+/** The recorded history that later steps are checked against. */
 export interface History {
-  readonly reigns: Map<LogPosition.Term, Reign>
+  readonly reigns: Map<LogPosition.Term, ElectedLeader>
   /** The entry at each position (index and term) that any log has had. */
   readonly places: Map<string, SeenEntry>
-  /** How often a membership was forced. `committed` belongs to the newest epoch. */
+  /** The number of forced reconfigurations. `committed` belongs to the newest epoch. */
   epoch: number
   committed: Array<Entry>
   /** The term in which each entry was committed. Every leader of a later term has the entry. */
   committedIn: Array<LogPosition.Term>
-  counted: Counted | undefined
-  readonly past: Array<Chapter>
+  counted: QuorumCommit | undefined
+  readonly past: Array<PastEpoch>
   /** Nodes that have lost their disk. */
   readonly wiped: Set<LogPosition.NodeId>
-  /** Nodes that have lost entries without a trace, with the last index that they had. */
+  /** Nodes that have lost entries undetectably, with their former last index. */
   readonly torn: Map<LogPosition.NodeId, LogPosition.Index>
   readonly snapshots: SnapshotInvariants.Snapshots
   readonly changes: MembershipInvariants.Changes
   readonly accepted: Map<State.Handle, Output.Accepted>
   readonly outcomes: Map<string, "resolved" | "superseded" | "refused" | "indeterminate">
-  /** The last committed index at the beginning of each open read. */
+  /** The commit index at the start of each pending read. */
   readonly reads: Map<State.Handle, LogPosition.Index>
   /** The last term and vote of each disk. */
   readonly hardStates: Map<LogPosition.NodeId, State.HardState>
 }
 
+/** Creates an empty history. */
 export const make = (): History => ({
   reigns: new Map(),
   places: new Map(),
@@ -74,7 +73,7 @@ export const make = (): History => ({
   hardStates: new Map()
 })
 
-/** Copies a history, so that it can continue in another way. */
+/** Copies a history to branch its execution. */
 export const copy = (history: History): History => ({
   reigns: new Map(history.reigns),
   places: new Map(history.places),
@@ -82,7 +81,7 @@ export const copy = (history: History): History => ({
   committed: [...history.committed],
   committedIn: [...history.committedIn],
   counted: history.counted,
-  past: history.past.map((chapter) => ({ ...chapter, committed: [...chapter.committed] })),
+  past: history.past.map((closed) => ({ ...closed, committed: [...closed.committed] })),
   wiped: new Set(history.wiped),
   torn: new Map(history.torn),
   snapshots: SnapshotInvariants.copy(history.snapshots),

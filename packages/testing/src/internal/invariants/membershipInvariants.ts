@@ -1,32 +1,33 @@
 /**
  * Invariants of membership changes (chapter 4).
  *
- * Majorities are counted in another way than in the engine, by trying every set of voters. So a mistake in the engine's
- * counting is found.
+ * Quorums are computed independently of the engine, by enumerating every set of voters, so that a bug in the engine's
+ * quorum arithmetic is detected.
  */
 import { type Input, Log, LogPosition, Membership, type Output, type State } from "effect-raft/engine"
 import * as Disk from "../engineCluster/disk.ts"
 import { hold } from "./assertInvariant.ts"
 
-/** A request of an operator, and the node that it was sent to. */
+/** An operator request and the node that it was sent to. */
 export type Request = (Input.ChangeMembership | Input.TransferLeadership | Input.ForceMembership) & {
   readonly of: LogPosition.NodeId
 }
 
-/** Open requests, and results about majorities. */
+/** Pending operator requests and cached quorum checks. */
 export interface Changes {
   readonly open: Map<State.Handle, Request>
-  /** The number of answers of each kind. */
+  /** The number of responses of each kind. */
   readonly answers: Map<Output.Output["_tag"], number>
-  /** For pairs of memberships, whether any two majorities have a node in common. */
+  /** Caches, for each pair of memberships, whether all their quorums intersect. */
   readonly meeting: Map<string, boolean>
-  /** Empty disks that have replaced others, and so have forgotten what those had promised. */
+  /** The disk IDs of empty replacement disks, which lack the votes and entries of the disks that they replaced. */
   readonly forgetful: Set<number>
 }
 
+/** Creates an empty record of changes. */
 export const make = (): Changes => ({ open: new Map(), answers: new Map(), meeting: new Map(), forgetful: new Set() })
 
-/** Copies the requests, so that the cluster can continue in another way. The results about majorities are shared. */
+/** Copies the requests to branch an execution. The quorum cache is shared. */
 export const copy = ({ answers, forgetful, meeting, open }: Changes): Changes => ({
   open: new Map(open),
   answers: new Map(answers),
@@ -34,20 +35,20 @@ export const copy = ({ answers, forgetful, meeting, open }: Changes): Changes =>
   forgetful: new Set(forgetful)
 })
 
-const isMost = (voters: ReadonlyArray<LogPosition.NodeId>, ids: ReadonlyArray<LogPosition.NodeId>): boolean =>
+const isMajority = (voters: ReadonlyArray<LogPosition.NodeId>, ids: ReadonlyArray<LogPosition.NodeId>): boolean =>
   2 * voters.filter((id) => ids.includes(id)).length > voters.length
 
-/** Whether these nodes are a majority of the voters, and of the outgoing voters if there are any. */
+/** Whether these nodes are a quorum: a majority of the voters, and of the outgoing voters if there are any. */
 export const canDecide = (
   { outgoing, voters }: Membership.Membership,
   ids: ReadonlyArray<LogPosition.NodeId>
-): boolean => isMost(voters, ids) && (outgoing.length === 0 || isMost(outgoing, ids))
+): boolean => isMajority(voters, ids) && (outgoing.length === 0 || isMajority(outgoing, ids))
 
-/** Whether every majority of one membership has a node in common with every majority of the other. */
-const mustMeet = (before: Membership.Membership, after: Membership.Membership): boolean => {
+/** Whether every quorum of one membership intersects every quorum of the other. */
+const quorumsIntersect = (before: Membership.Membership, after: Membership.Membership): boolean => {
   const all = [...new Set([before, after].flatMap(({ outgoing, voters }) => [...voters, ...outgoing]))]
   for (let choice = 0; choice < 2 ** all.length; choice++) {
-    const ids = all.filter((_, place) => (choice & (1 << place)) !== 0)
+    const ids = all.filter((_, position) => (choice & (1 << position)) !== 0)
     if (canDecide(before, ids) && canDecide(after, all.filter((id) => !ids.includes(id)))) return false
   }
   return true
@@ -55,7 +56,7 @@ const mustMeet = (before: Membership.Membership, after: Membership.Membership): 
 
 const votersOf = ({ outgoing, voters }: Membership.Membership): string => `${outgoing.join(",")}&${voters.join(",")}`
 
-/** What these invariants see of a node. */
+/** The view of a node that these invariants check. */
 export interface Held {
   readonly id: LogPosition.NodeId
   readonly state: State.State
@@ -63,42 +64,42 @@ export interface Held {
   readonly founding: Membership.Membership
 }
 
-/** Whether the entry was forced by an operator. */
+/** Whether the entry is a forced reconfiguration. */
 const isForced = (entries: ReadonlyArray<Disk.Entry>, index: LogPosition.Index): boolean =>
   LogPosition.epochOf(entries[index - 2]?.term ?? 0) < LogPosition.epochOf(entries[index - 1]?.term ?? 0)
 
 /** Checks the memberships in the log of a node. */
 export const checkLog = ({ meeting }: Changes, { entries, founding, id, state }: Held, committed: number): void => {
   const held = Disk.memberships(entries)
-  const believed = state.log.memberships
+  const inEngine = state.log.memberships
   // The engine does not know the memberships of compacted entries.
   const above = held.filter(({ index }) => index > state.log.boundary.index)
-  const isSame = above.length === believed.length
-    && above.every(({ index, membership }, place) =>
-      believed[place]?.index === index && believed[place].membership === membership
+  const isSame = above.length === inEngine.length
+    && above.every(({ index, membership }, position) =>
+      inEngine[position]?.index === index && inEngine[position].membership === membership
     )
-  hold("the membership of a node is the last in its log", isSame, () => id)
-  // An operator may force a membership while a change is under way.
+  hold("a node's membership is the last one in its log", isSame, () => id)
+  // An operator may force a membership while a change is in flight.
   const open = held.filter(({ index }) => index > committed && !isForced(entries, index))
-  hold("one change of membership is under way at a time", open.length <= 1, () => `${id} has ${open.length}`)
-  for (const [place, { index, membership }] of held.entries()) {
-    const before = held[place - 1]?.membership ?? founding
+  hold("at most one membership change is in flight", open.length <= 1, () => `${id} has ${open.length}`)
+  for (const [position, { index, membership }] of held.entries()) {
+    const before = held[position - 1]?.membership ?? founding
     if (before.voters.length === 0 || isForced(entries, index)) continue
     const key = `${votersOf(before)}→${votersOf(membership)}`
-    const meets = meeting.get(key) ?? mustMeet(before, membership)
-    meeting.set(key, meets)
-    hold("majorities of a membership and the next have a node in common", meets, () => `${key} at ${index} on ${id}`)
+    const intersects = meeting.get(key) ?? quorumsIntersect(before, membership)
+    meeting.set(key, intersects)
+    hold("the quorums of consecutive memberships intersect", intersects, () => `${key} at ${index} on ${id}`)
   }
 }
 
-/** Records a request of an operator. */
+/** Records an operator request. */
 export const asked = ({ open }: Changes, of: LogPosition.NodeId, input: Input.Input): void => {
   const isRequest = input._tag === "ChangeMembership" || input._tag === "TransferLeadership"
     || input._tag === "ForceMembership"
   if (isRequest) open.set(input.request, { ...input, of })
 }
 
-/** Records a crash, after which open requests to the node get no answer. */
+/** Records a crash. The node's pending requests get no response. */
 export const died = ({ open }: Changes, of: LogPosition.NodeId): void => {
   for (const [request, each] of open) if (each.of === of) open.delete(request)
 }
@@ -123,30 +124,30 @@ const isAchieved = (change: Membership.Change, { members, outgoing, voters }: Me
   }
 }
 
-type Answer = Exclude<Extract<Output.Output, { readonly request: State.Handle }>, Output.SnapshotDone>
+type AdminResponse = Exclude<Extract<Output.Output, { readonly request: State.Handle }>, Output.SnapshotDone>
 
-/** The handle of requests without an operator: a leader with a stalled disk transfers its leadership by itself. */
-const nobody = 0
+/** The handle of internal requests, such as the leadership transfer that a leader with a stalled disk starts. */
+const internalRequest = 0
 
-/** Checks the answer to an operator. */
+/** Checks the response to an operator request. */
 export const answered = (
   changes: Changes,
-  answer: Answer,
+  response: AdminResponse,
   committed: ReadonlyArray<Disk.Entry>,
   leader: LogPosition.NodeId | undefined,
   founding?: Membership.Membership
 ): void => {
-  if (answer.request === nobody) return
-  const request = changes.open.get(answer.request)
-  hold("a request has one answer", changes.open.delete(answer.request), () => `#${answer.request}`)
-  changes.answers.set(answer._tag, (changes.answers.get(answer._tag) ?? 0) + 1)
-  if (answer._tag === "ChangeDone" && request?._tag === "ChangeMembership") {
-    const membership = Disk.memberships(committed.slice(0, answer.index)).at(-1)?.membership ?? founding
+  if (response.request === internalRequest) return
+  const request = changes.open.get(response.request)
+  hold("a request has one response", changes.open.delete(response.request), () => `#${response.request}`)
+  changes.answers.set(response._tag, (changes.answers.get(response._tag) ?? 0) + 1)
+  if (response._tag === "ChangeDone" && request?._tag === "ChangeMembership") {
+    const membership = Disk.memberships(committed.slice(0, response.index)).at(-1)?.membership ?? founding
     const isTrue = membership !== undefined && isAchieved(request.change, membership)
-    hold("a change that is done is committed, and nothing of it is left to do", isTrue, () => `#${answer.request}`)
+    hold("a completed membership change is committed and fully in effect", isTrue, () => `#${response.request}`)
   }
-  if (answer._tag === "TransferDone") {
-    hold("whom a transfer names leads", leader === answer.leader, () => `${answer.leader}, and ${leader} leads`)
+  if (response._tag === "TransferDone") {
+    hold("the leader reported by a transfer is the current leader", leader === response.leader, () => `reported ${response.leader}, but ${leader} is leader`)
   }
 }
 
@@ -158,7 +159,7 @@ const creditOf = ({ role }: State.State, id: LogPosition.NodeId): string => {
   return `${progress?.match} ${progress?.acknowledged} ${progress?.heardAt}`
 }
 
-/** A node that knows which disk a member has must not count votes or acknowledgements of another disk. */
+/** Checks that a node that has a member's disk ID ignores votes and acknowledgements from any other disk. */
 export const checkStrangers = (
   { forgetful }: Changes,
   before: State.State,
@@ -169,13 +170,13 @@ export const checkStrangers = (
     if (input._tag !== "Receive" || input.incarnation === undefined || !forgetful.has(input.incarnation)) continue
     const { from } = input.message
     const known = Membership.find(Log.membership(before.log), from)?.incarnation
-    const isOne = inputs.every((each) =>
+    const isOnlyDisk = inputs.every((each) =>
       each === input || each._tag !== "Receive" || each.message.from !== from || each.incarnation === input.incarnation
     )
     const isSameRole = before.role._tag === after.role._tag && before.term === after.term
       && Log.membershipIndex(before.log) === Log.membershipIndex(after.log)
-    if (known === undefined || known === input.incarnation || !isOne || !isSameRole) continue
+    if (known === undefined || known === input.incarnation || !isOnlyDisk || !isSameRole) continue
     const counts = creditOf(before, from) !== creditOf(after, from)
-    hold("a disk that has forgotten counts for nothing", !counts, () => `${from} on ${after.id}`)
+    hold("votes and acknowledgements from a replaced disk are ignored", !counts, () => `${from} on ${after.id}`)
   }
 }

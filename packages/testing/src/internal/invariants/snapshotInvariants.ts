@@ -1,27 +1,28 @@
 /**
- * Invariants of snapshots and of restored state machines (chapter 5).
+ * Invariants of snapshots and restored state machines (chapter 5).
  *
- * The bytes of a simulated snapshot are the entries that it replaces. So snapshots on disks, in messages and in state
- * machines are compared with the committed entries. The membership of a snapshot is compared as well.
+ * A simulated snapshot's bytes are the entries that it covers, so snapshots on disk, in messages and in state machines
+ * can be compared with the committed entries. The snapshot's membership is compared too.
  */
 import { Log, type LogPosition, Membership, type Message, type Output, type State } from "effect-raft/engine"
 import * as Disk from "../engineCluster/disk.ts"
 import { hold } from "./assertInvariant.ts"
 
-/** What later steps are checked against. */
+/** The snapshot history that later steps are checked against. */
 export interface Snapshots {
   /** The last index that each state machine has applied since its node started. */
   readonly applied: Map<LogPosition.NodeId, LogPosition.Index>
-  /** The membership that the cluster began with. */
+  /** The initial membership of the cluster. */
   founding: Membership.Membership | undefined
-  /** The open requests for snapshots, and the nodes that they were sent to. */
+  /** The pending snapshot requests, and the nodes that they were sent to. */
   readonly open: Map<State.Handle, LogPosition.NodeId>
-  /** The number of answered requests. */
+  /** The number of completed requests. */
   done: number
-  /** Objects that passed their checks. They are immutable, and committed entries do not change either. */
+  /** Objects that passed their checks. They and the committed entries are immutable, so they need no second check. */
   readonly found: WeakSet<object>
 }
 
+/** Creates an empty snapshot history. */
 export const make = (): Snapshots => ({
   applied: new Map(),
   founding: undefined,
@@ -30,9 +31,7 @@ export const make = (): Snapshots => ({
   found: new WeakSet()
 })
 
-/**
- * Copies the history, so that the cluster can continue in another way. Checked objects are shared, and stay correct.
- */
+/** Copies the history to branch an execution. The set of checked objects stays valid and is shared. */
 export const copy = ({ applied, done, founding, found, open }: Snapshots): Snapshots => ({
   applied: new Map(applied),
   founding,
@@ -41,7 +40,7 @@ export const copy = ({ applied, done, founding, found, open }: Snapshots): Snaps
   found
 })
 
-/** What these invariants see of a node. */
+/** The view of a node that these invariants check. */
 export interface Held {
   readonly id: LogPosition.NodeId
   readonly state: State.State
@@ -55,50 +54,50 @@ type Entries = ReadonlyArray<Disk.Entry>
 const membershipAt = ({ founding }: Snapshots, entries: Entries, index: LogPosition.Index) =>
   entries.slice(0, index).findLast(({ membership }) => membership !== undefined)?.membership ?? founding
 
-/** Who belongs to the cluster. A node that has confirmed the origin adds it to older memberships as well. */
+/** Serializes a membership without the cluster ID, which a node adds to older memberships once it is confirmed. */
 const partsOf = ({ departing, members, outgoing, promoting, voters }: Membership.Membership): string =>
   JSON.stringify([members, voters, outgoing, departing, promoting])
 
 const isSameMembership = (left: Membership.Membership | undefined, right: Membership.Membership): boolean =>
   left !== undefined && partsOf(left) === partsOf(right)
 
-/** A boundary has the term of the committed entry at its index, and the membership in force there. */
+/** A boundary has the term of the committed entry at its index, and the membership in effect there. */
 const checkBoundary = (
   snapshots: Snapshots,
-  sentence: string,
+  subject: string,
   boundary: Log.Boundary,
   committed: Entries,
   detail: () => string
 ): void => {
   const { index, membership, term } = boundary
   if (index === 0 || snapshots.found.has(boundary)) return
-  hold(`${sentence} stands for what is committed`, committed[index - 1]?.term === term, detail)
+  hold(`${subject} matches the committed log`, committed[index - 1]?.term === term, detail)
   // A node that joined has an empty membership in the boundary of its empty log.
-  const isInForce = (sentence === "a boundary" && membership.members.length === 0)
+  const isInEffect = (subject === "a boundary" && membership.members.length === 0)
     || isSameMembership(membershipAt(snapshots, committed, index), membership)
-  hold(`the membership of ${sentence} is the one in force there`, isInForce, detail)
+  hold(`${subject} has the membership in effect at its index`, isInEffect, detail)
   snapshots.found.add(boundary)
 }
 
-/** A state machine has applied committed entries only, in order, and never goes back. */
+/** A state machine applies only committed entries, in order, and never rolls back. */
 const checkContents = ({ applied, found }: Snapshots, { contents, id, state }: Held, committed: Entries): void => {
   if (contents === undefined) return
   const before = applied.get(id) ?? 0
-  hold("a state machine is never set back", contents.length >= before, () => `${id}: ${before} to ${contents.length}`)
-  hold("what a node takes for applied is in its state machine", contents.length >= state.applied, () => id)
+  hold("a state machine never rolls back", contents.length >= before, () => `${id}: ${before} to ${contents.length}`)
+  hold("entries marked as applied are in the state machine", contents.length >= state.applied, () => id)
   applied.set(id, contents.length)
   if (found.has(contents)) return
   // A node that was removed may have been a witness.
   const self = Membership.find(Log.membership(state.log), id)
   const mayLack = self === undefined || self.isWitness === true
-  for (const [place, entry] of contents.entries()) {
+  for (const [offset, entry] of contents.entries()) {
     hold(
-      "nobody but a witness lacks payloads",
+      "only a witness lacks payloads",
       mayLack || entry.content !== Disk.withheld,
-      () => `${place + 1} on ${id}`
+      () => `${offset + 1} on ${id}`
     )
-    const isCommitted = Disk.isSame(entry, committed[place])
-    hold("state machines hold what is committed, and the same", isCommitted, () => `${place + 1} on ${id}`)
+    const isCommitted = Disk.isSame(entry, committed[offset])
+    hold("state machines contain only the committed entries", isCommitted, () => `${offset + 1} on ${id}`)
   }
   found.add(contents)
 }
@@ -111,35 +110,35 @@ export const checkNode = (snapshots: Snapshots, held: Held, committed: Entries):
   checkBoundary(snapshots, "a boundary", log.boundary, committed, () => id)
   checkBoundary(snapshots, "a snapshot", snapshot, committed, () => id)
   const { boundary, snapshot: kept } = stored
-  const isWhole = (boundary?.index ?? 0) <= (kept?.index ?? 0)
-  hold("a disk has a snapshot for what it no longer has of the log", isWhole, () => id)
+  const isCovered = (boundary?.index ?? 0) <= (kept?.index ?? 0)
+  hold("compacted entries are covered by a snapshot on disk", isCovered, () => id)
   if (kept === undefined || kept.size === 0 || snapshots.found.has(kept)) return
   for (let index = 1; index <= kept.index; index++) {
     const isHeld = Disk.isSame(kept.bytes[index - 1], committed[index - 1])
-    hold("a snapshot on a disk holds what is committed", isHeld, () => `${index} on ${id}`)
+    hold("a snapshot on disk contains the committed entries", isHeld, () => `${index} on ${id}`)
   }
   snapshots.found.add(kept)
 }
 
-/** Records a crash, after which the state machine begins anew. */
+/** Records a crash, which resets the state machine. */
 export const died = ({ applied, open }: Snapshots, id: LogPosition.NodeId): void => {
   applied.delete(id)
   for (const [request, of] of open) if (of === id) open.delete(request)
 }
 
-/** Checks the answer to a request for a snapshot. The snapshot must be durable. */
+/** Checks the response to a snapshot request. The snapshot must be durable. */
 export const checkDone = (
   snapshots: Snapshots,
   { id, stored }: Held,
   { index, request }: Output.SnapshotDone
 ): void => {
-  hold("whoever waits for a snapshot is told once", snapshots.open.delete(request), () => `#${request} on ${id}`)
+  hold("a snapshot request has one response", snapshots.open.delete(request), () => `#${request} on ${id}`)
   snapshots.done++
   const isKept = (stored.snapshot?.index ?? 0) >= index
-  hold("a snapshot that is done is on the disk", isKept, () => `#${request} at ${index} on ${id}`)
+  hold("a completed snapshot is on disk", isKept, () => `#${request} at ${index} on ${id}`)
 }
 
-/** Checks a message about a snapshot that is sent. */
+/** Checks an outgoing snapshot message. */
 export const released = (
   { id, stored }: Pick<Held, "id" | "stored">,
   message: Message.Message
@@ -149,5 +148,5 @@ export const released = (
   // Another snapshot may have replaced it, or it may be installed already.
   if (received === undefined || received.snapshot.index !== message.index) return
   const isHeld = received.bytes.length >= message.stored || (snapshot?.index ?? 0) >= message.index
-  hold("what is said to be stored of a snapshot is on the disk", isHeld, () => `${message.stored} on ${id}`)
+  hold("acknowledged snapshot bytes are on disk", isHeld, () => `${message.stored} on ${id}`)
 }

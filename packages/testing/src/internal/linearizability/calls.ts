@@ -1,9 +1,9 @@
 /**
  * Prepares a history for the search: its calls, and the stages at which they are due.
  *
- * An answered call must be placed before it returns, so each return is a stage. A call of unknown outcome is never due,
- * and may be placed at any time after its beginning. Each open call has one bit in the sets of the search. Bits of
- * answered calls are used again, so the sets stay small.
+ * A completed call must be linearized before it returns, so each return is a stage. A call of unknown outcome is never
+ * due, and may be linearized at any time after its invocation. Each open call has one bit in the search's bit sets. The
+ * bits of completed calls are reused, which keeps the sets small.
  */
 import * as Equal from "effect/Equal"
 import type { Model } from "../../Model.ts"
@@ -12,45 +12,43 @@ import type { Operation } from "../../Operation.ts"
 export interface Call<Action, Result> {
   readonly operation: Operation<Action, Result>
   readonly bit: bigint
-  /** The result that the call must have. Undefined if the outcome is unknown: then any result is right. */
-  readonly answer: { readonly result: Result } | undefined
+  /** The result that the call must have. Undefined if the outcome is unknown, in which case any result is valid. */
+  readonly expected: { readonly result: Result } | undefined
   readonly isRead: boolean
   readonly isBlind: boolean
 }
 
-/** The return of a call, before which it must be placed. */
+/** The return of a call, before which it must be linearized. */
 export interface Stage<Action, Result> {
   readonly due: Call<Action, Result>
-  /** The answered calls that have begun and not returned, including `due`. */
+  /** The calls with a known result that are in flight, including `due`. */
   readonly open: ReadonlyArray<Call<Action, Result>>
-  /** The number of calls of unknown outcome that have begun. */
+  /** The number of calls of unknown outcome invoked so far. */
   readonly unknown: number
 }
 
 export interface Calls<Action, Result> {
   readonly stages: ReadonlyArray<Stage<Action, Result>>
-  /** The calls of unknown outcome, in the order in which they began. */
+  /** The calls of unknown outcome, in invocation order. */
   readonly unknown: ReadonlyArray<Call<Action, Result>>
-  /** Calls of unknown outcome are interchangeable from a moment on if they have the same kind then. */
+  /** Calls of unknown outcome with the same kind at `moment` are interchangeable from then on. */
   readonly kindOf: (action: Action, moment: number) => string
 }
 
-/** The state after the call. Undefined if the model gives another result. */
-export const place = <State, Action, Result>(
+/** Returns the state after the call, or undefined if the model gives a different result. */
+export const linearize = <State, Action, Result>(
   model: Model<State, Action, Result>,
   state: State,
-  { answer, operation }: Call<Action, Result>
+  { expected, operation }: Call<Action, Result>
 ): { readonly state: State } | undefined => {
   const [after, result] = model.apply(state, operation.action)
-  return answer === undefined || isSame(model, result, answer.result) ? { state: after } : undefined
+  return expected === undefined || isSame(model, result, expected.result) ? { state: after } : undefined
 }
 
 const isSame = <State, Action, Result>(model: Model<State, Action, Result>, expected: Result, actual: Result) =>
   model.isSameResult === undefined ? Equal.equals(expected, actual) : model.isSameResult(expected, actual)
 
-/**
- * Leaves out calls that failed, and reads of unknown outcome, which have no effect.
- */
+/** Builds the calls and stages. Skips failed calls and reads of unknown outcome, which have no effect. */
 export const prepare = <State, Action, Result>(
   model: Model<State, Action, Result>,
   operations: ReadonlyArray<Operation<Action, Result>>
@@ -72,7 +70,7 @@ export const prepare = <State, Action, Result>(
     }
     const call = callOf(model, operation, bits.take)
     if (call === undefined) continue
-    if (call.answer === undefined) unknown.push(call)
+    if (call.expected === undefined) unknown.push(call)
     else {
       calls.set(operation, call)
       open.add(call)
@@ -88,23 +86,23 @@ const callOf = <State, Action, Result>(
 ): Call<Action, Result> | undefined => {
   const { action, outcome } = operation
   if (outcome._tag === "Fail") return undefined
-  const answer = outcome._tag === "Ok" ? { result: outcome.result } : undefined
-  const isRead = model.isRead?.(action, answer?.result) ?? false
-  if (isRead && answer === undefined) return undefined
-  const call = { operation, bit: takeBit(), answer, isRead, isBlind: false }
-  // A blind call whose answer the model never gives cannot be placed at all, so it must not hide behind another call.
-  const isBlind = !isRead && (model.isBlind?.(action) ?? false) && place(model, model.initial, call) !== undefined
+  const expected = outcome._tag === "Ok" ? { result: outcome.result } : undefined
+  const isRead = model.isRead?.(action, expected?.result) ?? false
+  if (isRead && expected === undefined) return undefined
+  const call = { operation, bit: takeBit(), expected, isRead, isBlind: false }
+  // A blind call with a result that the model never gives cannot be linearized, so it must not be hidden by another.
+  const isBlind = !isRead && (model.isBlind?.(action) ?? false) && linearize(model, model.initial, call) !== undefined
   return { ...call, isBlind }
 }
 
-/** The beginnings and returns in order. At equal moments beginnings come first, which allows more orders. */
+/** Returns the invocations and returns in order. On a tie invocations come first, which allows more orders. */
 const momentsOf = <Action, Result>(operations: ReadonlyArray<Operation<Action, Result>>) =>
   operations
     .flatMap((operation) => {
       const { invoked, outcome, returned } = operation
-      const begin = { moment: invoked, isReturn: false, operation }
-      if (outcome._tag !== "Ok") return [begin]
-      return [begin, { moment: returned ?? Number.POSITIVE_INFINITY, isReturn: true, operation }]
+      const invocation = { moment: invoked, isReturn: false, operation }
+      if (outcome._tag !== "Ok") return [invocation]
+      return [invocation, { moment: returned ?? Number.POSITIVE_INFINITY, isReturn: true, operation }]
     })
     .sort((left, right) => left.moment - right.moment || Number(left.isReturn) - Number(right.isReturn))
 

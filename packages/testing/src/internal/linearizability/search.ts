@@ -1,55 +1,54 @@
 /**
- * Searches for one order of a history of one key in which every result is right.
+ * Searches for a linearization of the history of one key.
  *
- * The search goes from return to return. When a call is due and not placed yet, it is placed now, possibly after other
- * open calls that change the state (just-in-time linearization, after Wing & Gong and Lowe). If this is impossible, the
- * search returns to the last choice. Choices are on an explicit stack, so long histories need no recursion. Five rules
- * make the search smaller without changing the verdict:
+ * The search advances from return to return. A due call that is not linearized yet is linearized now, possibly after
+ * other open calls that change the state (just-in-time linearization, after Wing & Gong and Lowe). If that is
+ * impossible, the search backtracks. Choices are on an explicit stack, so long histories need no recursion. Five rules
+ * prune the search without changing the verdict:
  *
- * - A read is placed as soon as its result is right, because it does not change the state.
- * - When a blind call is placed, every other open blind call may have been placed right before it, unseen. Such a call
- *   is *free*: until it returns it may be placed visibly, but need not be. A call of unknown outcome is always free.
- * - A blind call that is not due is placed only if another call sees it at once: an open read, or a call that is
- *   neither a read nor blind. For later calls it can be placed later.
+ * - A read is linearized as soon as its result matches, because it does not change the state.
+ * - When a blind call is linearized, any other open blind call may have come directly before it, unobserved. Such a
+ *   call is *free*: until it returns it may still be linearized visibly, but need not be. A call of unknown outcome is
+ *   always free.
+ * - A blind call that is not due is linearized only if the next call observes it: an open read, or a call that is
+ *   neither a read nor blind. Otherwise it can be deferred.
  * - A position covers another one with the same stage and state if it has more calls settled and fewer used.
- * - Calls of unknown outcome that no later call can tell apart are interchangeable, so only one of them is tried.
+ * - Calls of unknown outcome that no later call can distinguish are interchangeable, so only one of them is tried.
  *
- * If there are several orders, the first one found need not be what really happened.
+ * If there are several linearizations, the first one found need not be the real order.
  */
 import * as Equal from "effect/Equal"
 import type { Model } from "../../Model.ts"
 import type { Operation } from "../../Operation.ts"
-import { type Call, type Calls, place, prepare, type Stage } from "./calls.ts"
+import { type Call, type Calls, linearize, prepare, type Stage } from "./calls.ts"
 
-/** The placed calls, as a list that begins with the last one. */
-interface Placed<Action, Result> {
+/** The linearized calls as a linked list, last call first. */
+interface Linearized<Action, Result> {
   readonly call: Call<Action, Result>
-  /** Whether it was placed unseen, right before the last placed blind call. */
+  /** Whether it was linearized unobserved, directly before the last blind call. */
   readonly isHidden: boolean
-  readonly before: Placed<Action, Result> | undefined
+  readonly before: Linearized<Action, Result> | undefined
 }
 
-/**
- * A position of the search. `settled` has the open calls that need no place any more, and `used` those placed visibly.
- */
+/** A search position. `settled` has the open calls that need no further linearization, and `used` the visible ones. */
 interface Position<State, Action, Result> {
   readonly stage: number
   readonly state: State
   readonly settled: bigint
   readonly used: bigint
-  readonly placed: Placed<Action, Result> | undefined
-  /** Whether the last placed call was blind, at this stage, and no call has seen it yet. */
+  readonly linearized: Linearized<Action, Result> | undefined
+  /** Whether the last linearized call was blind, at this stage, and no call has observed it yet. */
   readonly isUnseen: boolean
 }
 
-/** A position at which the due call needs a place, and the choices that have not been tried. */
+/** A position at which the due call must be linearized, and the remaining choices. */
 interface Choice<State, Action, Result> {
   readonly at: Position<State, Action, Result>
   /** The choice that is tried last, if there is one. */
   last: Position<State, Action, Result> | undefined
-  /** Computed only when the first choice, which places the due call alone, has failed. */
+  /** Computed only after the first choice, which linearizes only the due call, has failed. */
   others: Array<Position<State, Action, Result>> | undefined
-  isBegun: boolean
+  isStarted: boolean
 }
 
 export type Found<State, Action, Result> =
@@ -63,14 +62,14 @@ export type Found<State, Action, Result> =
     readonly states: ReadonlyArray<State>
   }
 
-/** The last stage that was reached, with one order that leads there and all states that were possible. */
+/** The furthest stage reached, with one order that leads there and all possible states. */
 interface Furthest<State, Action, Result> {
   readonly stage: number
-  readonly placed: Placed<Action, Result> | undefined
+  readonly linearized: Linearized<Action, Result> | undefined
   readonly states: Map<string | number, State>
 }
 
-/** Searches for an order. Gives up after `maxStates` positions with a choice. */
+/** Searches for a linearization. Stops after `maxStates` choice points. */
 export const search = <State, Action, Result>(
   model: Model<State, Action, Result>,
   operations: ReadonlyArray<Operation<Action, Result>>,
@@ -80,21 +79,21 @@ export const search = <State, Action, Result>(
   const identify = model.identify ?? plainIdentity
   const seen = seenBefore<State, Action, Result>(identify)
   const stack: Array<Choice<State, Action, Result>> = []
-  let furthest: Furthest<State, Action, Result> = { stage: -1, placed: undefined, states: new Map() }
+  let furthest: Furthest<State, Action, Result> = { stage: -1, linearized: undefined, states: new Map() }
   let visited = 0
-  let hasRetreated = false
+  let hasBacktracked = false
 
-  let position: Position<State, Action, Result> | undefined = beginning(model)
+  let position: Position<State, Action, Result> | undefined = initialPosition(model)
   while (true) {
     if (position !== undefined) {
       const at = settle(model, calls, position)
       if (at.stage === calls.stages.length) return { _tag: "Order" }
-      if (at.stage > furthest.stage) furthest = { stage: at.stage, placed: at.placed, states: new Map() }
+      if (at.stage > furthest.stage) furthest = { stage: at.stage, linearized: at.linearized, states: new Map() }
       if (at.stage === furthest.stage) furthest.states.set(identify(at.state), at.state)
-      if (!seen(hasRetreated ? canonical(calls, at) : at)) {
+      if (!seen(hasBacktracked ? canonical(calls, at) : at)) {
         visited = visited + 1
         if (visited > maxStates) return { _tag: "Exhausted" }
-        stack.push({ at, last: undefined, others: undefined, isBegun: false })
+        stack.push({ at, last: undefined, others: undefined, isStarted: false })
       }
     }
     const choice = stack.at(-1)
@@ -102,36 +101,36 @@ export const search = <State, Action, Result>(
     position = nextOf(model, calls, choice)
     if (position === undefined) {
       stack.pop()
-      hasRetreated = true
+      hasBacktracked = true
     }
   }
 }
 
-/** Text and numbers identify themselves. Other states are identified by their JSON. */
+/** Strings and numbers are their own key. Other states are keyed by their JSON. */
 const plainIdentity = (state: unknown): string | number =>
   typeof state === "string" || typeof state === "number" ? state : JSON.stringify(state) ?? "nothing"
 
-const beginning = <State, Action, Result>({ initial: state }: Model<State, Action, Result>) =>
-  ({ stage: 0, state, settled: 0n, used: 0n, placed: undefined, isUnseen: false }) satisfies Position<
+const initialPosition = <State, Action, Result>({ initial: state }: Model<State, Action, Result>) =>
+  ({ stage: 0, state, settled: 0n, used: 0n, linearized: undefined, isUnseen: false }) satisfies Position<
     State,
     Action,
     Result
   >
 
-/** Places the reads whose results are right, and passes all stages without a choice. */
+/** Linearizes the reads whose results match, and advances through all stages that have no choice. */
 const settle = <State, Action, Result>(
   model: Model<State, Action, Result>,
   { stages }: Calls<Action, Result>,
   position: Position<State, Action, Result>
 ): Position<State, Action, Result> => {
   const { state } = position
-  let { isUnseen, placed, settled, stage, used } = position
+  let { isUnseen, linearized, settled, stage, used } = position
   for (let current = stages[stage]; current !== undefined; current = stages[stage]) {
     const { due, open } = current
     for (const call of open) {
-      if (!call.isRead || (settled & call.bit) !== 0n || place(model, state, call) === undefined) continue
+      if (!call.isRead || (settled & call.bit) !== 0n || linearize(model, state, call) === undefined) continue
       settled |= call.bit
-      placed = { call, isHidden: false, before: placed }
+      linearized = { call, isHidden: false, before: linearized }
       isUnseen = false
     }
     const isFree = due.isBlind && (used & due.bit) === 0n
@@ -141,10 +140,10 @@ const settle = <State, Action, Result>(
     isUnseen = false
     stage += 1
   }
-  return { stage, state, settled, used, placed, isUnseen }
+  return { stage, state, settled, used, linearized, isUnseen }
 }
 
-/** Remembers positions. Returns whether an earlier position covers a new one. */
+/** Memoizes positions. The returned function reports whether an earlier position covers a new one. */
 const seenBefore = <State, Action, Result>(identify: (state: State) => string | number) => {
   const stages = new Map<number, Map<string | number, Array<Position<State, Action, Result>>>>()
   return (position: Position<State, Action, Result>): boolean => {
@@ -159,8 +158,8 @@ const seenBefore = <State, Action, Result>(identify: (state: State) => string | 
 }
 
 /**
- * Replaces used calls by interchangeable ones that began earlier, so that equal positions look equal. This visits all
- * calls of unknown outcome, so the search does it only after its first return to a choice.
+ * Replaces used calls with interchangeable earlier ones, so that equivalent positions compare equal. This visits all
+ * calls of unknown outcome, so the search does it only after it first backtracks.
  */
 const canonical = <State, Action, Result>(
   { kindOf, stages, unknown }: Calls<Action, Result>,
@@ -170,8 +169,8 @@ const canonical = <State, Action, Result>(
   const moment = stage?.due.operation.returned ?? Number.POSITIVE_INFINITY
   const firstUnused = new Map<string, Array<bigint>>()
   let { used } = position
-  for (let place = 0; place < (stage?.unknown ?? 0); place++) {
-    const call = unknown[place]
+  for (let index = 0; index < (stage?.unknown ?? 0); index++) {
+    const call = unknown[index]
     if (call === undefined) continue
     const kind = kindOf(call.operation.action, moment)
     const free = firstUnused.get(kind) ?? []
@@ -190,7 +189,7 @@ const covers = <State, Action, Result>(
   (one.settled & other.settled) === other.settled && (one.used & other.used) === one.used &&
   (!one.isUnseen || other.isUnseen)
 
-/** The next position to try. Undefined if all were tried. */
+/** Returns the next position to try, or undefined if all were tried. */
 const nextOf = <State, Action, Result>(
   model: Model<State, Action, Result>,
   calls: Calls<Action, Result>,
@@ -199,8 +198,8 @@ const nextOf = <State, Action, Result>(
   const { at } = choice
   const stage = calls.stages[at.stage]
   if (stage === undefined) return undefined
-  if (!choice.isBegun) {
-    choice.isBegun = true
+  if (!choice.isStarted) {
+    choice.isStarted = true
     const visible = stage.due.isRead ? undefined : step(model, stage, at, stage.due)
     const hidden = (at.settled & stage.due.bit) === 0n ? undefined : hide(at, stage.due)
     const isVisibleFirst = hidden === undefined || isSeenNext(model, calls, at, visible)
@@ -212,7 +211,7 @@ const nextOf = <State, Action, Result>(
   return choice.others.pop()
 }
 
-/** Guesses which choice to try first: whether the next read that can tell the two states apart sees the later one. */
+/** Choice heuristic: whether the next read that distinguishes the two states observes the later one. */
 const isSeenNext = <State, Action, Result>(
   model: Model<State, Action, Result>,
   { stages }: Calls<Action, Result>,
@@ -224,37 +223,37 @@ const isSeenNext = <State, Action, Result>(
   for (let stage = before.stage + 1; stage < horizon; stage++) {
     const due = stages[stage]?.due
     if (due === undefined || !due.isRead || (before.settled & due.bit) !== 0n) continue
-    const fitsAfter = place(model, after.state, due) !== undefined
-    if (fitsAfter !== (place(model, before.state, due) !== undefined)) return fitsAfter
+    const fitsAfter = linearize(model, after.state, due) !== undefined
+    if (fitsAfter !== (linearize(model, before.state, due) !== undefined)) return fitsAfter
   }
   return false
 }
 
-/** Passes a free call, which was placed unseen. */
+/** Advances past a free call that was linearized unobserved. */
 const hide = <State, Action, Result>(
   at: Position<State, Action, Result>,
   call: Call<Action, Result>
 ): Position<State, Action, Result> => {
-  const placed = { call, isHidden: true, before: at.placed }
-  return { ...at, stage: at.stage + 1, settled: at.settled & ~call.bit, placed, isUnseen: false }
+  const linearized = { call, isHidden: true, before: at.linearized }
+  return { ...at, stage: at.stage + 1, settled: at.settled & ~call.bit, linearized, isUnseen: false }
 }
 
-/** Places a call visibly, if its result is right. */
+/** Linearizes a call visibly, if its result matches. */
 const step = <State, Action, Result>(
   model: Model<State, Action, Result>,
   { open }: Stage<Action, Result>,
   at: Position<State, Action, Result>,
   call: Call<Action, Result>
 ): Position<State, Action, Result> | undefined => {
-  const after = place(model, at.state, call)
+  const after = linearize(model, at.state, call)
   if (after === undefined) return undefined
-  let settled = call.answer === undefined ? at.settled : at.settled | call.bit
+  let settled = call.expected === undefined ? at.settled : at.settled | call.bit
   if (call.isBlind) { for (const other of open) if (other.isBlind) settled |= other.bit }
-  const placed = { call, isHidden: false, before: at.placed }
-  return { stage: at.stage, state: after.state, settled, used: at.used | call.bit, placed, isUnseen: call.isBlind }
+  const linearized = { call, isHidden: false, before: at.linearized }
+  return { stage: at.stage, state: after.state, settled, used: at.used | call.bit, linearized, isUnseen: call.isBlind }
 }
 
-/** All other calls that may come before the due one. Those that make the due call's result right are tried first. */
+/** Tries each other call that may precede the due one. Those that make the due call's result match come first. */
 const othersAt = <State, Action, Result>(
   model: Model<State, Action, Result>,
   calls: Calls<Action, Result>,
@@ -263,7 +262,7 @@ const othersAt = <State, Action, Result>(
 ): Array<Position<State, Action, Result>> => {
   const { due, open } = stage
   const candidates = candidatesAt(calls, stage, at)
-  const lookers = [...open.filter((call) => call.isRead && (at.settled & call.bit) === 0n), ...candidates]
+  const observers = [...open.filter((call) => call.isRead && (at.settled & call.bit) === 0n), ...candidates]
     .filter((call) => !call.isBlind)
   const helpful: Array<Position<State, Action, Result>> = []
   const others: Array<Position<State, Action, Result>> = []
@@ -271,37 +270,37 @@ const othersAt = <State, Action, Result>(
     if (call === due || (call.isBlind && at.isUnseen)) continue
     const next = step(model, stage, at, call)
     if (next === undefined) continue
-    const isSeen = () => lookers.some((looker) => looksAt(model, next.state, looker))
+    const isSeen = () => observers.some((observer) => observes(model, next.state, observer))
     if (call.isBlind && !isSeen()) continue
-    if (place(model, next.state, due) === undefined) others.push(next)
+    if (linearize(model, next.state, due) === undefined) others.push(next)
     else helpful.push(next)
   }
   return [...others, ...helpful]
 }
 
 /**
- * Whether the call can be placed in this state and matters. A call of unknown outcome matters if it changes the state.
+ * Whether the call can be linearized in this state and matters. One of unknown outcome matters if it changes the state.
  */
-const looksAt = <State, Action, Result>(
+const observes = <State, Action, Result>(
   model: Model<State, Action, Result>,
   state: State,
   call: Call<Action, Result>
 ) => {
-  const after = place(model, state, call)
-  return after !== undefined && (call.answer !== undefined || !Equal.equals(after.state, state))
+  const after = linearize(model, state, call)
+  return after !== undefined && (call.expected !== undefined || !Equal.equals(after.state, state))
 }
 
-/** The unused calls that have begun and change the state. Of interchangeable ones, only the first. */
+/** Returns the unused, invoked calls that change the state, with only the first of each interchangeable group. */
 const candidatesAt = <State, Action, Result>(
   { kindOf, unknown }: Calls<Action, Result>,
-  { due, open, unknown: begun }: Stage<Action, Result>,
+  { due, open, unknown: invokedCount }: Stage<Action, Result>,
   { used }: Position<State, Action, Result>
 ): ReadonlyArray<Call<Action, Result>> => {
   const candidates = open.filter((call) => !call.isRead && (used & call.bit) === 0n)
   const kinds = new Set<string>()
   const moment = due.operation.returned ?? Number.POSITIVE_INFINITY
-  for (let place = 0; place < begun; place++) {
-    const call = unknown[place]
+  for (let index = 0; index < invokedCount; index++) {
+    const call = unknown[index]
     if (call === undefined || (used & call.bit) !== 0n) continue
     const kind = kindOf(call.operation.action, moment)
     if (kinds.has(kind)) continue
@@ -316,24 +315,24 @@ const none = <State, Action, Result>(
   furthest: Furthest<State, Action, Result>
 ): Found<State, Action, Result> => {
   const stage = stages[furthest.stage]
-  if (stage === undefined) throw new Error("a search that began nowhere found nothing")
+  if (stage === undefined) throw new Error("the search failed without reaching a stage")
   return {
     _tag: "None",
     stuck: stage.due.operation,
     open: stage.open.filter((call) => call !== stage.due).map(({ operation }) => operation),
-    prefix: inOrder(furthest.placed),
+    prefix: inOrder(furthest.linearized),
     states: [...furthest.states.values()]
   }
 }
 
-/** The placed calls from first to last. Hidden calls come right before the blind call that hid them. */
+/** Returns the linearized calls in order. Hidden calls come directly before the blind call that hid them. */
 const inOrder = <Action, Result>(
-  last: Placed<Action, Result> | undefined
+  last: Linearized<Action, Result> | undefined
 ): ReadonlyArray<Operation<Action, Result>> => {
   const backwards: Array<Operation<Action, Result>> = []
   let hidden: Array<Operation<Action, Result>> = []
-  for (let placed = last; placed !== undefined; placed = placed.before) {
-    const { call, isHidden } = placed
+  for (let linearized = last; linearized !== undefined; linearized = linearized.before) {
+    const { call, isHidden } = linearized
     if (isHidden) hidden.push(call.operation)
     else backwards.push(call.operation)
     if (isHidden || !call.isBlind) continue

@@ -1,38 +1,40 @@
 /**
- * Draws a history as text, with one row for each client and time from left to right.
+ * Renders a history as a text timeline, with one row per client and time from left to right.
  *
- *     c1  |--write 1--|
- *     c2       |--write 2--?
- *   > c3                   |--read = 1--|
+ *       c1  |--write 1--|
+ *       c2       |--write 2--?
+ *     > c3                   |--read = 1--|
  *
- * A bar ends in `|` for `Ok`, in `x` for `Fail`, and in `?` for `Unknown`. The columns show which operations overlap,
- * and not how long they took.
+ * A bar ends in `|` for `Ok`, `x` for `Fail` and `?` for `Unknown`. The columns show which operations overlap, not how
+ * long they took.
  *
  * @since 0.1.0
  */
 import type { Operation } from "../../Operation.ts"
 
 /**
+ * Options for rendering a timeline.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface Options<Action, Result> {
-  /** If it is given, each key has a picture of its own. */
+  /** If given, each key gets a separate timeline. */
   readonly keyOf?: ((action: Action) => string) | undefined
-  /** The text on a bar. The default is the action and its result as JSON. */
+  /** Returns the label of a bar. Default: the action and its result as JSON. */
   readonly label?: ((operation: Operation<Action, Result>) => string) | undefined
   /** Rows with one of these operations are marked with `>`. */
   readonly marked?: ReadonlySet<Operation<Action, Result>> | undefined
 }
 
-/** The action and its result, without quotes around plain text. */
+/** Formats the action and its result, without quotes around strings. */
 const plainLabel = ({ action, outcome }: Operation<unknown, unknown>): string =>
   outcome._tag === "Ok" ? `${plain(action)} = ${plain(outcome.result)}` : plain(action)
 
 const plain = (value: unknown): string => (typeof value === "string" ? value : JSON.stringify(value) ?? "nothing")
 
 /**
- * Draws the operations. The width grows with their number, so pictures of more than about thirty are hard to read.
+ * Renders operations as a text timeline. The width grows with their number, so more than about 30 are hard to read.
  *
  * @category rendering
  * @since 0.1.0
@@ -71,7 +73,7 @@ const ends = { Ok: "|", Fail: "x", Unknown: "?" } as const
 const bar = ({ outcome }: Operation<unknown, unknown>, text: string, width: number): string =>
   `|${`--${text}--`.padEnd(width - 2, "-")}${ends[outcome._tag]}`
 
-/** The column of each order number. Ends are far enough from their beginnings for the labels. */
+/** Maps each order number to a column, leaving enough space between invocation and return for the label. */
 const columnsOf = <Action, Result>(
   operations: ReadonlyArray<Operation<Action, Result>>,
   label: (operation: Operation<Action, Result>) => string
@@ -85,14 +87,14 @@ const columnsOf = <Action, Result>(
   const columns = new Map<number, number>()
   let column = -1
   for (const { isEnd, moment, operation } of moments) {
-    const least = isEnd ? (columns.get(operation.invoked) ?? 0) + label(operation).length + 5 : 0
-    column = Math.max(column + 1, least)
+    const minimum = isEnd ? (columns.get(operation.invoked) ?? 0) + label(operation).length + 5 : 0
+    column = Math.max(column + 1, minimum)
     columns.set(moment, column)
   }
   return extended(operations, columns, column, label)
 }
 
-/** Operations without an end reach to the right edge, which is far enough for their labels. */
+/** Extends pending operations to the right edge, which is placed so that their labels fit. */
 const extended = <Action, Result>(
   operations: ReadonlyArray<Operation<Action, Result>>,
   columns: Map<number, number>,

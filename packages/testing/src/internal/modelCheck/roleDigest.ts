@@ -1,6 +1,4 @@
-/**
- * The part of `Canonical` for the roles of nodes, and for open requests.
- */
+/** The part of the state hash that covers node roles and pending requests. */
 import type { Membership, Progress, State } from "effect-raft/engine"
 import * as Digest from "./digest.ts"
 import * as Symmetry from "./symmetry.ts"
@@ -17,7 +15,7 @@ const changes: ReadonlyArray<Membership.Change["_tag"]> = [
 
 const putMember = (
   digest: Digest.Digest,
-  naming: Symmetry.Symmetry,
+  symmetry: Symmetry.Symmetry,
   { term }: State.State,
   progress: Progress.Progress
 ): void => {
@@ -26,97 +24,97 @@ const putMember = (
   Digest.put(digest, (match * 64 + next) * 16 + mode.length)
   Digest.put(digest, (waiting ? 1 : 0) * 64 + toldCommit)
   Digest.put(digest, readiness)
-  Digest.put(digest, Symmetry.since(naming, progress.heardAt))
-  Digest.put(digest, Symmetry.roundsAgo(naming, term, acknowledged) * 64 + Symmetry.roundsAgo(naming, term, told))
+  Digest.put(digest, Symmetry.since(symmetry, progress.heardAt))
+  Digest.put(digest, Symmetry.roundsAgo(symmetry, term, acknowledged) * 64 + Symmetry.roundsAgo(symmetry, term, told))
   if (servedUntil !== undefined) {
-    Digest.put(digest, servedUntil === Number.POSITIVE_INFINITY ? 99 : Symmetry.since(naming, servedUntil, 0))
+    Digest.put(digest, servedUntil === Number.POSITIVE_INFINITY ? 99 : Symmetry.since(symmetry, servedUntil, 0))
   }
-  // The round of an acknowledgement matters only if a disk has lost entries without a trace.
-  if (naming.cluster.history.torn.has(progress.id)) Digest.put(digest, Symmetry.roundsAgo(naming, term, matchedIn))
-  if (incarnation !== undefined) Digest.put(digest, Symmetry.diskOf(naming, progress.id, incarnation))
-  if (round !== undefined) Digest.put(digest, round.goal * 64 + Symmetry.since(naming, round.since))
+  // The round of an acknowledgement matters only if a disk has lost entries undetectably.
+  if (symmetry.cluster.history.torn.has(progress.id)) Digest.put(digest, Symmetry.roundsAgo(symmetry, term, matchedIn))
+  if (incarnation !== undefined) Digest.put(digest, Symmetry.diskOf(symmetry, progress.id, incarnation))
+  if (round !== undefined) Digest.put(digest, round.goal * 64 + Symmetry.since(symmetry, round.since))
   if (sending !== undefined) {
     const { index, isProbing, movedAt, received, sentIn, stored } = sending
     Digest.put(digest, (index * 64 + sending.next) * 64 + received)
     Digest.put(digest, stored * 64 + (isProbing ? 1 : 0))
     Digest.put(
       digest,
-      Symmetry.since(naming, movedAt, 9) * 64 + (sentIn === 0 ? 63 : Symmetry.roundsAgo(naming, term, sentIn))
+      Symmetry.since(symmetry, movedAt, 9) * 64 + (sentIn === 0 ? 63 : Symmetry.roundsAgo(symmetry, term, sentIn))
     )
   }
 }
 
-const targetOf = (naming: Symmetry.Symmetry, change: Membership.Change): number => {
-  if ("member" in change) return Symmetry.nameOf(naming, change.member.id)
-  return "id" in change ? Symmetry.nameOf(naming, change.id) : Symmetry.setOf(naming, change.voters)
+const targetOf = (symmetry: Symmetry.Symmetry, change: Membership.Change): number => {
+  if ("member" in change) return Symmetry.nameOf(symmetry, change.member.id)
+  return "id" in change ? Symmetry.nameOf(symmetry, change.id) : Symmetry.setOf(symmetry, change.voters)
 }
 
 const putChange = (
   digest: Digest.Digest,
-  naming: Symmetry.Symmetry,
+  symmetry: Symmetry.Symmetry,
   pending: State.PendingChange | undefined
 ): void => {
   if (pending === undefined) return Digest.put(digest, 0)
   Digest.put(digest, changes.indexOf(pending.change._tag) + 1)
-  Digest.put(digest, targetOf(naming, pending.change))
+  Digest.put(digest, targetOf(symmetry, pending.change))
 }
 
-const putLeader = (digest: Digest.Digest, naming: Symmetry.Symmetry, state: State.State, role: State.Leader): void => {
-  const { history } = naming.cluster
-  const ago = (sequence: number) => Symmetry.roundsAgo(naming, state.term, sequence)
-  Digest.put(digest, role.since * 64 + Symmetry.since(naming, role.heartbeatDeadline, 0))
-  const members = Digest.nothing()
+const putLeader = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, state: State.State, role: State.Leader): void => {
+  const { history } = symmetry.cluster
+  const ago = (sequence: number) => Symmetry.roundsAgo(symmetry, state.term, sequence)
+  Digest.put(digest, role.since * 64 + Symmetry.since(symmetry, role.heartbeatDeadline, 0))
+  const members = Digest.emptySum()
   for (const progress of role.progress) {
     const each = Digest.make()
-    Digest.put(each, Symmetry.nameOf(naming, progress.id))
-    putMember(each, naming, state, progress)
-    Digest.gather(members, each)
+    Digest.put(each, Symmetry.nameOf(symmetry, progress.id))
+    putMember(each, symmetry, state, progress)
+    Digest.addUnordered(members, each)
   }
   Digest.putAll(digest, members)
   for (const { asker, index, read, sequence } of role.reads) {
-    Digest.put(digest, (index * 64 + ago(sequence)) * 32 + Symmetry.nameOf(naming, asker?.id))
-    Digest.put(digest, (history.reads.get(read) ?? -1) * 64 + (naming.rounds.get(asker?.round ?? 0) ?? 0))
+    Digest.put(digest, (index * 64 + ago(sequence)) * 32 + Symmetry.nameOf(symmetry, asker?.id))
+    Digest.put(digest, (history.reads.get(read) ?? -1) * 64 + (symmetry.rounds.get(asker?.round ?? 0) ?? 0))
   }
-  for (const { at, sequence } of role.rounds) Digest.put(digest, ago(sequence) * 64 + Symmetry.since(naming, at))
+  for (const { at, sequence } of role.rounds) Digest.put(digest, ago(sequence) * 64 + Symmetry.since(symmetry, at))
   // Rounds that all members have acknowledged are equivalent.
   const oldest = Math.max(0, ...role.progress.map(({ acknowledged }) => ago(acknowledged)))
   Digest.put(digest, Math.min(ago(role.lease.sequence), oldest) * 64 + role.lease.index)
-  putChange(digest, naming, role.change)
-  putChange(digest, naming, role.wanted)
+  putChange(digest, symmetry, role.change)
+  putChange(digest, symmetry, role.wanted)
 }
 
-/** Adds the role of a node, and the reads and the transfer that it waits for. */
-export const putRole = (digest: Digest.Digest, naming: Symmetry.Symmetry, state: State.State): void => {
+/** Adds a node's role, its pending reads and its pending leadership transfer. */
+export const putRole = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, state: State.State): void => {
   const { forwarded, role, transfer } = state
   Digest.put(digest, roles.indexOf(role._tag))
   if (role._tag === "PreCandidate" || role._tag === "Candidate") {
-    Digest.put(digest, Symmetry.setOf(naming, role.granted))
+    Digest.put(digest, Symmetry.setOf(symmetry, role.granted))
   }
-  if (role._tag === "Leader") putLeader(digest, naming, state, role)
+  if (role._tag === "Leader") putLeader(digest, symmetry, state, role)
   for (const { asked, isLease, read, round } of forwarded) {
-    Digest.put(digest, (naming.rounds.get(round) ?? 0) * 2 + (isLease ? 1 : 0))
-    Digest.put(digest, naming.cluster.history.reads.get(read) ?? -1)
-    Digest.put(digest, asked === undefined ? 0 : Symmetry.nameOf(naming, asked.leader) * 64 + asked.term)
-    if (asked !== undefined) Digest.put(digest, Symmetry.since(naming, asked.at))
+    Digest.put(digest, (symmetry.rounds.get(round) ?? 0) * 2 + (isLease ? 1 : 0))
+    Digest.put(digest, symmetry.cluster.history.reads.get(read) ?? -1)
+    Digest.put(digest, asked === undefined ? 0 : Symmetry.nameOf(symmetry, asked.leader) * 64 + asked.term)
+    if (asked !== undefined) Digest.put(digest, Symmetry.since(symmetry, asked.at))
   }
   if (transfer === undefined) return
   const { deadline, isAsked, leadsUntil = deadline, term, to, waitsUntil = deadline } = transfer
-  Digest.put(digest, Symmetry.nameOf(naming, to) * 64 + term)
-  Digest.put(digest, Symmetry.since(naming, deadline, 0) * 2 + (isAsked ? 1 : 0))
-  Digest.put(digest, Symmetry.since(naming, leadsUntil, 0) * 64 + Symmetry.since(naming, waitsUntil, 0))
+  Digest.put(digest, Symmetry.nameOf(symmetry, to) * 64 + term)
+  Digest.put(digest, Symmetry.since(symmetry, deadline, 0) * 2 + (isAsked ? 1 : 0))
+  Digest.put(digest, Symmetry.since(symmetry, leadsUntil, 0) * 64 + Symmetry.since(symmetry, waitsUntil, 0))
 }
 
-/** Adds the open requests of operators. */
-export const putWishes = (sum: Digest.Digest, naming: Symmetry.Symmetry): void => {
-  const { changes: { open }, snapshots } = naming.cluster.history
+/** Adds the pending operator requests. */
+export const putAdminRequests = (sum: Digest.Digest, symmetry: Symmetry.Symmetry): void => {
+  const { changes: { open }, snapshots } = symmetry.cluster.history
   for (const { _tag, of } of open.values()) {
     const each = Digest.make()
-    Digest.put(each, _tag.length * 32 + Symmetry.nameOf(naming, of))
-    Digest.gather(sum, each)
+    Digest.put(each, _tag.length * 32 + Symmetry.nameOf(symmetry, of))
+    Digest.addUnordered(sum, each)
   }
   for (const of of snapshots.open.values()) {
     const each = Digest.make()
-    Digest.put(each, Symmetry.nameOf(naming, of))
-    Digest.gather(sum, each)
+    Digest.put(each, Symmetry.nameOf(symmetry, of))
+    Digest.addUnordered(sum, each)
   }
 }

@@ -1,9 +1,9 @@
 /**
- * Finds messages that can have no effect any more, so that the model checker need not deliver them.
+ * Finds stale messages, which can no longer have an effect, so that the model checker need not deliver them.
  *
- * A reply is spent if its receiver has a later term on its disk, or no longer has the role in which it asked. It cannot
- * get that role again in the same term. Most replies end like this, and each that is kept doubles the number of states.
- * The checked engine may have a mistake, so a reply is kept if that engine would still react to it.
+ * A reply is stale if its receiver has a later term on disk, or has left the role in which it sent the request, which
+ * it cannot regain in that term. Most replies become stale, and each one kept doubles the number of states. The engine
+ * under test may have a bug, so a reply is kept if that engine would still react to it.
  */
 import type { State } from "effect-raft/engine"
 import type * as EngineCluster from "../../EngineCluster.ts"
@@ -13,20 +13,20 @@ type Flight = EngineCluster.Flight
 type Node = EngineCluster.Node
 
 /** The role in which a node accepts a reply. */
-const asker: Readonly<Partial<Record<Flight["message"]["_tag"], State.Role["_tag"]>>> = {
+const acceptingRole: Readonly<Partial<Record<Flight["message"]["_tag"], State.Role["_tag"]>>> = {
   PreVoteReply: "PreCandidate",
   VoteReply: "Candidate",
   AppendReply: "Leader",
   SnapshotReply: "Leader"
 }
 
-/** Whether the receiver can never again be in the role and term in which it asked. */
-const isPast = ({ isUp, state: { role }, stored: { hardState } }: Node, { message }: Flight): boolean => {
-  const heardBy = asker[message._tag]
-  if (heardBy === undefined || message.term > hardState.term) return false
+/** Whether the receiver can never return to the role and term in which it sent the request. */
+const isStale = ({ isUp, state: { role }, stored: { hardState } }: Node, { message }: Flight): boolean => {
+  const expectedRole = acceptingRole[message._tag]
+  if (expectedRole === undefined || message.term > hardState.term) return false
   if (!isUp) return true
   if (message._tag === "PreVoteReply") return role._tag !== "PreCandidate" || role.round !== message.round
-  return message.term < hardState.term || role._tag !== heardBy
+  return message.term < hardState.term || role._tag !== expectedRole
 }
 
 /** Whether the engine ignores the message in the node's current state. */
@@ -38,7 +38,7 @@ const isIgnored = ({ now, reduce }: EngineCluster.Cluster, node: Node, flight: F
   return after === current && outputs.length === 0
 }
 
-/** Finds the spent messages on the network. `before` has those that were found earlier. */
+/** Finds the stale messages in flight. `before` has those found earlier. */
 export const find = (
   cluster: EngineCluster.Cluster,
   before: ReadonlyArray<Flight>
@@ -48,7 +48,7 @@ export const find = (
   for (const flight of flights) {
     if (before.includes(flight)) continue
     const node = nodes.get(flight.to)
-    if (node === undefined || !isPast(node, flight) || !isIgnored(cluster, node, flight)) continue
+    if (node === undefined || !isStale(node, flight) || !isIgnored(cluster, node, flight)) continue
     found ??= [...before]
     found.push(flight)
   }

@@ -1,20 +1,20 @@
 /**
- * Computes a number for each state of a cluster. Equivalent states have the same number.
+ * Hashes the state of a cluster, so that equivalent states have the same hash.
  *
- * It covers the states of the nodes, their disks and pending writes, the network, and the history that the invariants
- * use. It leaves out the contents of entries, because their positions determine them as long as the invariants hold.
+ * The hash covers the nodes, their disks and pending writes, the network, and the history that the invariants use. It
+ * omits entry contents, which are determined by their positions as long as the invariants hold.
  */
 import type { Log, Message } from "effect-raft/engine"
 import { contentOf } from "../../ClusterInvariants.ts"
 import type * as EngineCluster from "../../EngineCluster.ts"
 import type * as Disk from "../engineCluster/disk.ts"
 import * as Digest from "./digest.ts"
-import { putRole, putWishes } from "./roleDigest.ts"
+import { putRole, putAdminRequests } from "./roleDigest.ts"
 import * as Symmetry from "./symmetry.ts"
 
 type Node = EngineCluster.Node
 
-/** Numbers the kinds of messages. */
+/** A code for each message type. */
 const kinds: Readonly<Record<Message.Message["_tag"], number>> = {
   RequestPreVote: 0,
   PreVoteReply: 1,
@@ -37,32 +37,32 @@ const putRuns = (digest: Digest.Digest, runs: ReadonlyArray<Log.Run>): void => {
 
 const putMemberships = (
   digest: Digest.Digest,
-  naming: Symmetry.Symmetry,
+  symmetry: Symmetry.Symmetry,
   memberships: ReadonlyArray<Log.MembershipEntry>
 ): void => {
   for (const { index, membership } of memberships) {
     Digest.put(digest, -index)
-    Symmetry.putMembership(digest, naming, membership)
+    Symmetry.putMembership(digest, symmetry, membership)
   }
 }
 
-const putEntries = (digest: Digest.Digest, naming: Symmetry.Symmetry, entries: ReadonlyArray<Disk.Entry>): void => {
+const putEntries = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, entries: ReadonlyArray<Disk.Entry>): void => {
   Digest.put(digest, entries.length)
   for (const { membership, term } of entries) {
     Digest.put(digest, term)
-    if (membership !== undefined) Symmetry.putMembership(digest, naming, membership)
+    if (membership !== undefined) Symmetry.putMembership(digest, symmetry, membership)
   }
 }
 
-/** Adds the fields of a message, except for its kind, sender, receiver and term. */
-const putMessage = (digest: Digest.Digest, naming: Symmetry.Symmetry, message: Message.Message): void => {
+/** Adds the fields of a message, except its type, sender, receiver and term. */
+const putMessage = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, message: Message.Message): void => {
   const put = (value: number) => Digest.put(digest, value)
   const { term } = message
-  if ("sequence" in message) put(Symmetry.roundsAgo(naming, term, message.sequence))
-  if ("round" in message) put(naming.rounds.get(message.round) ?? 0)
-  if ("read" in message) put(naming.cluster.history.reads.get(message.read) ?? -1)
+  if ("sequence" in message) put(Symmetry.roundsAgo(symmetry, term, message.sequence))
+  if ("round" in message) put(symmetry.rounds.get(message.round) ?? 0)
+  if ("read" in message) put(symmetry.cluster.history.reads.get(message.read) ?? -1)
   if ("granted" in message) put(message.granted ? 1 : 0)
-  if ("membership" in message) Symmetry.putMembership(digest, naming, message.membership)
+  if ("membership" in message) Symmetry.putMembership(digest, symmetry, message.membership)
   switch (message._tag) {
     case "RequestPreVote":
     case "RequestVote":
@@ -73,7 +73,7 @@ const putMessage = (digest: Digest.Digest, naming: Symmetry.Symmetry, message: M
       put(message.previous.index * 64 + message.previous.term)
       put(message.last * 64 + message.commit)
       putRuns(digest, message.runs)
-      return putMemberships(digest, naming, message.memberships)
+      return putMemberships(digest, symmetry, message.memberships)
     case "AppendReply":
       put(message.accepted ? 1 : 0)
       put(message.match * 64 + message.last)
@@ -92,52 +92,52 @@ const putMessage = (digest: Digest.Digest, naming: Symmetry.Symmetry, message: M
 }
 
 const flightOf = (
-  naming: Symmetry.Symmetry,
+  symmetry: Symmetry.Symmetry,
   { incarnation, message, past, to }: EngineCluster.Flight
 ): Digest.Digest => {
   const digest = Digest.make()
   if (past !== undefined) {
-    Digest.put(digest, Symmetry.originOf(naming, past.origin))
+    Digest.put(digest, Symmetry.originOf(symmetry, past.origin))
     Digest.put(digest, past.founders)
   }
-  if (incarnation !== undefined) Digest.put(digest, Symmetry.diskOf(naming, message.from, incarnation))
-  const way = Symmetry.nameOf(naming, message.from) * 32 + Symmetry.nameOf(naming, to)
-  Digest.put(digest, way * 16 + kinds[message._tag])
+  if (incarnation !== undefined) Digest.put(digest, Symmetry.diskOf(symmetry, message.from, incarnation))
+  const link = Symmetry.nameOf(symmetry, message.from) * 32 + Symmetry.nameOf(symmetry, to)
+  Digest.put(digest, link * 16 + kinds[message._tag])
   Digest.put(digest, message.term)
-  putMessage(digest, naming, message)
+  putMessage(digest, symmetry, message)
   return digest
 }
 
-const putWaiting = (digest: Digest.Digest, naming: Symmetry.Symmetry, { entries, write }: Disk.Waiting): void => {
+const putWaiting = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, { entries, write }: Disk.Waiting): void => {
   const { append, boundary, chunk, hardState, snapshot, truncateAfter } = write
-  Digest.put(digest, hardState === undefined ? 0 : hardState.term * 32 + Symmetry.nameOf(naming, hardState.votedFor))
+  Digest.put(digest, hardState === undefined ? 0 : hardState.term * 32 + Symmetry.nameOf(symmetry, hardState.votedFor))
   Digest.put(digest, truncateAfter ?? -1)
   Digest.put(digest, append?.from ?? -1)
-  putEntries(digest, naming, entries)
+  putEntries(digest, symmetry, entries)
   Digest.put(digest, boundary?.index ?? -1)
   Digest.put(digest, chunk === undefined ? -1 : chunk.offset * 64 + chunk.length)
   Digest.put(digest, snapshot?.index ?? -1)
 }
 
-const putDisk = (digest: Digest.Digest, naming: Symmetry.Symmetry, { disk, id, isUp }: Node): void => {
+const putDisk = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, { disk, id, isUp }: Node): void => {
   const { boundary, damaged, entries, hardState, snapshot } = disk.stored
-  const { torn, wiped } = naming.cluster.history
+  const { torn, wiped } = symmetry.cluster.history
   if (damaged !== undefined) Digest.put(digest, -2 - damaged.last * 64 - damaged.lastTerm)
   if (wiped.has(id)) Digest.put(digest, -3)
   if (torn.has(id)) Digest.put(digest, -4)
-  Digest.put(digest, hardState.term * 32 + Symmetry.nameOf(naming, hardState.votedFor))
-  putEntries(digest, naming, entries)
+  Digest.put(digest, hardState.term * 32 + Symmetry.nameOf(symmetry, hardState.votedFor))
+  putEntries(digest, symmetry, entries)
   Digest.put(digest, (boundary?.index ?? 0) * 64 + (snapshot?.index ?? 0))
   if (!isUp) return
   Digest.put(digest, disk.waiting.length)
-  for (const waiting of disk.waiting) putWaiting(digest, naming, waiting)
+  for (const waiting of disk.waiting) putWaiting(digest, symmetry, waiting)
 }
 
-const putLog = (digest: Digest.Digest, naming: Symmetry.Symmetry, log: Log.Log): void => {
+const putLog = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, log: Log.Log): void => {
   Digest.put(digest, log.boundary.index * 64 + log.last)
-  Symmetry.putMembership(digest, naming, log.boundary.membership)
+  Symmetry.putMembership(digest, symmetry, log.boundary.membership)
   putRuns(digest, log.runs)
-  putMemberships(digest, naming, log.memberships)
+  putMemberships(digest, symmetry, log.memberships)
 }
 
 const putProgress = (digest: Digest.Digest, { machine, state }: Node): void => {
@@ -165,68 +165,68 @@ const putProgress = (digest: Digest.Digest, { machine, state }: Node): void => {
   put(machine.taking?.length ?? -1)
 }
 
-const putNode = (digest: Digest.Digest, naming: Symmetry.Symmetry, node: Node): void => {
+const putNode = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, node: Node): void => {
   Digest.put(digest, node.isUp ? 1 : 0)
-  if (naming.fixed.has(node.id)) Digest.put(digest, -1 - [...naming.fixed].indexOf(node.id))
-  putDisk(digest, naming, node)
+  if (symmetry.fixed.has(node.id)) Digest.put(digest, -1 - [...symmetry.fixed].indexOf(node.id))
+  putDisk(digest, symmetry, node)
   if (!node.isUp) return
   const { state } = node
   Digest.put(digest, state.term)
-  Digest.put(digest, Symmetry.nameOf(naming, state.votedFor) * 32 + Symmetry.nameOf(naming, state.leader))
+  Digest.put(digest, Symmetry.nameOf(symmetry, state.votedFor) * 32 + Symmetry.nameOf(symmetry, state.leader))
   Digest.put(
     digest,
-    Symmetry.since(naming, state.heardLeaderAt) * 64 + Symmetry.since(naming, state.electionDeadline, 0)
+    Symmetry.since(symmetry, state.heardLeaderAt) * 64 + Symmetry.since(symmetry, state.electionDeadline, 0)
   )
   for (const position of [state.lost, state.lacks]) {
     Digest.put(digest, position === undefined ? 0 : position.index * 64 + position.term)
   }
-  putLog(digest, naming, state.log)
-  if (state.successors !== undefined) Symmetry.putMembership(digest, naming, state.successors)
+  putLog(digest, symmetry, state.log)
+  if (state.successors !== undefined) Symmetry.putMembership(digest, symmetry, state.successors)
   putProgress(digest, node)
-  putObstacles(digest, naming, state)
-  putIdentity(digest, naming, state)
-  putRole(digest, naming, state)
-  const held = Digest.nothing()
+  putTransferState(digest, symmetry, state)
+  putIdentity(digest, symmetry, state)
+  putRole(digest, symmetry, state)
+  const held = Digest.emptySum()
   for (const flight of node.held) {
-    const each = flightOf(naming, flight)
+    const each = flightOf(symmetry, flight)
     Digest.put(each, flight.after - state.durability.persisted)
-    Digest.gather(held, each)
+    Digest.addUnordered(held, each)
   }
   Digest.putAll(digest, held)
 }
 
-/** Adds what decides whether a node leads well, and whom it hands over to. */
-const putObstacles = (digest: Digest.Digest, naming: Symmetry.Symmetry, state: Node["state"]): void => {
+/** Adds the state that determines whether a leader transfers leadership, and to which node. */
+const putTransferState = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, state: Node["state"]): void => {
   const { applied, isBlocked, reluctant = [], tidings } = state
   if (isBlocked === true) Digest.put(digest, -5)
-  if (applied < tidings.commit) Digest.put(digest, Symmetry.since(naming, tidings.at))
+  if (applied < tidings.commit) Digest.put(digest, Symmetry.since(symmetry, tidings.at))
   for (const { at, id, pause } of reluctant) {
-    Digest.put(digest, Symmetry.nameOf(naming, id) * 64 + Symmetry.since(naming, at + pause, 0))
+    Digest.put(digest, Symmetry.nameOf(symmetry, id) * 64 + Symmetry.since(symmetry, at + pause, 0))
   }
 }
 
-/** Adds what a node knows about the identity of its cluster. What it has met matters only while its log is empty. */
-const putIdentity = (digest: Digest.Digest, naming: Symmetry.Symmetry, { identity, log }: Node["state"]): void => {
+/** Adds a node's cluster ID state. Its handshake history matters only while its log is empty. */
+const putIdentity = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, { identity, log }: Node["state"]): void => {
   if (identity === undefined || identity.drawn === 0) return
-  if (log.boundary.membership.origin === undefined) Digest.put(digest, Symmetry.originOf(naming, identity.told))
+  if (log.boundary.membership.origin === undefined) Digest.put(digest, Symmetry.originOf(symmetry, identity.told))
   Digest.put(digest, identity.readers.filter(({ format }) => format === 0).length)
   if (log.last > 0) return
-  Digest.put(digest, Symmetry.originOf(naming, identity.drawn))
+  Digest.put(digest, Symmetry.originOf(symmetry, identity.drawn))
   Digest.put(digest, identity.founders + (identity.met === undefined ? 0 : 1))
 }
 
 /** Adds the history that the invariants use. */
-const putHistory = (digest: Digest.Digest, naming: Symmetry.Symmetry): void => {
-  const { accepted, committed, committedIn, counted, outcomes, reigns } = naming.cluster.history
-  putEntries(digest, naming, committed)
+const putHistory = (digest: Digest.Digest, symmetry: Symmetry.Symmetry): void => {
+  const { accepted, committed, committedIn, counted, outcomes, reigns } = symmetry.cluster.history
+  putEntries(digest, symmetry, committed)
   for (const term of committedIn) Digest.put(digest, term)
   Digest.put(digest, counted?.index ?? 0)
-  const sum = Digest.nothing()
+  const sum = Digest.emptySum()
   for (const [term, { entries, id }] of reigns) {
     const each = Digest.make()
-    Digest.put(each, term * 32 + Symmetry.nameOf(naming, id))
+    Digest.put(each, term * 32 + Symmetry.nameOf(symmetry, id))
     Digest.put(each, entries.length * 64 + (entries.at(-1)?.term ?? 0))
-    Digest.gather(sum, each)
+    Digest.addUnordered(sum, each)
   }
   for (const { batch, from, term, to } of accepted.values()) {
     for (let index = from; index <= to; index++) {
@@ -234,46 +234,46 @@ const putHistory = (digest: Digest.Digest, naming: Symmetry.Symmetry): void => {
       if (outcome === undefined) continue
       const each = Digest.make()
       Digest.put(each, (index * 64 + term) * 16 + outcome.length)
-      Digest.gather(sum, each)
+      Digest.addUnordered(sum, each)
     }
   }
-  putWishes(sum, naming)
+  putAdminRequests(sum, symmetry)
   Digest.putAll(digest, sum)
 }
 
-/** Adds the messages on the network. Their order on each link counts only if messages stay in order. */
+/** Adds the messages in flight. Their order on a link matters only if links are FIFO. */
 const putNetwork = (
   digest: Digest.Digest,
-  naming: Symmetry.Symmetry,
+  symmetry: Symmetry.Symmetry,
   flights: ReadonlyArray<EngineCluster.Flight>,
   isOrdered: boolean
 ): void => {
-  const sum = Digest.nothing()
-  const places: Array<number> = []
+  const sum = Digest.emptySum()
+  const positions: Array<number> = []
   for (const flight of flights) {
-    const each = flightOf(naming, flight)
+    const each = flightOf(symmetry, flight)
     if (isOrdered) {
-      const link = Symmetry.nameOf(naming, flight.message.from) * 32 + Symmetry.nameOf(naming, flight.to)
-      const place = places[link] ?? 0
-      places[link] = place + 1
-      Digest.put(each, place)
+      const link = Symmetry.nameOf(symmetry, flight.message.from) * 32 + Symmetry.nameOf(symmetry, flight.to)
+      const position = positions[link] ?? 0
+      positions[link] = position + 1
+      Digest.put(each, position)
     }
-    Digest.gather(sum, each)
+    Digest.addUnordered(sum, each)
   }
   Digest.putAll(digest, sum)
 }
 
-/** The number of a state. `left` has the events that may still happen, and `flights` the messages that matter. */
-export const numberOf = (
-  naming: Symmetry.Symmetry,
+/** Returns the hash of a state. `left` is the remaining event budget, and `flights` the messages that are not stale. */
+export const hashOf = (
+  symmetry: Symmetry.Symmetry,
   left: ReadonlyArray<number>,
   flights: ReadonlyArray<EngineCluster.Flight>,
   isOrdered: boolean
 ): number => {
   const digest = Digest.make()
   for (const value of left) Digest.put(digest, value)
-  for (const node of naming.nodes) putNode(digest, naming, node)
-  putHistory(digest, naming)
-  putNetwork(digest, naming, flights, isOrdered)
+  for (const node of symmetry.nodes) putNode(digest, symmetry, node)
+  putHistory(digest, symmetry)
+  putNetwork(digest, symmetry, flights, isOrdered)
   return Digest.toNumber(digest)
 }

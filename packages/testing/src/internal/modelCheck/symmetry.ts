@@ -1,8 +1,8 @@
 /**
- * Renames nodes, nonces, heartbeat rounds and times, so that equivalent states look the same.
+ * Symmetry reduction: renames nodes, nonces, heartbeat rounds and times, so that equivalent states are equal.
  *
- * Nodes are numbered by their states instead of their ids, because their ids do not matter. If two nodes look equal at
- * first sight, their ids decide. Then the checker may visit two equivalent states, which takes time but misses nothing.
+ * Nodes are numbered by their state instead of their ID, and the ID only breaks ties. A tie can make the checker visit
+ * two equivalent states, which costs time but misses nothing.
  */
 import type { LogPosition, Membership } from "effect-raft/engine"
 import type * as EngineCluster from "../../EngineCluster.ts"
@@ -12,10 +12,10 @@ type Cluster = EngineCluster.Cluster
 type Node = EngineCluster.Node
 type NodeId = LogPosition.NodeId
 
-/** The new names in one state. */
+/** The canonical renaming of one state. */
 export interface Symmetry {
   readonly cluster: Cluster
-  /** In the order of their new names. */
+  /** In canonical order. */
   readonly nodes: ReadonlyArray<Node>
   /** Nodes that are not interchangeable. */
   readonly fixed: ReadonlySet<NodeId>
@@ -24,17 +24,17 @@ export interface Symmetry {
   readonly rounds: ReadonlyMap<number, number>
   /** The last heartbeat round of the leader of each term. */
   readonly sequences: ReadonlyMap<LogPosition.Term, number>
-  /** Origins, numbered in the order in which they appear, because they are random. */
+  /** Cluster IDs, which are random, numbered in order of appearance. */
   readonly origins: Map<number, number>
   /** The unit of time. */
   readonly unit: number
 }
 
-/** Hashes what is known of a node without any names. */
-const look = ({ now, settings }: Cluster, node: Node, place: number): Digest.Digest => {
+/** Hashes the parts of a node's state that contain no node IDs. */
+const anonymousHash = ({ now, settings }: Cluster, node: Node, fixedRank: number): Digest.Digest => {
   const digest = Digest.make()
   const { disk, id, state, stored } = node
-  Digest.put(digest, place)
+  Digest.put(digest, fixedRank)
   Digest.put(digest, stored.entries.length)
   Digest.put(digest, stored.hardState.term)
   Digest.put(digest, stored.entries.at(-1)?.term ?? 0)
@@ -52,36 +52,36 @@ const look = ({ now, settings }: Cluster, node: Node, place: number): Digest.Dig
   return digest
 }
 
-/** Calls `note` for each node that this node refers to, and how it does so. */
-const mention = ({ isUp, state }: Node, note: (id: NodeId, what: number) => void): void => {
+/** Calls `visit` for each node that this node refers to, with a code for the kind of reference. */
+const forEachReference = ({ isUp, state }: Node, visit: (id: NodeId, code: number) => void): void => {
   if (!isUp) return
   const { leader, role, votedFor } = state
-  if (votedFor !== undefined) note(votedFor, 11)
-  if (leader !== undefined) note(leader, 13)
+  if (votedFor !== undefined) visit(votedFor, 11)
+  if (leader !== undefined) visit(leader, 13)
   if (role._tag === "Leader") {
-    for (const { id, match, next } of role.progress) note(id, 17 + match * 32 + next * 1024)
-  } else if (role._tag !== "Follower") { for (const id of role.granted) note(id, 19) }
+    for (const { id, match, next } of role.progress) visit(id, 17 + match * 32 + next * 1024)
+  } else if (role._tag !== "Follower") { for (const id of role.granted) visit(id, 19) }
 }
 
-/** Orders nodes by their states. Ids matter only for nodes that look equal. */
+/** Orders nodes by state. IDs only break ties. */
 const order = (
   cluster: Cluster,
   fixed: ReadonlySet<NodeId>,
   flights: ReadonlyArray<EngineCluster.Flight>
 ): ReadonlyArray<Node> => {
-  const looks = new Map<NodeId, Digest.Digest>()
-  let place = 1
-  for (const [id, node] of cluster.nodes) looks.set(id, look(cluster, node, fixed.has(id) ? place++ : 0))
-  const first = new Map([...looks].map(([id, { high }]) => [id, high]))
-  const sums = new Map([...looks.keys()].map((id) => [id, 0]))
-  const note = (id: NodeId, value: number) => void sums.set(id, ((sums.get(id) ?? 0) + value) | 0)
+  const hashes = new Map<NodeId, Digest.Digest>()
+  let fixedRank = 1
+  for (const [id, node] of cluster.nodes) hashes.set(id, anonymousHash(cluster, node, fixed.has(id) ? fixedRank++ : 0))
+  const first = new Map([...hashes].map(([id, { high }]) => [id, high]))
+  const sums = new Map([...hashes.keys()].map((id) => [id, 0]))
+  const visit = (id: NodeId, value: number) => void sums.set(id, ((sums.get(id) ?? 0) + value) | 0)
   for (const node of cluster.nodes.values()) {
-    mention(node, (id, what) => note(id, Math.imul((first.get(node.id) ?? 0) ^ what, 0x9e3779b1)))
+    forEachReference(node, (id, code) => visit(id, Math.imul((first.get(node.id) ?? 0) ^ code, 0x9e3779b1)))
   }
   for (const { message: { _tag, from, term }, to } of flights) {
     const kind = Math.imul(_tag.length * 31 + _tag.charCodeAt(7), 0x85ebca6b) ^ term
-    note(to, Math.imul((first.get(from) ?? 0) ^ kind, 0xc2b2ae35))
-    note(from, Math.imul((first.get(to) ?? 0) + kind, 0x27d4eb2f))
+    visit(to, Math.imul((first.get(from) ?? 0) ^ kind, 0xc2b2ae35))
+    visit(from, Math.imul((first.get(to) ?? 0) + kind, 0x27d4eb2f))
   }
   const rank = (id: NodeId) => (first.get(id) ?? 0) + (sums.get(id) ?? 0) * 0x20_0000
   return [...cluster.nodes.values()]
@@ -90,7 +90,7 @@ const order = (
     .map(({ node }) => node)
 }
 
-/** Names everything in a state. */
+/** Computes the canonical renaming of a state. */
 export const make = (
   cluster: Cluster,
   fixed: ReadonlySet<NodeId>,
@@ -123,13 +123,13 @@ export const nameOf = ({ names }: Symmetry, id: NodeId | undefined): number =>
   id === undefined ? 0 : names.get(id) ?? 31
 
 /** Encodes a set of nodes as a number. */
-export const setOf = (naming: Symmetry, ids: ReadonlyArray<NodeId>): number => {
+export const setOf = (symmetry: Symmetry, ids: ReadonlyArray<NodeId>): number => {
   let set = 0
-  for (const id of ids) set |= 1 << nameOf(naming, id)
+  for (const id of ids) set |= 1 << nameOf(symmetry, id)
   return set
 }
 
-/** The number of an origin. 0 and 1 mean that there is none. */
+/** Returns the canonical number of a cluster ID. 0 and 1 mean that there is none. */
 export const originOf = ({ origins }: Symmetry, origin: number | undefined): number => {
   if (origin === undefined || origin <= 1) return origin ?? 0
   const known = origins.get(origin) ?? origins.size + 2
@@ -143,32 +143,32 @@ export const diskOf = ({ cluster: { nodes } }: Symmetry, id: NodeId, incarnation
 
 const idsOf = (members: ReadonlyArray<Membership.Member>): ReadonlyArray<NodeId> => members.map(({ id }) => id)
 
-export const putMembership = (digest: Digest.Digest, naming: Symmetry, membership: Membership.Membership): void => {
+export const putMembership = (digest: Digest.Digest, symmetry: Symmetry, membership: Membership.Membership): void => {
   const { departing, members, origin, outgoing, promoting, replacement, voters } = membership
-  if (origin !== undefined) Digest.put(digest, -originOf(naming, origin))
-  Digest.put(digest, setOf(naming, voters))
-  Digest.put(digest, setOf(naming, idsOf(members)))
+  if (origin !== undefined) Digest.put(digest, -originOf(symmetry, origin))
+  Digest.put(digest, setOf(symmetry, voters))
+  Digest.put(digest, setOf(symmetry, idsOf(members)))
   const isOn = (disk: number) => ({ id, incarnation }: Membership.Member) =>
-    incarnation !== undefined && diskOf(naming, id, incarnation) === disk
+    incarnation !== undefined && diskOf(symmetry, id, incarnation) === disk
   if (members.some(({ incarnation }) => incarnation !== undefined)) {
-    Digest.put(digest, setOf(naming, idsOf(members.filter(isOn(1)))))
-    Digest.put(digest, setOf(naming, idsOf(members.filter(isOn(2)))))
+    Digest.put(digest, setOf(symmetry, idsOf(members.filter(isOn(1)))))
+    Digest.put(digest, setOf(symmetry, idsOf(members.filter(isOn(2)))))
   }
   if (replacement !== undefined) {
-    Digest.put(digest, setOf(naming, replacement.members))
-    Digest.put(digest, setOf(naming, replacement.voters))
+    Digest.put(digest, setOf(symmetry, replacement.members))
+    Digest.put(digest, setOf(symmetry, replacement.voters))
   }
   if (outgoing.length + departing.length + promoting.length === 0) return
-  Digest.put(digest, setOf(naming, outgoing))
-  Digest.put(digest, setOf(naming, promoting))
-  Digest.put(digest, setOf(naming, idsOf(departing)))
+  Digest.put(digest, setOf(symmetry, outgoing))
+  Digest.put(digest, setOf(symmetry, promoting))
+  Digest.put(digest, setOf(symmetry, idsOf(departing)))
 }
 
-/** The time since `at`, in units of time. Times from `most` on are equivalent. */
-export const since = ({ cluster: { now }, unit }: Symmetry, at: number, most = 4): number =>
-  at === Number.NEGATIVE_INFINITY ? most : Math.max(-8, Math.min(most, Math.ceil((now - at) / unit)))
+/** Returns the time since `at` in time units, capped at `max`. */
+export const since = ({ cluster: { now }, unit }: Symmetry, at: number, max = 4): number =>
+  at === Number.NEGATIVE_INFINITY ? max : Math.max(-8, Math.min(max, Math.ceil((now - at) / unit)))
 
-/** How many heartbeat rounds ago a leader began this round. All rounds of former leaders are equivalent. */
+/** Returns how many heartbeat rounds ago the leader started this round. All rounds of former leaders are equivalent. */
 export const roundsAgo = ({ sequences }: Symmetry, term: LogPosition.Term, sequence: number): number => {
   const newest = sequences.get(term)
   return newest === undefined ? 63 : newest - sequence

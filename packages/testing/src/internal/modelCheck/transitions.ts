@@ -1,7 +1,7 @@
 /**
- * The moves of the model checker: the events that can happen next in a cluster.
+ * The model checker's moves: the events that can happen next in a cluster.
  *
- * Each move corresponds to one or two commands of a script, so the way to a state can be replayed.
+ * Each move corresponds to one or two script commands, so the path to a state can be replayed.
  */
 import { Engine } from "effect-raft/engine"
 import * as EngineCluster from "../../EngineCluster.ts"
@@ -14,7 +14,7 @@ type Cluster = EngineCluster.Cluster
 type Node = EngineCluster.Node
 type Flight = EngineCluster.Flight
 
-/** How often each event may happen before a state is reached. Events without an entry here are not limited. */
+/** The maximum number of events of each kind on the path to a state. Other events are unlimited. */
 export interface Allowance {
   /** Election timeouts of followers and candidates. */
   readonly timeouts: number
@@ -37,31 +37,31 @@ export interface Allowance {
 /** The bounds of the search. */
 export interface Limits {
   readonly allowance: Allowance
-  /** Requests of operators, each of which happens at most once: commands of a script, with `?` for any leader. */
+  /** Operator requests as script commands, with `?` for any leader. Each happens at most once. */
   readonly wishes: ReadonlyArray<string>
   readonly readers: "leaders" | "all"
-  /** States with a later term or with more messages are checked, but their moves are not tried. */
+  /** States with a later term or more messages in flight are checked but not expanded. */
   readonly maxTerm: number
   readonly maxFlights: number
-  /** Whether messages from one node to another stay in order. */
+  /** Whether each link is FIFO. */
   readonly isOrdered: boolean
-  /** Whether replies are delivered that their receiver no longer waits for. */
+  /** Whether stale replies, which their receiver no longer waits for, are delivered. */
   readonly keepsSpent: boolean
 }
 
 /**
- * A state of the search. `left` has what remains of the allowance, in the order of `kinds`, and the remaining wishes.
+ * A search state. `left` has the remaining allowance in the order of `kinds`, then a bit set of the remaining `wishes`.
  */
 export interface World {
   readonly cluster: Cluster
   readonly left: ReadonlyArray<number>
-  /** Messages that can have no effect any more. They stay on the network, because scripts count messages. */
-  readonly spent: ReadonlyArray<Flight>
+  /** Stale messages. They stay on the network, because scripts refer to messages by position. */
+  readonly stale: ReadonlyArray<Flight>
 }
 
 /** The messages that may still have an effect. */
-export const openFlights = ({ cluster: { flights }, spent }: World): ReadonlyArray<Flight> =>
-  spent.length === 0 ? flights : flights.filter((flight) => !spent.includes(flight))
+export const openFlights = ({ cluster: { flights }, stale }: World): ReadonlyArray<Flight> =>
+  stale.length === 0 ? flights : flights.filter((flight) => !stale.includes(flight))
 
 export const kinds = [
   "timeouts",
@@ -76,12 +76,12 @@ export const kinds = [
   "leaseReads"
 ] as const satisfies ReadonlyArray<keyof Allowance>
 
-const wishPlace = kinds.length
+const requestsSlot = kinds.length
 
-export const begin = (cluster: Cluster, { allowance, keepsSpent, wishes }: Limits): World => ({
+export const initial = (cluster: Cluster, { allowance, keepsSpent, wishes }: Limits): World => ({
   cluster,
   left: [...kinds.map((kind) => allowance[kind]), 2 ** wishes.length - 1],
-  spent: keepsSpent ? [] : StaleMessages.find(cluster, [])
+  stale: keepsSpent ? [] : StaleMessages.find(cluster, [])
 })
 
 export type Move =
@@ -91,7 +91,7 @@ export type Move =
   | { readonly _tag: "Persist"; readonly node: Node; readonly write: number }
   | { readonly _tag: "Crash"; readonly node: Node; readonly keeping: number }
   | { readonly _tag: "Read"; readonly node: Node; readonly isLease: boolean }
-  | { readonly _tag: "Wish"; readonly node: Node; readonly place: number; readonly command: string }
+  | { readonly _tag: "AdminRequest"; readonly node: Node; readonly index: number; readonly command: string }
 
 const isLeader = ({ state }: Node): boolean => state.role._tag === "Leader"
 
@@ -139,22 +139,22 @@ const ofClients = ({ readers, wishes }: Limits, world: World, node: Node, moves:
   }
   if (!isLeader(node)) return
   if (leftOf(world, "proposals") > 0) moves.push({ _tag: "Propose", node })
-  const open = world.left[wishPlace] ?? 0
-  for (const [place, command] of wishes.entries()) {
-    if ((open & (1 << place)) !== 0) moves.push({ _tag: "Wish", node, place, command })
+  const open = world.left[requestsSlot] ?? 0
+  for (const [index, command] of wishes.entries()) {
+    if ((open & (1 << index)) !== 0) moves.push({ _tag: "AdminRequest", node, index, command })
   }
 }
 
-/** Whether the state is outside of the bounds. */
-export const isBeyond = ({ maxFlights, maxTerm }: Limits, world: World): boolean =>
+/** Whether the state exceeds the bounds. */
+export const exceedsBounds = ({ maxFlights, maxTerm }: Limits, world: World): boolean =>
   openFlights(world).length > maxFlights || [...world.cluster.nodes.values()].some(({ state }) => state.term > maxTerm)
 
-/** All moves of a state, always in the same order. */
+/** Returns all moves of a state, in a deterministic order. */
 export const movesOf = (limits: Limits, world: World): ReadonlyArray<Move> => {
   const { cluster: { nodes } } = world
   const flights = openFlights(world)
   const moves: Array<Move> = []
-  if (isBeyond(limits, world)) return moves
+  if (exceedsBounds(limits, world)) return moves
   onNetwork(limits, world, flights, moves)
   for (const node of nodes.values()) {
     if (!node.isUp) {
@@ -168,7 +168,7 @@ export const movesOf = (limits: Limits, world: World): ReadonlyArray<Move> => {
   return moves
 }
 
-/** The part of the allowance that a move uses. */
+/** Returns the part of the allowance that a move consumes. */
 const costOf = (move: Move): keyof Allowance | undefined => {
   switch (move._tag) {
     case "Repeat":
@@ -192,20 +192,20 @@ const costOf = (move: Move): keyof Allowance | undefined => {
   }
 }
 
-const pay = ({ left }: World, move: Move): ReadonlyArray<number> => {
-  if (move._tag === "Wish") return left.with(wishPlace, (left[wishPlace] ?? 0) & ~(1 << move.place))
+const consume = ({ left }: World, move: Move): ReadonlyArray<number> => {
+  if (move._tag === "AdminRequest") return left.with(requestsSlot, (left[requestsSlot] ?? 0) & ~(1 << move.index))
   const kind = costOf(move)
   if (kind === undefined) return left
-  const place = kinds.indexOf(kind)
-  return left.with(place, (left[place] ?? 0) - 1)
+  const index = kinds.indexOf(kind)
+  return left.with(index, (left[index] ?? 0) - 1)
 }
 
 const without = (flights: ReadonlyArray<Flight>, flight: Flight): ReadonlyArray<Flight> =>
   flights.filter((each) => each !== flight)
 
-const wish = (command: string, { id }: Node): string => command.replace("?", id)
+const addressedTo = (command: string, { id }: Node): string => command.replace("?", id)
 
-/** Parsed commands, because each is tried often. */
+/** A cache of parsed commands, because each is run many times. */
 const parsed = new Map<string, Arguments>()
 
 const command = (cluster: Cluster, line: string): void => {
@@ -213,9 +213,9 @@ const command = (cluster: Cluster, line: string): void => {
   parsed.set(line, args)
   const [name = "", ...words] = args.words
   const run = commands[name]
-  if (run === undefined) throw new Error(`there is no command ${name}`)
-  const stage = { cluster, held: [], plan: undefined, isQuiet: true, print: () => {}, describe: () => "" }
-  run(stage, { words, options: args.options })
+  if (run === undefined) throw new Error(`unknown command ${name}`)
+  const context = { cluster, held: [], plan: undefined, isQuiet: true, print: () => {}, describe: () => "" }
+  run(context, { words, options: args.options })
 }
 
 const act = (cluster: Cluster, node: Node, move: Exclude<Move, { readonly flight: Flight }>): void => {
@@ -237,24 +237,24 @@ const act = (cluster: Cluster, node: Node, move: Exclude<Move, { readonly flight
       return EngineCluster.take(cluster, node, [Requests.proposal(cluster, node, 1)])
     case "Read":
       return EngineCluster.take(cluster, node, [Requests.read(cluster, move.isLease)])
-    case "Wish":
-      return command(cluster, wish(move.command, node))
+    case "AdminRequest":
+      return command(cluster, addressedTo(move.command, node))
   }
 }
 
-/** The state after a move. Throws if the move breaks an invariant. */
+/** Returns the state after a move. Throws if the move violates an invariant. */
 export const after = ({ keepsSpent }: Limits, world: World, move: Move): World => {
-  const left = pay(world, move)
+  const left = consume(world, move)
   const ended = (cluster: Cluster): World => ({
     cluster,
     left,
-    spent: keepsSpent ? world.spent : StaleMessages.find(cluster, world.spent)
+    stale: keepsSpent ? world.stale : StaleMessages.find(cluster, world.stale)
   })
   if (move._tag === "Lose") {
     return {
       cluster: { ...world.cluster, flights: without(world.cluster.flights, move.flight) },
       left,
-      spent: world.spent
+      stale: world.stale
     }
   }
   if ("flight" in move) {
@@ -268,16 +268,16 @@ export const after = ({ keepsSpent }: Limits, world: World, move: Move): World =
   return ended(cluster)
 }
 
-/** The name of a message in a script. */
+/** Returns the selector for a message in a script. */
 const nameOf = ({ cluster: { flights } }: World, flight: Flight): string => {
   const { message: { _tag, from }, to } = flight
   const alike = flights.filter((each) => each.message.from === from && each.to === to && each.message._tag === _tag)
-  const place = alike.length === 1 ? "" : ` ${alike.indexOf(flight) + 1}`
-  return `${EngineCluster.link(from, to)} ${_tag}${place}`
+  const index = alike.length === 1 ? "" : ` ${alike.indexOf(flight) + 1}`
+  return `${EngineCluster.link(from, to)} ${_tag}${index}`
 }
 
-/** The commands of a script for a move. */
-export const tell = (world: World, move: Move): ReadonlyArray<string> => {
+/** Returns the script commands for a move. */
+export const toCommands = (world: World, move: Move): ReadonlyArray<string> => {
   switch (move._tag) {
     case "Deliver":
       return [`deliver ${nameOf(world, move.flight)}`]
@@ -295,8 +295,8 @@ export const tell = (world: World, move: Move): ReadonlyArray<string> => {
       return [`damage ${move.node.id} from ${move.from}`]
     case "Read":
       return [`read ${move.node.id}${move.isLease ? " by lease" : ""}`]
-    case "Wish":
-      return [wish(move.command, move.node)]
+    case "AdminRequest":
+      return [addressedTo(move.command, move.node)]
     default:
       return [`${move._tag.toLowerCase()} ${move.node.id}`]
   }

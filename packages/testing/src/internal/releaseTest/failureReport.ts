@@ -1,12 +1,12 @@
-/** Says what is wrong with a release, in sentences for its authors. */
+/** Formats the failure message of an upgrade test. */
 import * as Duration from "effect/Duration"
 import type { Step } from "./randomCommands.ts"
 import type { Found } from "./shrink.ts"
 
-/** The state without what a snapshot writes around it. */
+/** Strips the snapshot envelope from a state. */
 const plain = (state: string): string => /^\{"effect-raft\/state":\d+,"value":(.*)\}$/s.exec(state)?.[1] ?? state
 
-/** The part of a long state that differs from another one. */
+/** Returns the part of a long state around its first difference from another state. */
 const excerpt = (state: string, other: string): string => {
   let same = 0
   while (same < state.length && state[same] === other[same]) same++
@@ -15,11 +15,11 @@ const excerpt = (state: string, other: string): string => {
   return `${from > 0 ? "… " : ""}${part}${from + part.length < state.length ? " …" : ""}`
 }
 
-const commandOf = ({ json, name, pause }: Step): string => {
-  const wait = pause === "due"
-    ? "once the state was due to change: "
-    : `${Duration.format(Duration.millis(pause))} later: `
-  return `  ${pause === 0 ? "" : wait}${name} ${JSON.stringify(json)}`
+const commandOf = ({ json, name, delay }: Step): string => {
+  const wait = delay === "due"
+    ? "when the state was next due to change: "
+    : `${Duration.format(Duration.millis(delay))} later: `
+  return `  ${delay === 0 ? "" : wait}${name} ${JSON.stringify(json)}`
 }
 
 const after = (steps: ReadonlyArray<Step>): string =>
@@ -27,26 +27,26 @@ const after = (steps: ReadonlyArray<Step>): string =>
 
 const causes = {
   Upgraded: [
-    "a node that has always run the next release has the state",
-    "and one that gets the next release there has",
-    "Each function must go on to do what it did, and `earlier` must make the same state as the functions. " +
-    "What is new begins with a new command or a new field."
+    "a node that always ran the new version has the state",
+    "and a node upgraded at that point has",
+    "Existing handlers must keep their behaviour, and `earlier` must produce the same state as the handlers. " +
+    "Introduce new behaviour with a new command or a new field."
   ],
   Alike: [
-    "one node of the next release has the state",
-    "and another one, whose state was the same before the last command, has",
-    "A function uses chance, the time, or something that a snapshot does not hold. The caller can put it into the payload."
+    "one node on the new version has the state",
+    "and another, which had the same state before the last command, has",
+    "A handler depends on randomness, the time, or data that is not in the snapshot. Pass that value in the payload."
   ]
 } as const
 
-export const sentencesOf = ({ fault, steps }: Found): string => {
-  if (fault._tag === "Stuck") {
-    return `a node of the next release stops applying ${after(steps)}\n${fault.why}`
+export const formatFailure = ({ failure, steps }: Found): string => {
+  if (failure._tag === "Stuck") {
+    return `a node on the new version stops applying ${after(steps)}\n${failure.why}`
   }
-  const [one, other] = [plain(fault.states[0]), plain(fault.states[1])]
-  const [first, second, advice] = causes[fault._tag]
+  const [one, other] = [plain(failure.states[0]), plain(failure.states[1])]
+  const [first, second, advice] = causes[failure._tag]
   return [
-    `nodes would have different states ${after(steps)}`,
+    `nodes would diverge ${after(steps)}`,
     `${first}\n\n  ${excerpt(one, other)}\n\n${second}\n\n  ${excerpt(other, one)}\n`,
     advice
   ].join("\n")

@@ -1,4 +1,4 @@
-/** What the commands of a script work on. */
+/** The context in which script commands run. */
 import type { LastResort } from "effect-raft/engine"
 import * as EngineCluster from "../../EngineCluster.ts"
 import type { Arguments } from "./notation.ts"
@@ -6,7 +6,7 @@ import type { Arguments } from "./notation.ts"
 /** The state of a running script. */
 export interface Stage {
   readonly cluster: EngineCluster.Cluster
-  /** The messages that `hold` keeps back. */
+  /** The messages withheld by `hold`. */
   held: ReadonlyArray<EngineCluster.Flight>
   /** The result of the last `plan`. */
   plan: LastResort.Plan | undefined
@@ -16,7 +16,7 @@ export interface Stage {
   readonly describe: (node: EngineCluster.Node) => string
 }
 
-export type Command = (stage: Stage, args: Arguments) => void
+export type Command = (context: Stage, args: Arguments) => void
 
 export type Commands = Readonly<Record<string, Command>>
 
@@ -24,8 +24,8 @@ export const nodeNamed = ({ cluster }: Stage, id: string | undefined): EngineClu
   EngineCluster.nodeOf(cluster, id ?? "")
 
 /** Returns a node that is up. */
-export const liveNode = (stage: Stage, id: string | undefined): EngineCluster.Node => {
-  const node = nodeNamed(stage, id)
+export const liveNode = (context: Stage, id: string | undefined): EngineCluster.Node => {
+  const node = nodeNamed(context, id)
   if (!node.isUp) throw new Error(`${id} is down`)
   return node
 }

@@ -1,17 +1,17 @@
-/** Commands of a script for nodes, their disks and their state machines. */
+/** Script commands for nodes, their disks and their state machines. */
 import { type LogPosition, type Membership, Settings } from "effect-raft/engine"
 import * as EngineCluster from "../../EngineCluster.ts"
 import * as Handshakes from "../engineCluster/handshakes.ts"
 import { type Command, type Commands, liveNode, nodeNamed, type Stage } from "./context.ts"
 import * as Notation from "./notation.ts"
 
-/** Adds nodes that found a cluster together. With `joins` they belong to no cluster yet. */
-const node: Command = (stage, { options, words }) => {
+/** Adds nodes that bootstrap a cluster together. With `joins`, they belong to no cluster yet. */
+const node: Command = (context, { options, words }) => {
   const members = words.filter((word) => word !== "joins")
   const voters = options.get("voters") ?? (words.includes("joins") ? "-" : members.join(","))
   const snapshot = Notation.parseNumber(options.get("snapshot") ?? "0")
   for (const member of members) {
-    const created = EngineCluster.add(stage.cluster, {
+    const created = EngineCluster.add(context.cluster, {
       id: Notation.parseId(member),
       membership: Notation.parseMembership(voters),
       hardState: {
@@ -23,7 +23,7 @@ const node: Command = (stage, { options, words }) => {
       snapshot,
       first: Notation.parseNumber(options.get("first") ?? "1")
     })
-    stage.print(stage.describe(created))
+    context.print(context.describe(created))
   }
 }
 
@@ -32,33 +32,33 @@ const settings: Command = ({ cluster }, { options }) => {
     [name, Notation.parseTime(options.get(name) ?? String(value))] as const
   )
   const unknown = [...options.keys()].find((name) => !Object.hasOwn(Settings.defaults, name))
-  if (unknown !== undefined) throw new Error(`"${unknown}" is no setting`)
+  if (unknown !== undefined) throw new Error(`unknown setting "${unknown}"`)
   cluster.settings = { ...cluster.settings, ...Object.fromEntries(changed) }
 }
 
-const crash: Command = (stage, { words: [id, , keeping] }) => {
-  const victim = liveNode(stage, id)
-  EngineCluster.crash(stage.cluster, victim, keeping === undefined ? 0 : Notation.parseNumber(keeping))
-  stage.print(`${victim.id} crashes`)
+const crash: Command = (context, { words: [id, , keeping] }) => {
+  const victim = liveNode(context, id)
+  EngineCluster.crash(context.cluster, victim, keeping === undefined ? 0 : Notation.parseNumber(keeping))
+  context.print(`${victim.id} crashes`)
 }
 
-/** Removes the last entries of a disk, detectably (`damage`) or without a trace (`tear`). */
-const loseEntries = (stage: Stage, [id, , from]: ReadonlyArray<string>, lose: typeof EngineCluster.damage): void => {
-  const dead = nodeNamed(stage, id)
-  if (dead.isUp) throw new Error(`${id} is up`)
-  lose(stage.cluster, dead, Notation.parseNumber(from))
-  stage.print(`${dead.id} has lost its entries from ${from} on`)
+/** Removes the last entries of a disk, detectably (`damage`) or undetectably (`tear`). */
+const loseEntries = (context: Stage, [id, , from]: ReadonlyArray<string>, lose: typeof EngineCluster.damage): void => {
+  const stopped = nodeNamed(context, id)
+  if (stopped.isUp) throw new Error(`${id} is up`)
+  lose(context.cluster, stopped, Notation.parseNumber(from))
+  context.print(`${stopped.id} has lost its entries from ${from} on`)
 }
 
-/** The founders that a node is started with, if the command names any. */
-const foundersIn = (options: Notation.Arguments["options"]): Membership.Membership | undefined => {
-  const founders = options.get("founders")
-  return founders === undefined ? undefined : Notation.parseMembership(founders)
+/** Parses the initial members in the option `founders`, if present. */
+const initialMembersIn = (options: Notation.Arguments["options"]): Membership.Membership | undefined => {
+  const members = options.get("founders")
+  return members === undefined ? undefined : Notation.parseMembership(members)
 }
 
 const describeLog = ({ state: { log } }: EngineCluster.Node): string =>
-  log.runs.length === 0 ? "-" : log.runs.map(({ start, term }, place) => {
-    const end = (log.runs[place + 1]?.start ?? log.last + 1) - 1
+  log.runs.length === 0 ? "-" : log.runs.map(({ start, term }, index) => {
+    const end = (log.runs[index + 1]?.start ?? log.last + 1) - 1
     return `${start === end ? start : `${start}-${end}`}@${term}`
   }).join(",")
 
@@ -71,9 +71,9 @@ export const nodes: Commands = {
   origins: ({ cluster }) => {
     cluster.introductions = Handshakes.make()
   },
-  reads: (stage, { words: [id = "", , format] }) => {
-    const { cluster } = stage
-    if (cluster.introductions === undefined) throw new Error("clusters have no origin")
+  reads: (context, { words: [id = "", , format] }) => {
+    const { cluster } = context
+    if (cluster.introductions === undefined) throw new Error("cluster IDs are disabled: start the script with `origins drawn`")
     cluster.introductions.formats.set(id, Notation.parseNumber(format))
     const node = cluster.nodes.get(id)
     if (node === undefined) return
@@ -82,24 +82,24 @@ export const nodes: Commands = {
   },
   node,
   crash,
-  restart: (stage, { options, words: [id] }) => {
-    const dead = nodeNamed(stage, id)
-    if (dead.isUp) throw new Error(`${id} is up`)
-    EngineCluster.restart(stage.cluster, dead, foundersIn(options))
-    stage.print(stage.describe(dead))
+  restart: (context, { options, words: [id] }) => {
+    const stopped = nodeNamed(context, id)
+    if (stopped.isUp) throw new Error(`${id} is up`)
+    EngineCluster.restart(context.cluster, stopped, initialMembersIn(options))
+    context.print(context.describe(stopped))
   },
-  wipe: (stage, { options, words: [id] }) => {
-    const wiped = nodeNamed(stage, id)
-    EngineCluster.wipe(stage.cluster, wiped, foundersIn(options))
-    stage.print(stage.describe(wiped))
+  wipe: (context, { options, words: [id] }) => {
+    const wiped = nodeNamed(context, id)
+    EngineCluster.wipe(context.cluster, wiped, initialMembersIn(options))
+    context.print(context.describe(wiped))
   },
-  damage: (stage, { words }) => loseEntries(stage, words, EngineCluster.damage),
-  tear: (stage, { words }) => loseEntries(stage, words, EngineCluster.tear),
-  show: (stage, { words }) => {
-    const ids: ReadonlyArray<LogPosition.NodeId> = words.length > 0 ? words : [...stage.cluster.nodes.keys()]
+  damage: (context, { words }) => loseEntries(context, words, EngineCluster.damage),
+  tear: (context, { words }) => loseEntries(context, words, EngineCluster.tear),
+  show: (context, { words }) => {
+    const ids: ReadonlyArray<LogPosition.NodeId> = words.length > 0 ? words : [...context.cluster.nodes.keys()]
     for (const id of ids) {
-      const shown = nodeNamed(stage, id)
-      stage.print(`${stage.describe(shown)} log=${describeLog(shown)}`)
+      const shown = nodeNamed(context, id)
+      context.print(`${context.describe(shown)} log=${describeLog(shown)}`)
     }
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Parses the notation of `Describe` in the commands of a script: positions, logs, memberships and messages.
+ * Parses the `Describe` notation in script commands: positions, logs, memberships and messages.
  *
- * Throws an error that quotes the text if it cannot be parsed.
+ * Invalid input throws an error that quotes it.
  */
 import { Describe, type Log, type LogPosition, Membership, type Message } from "effect-raft/engine"
 import { type Entry, memberships as membershipsOf, runs as runsOf } from "../engineCluster/disk.ts"
@@ -13,6 +13,7 @@ export interface Arguments {
   readonly options: ReadonlyMap<string, string>
 }
 
+/** Splits a command into words and options. */
 export const parseArguments = (text: string): Arguments => {
   const parts = text.split(/\s+/).filter((part) => part !== "")
   return {
@@ -26,32 +27,33 @@ export const parseArguments = (text: string): Arguments => {
   }
 }
 
+/** Parses a safe integer. */
 export const parseNumber = (text: string | undefined): number => {
   const value = Number(text)
-  if (text === undefined || text === "" || !Number.isSafeInteger(value)) throw new Error(`"${text}" is no whole number`)
+  if (text === undefined || text === "" || !Number.isSafeInteger(value)) throw new Error(`"${text}" is not an integer`)
   return value
 }
 
-/** A number of milliseconds, which may have a fraction. */
+/** Parses a number of milliseconds, which may be fractional. */
 export const parseTime = (text: string | undefined): number => {
   const value = Number(text)
-  if (text === undefined || text === "" || !Number.isFinite(value)) throw new Error(`"${text}" is no time`)
+  if (text === undefined || text === "" || !Number.isFinite(value)) throw new Error(`"${text}" is not a time in milliseconds`)
   return value
 }
 
-/** A list `a,b,c`. `-` is the empty one. */
+/** Parses a list such as `a,b,c`. `-` is the empty list. */
 export const parseList = (text: string): ReadonlyArray<string> => (text === "-" ? [] : text.split(","))
 
-/** `5@1`: index 5, term 1. */
+/** Parses a position: `5@1` is index 5, term 1. */
 export const parsePosition = (text: string | undefined): LogPosition.LogPosition => {
   const [index, term] = (text ?? "").split("@")
   return { index: parseNumber(index), term: parseNumber(term) }
 }
 
-/** The name in `n3`, `n3*` (a witness) or `n3^2` (of priority 2). */
+/** Parses the node ID in `n3`, `n3*` (a witness) or `n3^2` (priority 2). */
 export const parseId = (text: string): LogPosition.NodeId => text.replace(/[*+].*|\^.*/, "")
 
-/** A member whose address is its id. */
+/** Parses a member, using its ID as its address. */
 export const parseMember = (text: string): Membership.Member => {
   const id = parseId(text)
   const priority = /\^(\d+)/.exec(text)?.[1]
@@ -64,9 +66,8 @@ export const parseMember = (text: string): Membership.Member => {
 }
 
 /**
- * A membership in one word: `n1,n2/n3,n4+` has the voters n1 and n2 and the learners n3 and n4, and n4 will vote. A
- * joint membership begins with the old voters: `n1,n2&n1,n3`. A witness has a star, and a priority comes after `^`:
- * `n1^2,n2,n3*`.
+ * Parses a membership. `n1,n2/n3,n4+` has voters n1 and n2 and learners n3 and n4, with n4 being promoted. A joint
+ * configuration starts with the old voters: `n1,n2&n1,n3`. `*` marks a witness and `^` a priority: `n1^2,n2,n3*`.
  */
 export const parseMembership = (text: string): Membership.Membership => {
   const [sets = "", learning] = text.split("/")
@@ -84,14 +85,14 @@ export const parseMembership = (text: string): Membership.Membership => {
   }
 }
 
-/** Memberships with the indexes of their entries: `3:n1,n2;5:n1`. */
+/** Parses memberships with their log indexes: `3:n1,n2;5:n1`. */
 const parseMemberships = (text: string): ReadonlyMap<number, Membership.Membership> =>
   new Map((text === "-" ? [] : text.split(";")).map((part) => {
     const [index, membership] = part.split(":")
     return [parseNumber(index), parseMembership(membership ?? "")]
   }))
 
-/** A change of membership: `add-voter n4`, or `replace n1,n4 learners=n5`. */
+/** Parses a membership change, such as `add-voter n4` or `replace n1,n4 learners=n5`. */
 export const parseChange = (
   [kind, id = ""]: ReadonlyArray<string>,
   options: ReadonlyMap<string, string>
@@ -113,7 +114,7 @@ export const parseChange = (
       return { _tag: "Replace", voters: voters.map(parseId), members }
     }
     default:
-      throw new Error(`"${kind}" is no change`)
+      throw new Error(`unknown membership change "${kind}"`)
   }
 }
 
@@ -122,7 +123,7 @@ const entryAt = (index: number, term: number, membership: Membership.Membership 
     ? { term, content: `given ${index}@${term}` }
     : { term, content: `members ${Describe.members(membership)}`, membership }
 
-/** A log: `1-4@1,5@2` has four entries of term 1 and one of term 2. Entries with the same position are always equal. */
+/** Parses a log: `1-4@1,5@2` has four entries of term 1 and one of term 2. Entries at the same position are equal. */
 export const parseEntries = (text: string, first = 1, changes = "-"): ReadonlyArray<Entry> => {
   const memberships = parseMemberships(changes)
   const entries: Array<Entry> = []
@@ -130,7 +131,7 @@ export const parseEntries = (text: string, first = 1, changes = "-"): ReadonlyAr
     const [range = "", term] = part.split("@")
     const [from, to = from] = range.split("-")
     for (let index = parseNumber(from); index <= parseNumber(to); index++) {
-      if (index !== first + entries.length) throw new Error(`"${text}" leaves out entry ${first + entries.length}`)
+      if (index !== first + entries.length) throw new Error(`"${text}" skips entry ${first + entries.length}`)
       entries.push(entryAt(index, parseNumber(term), memberships.get(index)))
     }
   }
@@ -161,8 +162,8 @@ const parseAppendReply = (
   options: ReadonlyMap<string, string>
 ): Message.Message => {
   const sequence = parseNumber(options.get("round") ?? "1")
-  const refused = options.get("refused")
-  if (refused === undefined) {
+  const rejected = options.get("refused")
+  if (rejected === undefined) {
     const match = parseNumber(options.get("match"))
     return { _tag: "AppendReply", ...header, sequence, accepted: true, match, last: match, runs: [] }
   }
@@ -170,14 +171,16 @@ const parseAppendReply = (
   const first = parseNumber(held === "-" ? "1" : held.split(/[-@]/)[0])
   const runs = shift(runsOf(parseEntries(held, first)), first - 1)
   const last = parseNumber(options.get("last"))
-  return { _tag: "AppendReply", ...header, sequence, accepted: false, match: parseNumber(refused), last, runs }
+  return { _tag: "AppendReply", ...header, sequence, accepted: false, match: parseNumber(rejected), last, runs }
 }
 
-/** A chunk `bytes=2-3 of 5`, or a heartbeat `at=2 of 5`. The snapshot covers the entries of the option `log`. */
+/**
+ * Parses a chunk (`bytes=2-3 of 5`) or a heartbeat (`at=2 of 5`). The snapshot covers the entries in the option `log`.
+ */
 const parseSnapshot = (
   header: { from: string; term: number },
   { options, words }: Arguments
-): Spoken => {
+): ParsedMessage => {
   const position = parsePosition(options.get("snapshot"))
   const covered = parseEntries(options.get("log") ?? `1-${position.index}@${position.term}`, 1, options.get("changes"))
   const { bytes, checksum } = StateMachine.writeDown(covered, 0)
@@ -214,20 +217,20 @@ const parseSnapshotReply = (
 }
 
 /** A message and its payloads. */
-interface Spoken {
+interface ParsedMessage {
   readonly message: Message.Message
   readonly entries: ReadonlyArray<Entry>
   readonly covered?: ReadonlyArray<Entry>
 }
 
-/** A message: `n3@2 RequestVote last=5@1` comes from n3 in term 2. */
+/** Parses a message: `n3@2 RequestVote last=5@1` is from n3 in term 2. */
 export const parseMessage = (
-  speaker: string,
-  { options, words: [tag, answer, ...more] }: Arguments
-): Spoken => {
-  const [from = "", term] = speaker.split("@")
+  sender: string,
+  { options, words: [tag, argument, ...more] }: Arguments
+): ParsedMessage => {
+  const [from = "", term] = sender.split("@")
   const header = { from, term: parseNumber(term) }
-  const granted = answer === "granted"
+  const granted = argument === "granted"
   const nonce = () => parseNumber(options.get("nonce") ?? options.get("round"))
   switch (tag) {
     case "RequestPreVote":
@@ -239,7 +242,7 @@ export const parseMessage = (
       return { message: { _tag: tag, ...header, granted, round: nonce() }, entries: [] }
     case "RequestVote": {
       const last = parsePosition(options.get("last"))
-      return { message: { _tag: tag, ...header, last, isTransfer: answer === "transfer" }, entries: [] }
+      return { message: { _tag: tag, ...header, last, isTransfer: argument === "transfer" }, entries: [] }
     }
     case "TimeoutNow":
       return { message: { _tag: tag, ...header, last: parsePosition(options.get("last")) }, entries: [] }
@@ -250,19 +253,19 @@ export const parseMessage = (
     case "AppendReply":
       return { message: parseAppendReply(header, options), entries: [] }
     case "InstallSnapshot":
-      return parseSnapshot(header, { options, words: [answer ?? "", ...more] })
+      return parseSnapshot(header, { options, words: [argument ?? "", ...more] })
     case "SnapshotReply":
       return { message: parseSnapshotReply(header, options), entries: [] }
     case "RequestRead": {
-      const read = parseNumber(answer?.replace("#", ""))
+      const read = parseNumber(argument?.replace("#", ""))
       return { message: { _tag: tag, ...header, read, round: nonce(), isLease: more[1] === "lease" }, entries: [] }
     }
     case "Disowned": {
-      const incarnation = answer === "disk" ? parseNumber(more[0]) : undefined
-      const reason = answer === "disk" ? "Incarnation" : "Epoch"
+      const incarnation = argument === "disk" ? parseNumber(more[0]) : undefined
+      const reason = argument === "disk" ? "Incarnation" : "Epoch"
       return { message: { _tag: tag, ...header, reason, incarnation }, entries: [] }
     }
     default:
-      throw new Error(`"${tag}" is no message`)
+      throw new Error(`unknown message type "${tag}"`)
   }
 }

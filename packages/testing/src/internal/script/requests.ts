@@ -1,62 +1,62 @@
-/** Commands of a script that ask a node for something, as clients and operators do. */
+/** Script commands that send client and operator requests to a node. */
 import { Describe } from "effect-raft/engine"
 import * as EngineCluster from "../../EngineCluster.ts"
 import * as Requests from "../engineCluster/requests.ts"
 import { type Command, type Commands, liveNode, nodeNamed } from "./context.ts"
 import * as Notation from "./notation.ts"
 
-/** Prints how these survivors could go on without the other nodes, and what this may lose. */
-const plan: Command = (stage, { words }) => {
-  const planned = Requests.plan(words.map((id) => nodeNamed(stage, id)))
-  stage.plan = typeof planned === "string" ? undefined : planned
-  if (typeof planned === "string") return stage.print(`no plan: ${planned}`)
+/** Prints the disaster recovery plan for these survivors, and what it may lose. */
+const plan: Command = (context, { words }) => {
+  const planned = Requests.plan(words.map((id) => nodeNamed(context, id)))
+  context.plan = typeof planned === "string" ? undefined : planned
+  if (typeof planned === "string") return context.print(`no plan: ${planned}`)
   const { committed, last, leader, lost, mayLose, membership, term, undecided } = planned
-  stage.print(`${leader} leads ${Describe.members(membership)} from term ${term} on; ${lost.join(",")} are given up`)
-  stage.print(`up to ${committed} is committed; ${undecided} more up to ${Describe.position(last)} will be`)
-  if (mayLose) stage.print("what was acknowledged may be lost")
+  context.print(`${leader} leads ${Describe.members(membership)} from term ${term} on; ${lost.join(",")} are given up`)
+  context.print(`up to ${committed} is committed; ${undecided} more up to ${Describe.position(last)} will be`)
+  if (mayLose) context.print("what was acknowledged may be lost")
 }
 
-const force: Command = (stage, { words: [id] }) => {
-  if (stage.plan === undefined) throw new Error("there is no plan")
-  EngineCluster.take(stage.cluster, liveNode(stage, id), [Requests.force(stage.cluster, stage.plan)])
+const force: Command = (context, { words: [id] }) => {
+  if (context.plan === undefined) throw new Error("no recovery plan: run `plan` first")
+  EngineCluster.take(context.cluster, liveNode(context, id), [Requests.force(context.cluster, context.plan)])
 }
 
-/** Commands that ask a node for something. */
+/** Commands that send a request to a node. */
 export const requests: Commands = {
-  propose: (stage, { options, words: [id, count = "1"] }) => {
-    const asked = liveNode(stage, id)
+  propose: (context, { options, words: [id, count = "1"] }) => {
+    const node = liveNode(context, id)
     const bytes = Notation.parseNumber(options.get("bytes") ?? "0")
-    const proposal = Requests.proposal(stage.cluster, asked, Notation.parseNumber(count), bytes)
-    EngineCluster.take(stage.cluster, asked, [proposal])
+    const proposal = Requests.proposal(context.cluster, node, Notation.parseNumber(count), bytes)
+    EngineCluster.take(context.cluster, node, [proposal])
   },
-  read: (stage, { options, words: [id, ...how] }) => {
-    if (how.length > 0 && how.join(" ") !== "by lease") throw new Error(`"${how.join(" ")}" is no way to read`)
+  read: (context, { options, words: [id, ...mode] }) => {
+    if (mode.length > 0 && mode.join(" ") !== "by lease") throw new Error(`unknown read mode "${mode.join(" ")}"`)
     const handle = options.get("as")
     const read = Requests.read(
-      stage.cluster,
-      how.length > 0,
+      context.cluster,
+      mode.length > 0,
       handle === undefined ? handle : Notation.parseNumber(handle)
     )
-    EngineCluster.take(stage.cluster, liveNode(stage, id), [read])
+    EngineCluster.take(context.cluster, liveNode(context, id), [read])
   },
-  change: (stage, { options, words: [id, ...words] }) => {
+  change: (context, { options, words: [id, ...words] }) => {
     const expected = options.get("expected")
     const input = Requests.change(
-      stage.cluster,
+      context.cluster,
       Notation.parseChange(words, options),
       expected === undefined ? undefined : Notation.parseNumber(expected),
       options.get("health") === "ignored"
     )
-    EngineCluster.take(stage.cluster, liveNode(stage, id), [input])
+    EngineCluster.take(context.cluster, liveNode(context, id), [input])
   },
-  transfer: (stage, { words: [id, , to = "", , within = "1000"] }) => {
-    const input = Requests.transfer(stage.cluster, to, Notation.parseTime(within))
-    EngineCluster.take(stage.cluster, liveNode(stage, id), [input])
+  transfer: (context, { words: [id, , to = "", , within = "1000"] }) => {
+    const input = Requests.transfer(context.cluster, to, Notation.parseTime(within))
+    EngineCluster.take(context.cluster, liveNode(context, id), [input])
   },
-  abort: (stage, { words: [id] }) =>
-    EngineCluster.take(stage.cluster, liveNode(stage, id), [{ _tag: "AbortTransfer", now: stage.cluster.now }]),
-  snapshot: (stage, { words: [id] }) =>
-    EngineCluster.take(stage.cluster, liveNode(stage, id), [Requests.snapshot(stage.cluster)]),
+  abort: (context, { words: [id] }) =>
+    EngineCluster.take(context.cluster, liveNode(context, id), [{ _tag: "AbortTransfer", now: context.cluster.now }]),
+  snapshot: (context, { words: [id] }) =>
+    EngineCluster.take(context.cluster, liveNode(context, id), [Requests.snapshot(context.cluster)]),
   plan,
   force
 }

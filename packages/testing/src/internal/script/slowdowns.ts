@@ -1,60 +1,60 @@
-/** Commands of a script that slow down disks and state machines, and finish their work. */
+/** Script commands that slow down disks and state machines, and complete their pending work. */
 import * as EngineCluster from "../../EngineCluster.ts"
 import { type Command, type Commands, liveNode, type Stage } from "./context.ts"
 import * as Notation from "./notation.ts"
 
-const setSpeed = (stage: Stage, words: ReadonlyArray<string>): { node: EngineCluster.Node; isSlow: boolean } => {
+const setSpeed = (context: Stage, words: ReadonlyArray<string>): { node: EngineCluster.Node; isSlow: boolean } => {
   const [id, speed] = words
-  if (speed !== "slow" && speed !== "fast") throw new Error(`"${speed}" is neither slow nor fast`)
-  return { node: liveNode(stage, id), isSlow: speed === "slow" }
+  if (speed !== "slow" && speed !== "fast") throw new Error(`expected slow or fast, got "${speed}"`)
+  return { node: liveNode(context, id), isSlow: speed === "slow" }
 }
 
-/** Lets a state machine wait for another release of the program, or work again. */
-const machine: Command = (stage, { words: [id, how] }) => {
-  if (how !== "waits" && how !== "works") throw new Error(`"${how}" is not what a state machine does`)
-  EngineCluster.block(stage.cluster, liveNode(stage, id), how === "waits")
+/** Blocks a state machine, as if it needed a newer application version, or unblocks it. */
+const machine: Command = (context, { words: [id, mode] }) => {
+  if (mode !== "waits" && mode !== "works") throw new Error(`expected waits or works, got "${mode}"`)
+  EngineCluster.block(context.cluster, liveNode(context, id), mode === "waits")
 }
 
 /** Sets how a node writes snapshots. */
-const snapshots: Command = (stage, { words: [id, way] }) => {
-  const node = liveNode(stage, id)
-  if (way !== "slow" && way !== "fast" && way !== "otherwise") throw new Error(`"${way}" is no way to write a snapshot`)
-  if (way === "otherwise") {
+const snapshots: Command = (context, { words: [id, mode] }) => {
+  const node = liveNode(context, id)
+  if (mode !== "slow" && mode !== "fast" && mode !== "otherwise") throw new Error(`expected slow, fast or otherwise, got "${mode}"`)
+  if (mode === "otherwise") {
     node.dialect++
     return
   }
-  node.isSnapshotSlow = way === "slow"
-  if (way === "fast") EngineCluster.taken(stage.cluster, node)
+  node.isSnapshotSlow = mode === "slow"
+  if (mode === "fast") EngineCluster.taken(context.cluster, node)
 }
 
 /** Commands for slow disks and state machines. */
 export const speeds: Commands = {
-  disk: (stage, { words }) => {
-    const { isSlow, node } = setSpeed(stage, words)
-    if (!isSlow) EngineCluster.persist(stage.cluster, node, node.state.durability.issued)
+  disk: (context, { words }) => {
+    const { isSlow, node } = setSpeed(context, words)
+    if (!isSlow) EngineCluster.persist(context.cluster, node, node.state.durability.issued)
     node.isDiskSlow = isSlow
-    // What the completion made the node write is quick already.
-    if (!isSlow) EngineCluster.persist(stage.cluster, node, node.state.durability.issued)
+    // Writes triggered by that completion are fast too.
+    if (!isSlow) EngineCluster.persist(context.cluster, node, node.state.durability.issued)
   },
-  stall: (stage, { words: [id, how] }) => {
-    if (how !== "on" && how !== "off") throw new Error(`"${how}" is not how a disk stalls`)
-    const node = liveNode(stage, id)
-    EngineCluster.take(stage.cluster, node, [{ _tag: "DiskStalled", now: stage.cluster.now, isStalled: how === "on" }])
+  stall: (context, { words: [id, mode] }) => {
+    if (mode !== "on" && mode !== "off") throw new Error(`expected on or off, got "${mode}"`)
+    const node = liveNode(context, id)
+    EngineCluster.take(context.cluster, node, [{ _tag: "DiskStalled", now: context.cluster.now, isStalled: mode === "on" }])
   },
-  persist: (stage, { words: [id, write] }) => {
-    const writer = liveNode(stage, id)
+  persist: (context, { words: [id, write] }) => {
+    const writer = liveNode(context, id)
     const upTo = write === undefined ? writer.state.durability.issued : Notation.parseNumber(write)
-    EngineCluster.persist(stage.cluster, writer, upTo)
+    EngineCluster.persist(context.cluster, writer, upTo)
   },
-  apply: (stage, { words }) => {
-    const { isSlow, node } = setSpeed(stage, words)
+  apply: (context, { words }) => {
+    const { isSlow, node } = setSpeed(context, words)
     node.isApplySlow = isSlow
-    if (!isSlow) EngineCluster.applied(stage.cluster, node, node.state.handed)
+    if (!isSlow) EngineCluster.applied(context.cluster, node, node.state.handed)
   },
-  applied: (stage, { words: [id, index] }) =>
-    EngineCluster.applied(stage.cluster, liveNode(stage, id), Notation.parseNumber(index)),
+  applied: (context, { words: [id, index] }) =>
+    EngineCluster.applied(context.cluster, liveNode(context, id), Notation.parseNumber(index)),
   machine,
   snapshots,
-  taken: (stage, { words: [id] }) => EngineCluster.taken(stage.cluster, liveNode(stage, id)),
-  untaken: (stage, { words: [id] }) => EngineCluster.untaken(stage.cluster, liveNode(stage, id))
+  taken: (context, { words: [id] }) => EngineCluster.taken(context.cluster, liveNode(context, id)),
+  untaken: (context, { words: [id] }) => EngineCluster.untaken(context.cluster, liveNode(context, id))
 }

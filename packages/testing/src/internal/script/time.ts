@@ -1,4 +1,4 @@
-/** Commands of a script that let time pass. */
+/** Script commands that advance time. */
 import { Engine, Log, Membership } from "effect-raft/engine"
 import * as EngineCluster from "../../EngineCluster.ts"
 import * as Healing from "../engineCluster/healing.ts"
@@ -6,10 +6,10 @@ import { type Commands, liveNode, type Stage } from "./context.ts"
 import { deliverAll, maxRounds } from "./network.ts"
 import * as Notation from "./notation.ts"
 
-/** A cluster that needs more messages than this does not come to a joint membership. */
+/** The number of messages after which `joint` fails. */
 const maxMessages = 10_000
 
-/** The next timer that expires. */
+/** Returns the next timer to expire. */
 const nextTimer = ({ cluster }: Stage): { readonly node: EngineCluster.Node; readonly at: number } | undefined =>
   [...cluster.nodes.values()].filter(({ isUp }) => isUp)
     .map((node) => ({ node, at: Engine.deadline(node.state) }))
@@ -18,14 +18,14 @@ const nextTimer = ({ cluster }: Stage): { readonly node: EngineCluster.Node; rea
       undefined
     )
 
-/** Lets time pass and fires the timers that expire. Calls `between` whenever the time stands still. */
-const pass = (stage: Stage, milliseconds: number, between: () => void): void => {
-  const { cluster } = stage
+/** Advances time and fires the timers that expire. Calls `between` at the start and after each timer. */
+const advance = (context: Stage, milliseconds: number, between: () => void): void => {
+  const { cluster } = context
   const end = cluster.now + milliseconds
   between()
   let fired = 0
-  for (let due = nextTimer(stage); due !== undefined && due.at <= end; due = nextTimer(stage)) {
-    if (++fired > maxRounds) throw new Error(`${due.node.id} wants to be woken again and again`)
+  for (let due = nextTimer(context); due !== undefined && due.at <= end; due = nextTimer(context)) {
+    if (++fired > maxRounds) throw new Error(`the timer of ${due.node.id} fires endlessly`)
     cluster.now = Math.max(cluster.now, due.at)
     EngineCluster.timer(cluster, due.node)
     between()
@@ -33,48 +33,49 @@ const pass = (stage: Stage, milliseconds: number, between: () => void): void => 
   cluster.now = end
 }
 
-/** Prints only outcomes, and the states of the nodes afterwards. */
-const quietly = (stage: Stage, act: () => void): void => {
-  const nodes = [...stage.cluster.nodes.values()]
-  const before = nodes.map(stage.describe)
-  stage.isQuiet = true
+/** Runs `act`, printing only outcomes and the resulting node states. */
+const quietly = (context: Stage, act: () => void): void => {
+  const nodes = [...context.cluster.nodes.values()]
+  const before = nodes.map(context.describe)
+  context.isQuiet = true
   try {
     act()
   } finally {
-    stage.isQuiet = false
+    context.isQuiet = false
   }
-  for (const [place, node] of nodes.entries()) {
-    const after = stage.describe(node)
-    if (before[place] !== after) stage.print(`${before[place]} ⇨ ${after}`)
+  for (const [index, node] of nodes.entries()) {
+    const after = context.describe(node)
+    if (before[index] !== after) context.print(`${before[index]} ⇨ ${after}`)
   }
 }
 
 /**
- * Delivers messages until a leader has a joint membership in its log. The messages with it are still in flight then.
+ * Delivers messages until the leader has a joint configuration in its log, leaving the messages that carry it in
+ * flight.
  */
 const deliverUntilJoint = ({ cluster }: Stage, leader: EngineCluster.Node): void => {
   for (let count = 0; !Membership.isJoint(Log.membership(leader.state.log)); count++) {
     const [first] = cluster.flights
-    if (first === undefined || count > maxMessages) throw new Error(`${leader.id} does not come to a joint membership`)
+    if (first === undefined || count > maxMessages) throw new Error(`${leader.id} does not reach a joint configuration`)
     EngineCluster.deliver(cluster, first.to, [first])
   }
 }
 
-/** Commands that let time pass. */
+/** Commands that advance time. */
 export const time: Commands = {
-  timeout: (stage, { words: [id] }) => {
-    const waiting = liveNode(stage, id)
-    stage.cluster.now = Math.max(stage.cluster.now, Engine.deadline(waiting.state))
-    EngineCluster.timer(stage.cluster, waiting)
+  timeout: (context, { words: [id] }) => {
+    const waiting = liveNode(context, id)
+    context.cluster.now = Math.max(context.cluster.now, Engine.deadline(waiting.state))
+    EngineCluster.timer(context.cluster, waiting)
   },
-  tick: (stage, { words: [id, milliseconds] }) => {
-    stage.cluster.now += Notation.parseTime(milliseconds)
-    EngineCluster.timer(stage.cluster, liveNode(stage, id))
+  tick: (context, { words: [id, milliseconds] }) => {
+    context.cluster.now += Notation.parseTime(milliseconds)
+    EngineCluster.timer(context.cluster, liveNode(context, id))
   },
-  wait: (stage, { words: [milliseconds] }) => pass(stage, Notation.parseTime(milliseconds), () => {}),
-  settle: (stage) => quietly(stage, () => deliverAll(stage)),
-  run: (stage, { words: [milliseconds] }) =>
-    quietly(stage, () => pass(stage, Notation.parseTime(milliseconds), () => deliverAll(stage))),
-  joint: (stage, { words: [id] }) => quietly(stage, () => deliverUntilJoint(stage, liveNode(stage, id))),
-  recover: (stage) => quietly(stage, () => Healing.checkRecovery(stage.cluster, [...stage.cluster.nodes.values()]))
+  wait: (context, { words: [milliseconds] }) => advance(context, Notation.parseTime(milliseconds), () => {}),
+  settle: (context) => quietly(context, () => deliverAll(context)),
+  run: (context, { words: [milliseconds] }) =>
+    quietly(context, () => advance(context, Notation.parseTime(milliseconds), () => deliverAll(context))),
+  joint: (context, { words: [id] }) => quietly(context, () => deliverUntilJoint(context, liveNode(context, id))),
+  recover: (context) => quietly(context, () => Healing.checkRecovery(context.cluster, [...context.cluster.nodes.values()]))
 }

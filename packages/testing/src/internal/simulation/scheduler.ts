@@ -1,12 +1,12 @@
 /**
- * Schedules the tasks of simulated processes.
+ * The deterministic scheduler of simulated processes.
  *
- * Effect gives every part of a fiber to a scheduler as a task. This one chooses the next task at random. Time advances
- * when no task is left.
+ * Effect submits each slice of a fiber to the scheduler as a task. This scheduler picks the next task at random, and
+ * advances time when no task is left.
  *
- * Every task belongs to a process. The tasks of a killed process are dropped. If another process wakes one of its
- * fibers, the scheduler makes the fiber yield before its first operation. So a killed process runs no finalizer, as
- * under `kill -9`. The tasks of a paused process are kept until it resumes.
+ * Every task belongs to a process. A killed process's tasks are dropped, and if another process wakes one of its
+ * fibers, that fiber yields before its first operation. A killed process therefore runs no finalizers, as with
+ * `kill -9`. A paused process's tasks are held until it resumes.
  */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
@@ -18,9 +18,9 @@ import { SimulatedTime } from "./virtualClock.ts"
 export interface Owner {
   readonly name: string
   status: "running" | "paused" | "dead"
-  /** The tasks that it could not run while it was paused. */
+  /** The tasks held while it is paused. */
   held: Array<() => void>
-  /** When it ran last. */
+  /** The time at which it last ran. */
   ranAt?: number
 }
 
@@ -35,31 +35,31 @@ export interface Options {
   readonly start: number
 }
 
-export class Machine {
+export class SimulatedScheduler {
   readonly time: SimulatedTime<Owner>
   readonly trace: Trace.Trace = Trace.make()
   /**
-   * Random numbers for the programs. The scheduler has its own, so that it does not depend on how many a program draws.
+   * Random numbers for simulated code. The scheduler has its own generator, so it does not depend on how many are used.
    */
   readonly random: Random.Random
-  readonly #chance: Random.Random
+  readonly #scheduleRandom: Random.Random
   readonly #maxOperations: number
   #tasks: Array<Task> = []
   /** The number of operations after which the running fiber yields. */
-  #allowance: number
+  #operationBudget: number
   #isStepping = false
-  /** The process that a promise, a file or a socket has woken last. */
+  /** The process most recently woken by a promise, a file or a socket. */
   wokenFromOutside: Owner | undefined
 
   constructor(options: Options) {
     this.time = new SimulatedTime(options.start)
     this.random = seeded(`${options.seed} programs`)
-    this.#chance = seeded(`${options.seed} schedule`)
+    this.#scheduleRandom = seeded(`${options.seed} schedule`)
     this.#maxOperations = options.maxOperations
-    this.#allowance = options.maxOperations
+    this.#operationBudget = options.maxOperations
   }
 
-  /** Whether time is to advance with the next step. */
+  /** Whether the next step advances time. */
   get isIdle(): boolean {
     return this.#tasks.length === 0
   }
@@ -68,7 +68,7 @@ export class Machine {
   step(): boolean {
     const task = this.#take()
     if (task === undefined) return this.#wake()
-    this.#allowance = 1 + this.#below(this.#maxOperations)
+    this.#operationBudget = 1 + this.#below(this.#maxOperations)
     task.owner.ranAt = this.time.now
     this.#isStepping = true
     task.run()
@@ -81,11 +81,11 @@ export class Machine {
     else if (owner.status === "paused") owner.held.push(run)
   }
 
-  /** The scheduler for fibers of this process. It ignores priorities, because programs must not rely on them. */
+  /** Returns the Effect scheduler for a process. It ignores priorities, because code must not rely on them. */
   schedulerOf(owner: Owner): Scheduler.Scheduler {
     const dispatcher: Scheduler.SchedulerDispatcher = {
       scheduleTask: (task) => {
-        this.#notice(owner)
+        this.#recordExternalWake(owner)
         this.schedule(owner, task)
       },
       flush: () => {}
@@ -93,14 +93,14 @@ export class Machine {
     return {
       executionMode: "async",
       shouldYield: (fiber) => {
-        this.#notice(owner)
-        return owner.status !== "running" || fiber.currentOpCount >= this.#allowance
+        this.#recordExternalWake(owner)
+        return owner.status !== "running" || fiber.currentOpCount >= this.#operationBudget
       },
       makeDispatcher: () => dispatcher
     }
   }
 
-  #notice(owner: Owner): void {
+  #recordExternalWake(owner: Owner): void {
     if (!this.#isStepping) this.wokenFromOutside = owner
   }
 
@@ -125,35 +125,35 @@ export class Machine {
     this.#tasks = this.#tasks.filter((task) => task.owner !== owner)
   }
 
-  say(who: string, what: string): void {
-    this.trace.add(`${this.time.now} ${who}: ${what}`)
+  log(processName: string, event: string): void {
+    this.trace.add(`${this.time.now} ${processName}: ${event}`)
   }
 
   #take(): Task | undefined {
     const last = this.#tasks.pop()
     if (last === undefined) return undefined
-    const place = this.#below(this.#tasks.length + 1)
-    const task = this.#tasks[place]
+    const index = this.#below(this.#tasks.length + 1)
+    const task = this.#tasks[index]
     if (task === undefined) return last
-    this.#tasks[place] = last
+    this.#tasks[index] = last
     return task
   }
 
   #wake(): boolean {
     const due = this.time.advance(({ owner }) => owner.status !== "dead")
     this.trace.mix(this.time.now)
-    // Timers of the same time fire in random order. One may cancel another, which then does nothing.
+    // Timers with the same deadline fire in random order. One may cancel another, which then does nothing.
     for (const { fire, owner } of due) this.schedule(owner, fire)
     return due.length > 0
   }
 
   #below(bound: number): number {
     if (bound === 1) return 0
-    const choice = Math.floor(this.#chance.nextDoubleUnsafe() * bound)
+    const choice = Math.floor(this.#scheduleRandom.nextDoubleUnsafe() * bound)
     this.trace.mix(choice)
     return choice
   }
 }
 
-/** Effect's own random generator, which is available only in an effect. */
+/** Extracts Effect's seeded random generator, which is available only inside an effect. */
 const seeded = (seed: string): Random.Random => Effect.runSync(Random.withSeed(Random.Random, seed))

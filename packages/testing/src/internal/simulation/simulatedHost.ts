@@ -1,8 +1,8 @@
 /**
- * A simulated machine: its clocks, and at most one process, which faults end, pause and start again.
+ * A simulated host: its clocks, and at most one process that faults can stop, kill, pause and restart.
  *
- * Several faults may happen to one machine at the same time. So a process that is told to stop can still be killed, and
- * a machine whose process is about to end starts no other one.
+ * Several faults can affect a host concurrently. A stopping process can therefore still be killed, and no new process
+ * starts until the previous one has exited.
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
@@ -13,26 +13,26 @@ import { SkewedClock } from "./skewedClock.ts"
 
 type Process = Simulation.Process<void, unknown>
 
-/** What happens on the machine besides. */
+/** Callbacks for the exit of the host's process. */
 export interface Options {
-  /** A process was ended from outside. If it was killed, its connections and locks are still there. */
+  /** Called after a process is stopped or killed. A killed process leaves its connections and locks behind. */
   readonly onRemoval?: (isKilled: boolean) => Effect.Effect<void>
-  /** A process has ended by itself. */
+  /** Called when a process exits on its own. */
   readonly onEnd?: (exit: Exit.Exit<void, unknown>) => Effect.Effect<void, never, Simulation.Simulation>
 }
 
 export class SimulatedHost {
   readonly name: string
   readonly clock: SkewedClock
-  /** The process that runs now. */
+  /** The running process. */
   process: Process | undefined
   private readonly options: Options
   private isStarting = false
   private latest: Process | undefined
   private pausedAt: number | undefined
   private isSuspended = false
-  /** The processes that were asked to end, and those of them that were killed before they had finished. */
-  private readonly asked = new WeakSet<Process>()
+  /** The processes that were stopped or killed, and those among them that were killed. */
+  private readonly terminating = new WeakSet<Process>()
   private readonly killed = new WeakSet<Process>()
 
   /** `now` reads the true time in milliseconds. */
@@ -46,22 +46,22 @@ export class SimulatedHost {
     return this.pausedAt !== undefined
   }
 
-  /** Waits until the process that was started last has ended. */
+  /** Waits until the most recently started process has exited. */
   get ended(): Effect.Effect<Exit.Exit<void, unknown>> {
     return this.latest?.exit ?? Effect.succeed(Exit.void)
   }
 
-  /** Runs a program in a new process, unless there is one. */
+  /** Runs an effect in a new process, unless one is running. */
   readonly start = Effect.fnUntraced({ self: this }, function*(
     program: Effect.Effect<void, unknown, Scope.Scope>
   ): Effect.fn.Return<void, never, Simulation.Simulation> {
     if (this.process !== undefined || this.isStarting) return
     this.isStarting = true
-    const life = Effect.flatMap(
+    const main = Effect.flatMap(
       Clock.Clock,
       (base) => Effect.provideService(program, Clock.Clock, this.clock.over(base))
     )
-    const process = yield* Simulation.spawn(this.name, life)
+    const process = yield* Simulation.spawn(this.name, main)
     this.process = process
     this.latest = process
     this.isStarting = false
@@ -69,38 +69,38 @@ export class SimulatedHost {
   }, Effect.uninterruptible)
 
   private onExit(process: Process, exit: Exit.Exit<void, unknown>) {
-    if (this.asked.has(process)) return Effect.void
+    if (this.terminating.has(process)) return Effect.void
     this.process = undefined
     this.pausedAt = undefined
     return this.options.onEnd?.(exit) ?? Effect.void
   }
 
-  /** Ends the process at once. Its finalizers do not run. */
+  /** Kills the process immediately. Its finalizers do not run. */
   get kill(): Effect.Effect<void> {
     return this.end("kill")
   }
 
-  /** Ends the process in good order. Its finalizers run. */
+  /** Shuts the process down gracefully. Its finalizers run. */
   get stop(): Effect.Effect<void> {
     return this.end("stop")
   }
 
-  /** This cannot be interrupted, because otherwise no other process could be started. */
-  private readonly end = Effect.fnUntraced({ self: this }, function*(how: "kill" | "stop") {
+  /** Uninterruptible, because an interruption would prevent any later process from starting. */
+  private readonly end = Effect.fnUntraced({ self: this }, function*(signal: "kill" | "stop") {
     const { process } = this
     if (process === undefined) return
-    this.asked.add(process)
-    if (how === "kill") this.killed.add(process)
-    // A paused process does not see that it is to stop, so it must go on first.
-    if (how === "stop") yield* this.resume
-    yield* process[how]
+    this.terminating.add(process)
+    if (signal === "kill") this.killed.add(process)
+    // A paused process cannot handle the stop request, so resume it first.
+    if (signal === "stop") yield* this.resume
+    yield* process[signal]
     if (this.process !== process) return
     this.process = undefined
     this.pausedAt = undefined
     yield* this.options.onRemoval?.(this.killed.has(process)) ?? Effect.void
   }, Effect.uninterruptible)
 
-  /** Pauses the process. If the whole machine is suspended, its monotonic clock stands still. */
+  /** Pauses the process. If the whole host is suspended, its monotonic clock stops too. */
   readonly pause = Effect.fnUntraced({ self: this }, function*(isSuspended = false) {
     if (this.process === undefined || this.pausedAt !== undefined) return
     this.pausedAt = yield* Clock.currentTimeMillis
@@ -111,7 +111,7 @@ export class SimulatedHost {
   readonly resume: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const { pausedAt, process } = this
     if (process === undefined || pausedAt === undefined) return
-    // Two faults may end at the same time, and the scheduler may change between them at each `yield*`.
+    // Two faults may end concurrently, and the scheduler can switch between them at each `yield*`.
     this.pausedAt = undefined
     if (this.isSuspended) this.clock.suspended((yield* Clock.currentTimeMillis) - pausedAt)
     yield* process.resume

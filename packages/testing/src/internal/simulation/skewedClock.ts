@@ -1,21 +1,21 @@
 /**
- * The clocks of one machine. The monotonic clock has its own rate, and stands still while the machine is suspended. The
- * wall clock goes on meanwhile, and can be set.
+ * The skewed clocks of one host. The monotonic clock has its own rate and stops while the host is suspended. The wall
+ * clock keeps running during a suspension, and can jump.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 
 export class SkewedClock {
-  /** The rate of the machine's clocks. Set it by `setRate`. */
+  /** The rate of the host's clocks, set by `setRate`. */
   #rate = 1
   #base = 0
   #monotonic = 0
   #suspended = 0
   #wall = 0
-  /** Whether the wall clock goes on while the machine is suspended. */
+  /** Whether the wall clock keeps running while the host is suspended. */
   isWallTruthful = true
-  /** By how much the clocks run too fast. */
+  /** A multiplier for the drift passed to `setRate`. */
   exaggeration = 1
 
   /** Reads the true time in milliseconds. */
@@ -25,7 +25,7 @@ export class SkewedClock {
     this.#now = now
   }
 
-  /** The time by the machine's rate, including suspensions, in milliseconds. */
+  /** Returns the elapsed milliseconds at the host's rate, including suspensions. */
   #elapsed(): number {
     return this.#monotonic + (this.#now() - this.#base) * this.#rate
   }
@@ -36,7 +36,7 @@ export class SkewedClock {
     this.#rate = 1 + (rate - 1) * this.exaggeration
   }
 
-  /** Sets the wall clock, as a person could. */
+  /** Steps the wall clock, as an administrator could. */
   jump(millis: number): void {
     this.#wall += millis
   }
@@ -47,7 +47,7 @@ export class SkewedClock {
     if (!this.isWallTruthful) this.#wall -= millis * this.#rate
   }
 
-  /** The clocks of a process. `base` is the clock by which it sleeps. */
+  /** Returns the `Clock` for a process, which sleeps on `base`. */
   over(base: Clock.Clock): Clock.Clock {
     const millis = () => this.#elapsed() + this.#wall
     const nanos = (millis: number) => BigInt(Math.floor(millis * 1000)) * 1000n

@@ -1,37 +1,37 @@
-/** Finds that a simulated program will never end, although the processes beside it go on. */
-import type { Machine, Owner } from "./scheduler.ts"
+/** Detects that a simulated program will never finish, although other processes keep running. */
+import type { SimulatedScheduler, Owner } from "./scheduler.ts"
 
-/** How long a program waits for others, in milliseconds. */
-const patience = 3_600_000
+/** How long the program may be idle before it is suspected of stalling, in milliseconds. */
+const idleTimeout = 3_600_000
 
-/** In how many looks the time may be the same. */
-const longestMoment = 100
+/** The maximum number of consecutive checks at the same virtual time. */
+const maxChecksAtSameTime = 100
 
 export class StallDetector {
-  private readonly machine: Machine
+  private readonly scheduler: SimulatedScheduler
   private readonly main: Owner
-  private moment = { time: -1, looks: 0 }
-  /** Since when the program waits, and how many timers had been set when it had done so for long. */
+  private lastCheck = { time: -1, checks: 0 }
+  /** The time since which the program is idle, and the number of timers set when the idle timeout expired. */
   private waiting: { readonly since: number; readonly timers: number } | undefined
 
-  constructor(machine: Machine, main: Owner) {
-    this.machine = machine
+  constructor(scheduler: SimulatedScheduler, main: Owner) {
+    this.scheduler = scheduler
     this.main = main
   }
 
-  /** Says what is wrong; undefined if the program may go on. Call it now and then. */
-  look(): string | undefined {
-    const { now } = this.machine.time
-    this.moment = { time: now, looks: this.moment.time === now ? this.moment.looks + 1 : 0 }
-    if (this.moment.looks > longestMoment) return "the program runs without a pause, so no time can pass"
-    return this.isWaitingForEver() ? "the program has waited for hours for something that never comes" : undefined
+  /** Returns the reason for a stall, or undefined if there is none. Call it periodically. */
+  check(): string | undefined {
+    const { now } = this.scheduler.time
+    this.lastCheck = { time: now, checks: this.lastCheck.time === now ? this.lastCheck.checks + 1 : 0 }
+    if (this.lastCheck.checks > maxChecksAtSameTime) return "the program never sleeps, so virtual time cannot advance"
+    return this.isBlockedForever() ? "the program has been blocked for hours, and nothing can wake it" : undefined
   }
 
-  /** Nothing has woken the program in a long time, and every timer that was set meanwhile has ended, too. */
-  private isWaitingForEver(): boolean {
-    const { machine: { time }, main } = this
+  /** Whether the program has been idle past the timeout, and every timer set in that period has fired too. */
+  private isBlockedForever(): boolean {
+    const { scheduler: { time }, main } = this
     const since = main.ranAt ?? 0
-    if (time.now - since < patience || time.countOf(main) > 0) return false
+    if (time.now - since < idleTimeout || time.countOf(main) > 0) return false
     if (this.waiting?.since !== since) this.waiting = { since, timers: time.count }
     return !time.hasEarlier(this.waiting.timers, ({ owner }) => owner.status === "running")
   }

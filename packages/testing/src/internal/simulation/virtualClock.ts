@@ -1,9 +1,9 @@
 /**
- * The virtual time of a simulation, as Effect's `Clock`.
+ * The virtual time of a simulation, as an Effect `Clock`.
  *
- * Time stands still while tasks run. When no task is left, the simulation advances the time to the earliest timer. Time
- * has a resolution of one millisecond: sleeps are rounded up, and a sleep of 0 only yields. Computations take no time,
- * so this clock does not show how fast a program is.
+ * Time does not advance while tasks run. When no task is left, the simulation advances to the earliest timer. The
+ * resolution is one millisecond: sleeps are rounded up, and a sleep of 0 only yields. Computation takes no time, so
+ * this clock cannot measure performance.
  *
  * @since 0.1.0
  */
@@ -12,14 +12,14 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 
 /**
- * A sleeping fiber. `fire` wakes it. The owner is the one that `clockOf` was called with.
+ * The timer of a sleeping fiber. `fire` wakes the fiber, and `owner` is the argument of `clockOf`.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Timer<Owner> {
   readonly at: number
-  /** Orders timers that expire at the same time: the smaller one was set first. */
+  /** Orders timers with the same deadline by creation. */
   readonly sequence: number
   readonly owner: Owner
   readonly fire: () => void
@@ -27,6 +27,8 @@ export interface Timer<Owner> {
 }
 
 /**
+ * Virtual time with a heap of pending timers.
+ *
  * @category models
  * @since 0.1.0
  */
@@ -35,17 +37,17 @@ export class SimulatedTime<Owner> {
   #sequence = 0
   readonly #timers: Array<Timer<Owner>> = []
 
-  /** The time begins at `start`, in milliseconds since 1970. */
+  /** Time starts at `start`, in milliseconds since the Unix epoch. */
   constructor(start: number) {
     this.#now = start
   }
 
-  /** Milliseconds since 1970. */
+  /** Milliseconds since the Unix epoch. */
   get now(): number {
     return this.#now
   }
 
-  /** Advances to the earliest timer. Removes and returns all timers of that time. Without timers the time stays. */
+  /** Advances to the earliest timer, if any. Removes and returns all timers with that deadline. */
   advance(isWanted: (timer: Timer<Owner>) => boolean): ReadonlyArray<Timer<Owner>> {
     const due: Array<Timer<Owner>> = []
     while (true) {
@@ -58,7 +60,7 @@ export class SimulatedTime<Owner> {
     }
   }
 
-  /** How many timers have been set. */
+  /** The number of timers set so far. */
   get count(): number {
     return this.#sequence
   }
@@ -73,7 +75,7 @@ export class SimulatedTime<Owner> {
     return this.#timers.filter((timer) => timer.owner === owner && !timer.isCancelled).length
   }
 
-  /** A clock whose timers belong to `owner`. */
+  /** Returns a clock whose timers belong to `owner`. */
   clockOf(owner: Owner): Clock.Clock {
     const nanoseconds = () => BigInt(this.#now) * 1_000_000n
     const sleep = (duration: Duration.Duration): Effect.Effect<void> => {
@@ -101,36 +103,36 @@ export class SimulatedTime<Owner> {
   #add(at: number, owner: Owner, fire: () => void): Timer<Owner> {
     const timer: Timer<Owner> = { at, sequence: this.#sequence++, owner, fire, isCancelled: false }
     const heap = this.#timers
-    let place = heap.length
+    let index = heap.length
     heap.push(timer)
-    while (place > 0) {
-      const above = (place - 1) >> 1
+    while (index > 0) {
+      const above = (index - 1) >> 1
       const parent = heap[above]
       if (parent === undefined || isEarlier(parent, timer)) break
-      heap[place] = parent
-      place = above
+      heap[index] = parent
+      index = above
     }
-    heap[place] = timer
+    heap[index] = timer
     return timer
   }
 
-  /** Removes the first timer of the heap, and restores the order of the heap. */
+  /** Removes the root of the heap, and restores the heap order. */
   #removeFirst(): void {
     const heap = this.#timers
     const last = heap.pop()
     if (last === undefined || heap.length === 0) return
-    let place = 0
+    let index = 0
     while (true) {
-      const left = heap[2 * place + 1]
-      const right = heap[2 * place + 2]
+      const left = heap[2 * index + 1]
+      const right = heap[2 * index + 2]
       if (left === undefined) break
       const isRight = right !== undefined && isEarlier(right, left)
       const child = isRight ? right : left
       if (isEarlier(last, child)) break
-      heap[place] = child
-      place = 2 * place + (isRight ? 2 : 1)
+      heap[index] = child
+      index = 2 * index + (isRight ? 2 : 1)
     }
-    heap[place] = last
+    heap[index] = last
   }
 }
 

@@ -1,8 +1,8 @@
 /**
- * A platform whose time and random numbers differ for each seed. It finds state machines that depend on them.
+ * A platform whose time and random numbers depend on a seed, to detect nondeterministic state machines.
  *
- * `platform` replaces globals while an effect runs. The effect must not wait for anything, because other code would see
- * the replaced globals.
+ * `platform` replaces globals while an effect runs. The effect must not suspend, or other code would see the replaced
+ * globals.
  */
 import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -25,7 +25,7 @@ const counter = (seed: number) => {
   }
 }
 
-/** A running clock with another time for each seed. */
+/** Returns a running clock whose time depends on the seed. */
 export const clock = (seed: number): Clock.Clock => {
   const next = counter(seed)
   const nanos = () => BigInt(next()) * 1_000_000n
@@ -36,40 +36,40 @@ export const clock = (seed: number): Clock.Clock => {
     currentTimeNanos: Effect.sync(nanos),
     monotonicTimeNanosUnsafe: nanos,
     monotonicTimeNanos: Effect.sync(nanos),
-    sleep: (duration) => Effect.die(new Error(`a state machine must not wait, for ${Duration.format(duration)}`))
+    sleep: (duration) => Effect.die(new Error(`a state machine must not sleep, but it slept for ${Duration.format(duration)}`))
   }
 }
 
-/** A month and some hours, so that even the day and the hour differ for each seed. */
+/** A month plus a few hours, so that the day and the hour also differ between seeds. */
 const month = 2_700_000_000
 
-/** The constructor of dates, for which it is always `now`. */
+/** Returns a `Date` constructor that reads the current time from `now`. */
 const dateAt = (now: () => number): DateConstructor =>
   new Proxy(globalThis.Date, {
     apply: (Original) => new Original(now()).toString(),
-    construct: (Original, given, asked) =>
-      given.length === 0 ? new Original(now()) : Reflect.construct(Original, given, asked)
+    construct: (Original, args, newTarget) =>
+      args.length === 0 ? new Original(now()) : Reflect.construct(Original, args, newTarget)
   })
 
-/** Runs an effect while dates, `Math.random` and `performance.now` are others for each seed. */
+/** Runs an effect with `Date`, `Math.random` and `performance.now` derived from the seed. */
 export const platform = <A, E>(seed: number, effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.suspend(() => {
     const next = counter(seed)
     const now = () => (seed % 1000) * month + next()
-    const { Date: Original, performance: watch } = globalThis
-    const before = { now: Original.now, random: globalThis.Math.random, performance: watch?.now }
-    // Some code has kept the constructor, and some asks for it each time.
+    const { Date: Original, performance: perf } = globalThis
+    const before = { now: Original.now, random: globalThis.Math.random, performance: perf?.now }
+    // Patch both, because some code holds a reference to the original constructor.
     Original.now = now
     globalThis.Date = dateAt(now)
     globalThis.Math.random = () => (next() % 10_007) / 10_007
-    if (watch !== undefined) watch.now = now
+    if (perf !== undefined) perf.now = now
     return Effect.ensuring(
       effect,
       Effect.sync(() => {
         globalThis.Date = Original
         Original.now = before.now
         globalThis.Math.random = before.random
-        if (watch !== undefined && before.performance !== undefined) watch.now = before.performance
+        if (perf !== undefined && before.performance !== undefined) perf.now = before.performance
       })
     )
   })

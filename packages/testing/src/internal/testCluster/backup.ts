@@ -1,4 +1,4 @@
-/** A backup of a node in memory, and the disks of a new cluster that is restored from it. */
+/** Backup of an in-memory node, and restore onto the disks of a new cluster. */
 import { type Log, Membership } from "effect-raft/engine"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Recovery from "effect-raft/Recovery"
@@ -12,7 +12,7 @@ export interface Backup {
 export const read = ({ recovered: { snapshot }, snapshot: bytes }: MemoryStorage.MemoryDisk): Backup | undefined =>
   snapshot && { snapshot, bytes }
 
-/** Makes the disk of one member. `number` differs for each restoration. */
+/** Creates the disk of one member. `number` is unique to each restore. */
 export const restore = (
   { bytes, snapshot }: Backup,
   cluster: string,
@@ -22,9 +22,9 @@ export const restore = (
 ): MemoryStorage.MemoryDisk => {
   const { index, membership: { format }, term } = snapshot
   const incarnationOf = (id: string) => 1_000_000 * number + ids.indexOf(id) + 1
-  const founding = Membership.make(ids.map((id) => ({ id, address: id })))
+  const initial = Membership.make(ids.map((id) => ({ id, address: id })))
   const membership = {
-    ...Membership.record(founding, incarnationOf),
+    ...Membership.record(initial, incarnationOf),
     ...(format !== undefined && { format, origin: 1_000_000 + number })
   }
   const recovered = Recovery.after(Recovery.fresh, {

@@ -1,8 +1,8 @@
 /**
- * The disks of a simulated cluster in memory, and the operator who repairs the cluster when one is damaged or lost.
+ * The in-memory disks of a simulated cluster, and the operator that repairs the cluster after corruption or disk loss.
  *
- * The leader sends a damaged node what it lacks. A lost disk is never replaced under the old name: a new node takes the
- * place of the old one.
+ * The leader sends a corrupt node its missing entries. A node that lost its disk is always replaced by one with a new
+ * ID.
  */
 import type { Membership } from "effect-raft/engine"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
@@ -14,34 +14,34 @@ import * as Backup from "./backup.ts"
 
 type Status = Effect.Success<Raft.Raft["Service"]["status"]>
 
-/** What the operator sees and does. */
-export interface Site {
+/** The operator's view of the cluster. */
+export interface ClusterView {
   readonly ids: ReadonlyArray<string>
   readonly nodes: ReadonlyMap<string, { readonly id: string; readonly raft: Raft.Raft["Service"] }>
   readonly leader: Effect.Effect<{ readonly id: string; readonly raft: Raft.Raft["Service"] } | undefined>
   readonly kill: (id: string) => Effect.Effect<void>
-  /** Whether all clients outside can know the members. */
+  /** Whether every remote client may have the current member list. */
   readonly clientsKnowMembers: boolean
-  /** A new member has taken the place of another one. */
+  /** Called after a member was replaced. */
   readonly membersChanged: () => void
-  /** Gives up a node and its disk. Returns the name of a new node, which is described like the old one. */
+  /** Retires a node and its disk. Returns the ID of a new node with the same attributes. */
   readonly replaceByNew: (id: string) => string
 }
 
-/** How long the operator waits for a change of members, in milliseconds. */
-const patience = 3000
+/** The timeout for a membership change, in milliseconds. */
+const changeTimeout = 3000
 
 /**
- * How many voters may lose their disks at once. Every committed entry must remain on a disk of a voter that can lead,
- * and the sound voters must be a majority.
+ * Returns how many voters may lose their disks together. Every committed entry must remain on a voter that can become
+ * leader, and the intact voters must be a quorum.
  */
-const bearable = (voters: ReadonlyArray<Membership.Member>): number => {
+const toleratedLosses = (voters: ReadonlyArray<Membership.Member>): number => {
   const majority = Math.floor(voters.length / 2) + 1
   const unable = voters.filter(({ isWitness, priority }) => isWitness === true || priority === 0).length
   return Math.max(0, Math.min(majority - 1 - unable, voters.length - majority))
 }
 
-/** A new member takes the place of another one, with its vote, priority and metadata. */
+/** Returns the change that replaces a member, keeping its role, priority and metadata. */
 const replacement = ({ members }: Status, old: string, successor: string): Membership.Change => ({
   _tag: "Replace",
   members: members.map((member) =>
@@ -53,101 +53,98 @@ const replacement = ({ members }: Status, old: string, successor: string): Membe
 })
 
 export class Disks {
-  private readonly site: Site
+  private readonly view: ClusterView
   private readonly disks = new Map<string, MemoryStorage.MemoryDisk>()
-  /** The new nodes that are to replace lost ones, by the names of these. */
+  /** Maps the ID of each lost node to the ID of its pending replacement. */
   private readonly successors = new Map<string, string>()
 
-  constructor(site: Site) {
-    this.site = site
+  constructor(view: ClusterView) {
+    this.view = view
   }
 
-  /** The disk of a node. It is empty at first. */
+  /** Returns a node's disk, which is initially empty. */
   of(id: string): MemoryStorage.MemoryDisk {
     const disk = this.disks.get(id) ?? MemoryStorage.makeDisk()
     this.disks.set(id, disk)
     return disk
   }
 
-  /** Replaces all disks by those of a new cluster. */
+  /** Replaces all disks with those of a restored cluster. */
   restore(backup: Backup.Backup, cluster: string, number: number): void {
-    const { ids } = this.site
+    const { ids } = this.view
     this.successors.clear()
     for (const id of ids) this.disks.set(id, Backup.restore(backup, cluster, number, ids, id))
   }
 
-  private get areWhole(): boolean {
-    return this.successors.size === 0 && this.site.ids.every((id) => this.disks.get(id)?.damaged === undefined)
+  private get areIntact(): boolean {
+    return this.successors.size === 0 && this.view.ids.every((id) => this.disks.get(id)?.damaged === undefined)
   }
 
-  /** The members, if all disks are sound and all nodes follow one leader as voters. Otherwise there are none. */
-  private readonly calmMembers = Effect.gen({ self: this }, function*() {
-    const { ids, leader, nodes } = this.site
+  /** The members if all disks are intact and all nodes are voters with the same leader, otherwise an empty list. */
+  private readonly stableMembers = Effect.gen({ self: this }, function*() {
+    const { ids, leader, nodes } = this.view
     const leading = yield* leader
-    if (leading === undefined || !this.areWhole) return []
+    if (leading === undefined || !this.areIntact) return []
     const statuses = yield* Effect.forEach([...nodes.values()], ({ raft }) => raft.status)
     const { commit, members, membershipIndex, term } = yield* leading.raft.status
-    const isCalm = statuses.length === ids.length && membershipIndex <= commit && members.length === ids.length
+    const isStable = statuses.length === ids.length && membershipIndex <= commit && members.length === ids.length
       && members.every(({ role }) => role === "voter")
       && statuses.every((status) => status.term === term && status.leader === leading.id)
-    return isCalm ? members : []
+    return isStable ? members : []
   })
 
   /** Whether the cluster has recovered from earlier faults. */
-  readonly areCalm: Effect.Effect<boolean> = Effect.map(this.calmMembers, (members) => members.length > 0)
+  readonly areStable: Effect.Effect<boolean> = Effect.map(this.stableMembers, (members) => members.length > 0)
 
   /**
-   * How many disks may be damaged or lost now. It is 0 while the cluster has not recovered from earlier faults, or a
-   * member does not vote. It is also 0 while a client does not know the new members: if all others went as well, it
-   * would know nobody.
+   * How many disks may be corrupted or lost now. It is 0 until the cluster has recovered from earlier faults and all
+   * members vote. It is also 0 while a client has a stale member list, because it could lose its last known member.
    */
   readonly spare: Effect.Effect<number> = Effect.map(
-    this.calmMembers,
-    (members) => this.site.clientsKnowMembers ? bearable(members) : 0
+    this.stableMembers,
+    (members) => this.view.clientsKnowMembers ? toleratedLosses(members) : 0
   )
 
-  /** Kills the node and damages its log from a random entry on. */
+  /** Kills the node and corrupts its log, starting at a random entry. */
   readonly damage = Effect.fnUntraced({ self: this }, function*(id: string) {
-    yield* this.site.kill(id)
+    yield* this.view.kill(id)
     const disk = this.of(id)
     const { boundary, last } = disk.recovered.log
     if (last > boundary.index) MemoryStorage.damage(disk, yield* Random.nextIntBetween(boundary.index + 1, last))
   })
 
-  /** Kills the node for good. Returns the name of the new node that is to take its place, and is not started yet. */
-  readonly lose = (id: string): Effect.Effect<string> => Effect.andThen(this.site.kill(id), this.replace(id))
+  /** Kills the node permanently. Returns the ID of its replacement, which is not started yet. */
+  readonly lose = (id: string): Effect.Effect<string> => Effect.andThen(this.view.kill(id), this.replace(id))
 
-  /**
-   * Gives a node a successor, which is not started yet. The old node may go on until the new one has taken its place.
-   */
+  /** Allocates a replacement for a node without starting it. The old node may keep running until it is replaced. */
   readonly replace = (id: string): Effect.Effect<string> =>
     Effect.sync(() => {
-      const successor = this.site.replaceByNew(id)
+      const successor = this.view.replaceByNew(id)
       this.successors.set(id, successor)
       return successor
     })
 
   /**
-   * Does what an operator can do now for the cluster to become whole. Returns whether it is: all disks are sound, and
-   * new members have taken the place of the lost ones.
+   * Performs the next repair step. Returns whether the cluster is repaired: all disks are intact, and all lost members
+   * are replaced.
    */
   readonly repair: Effect.Effect<boolean> = Effect.gen({ self: this }, function*() {
     for (const [old, successor] of this.successors) {
-      const leading = yield* this.site.leader
+      const leading = yield* this.view.leader
       if (leading === undefined) return false
       const status = yield* leading.raft.status
       const isMember = (id: string) => status.members.some((member) => member.id === id)
       if (!isMember(old) && status.membershipIndex <= status.commit) {
         this.successors.delete(old)
-        this.site.membersChanged()
+        this.view.membersChanged()
         continue
       }
-      // A change that has begun is finished, by the next leader if need be.
+      // A change that has started will complete, under the next leader if necessary.
       if (isMember(successor) || !isMember(old)) return false
       const change = leading.raft.changeMembership(replacement(status, old, successor))
-      yield* Effect.option(Effect.timeout(change, patience))
+      yield* Effect.option(Effect.timeout(change, changeTimeout))
       return false
     }
-    return this.areWhole
+    return this.areIntact
   })
 }

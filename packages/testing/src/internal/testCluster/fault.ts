@@ -1,4 +1,4 @@
-/** What a fault is, and what it can do to a cluster. */
+/** The `Fault` type, and the cluster controls available to a fault. */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import type { Simulation } from "../../Simulation.ts"
@@ -7,7 +7,7 @@ import type { Running, SimulatedCluster } from "./simulatedCluster.ts"
 import type { ProxyFaults } from "./simulatedHttp.ts"
 
 /**
- * The disks of a cluster in memory. `spare` says how many of them may be damaged or lost now.
+ * The in-memory disks of a cluster. `spare` is how many of them may be corrupted or lost now.
  *
  * @category models
  * @since 0.1.0
@@ -17,10 +17,10 @@ export type Disks =
   & Partial<Pick<Internal.Disks, "replace">>
 
 /**
- * The actions that a fault can take on a cluster. `disks` is undefined if the storage is not that of `TestCluster`.
+ * The cluster controls available to a fault. `disks` is undefined with custom storage.
  *
- * `clients` are the clients outside of the cluster. They can be paused and resumed like nodes. `setClock` moves the
- * wall clock of a node or a client by so many milliseconds. `web` is what HTTP clients meet on their way.
+ * `clients` are the remote clients, which can be paused and resumed like nodes. `setClock` moves the wall clock of a
+ * node or client by a number of milliseconds. `web` holds the proxy faults for HTTP clients.
  *
  * @category models
  * @since 0.1.0
@@ -35,18 +35,18 @@ export type Hands =
   }
 
 /**
- * A kind of fault. `happen` causes the fault, and undoes it before it ends, even if it is interrupted.
+ * A kind of fault. `happen` injects the fault and undoes it before returning, even if interrupted.
  *
  * @category models
  * @since 0.1.0
  */
 export interface Fault {
   readonly name: string
-  readonly happen: (hands: Hands) => Effect.Effect<void, never, Simulation>
+  readonly happen: (controls: Hands) => Effect.Effect<void, never, Simulation>
 }
 
-/** From a fraction of the time that an election takes to several times as long. */
-export const aWhile = Effect.flatMap(Random.nextIntBetween(20, 2500), (millis) => Effect.sleep(millis))
+/** Sleeps for a random time, from a fraction of an election to several elections. */
+export const randomDelay = Effect.flatMap(Random.nextIntBetween(20, 2500), (millis) => Effect.sleep(millis))
 
 export const oneOf = <A>(all: ReadonlyArray<A>): Effect.Effect<A | undefined> =>
-  Effect.map(Random.nextIntBetween(0, Math.max(0, all.length - 1)), (place) => all[place])
+  Effect.map(Random.nextIntBetween(0, Math.max(0, all.length - 1)), (index) => all[index])

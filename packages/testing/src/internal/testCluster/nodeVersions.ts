@@ -1,4 +1,4 @@
-/** Which release of the program each node runs. */
+/** Tracks the application version that each node runs. */
 import type * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import type { Storage } from "effect-raft/Storage"
@@ -7,61 +7,61 @@ import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
 
-/** A release of the nodes of a service, and of the clients that came with it. */
+/** One version of a service's nodes and clients. */
 export interface Release<Self> {
   readonly layer: (options: Raft.Options) => Layer.Layer<Self | Raft.Raft, unknown, Storage | Transport>
-  /** `Replicated.answer` of the release, if it has another release of effect-raft. */
+  /** This version's `Replicated.answer`, if it uses another version of effect-raft. */
   readonly answer?: typeof Replicated.answer
-  /** Makes clients outside of the cluster. The default is `Replicated.client` with the service that is tested. */
+  /** Creates remote clients. Default: `Replicated.client` with the service under test. */
   readonly client?: (options: Replicated.ClientOptions) => Layer.Layer<Self, TransportError, Transport>
-  /** Makes clients over HTTP. The default is `Replicated.clientHttp` with the service that is tested. */
+  /** Creates HTTP clients. Default: `Replicated.clientHttp` with the service under test. */
   readonly clientHttp?: (options: Replicated.HttpClientOptions) => Layer.Layer<Self>
 }
 
-export class Releases<Self> {
-  /** From the earliest to the newest. */
+export class NodeVersions<Self> {
+  /** Oldest first. */
   private readonly all: ReadonlyArray<Release<Self>>
-  /** The place of the release of each node. The nodes begin with the earliest one. */
-  private readonly places = new Map<string, number>()
+  /** The index of each node's version. Nodes start on the oldest. */
+  private readonly indexes = new Map<string, number>()
 
   constructor(all: ReadonlyArray<Release<Self>>) {
     this.all = all
   }
 
   layerOf(id: string, options: Raft.Options) {
-    const release = this.all[this.places.get(id) ?? 0]
-    if (release === undefined) throw new Error("there is no release")
-    return release.layer(options)
+    const version = this.all[this.indexes.get(id) ?? 0]
+    if (version === undefined) throw new Error("no version is configured")
+    return version.layer(options)
   }
 
   answerOf(id: string): typeof Replicated.answer {
-    return this.all[this.places.get(id) ?? 0]?.answer ?? Replicated.answer
+    return this.all[this.indexes.get(id) ?? 0]?.answer ?? Replicated.answer
   }
 
-  /** The release of the client at this place. All releases take turns. */
-  ofClient(place: number): Pick<Release<Self>, "client" | "clientHttp"> {
-    return this.all[this.all.length - 1 - place % this.all.length] ?? {}
+  /** Returns the version of the client with this index. Versions are assigned round-robin. */
+  ofClient(index: number): Pick<Release<Self>, "client" | "clientHttp"> {
+    return this.all[this.all.length - 1 - index % this.all.length] ?? {}
   }
 
-  /** A new node has the release of the one whose place it takes. */
+  /** Gives a replacement node the version of the node that it replaces. */
   inherit(id: string, successor: string): void {
-    this.places.set(successor, this.places.get(id) ?? 0)
+    this.indexes.set(successor, this.indexes.get(id) ?? 0)
   }
 
   /**
-   * Chooses another release for the next start of a node. One node keeps the earliest: once all nodes are newer, they
-   * may write what it cannot read.
+   * Picks a random version for a node's next start. One node stays on the oldest, because once all nodes are newer they
+   * may write data that the oldest cannot read.
    */
   readonly change = Effect.fnUntraced({ self: this }, function*(id: string, ids: ReadonlyArray<string>) {
-    const isKept = ids.some((each) => each !== id && (this.places.get(each) ?? 0) === 0)
-    this.places.set(id, isKept ? yield* Random.nextIntBetween(0, this.all.length - 1) : 0)
+    const isKept = ids.some((each) => each !== id && (this.indexes.get(each) ?? 0) === 0)
+    this.indexes.set(id, isKept ? yield* Random.nextIntBetween(0, this.all.length - 1) : 0)
   })
 
-  /** Chooses the newest release for the next start of a node. Returns whether the node has another one. */
+  /** Selects the newest version for a node's next start. Returns whether the node had an older one. */
   finish(id: string): boolean {
     const newest = this.all.length - 1
-    const isBehind = (this.places.get(id) ?? 0) < newest
-    this.places.set(id, newest)
+    const isBehind = (this.indexes.get(id) ?? 0) < newest
+    this.indexes.set(id, newest)
     return isBehind
   }
 }

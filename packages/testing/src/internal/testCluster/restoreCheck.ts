@@ -1,24 +1,24 @@
 /**
- * Checks a history in which an operator has restored the cluster from a backup. What was acknowledged after the backup
- * is gone then.
+ * Checks the linearizability of a history that includes a restore from backup, which loses the writes acknowledged
+ * after the backup.
  */
 import * as Linearizability from "../../Linearizability.ts"
 import type { Model } from "../../Model.ts"
 import type { Operation } from "../../Operation.ts"
 
-/** The copies make some histories hard to judge, so the checker gives up early. */
+/** A low limit, because the duplicated operations make some histories expensive to check. */
 const maxStates = 100_000
 
-/** When the backup was made, and when the new cluster took the place of the old one: order numbers of the history. */
+/** The intervals of a backup and of its restore, as order numbers of the history. */
 export interface Restoration {
-  readonly backup: readonly [begin: number, end: number]
-  readonly restore: readonly [begin: number, end: number]
+  readonly backup: readonly [start: number, end: number]
+  readonly restore: readonly [start: number, end: number]
 }
 
 type Step<Action> =
   | { readonly step: "back up" }
   | { readonly step: "restore" }
-  | { readonly step: "ask"; readonly action: Action }
+  | { readonly step: "request"; readonly action: Action }
 
 interface States<State> {
   readonly now: State
@@ -35,19 +35,19 @@ const modelOf = <State, Action, Result>(
     const [after, result] = model.apply(now, step.action)
     return [{ now: after, saved }, result]
   },
-  isRead: (step, result) => step.step === "ask" && model.isRead?.(step.action, result) === true,
+  isRead: (step, result) => step.step === "request" && model.isRead?.(step.action, result) === true,
   kindOf: (history) => {
-    const kindOf = model.kindOf?.(history.flatMap(askedIn)) ?? ((action: Action) => JSON.stringify(action))
-    return (step, moment) => step.step === "ask" ? kindOf(step.action, moment) : step.step
+    const kindOf = model.kindOf?.(history.flatMap(clientOperation)) ?? ((action: Action) => JSON.stringify(action))
+    return (step, moment) => step.step === "request" ? kindOf(step.action, moment) : step.step
   }
 })
 
-/** The operation, if a client has asked for it. */
-const askedIn = <Action, Result>(
+/** Unwraps the operation if it is a client request. */
+const clientOperation = <Action, Result>(
   operation: Operation<Step<Action>, Result | undefined>
 ): ReadonlyArray<Operation<Action, Result>> => {
   const { action, outcome } = operation
-  if (action.step !== "ask") return []
+  if (action.step !== "request") return []
   if (outcome._tag !== "Ok") return [{ ...operation, action: action.action, outcome }]
   return outcome.result === undefined
     ? []
@@ -63,33 +63,33 @@ const stepsOf = <Action>({ backup, restore }: Restoration): ReadonlyArray<Operat
 }
 
 /**
- * Checks each key by itself, as `Linearizability.check` does. A command that was under way after the backup may count
- * once in the old cluster, and once in the new one. So a copy of it may have happened, too.
+ * Checks each key independently, like `Linearizability.check`. A command in flight after the backup may be applied once
+ * in the old cluster and once in the new one, so it gets a duplicate of unknown outcome.
  */
 export const check = <State, Action, Result>(
   operations: ReadonlyArray<Operation<Action, Result>>,
   model: Model<State, Action, Result>,
   restorations: ReadonlyArray<Restoration>
 ): Linearizability.Verdict<unknown, unknown, unknown> => {
-  const isTorn = ({ invoked, outcome, returned = Number.POSITIVE_INFINITY }: Operation<Action, Result>) => {
+  const spansRestore = ({ invoked, outcome, returned = Number.POSITIVE_INFINITY }: Operation<Action, Result>) => {
     if (outcome._tag === "Fail") return false
-    // What nobody has answered may still be on its way to the cluster long after its caller has given up.
+    // A request without a response may still be in flight long after its caller timed out.
     const end = outcome._tag === "Unknown" ? Number.POSITIVE_INFINITY : returned
     return restorations.some(({ backup, restore }) => end > backup[0] && invoked < restore[1])
   }
   const steps = restorations.flatMap(stepsOf<Action>)
   let undecided: Linearizability.Verdict<unknown, unknown, unknown> = { _tag: "Linearizable" }
   for (const ofKey of Map.groupBy(operations, ({ action }) => model.keyOf?.(action)).values()) {
-    const asked = (operation: Operation<Action, Result>): Operation<Step<Action>, Result> => ({
+    const asRequest = (operation: Operation<Action, Result>): Operation<Step<Action>, Result> => ({
       ...operation,
-      action: { step: "ask", action: operation.action }
+      action: { step: "request", action: operation.action }
     })
-    const copies = ofKey.filter(isTorn).map((operation) => ({
-      ...asked(operation),
+    const copies = ofKey.filter(spansRestore).map((operation) => ({
+      ...asRequest(operation),
       returned: undefined,
       outcome: { _tag: "Unknown" } as const
     }))
-    const found = Linearizability.check([...steps, ...ofKey.map(asked), ...copies], modelOf(model), { maxStates })
+    const found = Linearizability.check([...steps, ...ofKey.map(asRequest), ...copies], modelOf(model), { maxStates })
     if (found._tag === "NotLinearizable") return found
     if (found._tag === "Undecided") undecided = found
   }

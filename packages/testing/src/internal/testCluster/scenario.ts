@@ -1,4 +1,4 @@
-/** A cluster that the caller's own program steers, in a simulation. `TestCluster` exports it. */
+/** Scripted scenarios on a simulated cluster, exported by `TestCluster`. */
 import type * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import type * as Raft from "effect-raft/Raft"
 import type * as RaftConfig from "effect-raft/RaftConfig"
@@ -12,21 +12,21 @@ import * as Simulation from "../../Simulation.ts"
 import { SimulatedCluster, type Traits } from "./simulatedCluster.ts"
 
 /**
- * A node of a `scenario`. Its functions are effects that find the node when they run.
+ * A node of a `scenario`. Its effects resolve the node when they run.
  *
  * @category models
  * @since 0.1.0
  */
 export interface ScenarioNode<Services> {
-  /** Runs a program with the services of the node. Dies if the node ends in the meantime. */
+  /** Runs an effect with the node's services. Dies if the node exits meanwhile. */
   readonly run: <A, E, R>(program: Effect.Effect<A, E, R>) => Effect.Effect<A, E, Exclude<R, Services | Raft.Raft>>
-  /** Stops the node in good order, and returns its name. */
+  /** Shuts the node down gracefully, and returns its ID. */
   readonly stop: Effect.Effect<string>
-  /** Ends the node at once, as `kill -9` does, and returns its name. */
+  /** Kills the node immediately, like `kill -9`, and returns its ID. */
   readonly kill: Effect.Effect<string>
-  /** Cuts the node off from the others until `heal`, and returns its name. */
+  /** Partitions the node from the others until `heal`, and returns its ID. */
   readonly isolate: Effect.Effect<string>
-  /** Stops the node's process until `resume`, and returns its name. */
+  /** Pauses the node's process until `resume`, and returns its ID. */
   readonly pause: Effect.Effect<string>
 }
 
@@ -37,135 +37,137 @@ export interface ScenarioNode<Services> {
  * @since 0.1.0
  */
 export interface ScenarioCluster<Services> {
-  /** The node that leads when the effect runs. The effects wait for one. */
+  /** The node that is leader when the effect runs. Its effects wait until there is a leader. */
   readonly leader: ScenarioNode<Services>
   readonly node: (id: string) => ScenarioNode<Services>
-  /** Starts a node again on its disk. */
+  /** Restarts a node from its disk. */
   readonly start: (id: string) => Effect.Effect<void>
   readonly resume: (id: string) => Effect.Effect<void>
-  /** Ends every `isolate`, and what else was done to the connections of `network`. */
+  /** Undoes every `isolate` and any other change to the links of `network`. */
   readonly heal: Effect.Effect<void>
-  /** For slow, lost and doubled messages, and for clients outside of the cluster. */
+  /** The network, for delaying, dropping and duplicating messages, and for connecting remote clients. */
   readonly network: MemoryNetwork.MemoryNetwork["Service"]
 }
 
 /**
+ * Options for `scenario`.
+ *
  * @category models
  * @since 0.1.0
  */
 export interface ScenarioOptions {
-  /** The number of nodes. The default is 3. */
+  /** The number of nodes. Default: 3. */
   readonly nodes?: number
-  /** What some of the members are besides plain voters, by id. */
+  /** Member attributes by node ID. Other members are plain voters. */
   readonly members?: Readonly<Record<string, Traits>>
-  /** Another seed gives another order of what happens at the same time. The default is 1. */
+  /** Determines the order of concurrent events. Default: 1. */
   readonly seed?: number
   /**
-   * Limits and timeouts of the nodes. By default an election takes 2.5 to 5 seconds and not one half, so that an hour
-   * needs few heartbeats.
+   * Overrides for the nodes' limits and timeouts. By default an election takes 2.5 to 5 seconds instead of half a
+   * second, so that an hour needs few heartbeats.
    */
   readonly config?: Partial<RaftConfig.Options>
 }
 
-/** Few heartbeats, so that an hour of virtual time takes little real time. */
-const unhurried = { electionTimeout: 2500, heartbeatInterval: 1200 }
+/** Infrequent heartbeats, so that an hour of virtual time takes little real time. */
+const slowTimers = { electionTimeout: 2500, heartbeatInterval: 1200 }
 
-/** Enough for some days of virtual time. */
+/** Enough for several days of virtual time. */
 const maxSteps = 50_000_000
 
 /** How long a scenario waits for a leader, in milliseconds. */
-const patience = 60_000
+const leaderTimeout = 60_000
 
-/** Makes the functions of a node. `find` returns its name. */
+/** Creates a node handle. `find` resolves its ID. */
 const nodeOf = <Services>(
-  arena: SimulatedCluster<Services>,
-  away: Set<string>,
+  cluster: SimulatedCluster<Services>,
+  unavailable: Set<string>,
   find: Effect.Effect<string>
 ): ScenarioNode<Services> => {
   const leaving = (act: (id: string) => Effect.Effect<void>) =>
-    Effect.tap(find, (id) => Effect.andThen(Effect.sync(() => void away.add(id)), act(id)))
+    Effect.tap(find, (id) => Effect.andThen(Effect.sync(() => void unavailable.add(id)), act(id)))
   const ending = (act: (id: string) => Effect.Effect<void>) => Effect.tap(find, act)
   return {
     run: (program) =>
       Effect.flatMap(find, (id) => {
-        const services = arena.nodes.get(id)?.services
-        if (services === undefined) return Effect.die(new Error(`${id} does not run`))
-        return untilEnd(Effect.provideContext(program, services), arena.ended(id), `${id} has ended while it was asked`)
+        const services = cluster.nodes.get(id)?.services
+        if (services === undefined) return Effect.die(new Error(`${id} is not running`))
+        return untilEnd(Effect.provideContext(program, services), cluster.ended(id), `${id} exited while an effect was running on it`)
       }),
-    stop: ending(arena.stop),
-    kill: ending(arena.kill),
-    isolate: leaving(arena.network.isolate),
-    pause: leaving((id) => arena.pause(id))
+    stop: ending(cluster.stop),
+    kill: ending(cluster.kill),
+    isolate: leaving(cluster.network.isolate),
+    pause: leaving((id) => cluster.pause(id))
   }
 }
 
 /**
- * Runs a program as long as a process lives, and dies with this sentence if the process ends first. Then it leaves the
- * program to itself, because a part that cannot be interrupted may wait for the process.
+ * Runs an effect, and dies with `message` if the process exits first. The effect is then abandoned, because an
+ * uninterruptible region may be waiting for the process.
  */
-const untilEnd = <A, E, R>(program: Effect.Effect<A, E, R>, ended: Effect.Effect<unknown>, sentence: string) =>
+const untilEnd = <A, E, R>(program: Effect.Effect<A, E, R>, ended: Effect.Effect<unknown>, message: string) =>
   Effect.flatMap(Effect.forkDetach(program, { startImmediately: true }), (fiber) => {
     const interrupted = Effect.andThen(
       Effect.sync(() => fiber.interruptUnsafe()),
       Effect.interruptible(Fiber.await(fiber))
     )
-    return Effect.raceFirst(Fiber.join(fiber), Effect.andThen(ended, Effect.die(new Error(sentence)))).pipe(
+    return Effect.raceFirst(Fiber.join(fiber), Effect.andThen(ended, Effect.die(new Error(message)))).pipe(
       Effect.onExit(() => Effect.raceFirst(interrupted, Effect.interruptible(ended)))
     )
   })
 
-/** How long the layer of a node may take, in milliseconds. */
-const longestStart = 3_600_000
+/** The timeout for building a node's layer, in milliseconds. */
+const startTimeout = 3_600_000
 
 /** Waits until the layer of a node is built. */
-const built = Effect.fnUntraced(function*<Services>(arena: SimulatedCluster<Services>, id: string) {
+const built = Effect.fnUntraced(function*<Services>(cluster: SimulatedCluster<Services>, id: string) {
   const isBuilt = Effect.gen(function*() {
-    for (let waited = 0; waited < longestStart; waited += 1 + (waited >> 3)) {
-      if (arena.nodes.has(id)) return
+    for (let waited = 0; waited < startTimeout; waited += 1 + (waited >> 3)) {
+      if (cluster.nodes.has(id)) return
       yield* Effect.sleep(1 + (waited >> 3))
     }
     return yield* Effect.die(
-      new Error(`${id} did not start within an hour. Its layer waits for something that never comes`)
+      new Error(`${id} did not start within an hour: its layer is blocked`)
     )
   })
   const failed = Effect.flatMap(
-    arena.ended(id),
+    cluster.ended(id),
     (exit) => Effect.die(new Error(`${id} did not start: ${String(exit)}`))
   )
   yield* Effect.raceFirst(isBuilt, failed)
 })
 
 const clusterOf = <Services>(
-  arena: SimulatedCluster<Services>,
+  cluster: SimulatedCluster<Services>,
   simulation: Simulation.Simulation["Service"]
 ): ScenarioCluster<Services> => {
-  /** Nodes that cannot lead, although they may believe it. */
-  const away = new Set<string>()
+  /** Isolated or paused nodes, which may still report themselves as leader. */
+  const unavailable = new Set<string>()
   const leader = Effect.gen(function*() {
-    for (let waited = 0; waited < patience; waited += 10) {
-      const found = yield* arena.leaderAmong((id) => !away.has(id))
+    for (let waited = 0; waited < leaderTimeout; waited += 10) {
+      const found = yield* cluster.leaderAmong((id) => !unavailable.has(id))
       if (found !== undefined) return found.id
       yield* Effect.sleep(10)
     }
     return yield* Effect.die(new Error("the cluster had no leader for a minute"))
   })
   return {
-    leader: nodeOf(arena, away, leader),
-    node: (id) => nodeOf(arena, away, Effect.succeed(id)),
+    leader: nodeOf(cluster, unavailable, leader),
+    node: (id) => nodeOf(cluster, unavailable, Effect.succeed(id)),
     start: (id) =>
-      Effect.provideService(Effect.andThen(arena.start(id), built(arena, id)), Simulation.Simulation, simulation),
-    resume: (id) => Effect.andThen(Effect.sync(() => void away.delete(id)), arena.resume(id)),
-    heal: Effect.andThen(Effect.sync(() => away.clear()), arena.network.heal),
-    network: arena.network
+      Effect.provideService(Effect.andThen(cluster.start(id), built(cluster, id)), Simulation.Simulation, simulation),
+    resume: (id) => Effect.andThen(Effect.sync(() => void unavailable.delete(id)), cluster.resume(id)),
+    heal: Effect.andThen(Effect.sync(() => unavailable.clear()), cluster.network.heal),
+    network: cluster.network
   }
 }
 
 /**
- * Starts three nodes in memory, and runs your program with them in virtual time: an hour takes less than a second, and
- * the same program does the same each time. Use it in any test, also without `it.effect`.
+ * Starts an in-memory cluster (three nodes by default) and runs `program` against it in virtual time. The run is
+ * deterministic, and an hour takes less than a second. It works in any test, with or without `it.effect`.
  *
- * `layer` is the layer of your nodes, as in production: `Counter.layer`, or a function that adds what else your
- * processes run.
+ * `layer` is your node layer, as in production: `Counter.layer`, or a function that adds whatever else your processes
+ * run.
  *
  * **Example** (The leader stops)
  *
@@ -180,8 +182,8 @@ const clusterOf = <Services>(
  *
  * **Gotchas**
  *
- * - If the states of the nodes differ in the end, the scenario fails: a handler uses chance, for example.
- * - A program that waits for a real file, a socket or a promise fails, because virtual time does not wait for them.
+ * - The scenario fails if the nodes' states have diverged at the end, for example because a handler uses randomness.
+ * - Waiting for a real file, socket or promise fails, because virtual time does not wait for them.
  *
  * @category testing
  * @since 0.1.0
@@ -192,30 +194,30 @@ export const scenario = <Services, LayerError, A, E>(
   { config, members = {}, nodes = 3, seed = 1 }: ScenarioOptions = {}
 ): Effect.Effect<A, E> =>
   Effect.suspend(() => {
-    const ids = Array.from({ length: nodes }, (_, place) => `n${place + 1}`)
-    const all = { ids, traits: members, config: { ...unhurried, ...config }, ground: undefined }
-    const arena = new SimulatedCluster<Services>({ releases: [{ layer }], ...all }, seed)
+    const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}`)
+    const all = { ids, traits: members, config: { ...slowTimers, ...config }, ground: undefined }
+    const cluster = new SimulatedCluster<Services>({ releases: [{ layer }], ...all }, seed)
     const started = Effect.gen(function*() {
-      // A layer may need a leader, so the nodes do not wait for each other.
-      yield* Effect.forEach(ids, arena.start)
-      yield* Effect.forEach(ids, (id) => built(arena, id))
-      const result = yield* program(clusterOf(arena, yield* Simulation.Simulation))
-      yield* expectSameStates(arena)
+      // Start all nodes before waiting for any, because a layer may need a leader.
+      yield* Effect.forEach(ids, cluster.start)
+      yield* Effect.forEach(ids, (id) => built(cluster, id))
+      const result = yield* program(clusterOf(cluster, yield* Simulation.Simulation))
+      yield* expectSameStates(cluster)
       return result
     })
     return Effect.flatMap(Simulation.runWatched(started, { seed, maxSteps }), ({ duration, ending }) => {
       if (ending._tag === "Done") return ending.exit
-      const paused = ids.filter((id) => arena.host(id)?.isPaused).map((id) => `. ${id} is paused`)
-      return Effect.die(new Error(`the scenario did not end: ${whyEndless(ending, duration)}${paused.join("")}`))
+      const paused = ids.filter((id) => cluster.host(id)?.isPaused).map((id) => `. ${id} is paused`)
+      return Effect.die(new Error(`the scenario did not end: ${stallReason(ending, duration)}${paused.join("")}`))
     })
   })
 
-/** Members compare their states at least once a second, if there are new entries. */
-const comparison = 2000
+/** Long enough for a divergence check, which runs at least once a second if there are new entries. */
+const divergenceCheckDelay = 2000
 
-/** Dies if members have found that their states differ. */
+/** Dies if the members have detected a divergence. */
 const expectSameStates = Effect.fnUntraced(function*<Services>({ nodes }: SimulatedCluster<Services>) {
-  yield* Effect.sleep(comparison)
+  yield* Effect.sleep(divergenceCheckDelay)
   for (const { id, raft } of nodes.values()) {
     const { alarms = [] } = yield* raft.status
     const alarm = alarms.find(({ kind }) => kind === "state")
@@ -223,10 +225,10 @@ const expectSameStates = Effect.fnUntraced(function*<Services>({ nodes }: Simula
   }
 })
 
-const whyEndless = (ending: Simulation.Ending<unknown, unknown>, duration: number): string => {
+const stallReason = (ending: Simulation.Ending<unknown, unknown>, duration: number): string => {
   if (ending._tag === "Broken") return ending.sentence
   const days = Math.floor(duration / 86_400_000)
   return ending._tag === "StepsExceeded"
-    ? `the program still runs after ${days} days, perhaps in a loop that waits for something that never comes`
-    : "the program waits for something that never comes, and nothing else runs"
+    ? `the program is still running after ${days} days, perhaps in a polling loop that never ends`
+    : "the program is deadlocked: it is waiting, and nothing else is running"
 }

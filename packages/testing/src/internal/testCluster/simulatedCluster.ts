@@ -1,8 +1,7 @@
 /**
- * A cluster of real nodes in a simulation. Each node is a process on a disk that survives it, and one network connects
- * them.
+ * A simulated cluster of real nodes. Each node is a process with a disk that outlives it, and all share one network.
  *
- * `inspect` compares what the nodes report and what their disks hold. The answers to clients are checked elsewhere.
+ * `inspect` compares the nodes' statuses and disks. Responses to clients are checked elsewhere.
  */
 import type { Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
@@ -24,12 +23,12 @@ import type * as Simulation from "../../Simulation.ts"
 import { SimulatedHost } from "../simulation/simulatedHost.ts"
 import * as Backup from "./backup.ts"
 import { Disks } from "./disks.ts"
-import { type Release, Releases } from "./nodeVersions.ts"
+import { type Release, NodeVersions } from "./nodeVersions.ts"
 import type { Restoration } from "./restoreCheck.ts"
 import { Web } from "./simulatedHttp.ts"
 import { until } from "./waitUntil.ts"
 
-/** The storage and the transport of a node. The layers are built anew whenever the node starts. */
+/** A node's storage and transport. The layers are rebuilt on every start. */
 export interface Ground {
   readonly storage: Layer.Layer<Storage>
   readonly transport: Layer.Layer<Transport>
@@ -37,25 +36,25 @@ export interface Ground {
   readonly killed: Effect.Effect<void>
 }
 
-/** What a member may be besides a plain voter. */
+/** The optional attributes of a member. */
 export type Traits = Pick<Membership.Member, "priority" | "isWitness" | "metadata">
 
 export interface Options<Self> {
-  /** From the earliest to the newest. The nodes begin with the earliest one. */
+  /** The versions, oldest first. Nodes start on the oldest. */
   readonly releases: ReadonlyArray<Release<Self>>
-  /** The service that faults find on a running node. */
+  /** The service that is exposed to faults as `Running.service`. */
   readonly key?: Context.Key<Self, unknown>
-  /** The founders. */
+  /** The initial members. */
   readonly ids: ReadonlyArray<string>
-  /** By id. */
+  /** Member attributes by node ID. */
   readonly traits: Readonly<Record<string, Traits>>
   readonly config: Partial<RaftConfig.Options>
   readonly ground:
-    | ((id: string, arena: Pick<SimulatedCluster<Self>, "network" | "latency">) => Effect.Effect<Ground>)
+    | ((id: string, cluster: Pick<SimulatedCluster<Self>, "network" | "latency">) => Effect.Effect<Ground>)
     | undefined
-  /** Nodes that are no members yet. */
+  /** Nodes that are not members yet. */
   readonly spares?: ReadonlyArray<string>
-  /** A node has ended by itself. Without this function its process goes on, and `inspect` returns the reason. */
+  /** Called when a node exits on its own. If omitted, its process keeps running and `inspect` returns the reason. */
   readonly onEnd?: (id: string, exit: Exit.Exit<void, unknown>) => Effect.Effect<void, never, Simulation.Simulation>
 }
 
@@ -65,85 +64,85 @@ export interface Running<Self> {
   readonly services: Context.Context<Self | Raft.Raft>
   readonly service: unknown
   readonly raft: Raft.Raft["Service"]
-  /** Answers a request of a client over HTTP, in the process of the node. */
+  /** Handles an HTTP client's request in the node's process. */
   readonly answer: (request: string) => Effect.Effect<string>
 }
 
 export class SimulatedCluster<Self> {
   readonly network: MemoryNetwork.MemoryNetwork["Service"]
-  /** All nodes, running or not. A node whose disk is lost for good makes way for a new one. */
+  /** All nodes, running or not. A node that permanently loses its disk is replaced by a new one. */
   ids: ReadonlyArray<string>
   readonly nodes = new Map<string, Running<Self>>()
-  /** The longest time that a write takes on the disk of each node, in milliseconds. The default is 0. */
+  /** The maximum write latency of each node's disk, in milliseconds. Default: 0. */
   readonly latency = new Map<string, number>()
-  /** The names of the programs outside of the cluster. */
+  /** The names of the remote clients. */
   readonly clients: Array<string> = []
   readonly web = new Web(this)
-  readonly releases: Releases<Self>
-  /** The clients that were answered since the members have changed. */
+  readonly releases: NodeVersions<Self>
+  /** The clients that have received a response since the last member replacement. */
   readonly answered = new Set<string>()
-  /** The name of the cluster. A restoration gives it another one. */
+  /** The cluster name, which a restore changes. */
   cluster = "raft"
   readonly restorations: Array<Restoration> = []
-  /** A place between the last event in the history of the clients and the next one. */
-  placeInHistory: () => number = () => 0
-  /** The marks that an operator has given to members, and those of changes that were refused. */
+  /** Returns an order number between the last event of the client history and the next one. */
+  historyPosition: () => number = () => 0
+  /** The number of markers that operators have used, and the markers of rejected changes. */
   marks = 0
-  readonly refused = new Set<string>()
-  private strangers = 0
+  readonly rejected = new Set<string>()
+  private sessionCount = 0
   private readonly options: Options<Self>
-  /** The machines of all nodes and of the programs outside. */
+  /** The hosts of all nodes and remote clients. */
   private readonly hosts = new Map<string, SimulatedHost>()
   /** Undefined if the caller provides the storage. */
   readonly disks: Disks | undefined
   private readonly grounds = new Map<string, Ground>()
   private readonly witnesses: Set<string>
-  /** How many new nodes have taken the place of lost ones. */
-  private successions = 0
-  /** Nodes with a write under way. Until it ends, the disk may hold entries that the node has replaced. */
+  /** The number of replacement nodes so far. */
+  private replacements = 0
+  /** Nodes with a write in flight. Until it completes, the disk may hold entries that the node has replaced. */
   private readonly writing = new Set<string>()
   /** The leader of each term. */
   private readonly leaders = new Map<number, string>()
   /** The committed entry at each index: its term, and its kind and bytes. */
   private readonly committed = new Map<number, readonly [term: number, content: string]>()
-  /** Up to which entry the pieces of each log were compared. Pieces never change. */
+  /** The last compared index in each slab of each log. Slabs are immutable. */
   private readonly compared = new Map<string, WeakMap<Entries.Entries, number>>()
 
   constructor(options: Options<Self>, seed: number) {
     this.options = options
-    this.releases = new Releases(options.releases)
+    this.releases = new NodeVersions(options.releases)
     this.ids = [...options.ids, ...options.spares ?? []]
     this.witnesses = new Set(options.ids.filter((id) => options.traits[id]?.isWitness === true))
     this.disks = options.ground === undefined ? new Disks(this) : undefined
     this.network = MemoryNetwork.make({ seed })
   }
 
-  /** Gives up a node and its disk. Returns the name of a new node, which is described like the old one. */
+  /** Retires a node and its disk. Returns the ID of a new node with the same attributes. */
   replaceByNew(id: string): string {
-    const successor = `n${this.options.ids.length + ++this.successions}`
+    const successor = `n${this.options.ids.length + ++this.replacements}`
     this.ids = this.ids.map((each) => each === id ? successor : each)
     if (this.witnesses.has(id)) this.witnesses.add(successor)
     this.releases.inherit(id, successor)
     return successor
   }
 
-  /** Each client must be answered once more before it can know the new members. */
+  /** Records a member replacement. Each client needs one more response to get the new member list. */
   membersChanged(): void {
     this.answered.clear()
   }
 
-  /** Whether all clients outside can know the members. */
+  /** Whether every remote client may have the current member list. */
   get clientsKnowMembers(): boolean {
     return this.clients.every((name) => this.answered.has(name))
   }
 
-  /** A new node knows no members, and waits until it is added. */
+  /** Returns a node's initial members. A new node has none, and waits to be added. */
   private bootstrapOf(id: string): { readonly members: ReadonlyArray<Membership.Member> } | undefined {
     const { ids, traits } = this.options
     return ids.includes(id) ? { members: ids.map((each) => ({ ...traits[each], id: each, address: each })) } : undefined
   }
 
-  /** Starts a node on its disk, unless it runs already. */
+  /** Starts a node on its disk, unless it is already running. */
   readonly start = Effect.fnUntraced({ self: this }, function*(id: string) {
     if (this.hosts.get(id)?.process !== undefined || !this.ids.includes(id)) return
     const ground = this.grounds.get(id) ?? (yield* this.makeGround(id))
@@ -154,7 +153,7 @@ export class SimulatedCluster<Self> {
       Layer.provide([ground.storage, ground.transport]),
       Layer.provide(Layer.orDie(RaftConfig.layer(config)))
     )
-    const life = Effect.gen({ self: this }, function*() {
+    const main = Effect.gen({ self: this }, function*() {
       const services = yield* Layer.build(Layer.fresh(node))
       const service = key && Context.get(services, key)
       const run = yield* FiberSet.makeRuntime<never, void, never>()
@@ -168,16 +167,16 @@ export class SimulatedCluster<Self> {
       this.nodes.set(id, { id, services, service, raft, answer })
       return yield* onEnd === undefined ? Effect.never : Effect.flatMap(raft.stopped, (reason) => Effect.fail(reason))
     })
-    yield* this.spawn(id, life)
+    yield* this.spawn(id, main)
   })
 
-  /** Starts a program outside of the cluster. */
+  /** Starts a remote client. */
   join(name: string, program: Effect.Effect<void, unknown, Scope.Scope>) {
     this.clients.push(name)
     return this.spawn(name, program)
   }
 
-  /** Starts a process on the machine of this name. */
+  /** Starts a process on the named host. */
   private readonly spawn = Effect.fnUntraced({ self: this }, function*(
     name: string,
     program: Effect.Effect<void, unknown, Scope.Scope>
@@ -198,64 +197,64 @@ export class SimulatedCluster<Self> {
     return onEnd(name, exit)
   }
 
-  /** The machine of a node, once it was started. */
+  /** Returns a node's host, once the node has been started. */
   readonly host = (id: string): SimulatedHost | undefined => this.hosts.get(id)
 
-  /** The process of a node is gone, and has closed nothing. */
+  /** Cleans up after a killed process, which closed nothing itself. */
   private removed(id: string): Effect.Effect<void> {
     return Effect.andThen(this.network.kill(id), Effect.suspend(() => this.grounds.get(id)?.killed ?? Effect.void))
   }
 
-  /** Stops a node, and starts it with another release. */
+  /** Restarts a node with a random version. */
   readonly upgrade = Effect.fnUntraced({ self: this }, function*(id: string) {
     yield* this.stop(id)
     yield* this.releases.change(id, this.ids)
     yield* this.start(id)
   })
 
-  /** Opens so many sessions that the cluster forgets all others. It keeps 16,384 of them. */
+  /** Opens enough sessions to evict all existing ones. The session table holds 16,384. */
   readonly crowd: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
     const node = yield* this.leader
     if (node === undefined) return
-    for (let count = 0; count < 16_400; count += 1025) yield* this.greet(node, 1025)
+    for (let count = 0; count < 16_400; count += 1025) yield* this.openSessions(node, 1025)
   })
 
-  /** Opens so many sessions. Each takes an entry of the log, and changes no service. */
-  private readonly greet = Effect.fnUntraced({ self: this }, function*({ answer }: Running<Self>, count: number) {
-    const keys = Array.from({ length: count }, () => (++this.strangers).toString(16).padStart(16, "1"))
+  /** Opens `count` sessions. Each adds a log entry and changes no service state. */
+  private readonly openSessions = Effect.fnUntraced({ self: this }, function*({ answer }: Running<Self>, count: number) {
+    const keys = Array.from({ length: count }, () => (++this.sessionCount).toString(16).padStart(16, "1"))
     const open = (key: string) => answer(JSON.stringify({ do: [], key, first: 1, wait: 5000, speaks: 2 }))
     yield* Effect.forEach(keys, open, { concurrency: "unbounded", discard: true })
   })
 
-  /** Makes a backup. A moment later it kills all nodes, and restores a new cluster from the backup. */
+  /** Takes a backup, kills all nodes shortly afterwards, and restores a new cluster from the backup. */
   readonly restore: Effect.Effect<void, never, Simulation.Simulation> = Effect.gen({ self: this }, function*() {
     const { disks } = this
-    if (disks === undefined || !(yield* until(disks.areCalm))) return
+    if (disks === undefined || !(yield* until(disks.areStable))) return
     const leading = yield* this.leader
     if (leading === undefined) return
-    const begin = this.placeInHistory()
+    const start = this.historyPosition()
     const statuses = yield* Effect.forEach([...this.nodes.values()], ({ raft }) => raft.status)
     const taken = yield* Effect.option(Effect.timeout(leading.raft.snapshot, 3000))
     const backup = Backup.read(disks.of(leading.id))
-    // What was acknowledged must be in the backup.
+    // The backup must contain every acknowledged write.
     if (taken._tag === "None" || backup === undefined) return
     if (statuses.some(({ commit }) => commit > backup.snapshot.index)) return
-    const end = this.placeInHistory()
-    // The new cluster is to need long until its log has as many entries as the clients have seen.
-    yield* Effect.timeoutOption(this.greet(leading, yield* Random.nextIntBetween(0, 2000)), 5000)
+    const end = this.historyPosition()
+    // Grow the old log, so that the restored cluster takes long to reach the indexes that clients have seen.
+    yield* Effect.timeoutOption(this.openSessions(leading, yield* Random.nextIntBetween(0, 2000)), 5000)
     yield* Effect.sleep(yield* Random.nextIntBetween(0, 300))
-    const restoring = this.placeInHistory()
+    const restoring = this.historyPosition()
     const { ids } = this
     yield* Effect.forEach(ids, this.kill)
     this.cluster = `raft-${this.restorations.length + 2}`
     disks.restore(backup, this.cluster, this.restorations.length + 1)
     this.grounds.clear()
     for (const known of [this.leaders, this.committed, this.compared, this.answered]) known.clear()
-    this.restorations.push({ backup: [begin, end], restore: [restoring, this.placeInHistory()] })
+    this.restorations.push({ backup: [start, end], restore: [restoring, this.historyPosition()] })
     yield* Effect.forEach(ids, this.start)
   })
 
-  /** Moves the wall clock of a machine by so many milliseconds. */
+  /** Moves a host's wall clock by `millis`. */
   readonly setClock = (name: string, millis: number): Effect.Effect<void> =>
     Effect.sync(() => this.hosts.get(name)?.clock.jump(millis))
 
@@ -265,10 +264,10 @@ export class SimulatedCluster<Self> {
   /** Stops a node. Its finalizers run. */
   readonly stop = (id: string): Effect.Effect<void> => this.end(id, "stop")
 
-  private end(id: string, how: "kill" | "stop"): Effect.Effect<void> {
+  private end(id: string, signal: "kill" | "stop"): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.nodes.delete(id)
-      return this.hosts.get(id)?.[how] ?? Effect.void
+      return this.hosts.get(id)?.[signal] ?? Effect.void
     })
   }
 
@@ -280,10 +279,10 @@ export class SimulatedCluster<Self> {
     return Effect.suspend(() => this.hosts.get(id)?.resume ?? Effect.void)
   }
 
-  /** The leader of the newest term, if there is one. */
+  /** The leader of the newest term, if any. */
   readonly leader: Effect.Effect<Running<Self> | undefined> = Effect.suspend(() => this.leaderAmong(() => true))
 
-  /** The same, among some of the nodes. */
+  /** Returns the leader of the newest term among the nodes that match `has`. */
   readonly leaderAmong = (has: (id: string) => boolean): Effect.Effect<Running<Self> | undefined> =>
     Effect.map(Effect.forEach([...this.nodes.values()], ({ raft }) => raft.status), (statuses) => {
       const leading = statuses.filter(({ id, role }) => role === "leader" && has(id))
@@ -291,27 +290,27 @@ export class SimulatedCluster<Self> {
       return leading[0] === undefined ? undefined : this.nodes.get(leading[0].id)
     })
 
-  /** Waits until a process has ended. */
+  /** Waits until a process has exited. */
   readonly ended = (name: string): Effect.Effect<Exit.Exit<void, unknown>> =>
     this.hosts.get(name)?.ended ?? Effect.succeed(Exit.void)
 
-  /** Checks every node. Returns the first fault. */
+  /** Checks the safety properties on every node. Returns the first violation. */
   readonly inspect = Effect.fnUntraced({ self: this }, function*() {
     const running = [...this.nodes.values()]
     for (const { id, raft } of running) {
       const { commit, members, membershipIndex, role, stopped, term } = yield* raft.status
-      // What is not committed yet may still be taken back.
+      // An uncommitted membership may still be rolled back.
       const marks = membershipIndex > commit ? [] : members.map(({ metadata }) => metadata?.["mark"] ?? "")
-      const refused = marks.find((mark) => this.refused.has(mark))
-      if (refused !== undefined) return `${id} has change ${refused} of the members, which was refused`
-      if (stopped !== undefined) return `${id} has stopped itself: ${stopped.message}`
+      const rejected = marks.find((mark) => this.rejected.has(mark))
+      if (rejected !== undefined) return `${id} committed membership change ${rejected}, which was reported as rejected`
+      if (stopped !== undefined) return `${id} stopped with a fatal error: ${stopped.message}`
       if (role === "leader") {
         const other = this.leaders.get(term) ?? id
-        if (other !== id) return `${other} and ${id} led term ${term}`
+        if (other !== id) return `${other} and ${id} were both leader in term ${term}`
         this.leaders.set(term, id)
       }
-      const fault = this.compare(id, commit)
-      if (fault !== undefined) return fault
+      const violation = this.compare(id, commit)
+      if (violation !== undefined) return violation
     }
     return undefined
   })
@@ -332,7 +331,7 @@ export class SimulatedCluster<Self> {
         const content = `${Entries.kindAt(slab, index)}/${Entries.payloadAt(slab, index)}`
         const before = this.committed.get(index)
         if (before !== undefined && (before[0] !== term || (!isWitness && before[1] !== content))) {
-          return `${id} has committed something else than another node at ${index}`
+          return `${id} and another node committed different entries at index ${index}`
         }
         if (!isWitness) this.committed.set(index, [term, content])
       }
@@ -343,14 +342,14 @@ export class SimulatedCluster<Self> {
   private makeGround(id: string): Effect.Effect<Ground> {
     if (this.options.ground !== undefined) return this.options.ground(id, this)
     const { disks } = this
-    if (disks === undefined) throw new Error("there is neither a ground nor a disk")
+    if (disks === undefined) throw new Error("the node has neither a custom storage nor an in-memory disk")
     return Effect.sync(() => {
       const disk = disks.of(id)
       const latency = Effect.suspend(() => {
-        const longest = this.latency.get(id) ?? 0
-        return longest === 0
+        const max = this.latency.get(id) ?? 0
+        return max === 0
           ? Effect.void
-          : Effect.flatMap(Random.nextIntBetween(0, longest), (millis) => Effect.sleep(millis))
+          : Effect.flatMap(Random.nextIntBetween(0, max), (millis) => Effect.sleep(millis))
       })
       const transport = Layer.provide(
         MemoryNetwork.layerTransport,

@@ -1,7 +1,7 @@
-/** How those who disturb and repair a cluster wait for it. */
+/** Polling helper for faults and repairs. */
 import * as Effect from "effect/Effect"
 
-/** Waits until an effect returns something else than 0 or `false`, for at most ten seconds. Returns the last result. */
+/** Polls an effect until its result is neither 0 nor `false`, for at most ten seconds. Returns the last result. */
 export const until = <A extends number | boolean>(effect: Effect.Effect<A>): Effect.Effect<A> =>
   Effect.gen(function*() {
     for (let waited = 0;; waited += 50) {

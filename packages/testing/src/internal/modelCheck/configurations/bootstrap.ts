@@ -1,21 +1,22 @@
 /**
- * What the model checker looks at where nodes with empty logs found a cluster, or must not, and where an older cluster
- * gets an origin.
+ * Model checker configurations for bootstrap, and for assigning a cluster ID (`origin`) to an older cluster.
  *
- * In each of them clusters have an origin. Nodes introduce themselves as soon as they can reach each other, as with a
- * transport that greets them; messages after that may be lost.
+ * Cluster IDs are enabled in all of them. Nodes complete a handshake as soon as they can reach each other; later
+ * messages may be lost.
  *
  * @since 0.1.0
  */
 import type { Configuration } from "../../../ModelCheck.ts"
 
 /**
+ * Three nodes bootstrap a cluster while nodes crash.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const founding: Configuration = {
   name: "founding",
-  about: "three nodes found a cluster with an origin, and crash meanwhile",
+  about: "three nodes bootstrap a cluster with a cluster ID while nodes crash",
   setup: ["origins drawn", "node n1 n2 n3"],
   allowance: { timeouts: 3, crashes: 1, losses: 1 },
   isOrdered: true,
@@ -23,12 +24,14 @@ export const founding: Configuration = {
 }
 
 /**
+ * Two nodes and a witness bootstrap a cluster while nodes crash.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const foundingWithWitness: Configuration = {
   name: "founding-witness",
-  about: "two nodes and a witness found a cluster, and crash meanwhile",
+  about: "two nodes and a witness bootstrap a cluster while nodes crash",
   setup: ["origins drawn", "node n1 n2 n3*"],
   allowance: { timeouts: 3, crashes: 1 },
   isOrdered: true,
@@ -36,14 +39,14 @@ export const foundingWithWitness: Configuration = {
 }
 
 /**
- * n3 was given a longer list. It is corrected when the cluster recovers.
+ * Bootstrap with conflicting initial members: n3 has a longer list, which is corrected during recovery.
  *
  * @category configurations
  * @since 0.1.0
  */
 export const foundersDiffer: Configuration = {
   name: "founders-differ",
-  about: "one of three founders was given another list, which is corrected in the end",
+  about: "one of three initial members has a different member list, which is corrected during recovery",
   setup: ["origins drawn", "node n1 n2 voters=n1,n2,n3", "node n3 voters=n1,n2,n3,n4"],
   allowance: { timeouts: 3, crashes: 1 },
   isOrdered: true,
@@ -51,14 +54,14 @@ export const foundersDiffer: Configuration = {
 }
 
 /**
- * n2 and n3 are a majority of the list that they were given, and belong to no cluster.
+ * A cluster of one and two new nodes, n2 and n3, which are a majority of their configured initial members.
  *
  * @category configurations
  * @since 0.1.0
  */
 export const grownByConfiguration: Configuration = {
   name: "grown-by-configuration",
-  about: "a cluster of one exists, and two new nodes were given a list of three",
+  about: "a cluster of one exists, and two new nodes are configured with three initial members",
   setup: ["origins drawn", "node n1", "timeout n1", "node n2 n3 voters=n1,n2,n3", "deliver"],
   allowance: { timeouts: 2, crashes: 1, losses: 1 },
   wishes: ["change ? add-voter n2"],
@@ -67,14 +70,14 @@ export const grownByConfiguration: Configuration = {
 }
 
 /**
- * The log has no origin yet. n3 runs a program that cannot read one, and gets the new program at any time.
+ * A log format upgrade: the log has no cluster ID, and n3 cannot read one until it is upgraded at an arbitrary time.
  *
  * @category configurations
  * @since 0.1.0
  */
 export const upgrade: Configuration = {
   name: "upgrade",
-  about: "an older cluster gets an origin once all its members run a program that can read it",
+  about: "an older cluster gets a cluster ID once all members run a version that can read it",
   setup: ["origins drawn", "reads n3 format 0", "node n1 n2 n3 term=1 log=1@1 commit=1"],
   allowance: { timeouts: 2, crashes: 1, proposals: 1 },
   wishes: ["reads n3 format 1"],

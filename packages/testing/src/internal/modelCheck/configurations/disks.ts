@@ -1,5 +1,5 @@
 /**
- * Configurations of the model checker for snapshots and for disks that lose data.
+ * Model checker configurations for snapshots and for disks that lose data.
  *
  * @since 0.1.0
  */
@@ -12,8 +12,8 @@ const behind = [
   "node n3 voters=n1,n2,n3 term=1 log=1@1"
 ]
 
-/** n1 leads. n3 was cut off, and n1 asks it how much of the snapshot it has. */
-const away = [
+/** n1 is leader. n3 was partitioned, and n1 is probing how much of the snapshot it has. */
+const partitioned = [
   "settings snapshotEntries=2 entriesKept=0 snapshotChunkBytes=2 maxChunksInFlight=2",
   ...behind.slice(1),
   "isolate n3",
@@ -25,30 +25,36 @@ const away = [
 ]
 
 /**
+ * A follower receives a snapshot in chunks while leaders change.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const snapshots: Configuration = {
   name: "snapshots",
   about: "a follower receives a snapshot in chunks while leaders change",
-  setup: away,
+  setup: partitioned,
   allowance: { timeouts: 1, losses: 1 },
   isOrdered: true
 }
 
 /**
+ * Snapshot chunks are reordered and duplicated while a command is committed.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const snapshotsInDisorder: Configuration = {
   name: "snapshots-disorder",
-  about: "chunks of a snapshot are reordered and repeated while a command is committed",
-  setup: away,
+  about: "snapshot chunks are reordered and duplicated while a command is committed",
+  setup: partitioned,
   allowance: { proposals: 1, repetitions: 1 },
   maxFlights: 6
 }
 
 /**
+ * A snapshot is installed on a slow disk, and the node may crash before it is complete.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -57,7 +63,7 @@ export const snapshotsOnSlowDisks: Configuration = {
   about: "a snapshot is installed on a slow disk, and the node may crash before it is complete",
   setup: [
     "settings snapshotEntries=2 entriesKept=0 snapshotChunkBytes=1 maxChunksInFlight=2",
-    ...away.slice(1),
+    ...partitioned.slice(1),
     "disk n3 slow"
   ],
   allowance: { heartbeats: 1, crashes: 1, losses: 1 },
@@ -65,7 +71,7 @@ export const snapshotsOnSlowDisks: Configuration = {
 }
 
 /**
- * n1 and n3 have committed an entry that n2 lacks.
+ * A disk is corrupted detectably after n1 and n3 have committed an entry that n2 lacks.
  *
  * @category configurations
  * @since 0.1.0
@@ -80,15 +86,15 @@ export const damagedDisk: Configuration = {
 }
 
 /**
- * n3 lacks an entry that was committed with its vote, and learns this from n1. It does not restart: it would forget
- * this.
+ * n3 has undetectably lost an acknowledged, committed entry, and n1 has reported the loss. n3 does not restart, which
+ * would discard that report.
  *
  * @category configurations
  * @since 0.1.0
  */
 export const tornDisk: Configuration = {
   name: "torn-disk",
-  about: "a disk has lost committed entries without a trace, while leaders change",
+  about: "a disk loses committed entries, undetectably, while leaders change",
   setup: [
     "node n1 n2 n3",
     "timeout n1",
@@ -108,7 +114,7 @@ export const tornDisk: Configuration = {
 }
 
 /**
- * The members know each other's disks. Then a node restarts with another disk, which is empty.
+ * A node restarts with an empty disk after all disk IDs were recorded.
  *
  * @category configurations
  * @since 0.1.0

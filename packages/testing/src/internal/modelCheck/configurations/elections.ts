@@ -1,16 +1,16 @@
-/** Configurations of the model checker for elections. */
+/** Model checker configurations for leader election. */
 import type { Configuration } from "../../../ModelCheck.ts"
 import { slowDisks, three } from "./setups.ts"
 
 /**
- * Three nodes stand for election up to term 3.
+ * Three nodes run elections up to term 3.
  *
  * @category configurations
  * @since 0.1.0
  */
 export const election: Configuration = {
   name: "election",
-  about: "three nodes stand for election up to term 3",
+  about: "three nodes run elections up to term 3",
   setup: three,
   allowance: { timeouts: 3, losses: 1 },
   isOrdered: true,
@@ -18,7 +18,7 @@ export const election: Configuration = {
 }
 
 /**
- * n1 is a candidate in term 2, while a vote of term 1 is still on its way to it.
+ * n1 is a candidate in term 2 while a vote for it from term 1 is still in flight.
  *
  * @category configurations
  * @since 0.1.0
@@ -46,36 +46,42 @@ export const candidates: Configuration = {
 }
 
 /**
+ * Nodes crash and restart during an election.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const electionWithCrashes: Configuration = {
   name: "election-crashes",
-  about: "nodes crash and come back while they elect a leader",
+  about: "nodes crash and restart during an election",
   setup: three,
   allowance: { timeouts: 2, crashes: 1 },
   isOrdered: true
 }
 
 /**
+ * Election messages are reordered, and one is duplicated.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const electionInDisorder: Configuration = {
   name: "election-disorder",
-  about: "messages of an election are reordered, and one is repeated",
+  about: "election messages are reordered, and one is duplicated",
   setup: three,
   allowance: { timeouts: 2, repetitions: 1 },
   maxFlights: 5
 }
 
 /**
+ * Votes are written to slow disks, and crashes lose pending writes.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const electionOnSlowDisks: Configuration = {
   name: "election-slow-disks",
-  about: "votes reach the disk slowly, and crashes lose unfinished writes",
+  about: "votes are written to slow disks, and crashes lose pending writes",
   setup: [...three, ...slowDisks],
   allowance: { timeouts: 2, crashes: 1 },
   isOrdered: true,
@@ -83,6 +89,8 @@ export const electionOnSlowDisks: Configuration = {
 }
 
 /**
+ * One of three nodes is a witness, and leaders change while a command is replicated.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -103,7 +111,7 @@ export const witness: Configuration = {
  */
 export const priorities: Configuration = {
   name: "priorities",
-  about: "the node with the highest priority lacks a committed entry, and one with priority 0 never stands",
+  about: "the node with the highest priority lacks a committed entry, and one with priority 0 never starts an election",
   setup: [
     "node n1^2 voters=n1^2,n2,n3^0 term=1 log=1@1",
     "node n2 n3^0 voters=n1^2,n2,n3^0 term=1 log=1-2@1 commit=2"

@@ -1,8 +1,10 @@
-/** Configurations of the model checker for changes of membership and transfers of leadership. */
+/** Model checker configurations for membership changes and leadership transfers. */
 import type { Configuration } from "../../../ModelCheck.ts"
 import { led } from "./setups.ts"
 
 /**
+ * A voter is removed while leaders change.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -16,6 +18,8 @@ export const membership: Configuration = {
 }
 
 /**
+ * The leader of two nodes is removed or demoted, and may crash.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -29,12 +33,14 @@ export const removedLeader: Configuration = {
 }
 
 /**
+ * A node joins, catches up and becomes a voter while nodes crash.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const joining: Configuration = {
   name: "joining",
-  about: "a node joins, catches up and becomes a voter, and nodes crash meanwhile",
+  about: "a node joins, catches up and becomes a voter while nodes crash",
   setup: ["node n1 n2", "node n3 joins", "timeout n1", "deliver"],
   allowance: { timeouts: 1, crashes: 1 },
   wishes: ["change ? add-voter n3"],
@@ -42,6 +48,8 @@ export const joining: Configuration = {
 }
 
 /**
+ * All voters are replaced in one change, by joint consensus.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -55,7 +63,7 @@ export const replacement: Configuration = {
 }
 
 /**
- * n1 wants to replace n2 by n3. Before n3 has caught up, one of the two is removed.
+ * n1 starts to replace n2 with n3, and one of the two is removed before n3 has caught up.
  *
  * @category configurations
  * @since 0.1.0
@@ -70,14 +78,14 @@ export const waitingReplacement: Configuration = {
 }
 
 /**
- * All voters were replaced while n2 was away. It is back, and knows none of the present members.
+ * n2 restarts after all voters were replaced, and has none of the current members in its log.
  *
  * @category configurations
  * @since 0.1.0
  */
 export const removedWhileAway: Configuration = {
   name: "removed-while-away",
-  about: "a node comes back after all members were replaced, and learns it from a former member",
+  about: "a node restarts after all members were replaced, and a former member reports its removal",
   setup: [
     "origins drawn",
     "node n1 n2 n3",
@@ -95,12 +103,14 @@ export const removedWhileAway: Configuration = {
 }
 
 /**
+ * Leadership is transferred while a command is proposed and other nodes start elections.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const transfer: Configuration = {
   name: "transfer",
-  about: "leadership is transferred while a command is proposed and other nodes stand for election",
+  about: "leadership is transferred while a command is proposed and other nodes start elections",
   setup: led,
   allowance: { timeouts: 1, proposals: 1 },
   wishes: ["transfer ? to n2 within 1"],
@@ -108,14 +118,14 @@ export const transfer: Configuration = {
 }
 
 /**
- * n2 may be the better successor or wait as well.
+ * A leader with a blocked state machine transfers leadership. n2 may be the better target, or be blocked too.
  *
  * @category configurations
  * @since 0.1.0
  */
 export const succession: Configuration = {
   name: "succession",
-  about: "a leader whose state machine waits for another release hands over, while other nodes stand for election",
+  about: "a leader whose state machine needs a newer version transfers leadership while other nodes start elections",
   setup: led,
   allowance: { timeouts: 1, proposals: 1 },
   wishes: ["machine ? waits", "machine n2 waits"],

@@ -1,14 +1,16 @@
-/** Configurations of the model checker for reads. */
+/** Model checker configurations for reads. */
 import type { Configuration } from "../../../ModelCheck.ts"
 import { led } from "./setups.ts"
 
 /**
+ * Any node serves linearizable reads while leaders change.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const reads: Configuration = {
   name: "reads",
-  about: "any node is asked for reads while leaders change",
+  about: "any node serves reads while leaders change",
   setup: led,
   allowance: { timeouts: 1, reads: 2 },
   readers: "all",
@@ -16,26 +18,28 @@ export const reads: Configuration = {
 }
 
 /**
+ * A leader serves lease reads while other nodes are elected.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const leases: Configuration = {
   name: "leases",
-  about: "a leader reads by its lease while other nodes become leaders",
+  about: "a leader serves lease reads while other nodes are elected",
   setup: led,
   allowance: { timeouts: 1, heartbeats: 1, leaseReads: 1 },
   isOrdered: true
 }
 
 /**
- * n1 restarted with an election timeout four times as long as that of n2 and n3, and leads.
+ * Lease reads on n1, which restarted with four times the election timeout of n2 and n3 and is leader.
  *
  * @category configurations
  * @since 0.1.0
  */
 export const leasesWithOtherSettings: Configuration = {
   name: "leases-settings",
-  about: "a leader with a longer election timeout than the others reads by its lease while they stand for election",
+  about: "a leader with a longer election timeout than its peers serves lease reads while they start elections",
   setup: [
     "origins drawn",
     ...led,
@@ -53,12 +57,14 @@ export const leasesWithOtherSettings: Configuration = {
 }
 
 /**
+ * A leader serves lease reads during a leadership transfer.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const leasesInTransfers: Configuration = {
   name: "leases-transfer",
-  about: "a leader reads by its lease while leadership is transferred",
+  about: "a leader serves lease reads during a leadership transfer",
   setup: led,
   allowance: { timeouts: 1, leaseReads: 1 },
   wishes: ["transfer ? to n2 within 1"],

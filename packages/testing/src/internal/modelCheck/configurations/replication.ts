@@ -1,4 +1,4 @@
-/** Configurations of the model checker for replication and durability. */
+/** Model checker configurations for replication and durability. */
 import type { Configuration } from "../../../ModelCheck.ts"
 import { led, slowDisks } from "./setups.ts"
 
@@ -10,6 +10,8 @@ const divided = [
 ]
 
 /**
+ * A leader replicates commands while another is elected, and a message is lost.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -22,18 +24,22 @@ export const replication: Configuration = {
 }
 
 /**
+ * Entries and replies are reordered, and one message is duplicated.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const replicationInDisorder: Configuration = {
   name: "replication-disorder",
-  about: "entries and replies are reordered, and one message is repeated",
+  about: "entries and replies are reordered, and one message is duplicated",
   setup: led,
   allowance: { proposals: 2, heartbeats: 1, repetitions: 1 },
   maxFlights: 6
 }
 
 /**
+ * Some nodes have entries of older terms, as in figure 3.7.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -60,18 +66,22 @@ export const olderTerms: Configuration = {
 }
 
 /**
+ * A node with a longer but older log starts an election.
+ *
  * @category configurations
  * @since 0.1.0
  */
 export const longerLogs: Configuration = {
   name: "longer-logs",
-  about: "a node whose log is longer and older stands for election",
+  about: "a node with a longer but older log starts an election",
   setup: divided,
   allowance: { timeouts: 2 },
   isOrdered: true
 }
 
 /**
+ * A leader repairs a log that is longer and older than its own.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -84,6 +94,8 @@ export const divergence: Configuration = {
 }
 
 /**
+ * Commands are written to slow disks, and a node crashes after some of the writes.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -97,6 +109,8 @@ export const durability: Configuration = {
 }
 
 /**
+ * A cluster of two with slow disks, crashes and lost messages.
+ *
  * @category configurations
  * @since 0.1.0
  */
@@ -110,6 +124,8 @@ export const pair: Configuration = {
 }
 
 /**
+ * The leader of five nodes commits a command while another is elected.
+ *
  * @category configurations
  * @since 0.1.0
  */

@@ -1,4 +1,4 @@
-/** Which messages a runner gets, and when. */
+/** `MessageStorageTest` cases for message delivery. */
 import { assert } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import type { EntityAddress } from "effect/cluster/EntityAddress"
@@ -11,12 +11,12 @@ const ann = Fixtures.address("User", "ann", 1)
 const bob = Fixtures.address("User", "bob", 2)
 const idsOf = (messages: ReadonlyArray<Message.Incoming<never>>) => messages.map(({ envelope }) => envelope.requestId)
 
-/** Saves plain requests, and returns their ids. */
+/** Saves plain requests and returns their IDs. */
 const send = Effect.fnUntraced(function*(...to: ReadonlyArray<EntityAddress>) {
   const storage = yield* MessageStorage
-  const letters = yield* Fixtures.make
+  const fixtures = yield* Fixtures.make
   return yield* Effect.forEach(to, (address) => {
-    const message = letters.plain(address)
+    const message = fixtures.plain(address)
     return Effect.as(storage.saveRequest(message), message.envelope.requestId)
   })
 })
@@ -25,7 +25,7 @@ const shards = [ann.shardId, bob.shardId]
 
 export const deliveryCases = [
   [
-    "delivers requests in the order in which they were saved, to the runner of their shard",
+    "delivers requests to the runner of their shard, in the order they were saved",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
       const [first, second, third] = yield* send(bob, ann, bob)
@@ -34,7 +34,7 @@ export const deliveryCases = [
     })
   ],
   [
-    "delivers a message once, and again when it is given back by its id, its address or its shard",
+    "delivers a message once, and again after a reset by ID, address or shard",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
       const ids = yield* send(ann, ann)
@@ -52,7 +52,7 @@ export const deliveryCases = [
     })
   ],
   [
-    "keeps what a limit leaves out for the next read",
+    "returns messages beyond the limit in the next read",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
       const ids = yield* send(ann, bob, ann)
@@ -61,7 +61,7 @@ export const deliveryCases = [
     })
   ],
   [
-    "delivers the messages of certain addresses alone, and none for no address",
+    "filters messages by address, and delivers none for an empty address list",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
       const [, second] = yield* send(ann, bob)
@@ -70,7 +70,7 @@ export const deliveryCases = [
     })
   ],
   [
-    "delivers a request at its time, not before",
+    "does not deliver a scheduled request before it is due",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
       const time = (yield* Clock.currentTimeMillis) + 20_000
@@ -85,7 +85,7 @@ export const deliveryCases = [
     })
   ],
   [
-    "delivers an interrupt behind its request",
+    "delivers an interrupt after its request",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
       const [id = assert.fail()] = yield* send(ann)

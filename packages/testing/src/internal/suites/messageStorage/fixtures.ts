@@ -1,4 +1,4 @@
-/** Requests and replies of Effect Cluster, as the tests of message storages need them. */
+/** Effect Cluster requests and replies for `MessageStorageTest`. */
 import * as DeliverAt from "effect/cluster/DeliverAt"
 import * as EntityAddress from "effect/cluster/EntityAddress"
 import * as EntityId from "effect/cluster/EntityId"
@@ -32,7 +32,7 @@ const Plain = Rpc.make("Plain", { payload: { value: Schema.Int }, success: Schem
 const WithKey = Rpc.make("WithKey", { payload: Keyed, success: Schema.Int })
 const Many = Rpc.make("Many", { success: RpcSchema.Stream(Schema.Int, Schema.Never) })
 
-/** An entity: its type, its name, and the number of its shard. */
+/** Returns the address of an entity from its type, name and shard number. */
 export const address = (type: string, name: string, shard = 1): EntityAddress.EntityAddress =>
   EntityAddress.make({
     entityType: EntityType.make(type),
@@ -54,7 +54,7 @@ const outgoing = <R extends Rpc.Any>(
     annotations: Context.empty()
   })
 
-/** Makes requests and replies with new ids. */
+/** A factory for requests and replies with new IDs. */
 export const make = Effect.map(Snowflake.makeGenerator, (ids) => {
   const next = () => ids.nextUnsafe()
   const common = (to: EntityAddress.EntityAddress) => ({ requestId: next(), address: to, headers: Headers.empty })

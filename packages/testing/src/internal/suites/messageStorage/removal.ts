@@ -1,4 +1,4 @@
-/** How requests are forgotten. */
+/** `MessageStorageTest` cases for deleting requests. */
 import { assert } from "@effect/vitest"
 import * as Clock from "effect/Clock"
 import { MessageStorage } from "effect/cluster/MessageStorage"
@@ -10,17 +10,17 @@ const bob = Fixtures.address("User", "bob")
 
 export const removalCases = [
   [
-    "finds the requests to an address by their tag, on every shard, and clears them",
+    "finds an address's requests by tag across shards, and clears them",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
-      const letters = yield* Fixtures.make
+      const fixtures = yield* Fixtures.make
       const moved = Fixtures.address("User", "ann", 9)
-      const [plain, keyed] = [letters.plain(ann), letters.keyed(moved, "a")]
-      // A type that begins with the same letters is another one.
-      const others = [letters.plain(bob), letters.plain(Fixtures.address("Users", "ann"))]
+      const [plain, keyed] = [fixtures.plain(ann), fixtures.keyed(moved, "a")]
+      // An entity type with the same prefix must not match.
+      const others = [fixtures.plain(bob), fixtures.plain(Fixtures.address("Users", "ann"))]
       yield* Effect.all([storage.saveRequest(plain), storage.saveRequest(keyed)])
       yield* Effect.forEach(others, (message) => storage.saveRequest(message))
-      yield* storage.saveEnvelope(letters.interrupt(ann, plain.envelope.requestId))
+      yield* storage.saveEnvelope(fixtures.interrupt(ann, plain.envelope.requestId))
       const find = (tag: string) =>
         Effect.map(
           storage.requestsForAddress({ address: ann, tag }),
@@ -35,18 +35,18 @@ export const removalCases = [
         left.map(({ envelope }) => envelope.requestId),
         others.map(({ envelope }) => envelope.requestId)
       )
-      assert.strictEqual((yield* storage.saveRequest(letters.keyed(ann, "a")))._tag, "Success")
+      assert.strictEqual((yield* storage.saveRequest(fixtures.keyed(ann, "a")))._tag, "Success")
     })
   ],
   [
-    "deletes the finished requests of a type, and keeps open ones and those that run again",
+    "deletes the completed requests of a type, and keeps pending and restarted ones",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
-      const letters = yield* Fixtures.make
-      const sent = ["done", "open", "again"].map((key) => letters.keyed(ann, key))
+      const fixtures = yield* Fixtures.make
+      const sent = ["done", "open", "again"].map((key) => fixtures.keyed(ann, key))
       yield* Effect.forEach(sent, (message) => storage.saveRequest(message))
       const [done = assert.fail(), , again = assert.fail()] = sent.map(({ envelope }) => envelope.requestId)
-      yield* Effect.forEach([done, again], (id) => storage.saveReply(letters.exit(id)))
+      yield* Effect.forEach([done, again], (id) => storage.saveReply(fixtures.exit(id)))
       yield* storage.clearReplies(again)
       yield* Effect.sleep(1000)
 
@@ -56,21 +56,21 @@ export const removalCases = [
       assert.strictEqual(yield* remove("User"), 1)
       const saved = yield* Effect.forEach(
         ["done", "open", "again"],
-        (key) => storage.saveRequest(letters.keyed(ann, key))
+        (key) => storage.saveRequest(fixtures.keyed(ann, key))
       )
       assert.deepStrictEqual(saved.map(({ _tag }) => _tag), ["Success", "Duplicate", "Duplicate"])
     })
   ],
   [
-    "deletes no more than it was asked to, and no request that was finished later",
+    "deletes at most `limit` requests, and none completed after `completedBefore`",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
-      const letters = yield* Fixtures.make
+      const fixtures = yield* Fixtures.make
       const finish = Effect.fnUntraced(function*(count: number) {
         for (let each = 0; each < count; each++) {
-          const message = letters.plain(ann)
+          const message = fixtures.plain(ann)
           yield* storage.saveRequest(message)
-          yield* storage.saveReply(letters.exit(message.envelope.requestId))
+          yield* storage.saveReply(fixtures.exit(message.envelope.requestId))
         }
       })
       yield* finish(250)
@@ -83,16 +83,16 @@ export const removalCases = [
     })
   ],
   [
-    "drops what comes for a deleted request",
+    "drops replies and envelopes for a deleted request",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
-      const letters = yield* Fixtures.make
-      const message = letters.plain(ann)
+      const fixtures = yield* Fixtures.make
+      const message = fixtures.plain(ann)
       const { requestId } = message.envelope
       yield* storage.saveRequest(message)
       yield* storage.clearAddress(ann)
-      yield* storage.saveReply(letters.exit(requestId))
-      yield* storage.saveEnvelope(letters.interrupt(ann, requestId))
+      yield* storage.saveReply(fixtures.exit(requestId))
+      yield* storage.saveEnvelope(fixtures.interrupt(ann, requestId))
       assert.deepStrictEqual(yield* storage.repliesFor([message]), [])
       assert.deepStrictEqual(yield* storage.unprocessedMessages([ann.shardId]), [])
     })

@@ -1,4 +1,4 @@
-/** What callers learn of their requests. */
+/** `MessageStorageTest` cases for replies. */
 import { assert } from "@effect/vitest"
 import { MessageStorage } from "effect/cluster/MessageStorage"
 import * as Effect from "effect/Effect"
@@ -9,22 +9,22 @@ const ann = Fixtures.address("User", "ann")
 
 export const replyCases = [
   [
-    "returns the first request and its last reply for a key that is taken, however long the key is",
+    "returns the original request and its last reply for a duplicate key of any length",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
-      const letters = yield* Fixtures.make
+      const fixtures = yield* Fixtures.make
       const key = "k".repeat(1000)
-      const first = letters.keyed(ann, key)
+      const first = fixtures.keyed(ann, key)
       const { requestId } = first.envelope
       assert.strictEqual((yield* storage.saveRequest(first))._tag, "Success")
 
-      const again = yield* storage.saveRequest(letters.keyed(ann, key))
+      const again = yield* storage.saveRequest(fixtures.keyed(ann, key))
       assert.deepInclude(again, { _tag: "Duplicate", originalId: requestId, lastReceivedReply: Option.none() })
-      assert.strictEqual((yield* storage.saveRequest(letters.keyed(ann, `${key}2`)))._tag, "Success")
+      assert.strictEqual((yield* storage.saveRequest(fixtures.keyed(ann, `${key}2`)))._tag, "Success")
 
-      const exit = letters.exit(requestId, 7)
+      const exit = fixtures.exit(requestId, 7)
       yield* storage.saveReply(exit)
-      const last = yield* storage.saveRequest(letters.keyed(ann, key))
+      const last = yield* storage.saveRequest(fixtures.keyed(ann, key))
       const reply = last._tag === "Duplicate" ? Option.getOrUndefined(last.lastReceivedReply) : undefined
       assert.strictEqual(reply?.id, exit.reply.id)
       const found = yield* storage.requestIdForPrimaryKey({ address: ann, tag: "WithKey", id: key })
@@ -32,18 +32,18 @@ export const replyCases = [
     })
   ],
   [
-    "keeps a chunk until it is acknowledged, and delivers the request no further until then",
+    "returns a chunk until it is acknowledged, then delivers the request with the acknowledgement",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
-      const letters = yield* Fixtures.make
-      const message = letters.many(ann)
+      const fixtures = yield* Fixtures.make
+      const message = fixtures.many(ann)
       const { requestId } = message.envelope
       yield* storage.saveRequest(message)
-      const chunk = letters.chunk(requestId, 0)
+      const chunk = fixtures.chunk(requestId, 0)
       yield* storage.saveReply(chunk)
       assert.deepStrictEqual((yield* storage.repliesFor([message])).map(({ id }) => id), [chunk.reply.id])
 
-      yield* storage.saveEnvelope(letters.ack(ann, requestId, chunk.reply.id))
+      yield* storage.saveEnvelope(fixtures.ack(ann, requestId, chunk.reply.id))
       assert.deepStrictEqual(yield* storage.repliesFor([message]), [])
       assert.lengthOf(yield* storage.repliesForUnfiltered([requestId]), 1)
       const next = yield* storage.unprocessedMessages([ann.shardId])
@@ -51,13 +51,13 @@ export const replyCases = [
     })
   ],
   [
-    "takes the same reply twice as one, and delivers nothing of an answered request",
+    "deduplicates a reply, and does not deliver a completed request",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
-      const letters = yield* Fixtures.make
-      const message = letters.plain(ann)
+      const fixtures = yield* Fixtures.make
+      const message = fixtures.plain(ann)
       yield* storage.saveRequest(message)
-      const exit = letters.exit(message.envelope.requestId, 3)
+      const exit = fixtures.exit(message.envelope.requestId, 3)
       yield* storage.saveReply(exit)
       yield* storage.saveReply(exit)
       assert.lengthOf(yield* storage.repliesFor([message]), 1)
@@ -66,16 +66,16 @@ export const replyCases = [
     })
   ],
   [
-    "lets a request run again when its replies are cleared, but not for a reply that is no longer the last",
+    "redelivers a request after its replies are cleared, unless `expectedReplyId` is not the last reply",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
-      const letters = yield* Fixtures.make
-      const message = letters.plain(ann)
+      const fixtures = yield* Fixtures.make
+      const message = fixtures.plain(ann)
       const { requestId } = message.envelope
       yield* storage.saveRequest(message)
-      const exit = letters.exit(requestId)
+      const exit = fixtures.exit(requestId)
       yield* storage.saveReply(exit)
-      yield* storage.clearReplies(requestId, { expectedReplyId: letters.next() })
+      yield* storage.clearReplies(requestId, { expectedReplyId: fixtures.next() })
       assert.lengthOf(yield* storage.repliesFor([message]), 1)
       yield* storage.clearReplies(requestId, { expectedReplyId: exit.reply.id })
       assert.lengthOf(yield* storage.repliesFor([message]), 0)
@@ -83,13 +83,13 @@ export const replyCases = [
     })
   ],
   [
-    "stores the replies of a transaction if it succeeds, with those of the transactions inside it",
+    "stores the replies of a transaction and its nested transactions only if it succeeds",
     Effect.gen(function*() {
       const storage = yield* MessageStorage
-      const letters = yield* Fixtures.make
-      const message = letters.plain(ann)
+      const fixtures = yield* Fixtures.make
+      const message = fixtures.plain(ann)
       yield* storage.saveRequest(message)
-      const reply = storage.saveReply(letters.exit(message.envelope.requestId))
+      const reply = storage.saveReply(fixtures.exit(message.envelope.requestId))
       const replies = Effect.map(storage.repliesFor([message]), ({ length }) => length)
 
       yield* Effect.flip(storage.withTransaction(Effect.andThen(reply, Effect.fail("no"))))

@@ -1,14 +1,14 @@
-/** Test cases: the storage keeps the text of the alarms, or does not offer to. */
+/** `StorageTest` cases for the optional alarm store. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { commands, life, load, type MakeDisk, write } from "./fixtures.ts"
+import { commands, withStorage, load, type MakeDisk, write } from "./fixtures.ts"
 
 export const alarmCases = <E>(makeDisk: MakeDisk<E>) =>
-  describe("the text of the alarms", () => {
-    it.effect("is the newest one when the storage is opened again, and the log is as it was", () =>
+  describe("the alarm store", () => {
+    it.effect("returns the latest value after reopening, and leaves the log unchanged", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
-        const keepsAlarms = yield* life(layer, ({ keepAlarms, write: save }) =>
+        const keepsAlarms = yield* withStorage(layer, ({ keepAlarms, write: save }) =>
           Effect.gen(function*() {
             yield* save([write({ entries: commands(1, 1, 3) })])
             if (keepAlarms === undefined) return false

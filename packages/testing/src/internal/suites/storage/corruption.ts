@@ -1,13 +1,13 @@
-/** Test cases for a storage that distinguishes damage from the end of its log. */
+/** `StorageTest` cases for a storage that distinguishes corruption from the end of its log. */
 import { assert, describe, it } from "@effect/vitest"
 import { type Log, Membership } from "effect-raft/engine"
 import type { Damaged, Storage } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
-import { allFrom, commands, expected, life, load, write } from "./fixtures.ts"
+import { allFrom, commands, expected, withStorage, load, write } from "./fixtures.ts"
 
-/** A disk, and a function that damages the record of an entry. */
+/** A disk, and a function that corrupts an entry's record. */
 export interface DamageableDisk<E> {
   readonly layer: Layer.Layer<Storage, E>
   readonly damage: (index: number) => Effect.Effect<void>
@@ -21,10 +21,10 @@ const boundary: Log.Boundary = {
   membership: Membership.make([{ id: "n1", address: "host:1" }])
 }
 
-/** A log of ten entries, each written by itself. The sixth is damaged. */
-const damagedDisk = Effect.fnUntraced(function*<E>(makeDisk: MakeDamageableDisk<E>) {
+/** Creates a log of ten separately written entries, and corrupts the sixth. */
+const corruptDisk = Effect.fnUntraced(function*<E>(makeDisk: MakeDamageableDisk<E>) {
   const { damage, layer } = yield* makeDisk
-  yield* life(layer, (storage) =>
+  yield* withStorage(layer, (storage) =>
     Effect.gen(function*() {
       yield* storage.write([write({ boundary, hardState: { term: 1, votedFor: "n1" } })])
       for (let index = 1; index <= 10; index++) {
@@ -36,21 +36,21 @@ const damagedDisk = Effect.fnUntraced(function*<E>(makeDisk: MakeDamageableDisk<
   return layer
 })
 
-const reach = (damaged: Damaged | undefined) =>
+const formerEnd = (damaged: Damaged | undefined) =>
   damaged && { last: damaged.last, lastTerm: damaged.lastTerm, term: damaged.term }
 
-const told = { last: 10, lastTerm: 4, term: 4 }
+const expectedEnd = { last: 10, lastTerm: 4, term: 4 }
 
-export const damageCases = <E>(name: string, makeDisk: MakeDamageableDisk<E>) =>
-  describe(`${name} as a Storage that is damaged`, () => {
-    it.effect("tells how far the log had gone, and what of it is sound; opening changes nothing", () =>
+export const corruptionCases = <E>(name: string, makeDisk: MakeDamageableDisk<E>) =>
+  describe(`${name} as a corrupt Storage`, () => {
+    it.effect("reports the former end of the log and the intact prefix, and opening changes nothing", () =>
       Effect.gen(function*() {
-        const layer = yield* damagedDisk(makeDisk)
+        const layer = yield* corruptDisk(makeDisk)
         for (let times = 0; times < 3; times++) {
-          yield* life(layer, (storage) =>
+          yield* withStorage(layer, (storage) =>
             Effect.gen(function*() {
               const { damaged, hardState, log } = storage.loaded
-              assert.deepStrictEqual(reach(damaged), told)
+              assert.deepStrictEqual(formerEnd(damaged), expectedEnd)
               assert.deepStrictEqual([log.last, hardState], [5, { term: 5, votedFor: undefined }])
               assert.include(damaged?.found.message ?? "", "damaged at byte")
               assert.deepStrictEqual(yield* allFrom(storage, 1, 5), expected(1, 5, 1))
@@ -58,29 +58,29 @@ export const damageCases = <E>(name: string, makeDisk: MakeDamageableDisk<E>) =>
         }
       }))
 
-    it.effect("goes on from what is sound, and still tells of the damage when it is opened again", () =>
+    it.effect("appends after the intact prefix, and still reports the corruption after reopening", () =>
       Effect.gen(function*() {
-        const layer = yield* damagedDisk(makeDisk)
-        yield* life(layer, (storage) =>
+        const layer = yield* corruptDisk(makeDisk)
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ entries: commands(6, 4, 2) })])
             yield* storage.write([write({ truncateAfter: 6 }), write({ entries: commands(7, 5, 3) })])
           }))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
-            assert.deepStrictEqual(reach(storage.loaded.damaged), told)
+            assert.deepStrictEqual(formerEnd(storage.loaded.damaged), expectedEnd)
             assert.deepStrictEqual([storage.loaded.log.last, storage.loaded.hardState.term], [9, 5])
             const all = [...expected(1, 5, 1), ...expected(6, 6, 4), ...expected(7, 9, 5)]
             assert.deepStrictEqual(yield* allFrom(storage, 1, 9), all)
           }))
       }))
 
-    it.effect("tells of it no more once a write says that it is repaired", () =>
+    it.effect("stops reporting the corruption after a write with `isRepaired`", () =>
       Effect.gen(function*() {
-        const layer = yield* damagedDisk(makeDisk)
+        const layer = yield* corruptDisk(makeDisk)
         const hardState = { term: 5, votedFor: "n2" }
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ entries: commands(6, 5, 6) })])
             yield* storage.write([write({ hardState, isRepaired: true })])
@@ -91,16 +91,16 @@ export const damageCases = <E>(name: string, makeDisk: MakeDamageableDisk<E>) =>
         assert.deepStrictEqual([loaded.log.last, loaded.hardState], [11, hardState])
       }))
 
-    it.effect("takes a repair that forgets the term and the vote for a mistake in the program", () =>
+    it.effect("treats a repair without a term and vote as a defect", () =>
       Effect.gen(function*() {
-        const layer = yield* damagedDisk(makeDisk)
-        const defect = yield* life(layer, (storage) =>
+        const layer = yield* corruptDisk(makeDisk)
+        const defect = yield* withStorage(layer, (storage) =>
           Effect.catchDefect(
             Effect.as(storage.write([write({ isRepaired: true })]), undefined),
             (cause) => Effect.succeed(cause)
           ))
 
         assert.include(`${defect}`, "has no term and vote")
-        assert.deepStrictEqual(reach((yield* load(layer)).damaged), told)
+        assert.deepStrictEqual(formerEnd((yield* load(layer)).damaged), expectedEnd)
       }))
   })

@@ -1,12 +1,12 @@
-/** Test cases: the node stops during a write. */
+/** `StorageTest` cases for a crash during a write. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Recovery from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { allFrom, commands, life, load, type MakeDisk, promised, reasonOf, write } from "./fixtures.ts"
+import { allFrom, commands, withStorage, load, type MakeDisk, guaranteed, reasonOf, write } from "./fixtures.ts"
 
-export const deathCases = <E>(makeDisk: MakeDisk<E>) =>
-  describe("when the node dies during a write", () => {
+export const crashCases = <E>(makeDisk: MakeDisk<E>) =>
+  describe("when the node crashes during a write", () => {
     const before = [write({ hardState: { term: 1, votedFor: "n1" }, entries: commands(1, 1, 5) })]
     const batch = [
       write({ truncateAfter: 3, entries: commands(4, 2, 4), hardState: { term: 2, votedFor: undefined } }),
@@ -17,38 +17,38 @@ export const deathCases = <E>(makeDisk: MakeDisk<E>) =>
     ]
     const start = before.reduce(Recovery.after, Recovery.fresh)
     const states = batch.reduce(
-      (found, each) => [...found, promised(Recovery.after(found[found.length - 1] ?? start, each))],
-      [promised(start)]
+      (found, each) => [...found, guaranteed(Recovery.after(found[found.length - 1] ?? start, each))],
+      [guaranteed(start)]
     )
 
-    for (const turns of [0, 1, 2, 3, 4, 5, 8]) {
-      it.effect(`leaves the changes up to some point, each whole (${turns} turns after it began)`, () =>
+    for (const yields of [0, 1, 2, 3, 4, 5, 8]) {
+      it.effect(`keeps a prefix of the writes, each atomically (interrupted after ${yields} yields)`, () =>
         Effect.gen(function*() {
           const layer = yield* makeDisk
-          yield* life(layer, (storage) =>
+          yield* withStorage(layer, (storage) =>
             Effect.gen(function*() {
               yield* storage.write(before)
               const writing = yield* Effect.forkChild(storage.write(batch), { startImmediately: true })
-              for (let turn = 0; turn < turns; turn++) yield* Effect.yieldNow
+              for (let count = 0; count < yields; count++) yield* Effect.yieldNow
               yield* Fiber.interrupt(writing)
             }))
 
-          yield* life(layer, (storage) =>
+          yield* withStorage(layer, (storage) =>
             Effect.gen(function*() {
-              assert.deepInclude(states, promised(storage.loaded))
+              assert.deepInclude(states, guaranteed(storage.loaded))
               yield* allFrom(storage, 1, storage.loaded.log.last)
             }))
         }))
     }
 
-    it.effect("is refused what it asks for after it was closed", () =>
+    it.effect("rejects reads and writes after it is closed", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
-        const ghost = yield* life(layer, (storage) => Effect.as(storage.write(before), storage))
+        const closed = yield* withStorage(layer, (storage) => Effect.as(storage.write(before), storage))
 
-        const outcome = yield* life(
+        const outcome = yield* withStorage(
           layer,
-          () => Effect.all([reasonOf(ghost.write(batch)), reasonOf(ghost.read(1, 5, 1000))])
+          () => Effect.all([reasonOf(closed.write(batch)), reasonOf(closed.read(1, 5, 1000))])
         )
 
         assert.deepStrictEqual(outcome, ["Failed", "Failed"])

@@ -1,4 +1,4 @@
-/** Helpers for the cases of `StorageTest`: they run a node on a disk from `open` to the end of its scope. */
+/** Fixtures for `StorageTest`. */
 import { assert } from "@effect/vitest"
 import type { Log, State } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
@@ -8,12 +8,12 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 
-/** Makes a new, empty disk and returns a layer that opens it. */
+/** Creates an empty disk and returns a layer that opens it. */
 export type MakeDisk<E> = Effect.Effect<Layer.Layer<Storage, E>, E, Scope.Scope>
 
 export const identity: Identity = { cluster: "test", node: "n1", incarnation: 7 }
 
-/** A write with only these parts. */
+/** Returns a write with only these parts. */
 export const write = (parts: Partial<StorageWrite>): StorageWrite => ({
   hardState: undefined,
   truncateAfter: undefined,
@@ -22,14 +22,14 @@ export const write = (parts: Partial<StorageWrite>): StorageWrite => ({
   ...parts
 })
 
-/** The size and the checksum of an empty snapshot. */
+/** Returns an empty snapshot at this boundary. */
 export const emptySnapshot = (boundary: Log.Boundary): Log.Snapshot => ({ ...boundary, size: 0, checksum: 0 })
 
-/** The log without the sizes of its entries, which a storage need not keep. */
+/** Returns the log without entry sizes, which a storage need not keep. */
 export const withoutSizes = (log: Log.Log): Log.Log => ({ ...log, sizes: [] })
 
-/** The parts of the result of `open` that the contract promises. */
-export const promised = ({ hardState, log, snapshot }: State.Recovered): State.Recovered => ({
+/** Returns the parts of the result of `open` that the contract guarantees. */
+export const guaranteed = ({ hardState, log, snapshot }: State.Recovered): State.Recovered => ({
   hardState,
   log: withoutSizes(log),
   ...(snapshot && { snapshot })
@@ -39,16 +39,16 @@ const bytesOf = (text: string): Uint8Array => Uint8Array.from(text, (letter) => 
 
 export const textOf = (bytes: Uint8Array): string => String.fromCharCode(...bytes)
 
-/** `count` commands of one term. Their payloads contain index and term. */
+/** Returns `count` commands of one term. Each payload contains its index and term. */
 export const commands = (first: number, term: number, count: number): Entries.Entries => {
-  const payloads = Array.from({ length: count }, (_, place) => bytesOf(`entry ${first + place} of term ${term}`))
+  const payloads = Array.from({ length: count }, (_, offset) => bytesOf(`entry ${first + offset} of term ${term}`))
   return Entries.commands(first, term, payloads)
 }
 
 export type Opened = Storage["Service"] & { readonly loaded: Loaded }
 
 /** Builds the layer, opens the storage, uses it, and closes everything. */
-export const life = <E, A, E2>(
+export const withStorage = <E, A, E2>(
   layer: Layer.Layer<Storage, E>,
   use: (storage: Opened) => Effect.Effect<A, E2, Scope.Scope>,
   self: Identity = identity
@@ -59,9 +59,9 @@ export const life = <E, A, E2>(
     return yield* use({ ...storage, loaded })
   }))
 
-export const load = <E>(layer: Layer.Layer<Storage, E>) => life(layer, ({ loaded }) => Effect.succeed(loaded))
+export const load = <E>(layer: Layer.Layer<Storage, E>) => withStorage(layer, ({ loaded }) => Effect.succeed(loaded))
 
-/** Every entry from `from` on, with its term and its bytes as text. */
+/** Reads the entries in [from, to], formatted as `term/kind/payload`. */
 export const allFrom: (
   storage: Storage["Service"],
   from: number,
@@ -81,7 +81,7 @@ export const allFrom: (
 })
 
 export const expected = (from: number, to: number, term: number): ReadonlyArray<string> =>
-  Array.from({ length: to - from + 1 }, (_, place) => `${term}/1/entry ${from + place} of term ${term}`)
+  Array.from({ length: to - from + 1 }, (_, offset) => `${term}/1/entry ${from + offset} of term ${term}`)
 
 export const reasonOf = <A, E>(effect: Effect.Effect<A, E | StorageError>) =>
   Effect.map(Effect.flip(effect), (error) => {

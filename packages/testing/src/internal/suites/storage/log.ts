@@ -1,4 +1,4 @@
-/** Test cases: the log grows, is truncated, and begins later. */
+/** `StorageTest` cases for appending, truncating and compacting the log. */
 import { assert, describe, it } from "@effect/vitest"
 import { Membership } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
@@ -9,7 +9,7 @@ import {
   commands,
   emptySnapshot,
   expected,
-  life,
+  withStorage,
   load,
   type MakeDisk,
   withoutSizes,
@@ -18,29 +18,29 @@ import {
 
 export const growthCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("the log", () => {
-    it.effect("grows at its end, also after it was opened again", () =>
+    it.effect("accepts appends, also after reopening", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         for (const first of [1, 4, 7]) {
-          yield* life(layer, (storage) => storage.write([write({ entries: commands(first, 1, 3) })]))
+          yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(first, 1, 3) })]))
         }
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             assert.strictEqual(storage.loaded.log.last, 9)
             assert.deepStrictEqual(yield* allFrom(storage, 1, 9), expected(1, 9, 1))
           }))
       }))
 
-    it.effect("holds thousands of entries, written by ones and by hundreds", () =>
+    it.effect("holds thousands of entries, written singly and in batches of 100", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
-        const single = Array.from({ length: 1000 }, (_, place) => write({ entries: commands(place + 1, 1, 1) }))
-        const many = Array.from({ length: 20 }, (_, place) => write({ entries: commands(1001 + place * 100, 1, 100) }))
+        const single = Array.from({ length: 1000 }, (_, offset) => write({ entries: commands(offset + 1, 1, 1) }))
+        const many = Array.from({ length: 20 }, (_, offset) => write({ entries: commands(1001 + offset * 100, 1, 100) }))
 
-        yield* life(layer, (storage) => Effect.andThen(storage.write(single), storage.write(many)))
+        yield* withStorage(layer, (storage) => Effect.andThen(storage.write(single), storage.write(many)))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.map(
             allFrom(storage, 1, storage.loaded.log.last),
             (found) => assert.deepStrictEqual(found, expected(1, 3000, 1))
@@ -50,11 +50,11 @@ export const growthCases = <E>(makeDisk: MakeDisk<E>) =>
 
 export const truncationCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("the end of the log", () => {
-    it.effect("loses its end and gets another one in a single write", () =>
+    it.effect("can be truncated and appended to in one write", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ entries: commands(1, 1, 6) })])
             yield* storage.write([write({ truncateAfter: 3, entries: commands(4, 2, 1) })])
@@ -65,22 +65,22 @@ export const truncationCases = <E>(makeDisk: MakeDisk<E>) =>
         assert.deepStrictEqual([log.last, log.runs], [4, [{ start: 1, term: 1 }, { start: 4, term: 2 }]])
       }))
 
-    it.effect("can lose everything", () =>
+    it.effect("can be truncated to an empty log", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
-        yield* life(layer, (storage) => storage.write([write({ entries: commands(1, 1, 3) })]))
+        yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(1, 1, 3) })]))
 
-        yield* life(layer, (storage) => storage.write([write({ truncateAfter: 0 })]))
-        yield* life(layer, (storage) => storage.write([write({ entries: commands(1, 4, 2) })]))
+        yield* withStorage(layer, (storage) => storage.write([write({ truncateAfter: 0 })]))
+        yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(1, 4, 2) })]))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.map(
             allFrom(storage, 1, storage.loaded.log.last),
             (found) => assert.deepStrictEqual(found, expected(1, 2, 4))
           ))
       }))
 
-    it.effect("is cut several times, and shows of each write only what is left", () =>
+    it.effect("keeps only the remaining entries of each write after repeated truncation", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const check = (storage: Storage["Service"]) =>
@@ -89,7 +89,7 @@ export const truncationCases = <E>(makeDisk: MakeDisk<E>) =>
             (found) => assert.deepStrictEqual(found, [...expected(1, 1, 1), ...expected(2, 2, 2), ...expected(3, 4, 3)])
           )
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ entries: commands(1, 1, 4) })])
             yield* storage.write([write({ truncateAfter: 1, entries: commands(2, 2, 9) })])
@@ -98,20 +98,20 @@ export const truncationCases = <E>(makeDisk: MakeDisk<E>) =>
             yield* check(storage)
           }))
 
-        yield* life(layer, check)
+        yield* withStorage(layer, check)
       }))
   })
 
 export const boundaryCases = <E>(makeDisk: MakeDisk<E>) =>
-  describe("the beginning of the log", () => {
-    it.effect("begins where the boundary says, with its membership", () =>
+  describe("the start of the log", () => {
+    it.effect("moves to the boundary, with its membership", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const members = [{ id: "n1", address: "host:1" }, { id: "n2", address: "" }, { id: "ü", address: "host:3" }]
         const departing = [{ id: "n8", address: "" }, { id: "n9", address: "ü:9" }]
         const membership = { ...Membership.make(members), outgoing: ["n1", "n9"], departing, promoting: ["n2", "ü"] }
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ entries: commands(1, 1, 4) }), write({ entries: commands(5, 2, 3) })])
             const boundary = { index: 3, term: 1, membership }
@@ -119,7 +119,7 @@ export const boundaryCases = <E>(makeDisk: MakeDisk<E>) =>
             assert.deepStrictEqual(yield* allFrom(storage, 4, 7), [...expected(4, 4, 1), ...expected(5, 7, 2)])
           }))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             const { log } = storage.loaded
             assert.deepStrictEqual(log.boundary, { index: 3, term: 1, membership })
@@ -128,22 +128,22 @@ export const boundaryCases = <E>(makeDisk: MakeDisk<E>) =>
           }))
       }))
 
-    it.effect("begins with a membership before there is any entry", () =>
+    it.effect("stores a membership while the log is empty", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const boundary = { index: 0, term: 0, membership: Membership.make([{ id: "n1", address: "host:1" }]) }
 
-        yield* life(layer, (storage) => storage.write([write({ boundary })]))
+        yield* withStorage(layer, (storage) => storage.write([write({ boundary })]))
 
         assert.deepStrictEqual(withoutSizes((yield* load(layer)).log), { ...Recovery.fresh.log, boundary })
       }))
 
-    it.effect("can begin past its end, and goes on from there", () =>
+    it.effect("can move past the last entry, and the log continues from there", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const boundary = { index: 100, term: 5, membership: Membership.none }
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ entries: commands(1, 1, 4) })])
             yield* storage.write([
@@ -152,7 +152,7 @@ export const boundaryCases = <E>(makeDisk: MakeDisk<E>) =>
             ])
           }))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             const log = withoutSizes(storage.loaded.log)
             const runs = [{ start: 101, term: 6 }]
@@ -163,8 +163,8 @@ export const boundaryCases = <E>(makeDisk: MakeDisk<E>) =>
   })
 
 export const identityCases = <E>(makeDisk: MakeDisk<E>) =>
-  describe("the beginning of the log", () => {
-    it.effect("can be written again at the same index, with the origin of the cluster", () =>
+  describe("the start of the log", () => {
+    it.effect("can be rewritten at the same index to add the cluster ID", () =>
       Effect.gen(function*() {
         const membership = Membership.make([{ id: "n1", address: "host:1" }])
         const origin = { format: 1, origin: Number.MAX_SAFE_INTEGER }
@@ -172,7 +172,7 @@ export const identityCases = <E>(makeDisk: MakeDisk<E>) =>
           const layer = yield* makeDisk
           const boundary = { index: last, term: Math.min(1, last), membership }
           const snapshot = last === 0 ? undefined : emptySnapshot(boundary)
-          yield* life(layer, (storage) =>
+          yield* withStorage(layer, (storage) =>
             Effect.gen(function*() {
               if (last > 0) yield* storage.write([write({ entries: commands(1, 1, last) })])
               yield* storage.write([write({ boundary, snapshot })])
@@ -180,7 +180,7 @@ export const identityCases = <E>(makeDisk: MakeDisk<E>) =>
               yield* storage.write([write({ boundary: { ...boundary, membership: { ...membership, ...origin } } })])
             }))
 
-          yield* life(layer, (storage) =>
+          yield* withStorage(layer, (storage) =>
             Effect.gen(function*() {
               const { log } = storage.loaded
               assert.deepStrictEqual(log.boundary, { ...boundary, membership: { ...membership, ...origin } })

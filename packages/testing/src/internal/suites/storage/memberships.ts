@@ -1,13 +1,13 @@
-/** Test cases: memberships in the log are found again and are removed with their entries. */
+/** `StorageTest` cases for recovering memberships from the log and removing them with their entries. */
 import { assert, describe, it } from "@effect/vitest"
 import { Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as Effect from "effect/Effect"
-import { allFrom, commands, emptySnapshot, expected, life, load, type MakeDisk, write } from "./fixtures.ts"
+import { allFrom, commands, emptySnapshot, expected, withStorage, load, type MakeDisk, write } from "./fixtures.ts"
 
 const alone = Membership.make([{ id: "n1", address: "host:1" }])
 
-/** A joint membership with all fields, and with names outside of ASCII. */
+/** A joint configuration with all fields set and non-ASCII IDs. */
 const joint: Membership.Membership = {
   members: [{ id: "n2", address: "host:2" }, { id: "ü", address: "" }],
   voters: ["n2"],
@@ -18,14 +18,14 @@ const joint: Membership.Membership = {
 
 const after = Membership.leave(joint)
 
-export const foundCases = <E>(makeDisk: MakeDisk<E>) =>
+export const membershipRecoveryCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a membership in the log", () => {
-    it.effect("is found again with its index, alone in its write or among commands", () =>
+    it.effect("is recovered with its index, whether written alone or among commands", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const among = Entries.concat([commands(4, 2, 2), Entries.membership(6, 2, after), commands(7, 2, 2)])
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ boundary: { index: 0, term: 0, membership: alone } })])
             yield* storage.write([write({ entries: commands(1, 1, 2) })])
@@ -37,14 +37,14 @@ export const foundCases = <E>(makeDisk: MakeDisk<E>) =>
         assert.deepStrictEqual(log.memberships, [{ index: 3, membership: joint }, { index: 6, membership: after }])
       }))
 
-    it.effect("is read like any other entry, byte by byte", () =>
+    it.effect("is read back byte for byte like any other entry", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const entries = Entries.membership(3, 1, joint)
 
-        yield* life(layer, (storage) => storage.write([write({ entries: commands(1, 1, 2) }), write({ entries })]))
+        yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(1, 1, 2) }), write({ entries })]))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             const found = yield* storage.read(3, 3, 1000)
             assert.strictEqual(Entries.kindAt(found, 3), Entries.Kind.membership)
@@ -54,13 +54,13 @@ export const foundCases = <E>(makeDisk: MakeDisk<E>) =>
       }))
   })
 
-export const lostCases = <E>(makeDisk: MakeDisk<E>) =>
+export const membershipRemovalCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a membership in the log", () => {
-    it.effect("is taken back when its entry is truncated, and the one before is in force again", () =>
+    it.effect("is rolled back when its entry is truncated", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           storage.write([
             write({ boundary: { index: 0, term: 0, membership: alone }, entries: commands(1, 1, 2) }),
             write({ entries: Entries.membership(3, 1, joint) }),
@@ -68,17 +68,17 @@ export const lostCases = <E>(makeDisk: MakeDisk<E>) =>
             write({ truncateAfter: 2, entries: commands(3, 2, 2) })
           ]))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             assert.deepStrictEqual(storage.loaded.log.memberships, [])
             assert.deepStrictEqual(yield* allFrom(storage, 3, 4), expected(3, 4, 2))
           }))
       }))
 
-    it.effect("is kept when what follows it is truncated, and goes when the log begins behind it", () =>
+    it.effect("survives truncation of later entries, and is removed by compaction", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           storage.write([
             write({ entries: Entries.membership(1, 1, alone) }),
             write({ entries: Entries.concat([commands(2, 1, 1), Entries.membership(3, 1, joint), commands(4, 1, 2)]) }),
@@ -88,20 +88,20 @@ export const lostCases = <E>(makeDisk: MakeDisk<E>) =>
 
         const boundary = { index: 2, term: 1, membership: alone }
 
-        yield* life(layer, (storage) => storage.write([write({ boundary, snapshot: emptySnapshot(boundary) })]))
+        yield* withStorage(layer, (storage) => storage.write([write({ boundary, snapshot: emptySnapshot(boundary) })]))
 
         const memberships = [{ index: 1, membership: alone }, { index: 3, membership: joint }]
         assert.deepStrictEqual(kept.log.memberships, memberships)
         assert.deepStrictEqual((yield* load(layer)).log.memberships, memberships.slice(1))
       }))
 
-    it.effect("that is none, but says so, is a mistake of whoever writes it, and nothing of it is kept", () =>
+    it.effect("causes a defect and is not stored if its payload is invalid", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const entries = commands(1, 1, 1)
         entries.bytes[0] = Entries.Kind.membership
 
-        const exit = yield* Effect.exit(life(layer, (storage) => storage.write([write({ entries })])))
+        const exit = yield* Effect.exit(withStorage(layer, (storage) => storage.write([write({ entries })])))
 
         assert.isTrue(exit._tag === "Failure" && exit.cause.reasons.some((reason) => reason._tag === "Die"))
         assert.strictEqual((yield* load(layer)).log.last, 0)

@@ -1,11 +1,11 @@
-/** Test cases: reads respect their bounds, return the right bytes, and are not disturbed by writes. */
+/** `StorageTest` cases for reads: bounds, contents and concurrent writes. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
 import type { Storage } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
-import { allFrom, commands, expected, life, type MakeDisk, type Opened, textOf, write } from "./fixtures.ts"
+import { allFrom, commands, expected, withStorage, type MakeDisk, type Opened, textOf, write } from "./fixtures.ts"
 
 /** Three writes of four, one and five entries. Each entry has 11 bytes, including its kind. */
 const filled = <E, A, E2>(
@@ -17,7 +17,7 @@ const filled = <E, A, E2>(
       write({
         entries: Entries.commands(first, 1, Array.from({ length: count }, () => new Uint8Array(10).fill(first)))
       })
-    return life(
+    return withStorage(
       layer,
       (storage) => Effect.andThen(storage.write([entries(1, 4), entries(5, 1), entries(6, 5)]), use(storage))
     )
@@ -25,7 +25,7 @@ const filled = <E, A, E2>(
 
 export const boundsCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a read", () => {
-    it.effect("yields exactly the entries that were asked for", () =>
+    it.effect("returns exactly the requested entries", () =>
       filled(makeDisk, (storage) =>
         Effect.gen(function*() {
           for (let from = 1; from <= 10; from++) {
@@ -40,7 +40,7 @@ export const boundsCases = <E>(makeDisk: MakeDisk<E>) =>
           }
         })))
 
-    it.effect("yields as many of the first as fit into its bytes", () =>
+    it.effect("returns the longest prefix that fits in `maxBytes`", () =>
       filled(makeDisk, (storage) =>
         Effect.gen(function*() {
           for (let from = 1; from <= 10; from++) {
@@ -52,7 +52,7 @@ export const boundsCases = <E>(makeDisk: MakeDisk<E>) =>
           }
         })))
 
-    it.effect("yields as many as fit also where a part of what was written is gone", () =>
+    it.effect("returns the longest prefix that fits, also after truncation", () =>
       filled(makeDisk, (storage) =>
         Effect.gen(function*() {
           const entries = Entries.commands(
@@ -70,7 +70,7 @@ export const boundsCases = <E>(makeDisk: MakeDisk<E>) =>
           }
         })))
 
-    it.effect("yields one entry, however large, where none fits", () =>
+    it.effect("returns one entry even if it exceeds `maxBytes`", () =>
       filled(makeDisk, (storage) =>
         Effect.gen(function*() {
           for (const maxBytes of [0, 1, 10]) {
@@ -82,39 +82,39 @@ export const boundsCases = <E>(makeDisk: MakeDisk<E>) =>
 
 export const payloadCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a read", () => {
-    it.effect("yields payloads without a byte, and payloads of megabytes", () =>
+    it.effect("returns empty payloads and payloads of several megabytes", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
-        const large = new Uint8Array(5_000_000).map((_, place) => (place * 31) >> 3)
+        const large = new Uint8Array(5_000_000).map((_, offset) => (offset * 31) >> 3)
         const entries = Entries.commands(1, 1, [new Uint8Array(0), large, new Uint8Array(0)])
         const check = (storage: Storage["Service"]) =>
           Effect.gen(function*() {
             const found = yield* storage.read(1, 4, 10_000_000)
             assert.deepStrictEqual(found.ends, [1, 5_000_002, 5_000_003, 5_000_004])
-            assert.isTrue(Entries.payloadAt(found, 2).every((byte, place) => byte === large[place]))
+            assert.isTrue(Entries.payloadAt(found, 2).every((byte, offset) => byte === large[offset]))
             assert.strictEqual(Entries.kindAt(found, 4), Entries.Kind.noop)
           })
 
-        yield* life(
+        yield* withStorage(
           layer,
           (storage) =>
             Effect.andThen(storage.write([write({ entries }), write({ entries: Entries.noop(4, 2) })]), check(storage))
         )
 
-        yield* life(layer, check)
+        yield* withStorage(layer, check)
       }))
 
-    it.effect("goes on while a write is under way, which it does not disturb", () =>
+    it.effect("runs concurrently with writes without affecting them", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([write({ entries: commands(1, 1, 50) })])
             const writing = yield* Effect.forkChild(
               Effect.forEach(
                 Array.from({ length: 20 }),
-                (_, place) => storage.write([write({ entries: commands(51 + place * 10, 1, 10) })]),
+                (_, offset) => storage.write([write({ entries: commands(51 + offset * 10, 1, 10) })]),
                 { discard: true }
               ),
               { startImmediately: true }
@@ -127,12 +127,12 @@ export const payloadCases = <E>(makeDisk: MakeDisk<E>) =>
           }))
       }))
 
-    it.effect("never mixes the old and the new form of what is replaced meanwhile", () =>
+    it.effect("never mixes old and new entries during a concurrent overwrite", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const forms = [[...expected(1, 2, 1), ...expected(3, 6, 1)], [...expected(1, 2, 1), ...expected(3, 6, 2)]]
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             yield* storage.write([1, 2, 3, 4, 5, 6].map((index) => write({ entries: commands(index, 1, 1) })))
             const replace = storage.write([write({ truncateAfter: 2, entries: commands(3, 2, 4) })])

@@ -1,4 +1,4 @@
-/** Test cases: the node takes snapshots. */
+/** `StorageTest` cases for taking snapshots. */
 import { assert, describe, it } from "@effect/vitest"
 import { type Log, Membership } from "effect-raft/engine"
 import { crc32 } from "effect-raft/shared/Checksum"
@@ -13,7 +13,7 @@ import {
   commands,
   emptySnapshot,
   expected,
-  life,
+  withStorage,
   load,
   type MakeDisk,
   type Opened,
@@ -23,9 +23,9 @@ import {
 
 const membership = Membership.make([{ id: "n1", address: "host:1" }])
 
-/** Bytes in which no two blocks are equal. */
+/** Generates bytes in which no two blocks are equal. */
 export const stateOf = (size: number, seed = 1): Uint8Array =>
-  Uint8Array.from({ length: size }, (_, place) => (place * 31 + (place >> 8) * 7 + seed * 101) & 0xff)
+  Uint8Array.from({ length: size }, (_, offset) => (offset * 31 + (offset >> 8) * 7 + seed * 101) & 0xff)
 
 export const snapshotOf = (index: number, term: number, bytes: Uint8Array): Log.Snapshot => ({
   index,
@@ -35,11 +35,11 @@ export const snapshotOf = (index: number, term: number, bytes: Uint8Array): Log.
   checksum: crc32(bytes)
 })
 
-/** Streams the bytes in pieces of the given size. */
-export const inPieces = (bytes: Uint8Array, size = 10_000): Stream.Stream<Uint8Array> =>
+/** Streams the bytes in chunks of the given size. */
+export const inChunks = (bytes: Uint8Array, size = 10_000): Stream.Stream<Uint8Array> =>
   Stream.mapEffect(
     Stream.range(0, Math.ceil(bytes.length / size) - 1),
-    (place) => Effect.sync(() => bytes.slice(place * size, (place + 1) * size))
+    (offset) => Effect.sync(() => bytes.slice(offset * size, (offset + 1) * size))
   )
 
 export const boundaryOf = ({ index, membership: there, term }: Log.Snapshot): Log.Boundary => ({
@@ -49,150 +49,150 @@ export const boundaryOf = ({ index, membership: there, term }: Log.Snapshot): Lo
 })
 
 /** Checks all bytes of a snapshot. */
-export const isWhole: (
+export const assertIntact: (
   storage: Storage["Service"],
   snapshot: Log.Snapshot,
   bytes: Uint8Array
 ) => Effect.Effect<void, StorageError> = Effect.fnUntraced(function*(storage, snapshot, bytes) {
   const found = yield* storage.readSnapshot(snapshot, 0, bytes.length)
   assert.strictEqual(found.length, bytes.length)
-  assert.isTrue(found.every((byte, place) => byte === bytes[place]))
+  assert.isTrue(found.every((byte, offset) => byte === bytes[offset]))
 })
 
-/** Returns why a write that names this snapshot is refused. The storage is not used afterwards. */
-export const refusalOf = (storage: Storage["Service"], snapshot: Log.Snapshot) =>
+/** Returns the reason that a write with this snapshot is rejected. The storage must not be used afterwards. */
+export const rejectionOf = (storage: Storage["Service"], snapshot: Log.Snapshot) =>
   reasonOf(storage.write([write({ snapshot, hardState: { term: 99, votedFor: undefined } })]))
 
-/** A node with ten entries of term 1. */
+/** Creates a disk with ten entries of term 1. */
 export const filled = Effect.fnUntraced(function*<E>(makeDisk: MakeDisk<E>) {
   const layer = yield* makeDisk
-  yield* life(layer, (storage) => storage.write([write({ entries: commands(1, 1, 10) })]))
+  yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(1, 1, 10) })]))
   return layer
 })
 
 export const takingCases = <E>(makeDisk: MakeDisk<E>) =>
-  describe("a snapshot that is taken", () => {
+  describe("a local snapshot", () => {
     for (const size of [0, 1, 65_535, 65_536, 65_537, 200_000]) {
-      it.effect(`of ${size} bytes has that size and its CRC-32, and is found again byte by byte once it counts`, () =>
+      it.effect(`of ${size} bytes reports its size and CRC-32, and is recovered intact once it is current`, () =>
         Effect.gen(function*() {
           const layer = yield* filled(makeDisk)
           const bytes = stateOf(size)
           const snapshot = snapshotOf(6, 1, bytes)
 
-          for (const pieceSize of [70_000, 65_536, 999]) {
-            yield* life(layer, (storage) =>
+          for (const chunkSize of [70_000, 65_536, 999]) {
+            yield* withStorage(layer, (storage) =>
               Effect.gen(function*() {
-                const taken = yield* storage.takeSnapshot(6, inPieces(bytes, pieceSize))
+                const taken = yield* storage.takeSnapshot(6, inChunks(bytes, chunkSize))
                 assert.deepStrictEqual(taken, { size, checksum: crc32(bytes) })
                 yield* storage.write([write({ snapshot })])
-                yield* isWhole(storage, snapshot, bytes)
+                yield* assertIntact(storage, snapshot, bytes)
               }))
-            yield* life(layer, (storage) =>
+            yield* withStorage(layer, (storage) =>
               Effect.gen(function*() {
                 assert.deepStrictEqual(storage.loaded.snapshot, snapshot)
-                yield* isWhole(storage, snapshot, bytes)
+                yield* assertIntact(storage, snapshot, bytes)
               }))
           }
         }))
     }
 
-    it.effect("does not count before a write says so, and is gone with the node if none does", () =>
+    it.effect("becomes current only when a write references it, and is otherwise discarded on restart", () =>
       Effect.gen(function*() {
         const layer = yield* filled(makeDisk)
         const bytes = stateOf(1000)
         const snapshot = snapshotOf(6, 1, bytes)
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
-            yield* storage.takeSnapshot(6, inPieces(bytes))
+            yield* storage.takeSnapshot(6, inChunks(bytes))
             yield* storage.write([write({ hardState: { term: 2, votedFor: "n1" } })])
             assert.strictEqual(yield* reasonOf(storage.readSnapshot(snapshot, 0, 1)), "Failed")
           }))
 
         assert.isUndefined((yield* load(layer)).snapshot)
-        assert.strictEqual(yield* life(layer, (storage) => refusalOf(storage, snapshot)), "Corrupt")
+        assert.strictEqual(yield* withStorage(layer, (storage) => rejectionOf(storage, snapshot)), "Corrupt")
         assert.isUndefined((yield* load(layer)).snapshot)
       }))
 
-    it.live("has its true age and is a part of the size, if the storage tells them", () =>
+    it.live("is reflected in `snapshotAge` and `size`, if the storage reports them", () =>
       Effect.gen(function*() {
         const layer = yield* filled(makeDisk)
-        const begin = yield* Clock.currentTimeMillis
-        const [before = 0, after = 1] = yield* life(layer, (storage) =>
+        const start = yield* Clock.currentTimeMillis
+        const [before = 0, after = 1] = yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             const sizeBefore = storage.size?.()
-            yield* storage.takeSnapshot(6, inPieces(stateOf(200_000)))
+            yield* storage.takeSnapshot(6, inChunks(stateOf(200_000)))
             yield* storage.write([write({ snapshot: snapshotOf(6, 1, stateOf(200_000)) })])
             return [sizeBefore, storage.size?.()]
           }))
         assert.isAbove(after, before)
         const { snapshotAge = 0 } = yield* load(layer)
-        // Some systems round the time of a file.
-        assert.isAtMost(Math.abs(snapshotAge), (yield* Clock.currentTimeMillis) - begin + 2000)
+        // Some file systems round modification times.
+        assert.isAtMost(Math.abs(snapshotAge), (yield* Clock.currentTimeMillis) - start + 2000)
       }))
   })
 
 export const stagingCases = <E>(makeDisk: MakeDisk<E>) =>
-  describe("a snapshot that is taken", () => {
-    it.effect("takes the place of another that does not count, for the same or another index", () =>
+  describe("a local snapshot", () => {
+    it.effect("replaces a staged snapshot at the same or another index", () =>
       Effect.gen(function*() {
         for (const index of [5, 6]) {
           const layer = yield* filled(makeDisk)
           const [first, second] = [stateOf(1000, 1), stateOf(1000, 2)]
           const taking = (storage: Opened) =>
-            Effect.andThen(storage.takeSnapshot(5, inPieces(first)), storage.takeSnapshot(index, inPieces(second)))
+            Effect.andThen(storage.takeSnapshot(5, inChunks(first)), storage.takeSnapshot(index, inChunks(second)))
 
-          const outcome = yield* life(
+          const outcome = yield* withStorage(
             layer,
-            (storage) => Effect.andThen(taking(storage), refusalOf(storage, snapshotOf(5, 1, first)))
+            (storage) => Effect.andThen(taking(storage), rejectionOf(storage, snapshotOf(5, 1, first)))
           )
-          yield* life(
+          yield* withStorage(
             layer,
             (storage) =>
               Effect.andThen(taking(storage), storage.write([write({ snapshot: snapshotOf(index, 1, second) })]))
           )
 
           assert.strictEqual(outcome, "Corrupt")
-          yield* life(layer, (storage) => isWhole(storage, snapshotOf(index, 1, second), second))
+          yield* withStorage(layer, (storage) => assertIntact(storage, snapshotOf(index, 1, second), second))
         }
       }))
 
-    it.effect("counts for its own index alone", () =>
+    it.effect("can become current only at its own index", () =>
       Effect.gen(function*() {
         const layer = yield* filled(makeDisk)
         const bytes = stateOf(1000)
 
-        const outcome = yield* life(
+        const outcome = yield* withStorage(
           layer,
           (storage) =>
-            Effect.andThen(storage.takeSnapshot(5, inPieces(bytes)), refusalOf(storage, snapshotOf(6, 1, bytes)))
+            Effect.andThen(storage.takeSnapshot(5, inChunks(bytes)), rejectionOf(storage, snapshotOf(6, 1, bytes)))
         )
 
         assert.strictEqual(outcome, "Corrupt")
       }))
 
-    it.effect("may be of several megabytes, which come one after the other", () =>
+    it.effect("can be streamed with a size of several megabytes", () =>
       Effect.gen(function*() {
         const layer = yield* filled(makeDisk)
-        const piece = (place: number) => stateOf(50_000, place)
+        const chunk = (offset: number) => stateOf(50_000, offset)
         const count = 100
-        const checksum = Array.from({ length: count }).reduce<number>((sum, _, place) => crc32(piece(place), sum), 0)
-        const pieces = Stream.mapEffect(Stream.range(0, count - 1), (place) => Effect.sync(() => piece(place)))
-        const snapshot = { ...snapshotOf(6, 1, piece(0)), size: count * 50_000, checksum }
+        const checksum = Array.from({ length: count }).reduce<number>((sum, _, offset) => crc32(chunk(offset), sum), 0)
+        const chunks = Stream.mapEffect(Stream.range(0, count - 1), (offset) => Effect.sync(() => chunk(offset)))
+        const snapshot = { ...snapshotOf(6, 1, chunk(0)), size: count * 50_000, checksum }
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
-            const taken = yield* storage.takeSnapshot(6, pieces)
+            const taken = yield* storage.takeSnapshot(6, chunks)
             assert.deepStrictEqual(taken, { size: snapshot.size, checksum })
             yield* storage.write([write({ snapshot })])
           }))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
-            for (const place of [0, 50, 99]) {
+            for (const offset of [0, 50, 99]) {
               assert.deepStrictEqual(
-                [...yield* storage.readSnapshot(snapshot, place * 50_000, 50_000)],
-                [...piece(place)]
+                [...yield* storage.readSnapshot(snapshot, offset * 50_000, 50_000)],
+                [...chunk(offset)]
               )
             }
           }))
@@ -200,48 +200,48 @@ export const stagingCases = <E>(makeDisk: MakeDisk<E>) =>
   })
 
 export const interruptedCases = <E>(makeDisk: MakeDisk<E>) =>
-  describe("a snapshot that is taken", () => {
-    it.effect("leaves nothing when its stream fails, whose error is passed on", () =>
+  describe("a local snapshot", () => {
+    it.effect("is discarded if its stream fails, and the error is propagated", () =>
       Effect.gen(function*() {
         const layer = yield* filled(makeDisk)
         const bytes = stateOf(100_000)
-        const failing = Stream.concat(inPieces(bytes), Stream.fail("no more"))
+        const failing = Stream.concat(inChunks(bytes), Stream.fail("no more"))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             assert.strictEqual(yield* Effect.flip(storage.takeSnapshot(6, failing)), "no more")
-            assert.strictEqual(yield* refusalOf(storage, snapshotOf(6, 1, bytes)), "Corrupt")
+            assert.strictEqual(yield* rejectionOf(storage, snapshotOf(6, 1, bytes)), "Corrupt")
           }))
         assert.isUndefined((yield* load(layer)).snapshot)
       }))
 
-    it.effect("leaves nothing when it is interrupted, and another can be taken", () =>
+    it.effect("is discarded if it is interrupted, and another can be taken", () =>
       Effect.gen(function*() {
         const layer = yield* filled(makeDisk)
         const bytes = stateOf(100_000)
         const snapshot = snapshotOf(6, 1, bytes)
-        const begun = yield* Deferred.make<void>()
+        const started = yield* Deferred.make<void>()
         const stuck = Stream.concat(
-          inPieces(bytes),
-          Stream.fromEffect(Effect.andThen(Deferred.succeed(begun, undefined), Effect.never))
+          inChunks(bytes),
+          Stream.fromEffect(Effect.andThen(Deferred.succeed(started, undefined), Effect.never))
         )
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             const taking = yield* Effect.forkChild(storage.takeSnapshot(6, stuck))
-            yield* Deferred.await(begun)
+            yield* Deferred.await(started)
             yield* Fiber.interrupt(taking)
-            yield* storage.takeSnapshot(6, inPieces(bytes))
+            yield* storage.takeSnapshot(6, inChunks(bytes))
             yield* storage.write([write({ snapshot })])
           }))
 
-        yield* life(layer, (storage) => isWhole(storage, snapshot, bytes))
+        yield* withStorage(layer, (storage) => assertIntact(storage, snapshot, bytes))
       }))
   })
 
 export const growingCases = <E>(makeDisk: MakeDisk<E>) =>
-  describe("a snapshot that is taken", () => {
-    it.effect("is taken while the log grows, loses its end and begins later", () =>
+  describe("a local snapshot", () => {
+    it.effect("can be taken while the log is appended to, truncated and compacted", () =>
       Effect.gen(function*() {
         const layer = yield* filled(makeDisk)
         const before = emptySnapshot(boundaryOf(snapshotOf(3, 1, stateOf(0))))
@@ -254,25 +254,25 @@ export const growingCases = <E>(makeDisk: MakeDisk<E>) =>
           write({ entries: commands(16, 2, 1) })
         ]
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             const meanwhile = Stream.mapEffect(
-              inPieces(bytes, 50_000),
-              (piece, place) => Effect.as(storage.write(writes.slice(place, place + 1)), piece)
+              inChunks(bytes, 50_000),
+              (chunk, offset) => Effect.as(storage.write(writes.slice(offset, offset + 1)), chunk)
             )
             yield* storage.takeSnapshot(6, meanwhile)
           }))
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             assert.deepStrictEqual(storage.loaded.snapshot, before)
             assert.deepStrictEqual(
               yield* allFrom(storage, 4, storage.loaded.log.last),
               [...expected(4, 12, 1), ...expected(13, 16, 2)]
             )
-            yield* storage.takeSnapshot(6, inPieces(bytes))
+            yield* storage.takeSnapshot(6, inChunks(bytes))
             yield* storage.write([write({ snapshot, boundary: boundaryOf(snapshot) })])
           }))
-        yield* life(layer, (storage) => isWhole(storage, snapshot, bytes))
+        yield* withStorage(layer, (storage) => assertIntact(storage, snapshot, bytes))
       }))
   })

@@ -1,8 +1,8 @@
-/** Test cases: term and vote, and the order of writes. */
+/** `StorageTest` cases for the term and vote, and for the order of writes. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Recovery from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
-import { allFrom, commands, expected, identity, life, load, type MakeDisk, write } from "./fixtures.ts"
+import { allFrom, commands, expected, identity, withStorage, load, type MakeDisk, write } from "./fixtures.ts"
 
 export const hardStateCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a write", () => {
@@ -12,17 +12,17 @@ export const hardStateCases = <E>(makeDisk: MakeDisk<E>) =>
           const layer = yield* makeDisk
           const hardState = { term: 3, votedFor }
 
-          yield* life(layer, (storage) => storage.write([write({ hardState })]))
+          yield* withStorage(layer, (storage) => storage.write([write({ hardState })]))
 
           assert.deepStrictEqual((yield* load(layer)).hardState, hardState)
         }))
     }
 
-    it.effect("replaces term and vote together: a new term takes the old vote with it", () =>
+    it.effect("replaces term and vote together, so a new term clears the old vote", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
 
-        yield* life(layer, (storage) =>
+        yield* withStorage(layer, (storage) =>
           storage.write([
             write({ hardState: { term: 1, votedFor: "n2" } }),
             write({ hardState: { term: Number.MAX_SAFE_INTEGER, votedFor: undefined } })
@@ -35,13 +35,13 @@ export const hardStateCases = <E>(makeDisk: MakeDisk<E>) =>
 
 export const orderCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a write", () => {
-    it.effect("leaves alone what it does not speak of", () =>
+    it.effect("leaves omitted parts unchanged", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const hardState = { term: 2, votedFor: "n3" }
-        yield* life(layer, (storage) => storage.write([write({ hardState, entries: commands(1, 2, 2) })]))
+        yield* withStorage(layer, (storage) => storage.write([write({ hardState, entries: commands(1, 2, 2) })]))
 
-        yield* life(layer, (storage) => storage.write([write({ entries: commands(3, 2, 1) })]))
+        yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(3, 2, 1) })]))
         const loaded = yield* load(layer)
 
         assert.deepStrictEqual(loaded.hardState, hardState)
@@ -49,18 +49,18 @@ export const orderCases = <E>(makeDisk: MakeDisk<E>) =>
         assert.strictEqual(loaded.log.last, 3)
       }))
 
-    it.effect("of nothing changes nothing", () =>
+    it.effect("that is empty changes nothing", () =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
 
-        yield* life(layer, (storage) => Effect.andThen(storage.write([]), storage.write([write({})])))
+        yield* withStorage(layer, (storage) => Effect.andThen(storage.write([]), storage.write([write({})])))
 
         assert.deepStrictEqual(yield* load(layer), { ...Recovery.fresh, incarnation: identity.incarnation })
       }))
 
     it.effect.each(["write", "now"])(
-      "is carried out after the ones that stand before it, by `%s`",
-      (way) =>
+      "is applied after the preceding writes of its batch, through `%s`",
+      (method) =>
         Effect.gen(function*() {
           const layer = yield* makeDisk
           const writes = [
@@ -70,9 +70,9 @@ export const orderCases = <E>(makeDisk: MakeDisk<E>) =>
             write({ entries: commands(4, 3, 3) })
           ]
 
-          yield* life(layer, ({ write }) => (way === "now" && write.now || write)(writes))
+          yield* withStorage(layer, ({ write }) => (method === "now" && write.now || write)(writes))
 
-          yield* life(layer, (storage) =>
+          yield* withStorage(layer, (storage) =>
             Effect.gen(function*() {
               const { log } = storage.loaded
               assert.deepStrictEqual(log.runs, [{ start: 1, term: 1 }, { start: 3, term: 2 }, { start: 4, term: 3 }])

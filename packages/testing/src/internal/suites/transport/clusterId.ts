@@ -1,5 +1,5 @@
 /**
- * Cases of `TransportTest` for what nodes tell each other of their cluster: `past`, `judge` and `introduce`.
+ * `TransportTest` cases for the exchange of cluster IDs: `past`, `judge` and `introduce`.
  *
  * A transport without `introduce` passes.
  */
@@ -10,43 +10,43 @@ import { carry, eventually } from "../../../Stage.ts"
 import type { Declare } from "./declareCase.ts"
 import { large, vote } from "./fixtures.ts"
 
-const another = "this is another cluster"
+const rejection = "this is another cluster"
 
-export const identity = (on: Declare): void => {
-  telling(on)
-  judging(on)
-  judgingAgain(on)
+export const clusterIdCases = (on: Declare): void => {
+  exchangeCases(on)
+  checkCases(on)
+  recheckCases(on)
 }
 
-const telling = (on: Declare): void => {
+const exchangeCases = (on: Declare): void => {
   on(
-    "comes with each message, and is among what peers say of themselves",
+    "accompanies each message, and appears in the peer metadata",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
       const past = { origin: large, founders: 4_294_967_295 }
-      const told: Array<Past | undefined> = []
+      const received: Array<Past | undefined> = []
       const a = yield* stage.join("a", { past: () => past })
-      const b = yield* stage.join("b", {}, (_, __, past) => void told.push(past))
+      const b = yield* stage.join("b", {}, (_, __, past) => void received.push(past))
       if (a.introduce === undefined) return
       for (const actor of [a, b]) yield* actor.setMembers(members)
 
       yield* carry(a, b, vote("a"))
 
-      assert.deepStrictEqual(told[0], past)
+      assert.deepStrictEqual(received[0], past)
       assert.deepStrictEqual((yield* b.peers).map(({ past }) => past), [past])
       assert.deepStrictEqual((yield* a.peers).map(({ past }) => past), [undefined])
     })
   )
 
   on(
-    "is told again when it changes, before any message that is sent afterwards",
+    "is resent when it changes, before any later message",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
       let origin = 0
-      const told: Array<readonly [term: number, origin: number | undefined]> = []
+      const received: Array<readonly [term: number, origin: number | undefined]> = []
       const a = yield* stage.join("a", { past: () => ({ origin, founders: 0 }) })
       const b = yield* stage.join("b", { past: () => ({ origin: 0, founders: 0 }) }, ({ message }, _, past) => {
-        told.push([message.term, past?.origin])
+        received.push([message.term, past?.origin])
       })
       if (a.introduce === undefined) return
       for (const actor of [a, b]) yield* actor.setMembers(members)
@@ -56,30 +56,30 @@ const telling = (on: Declare): void => {
         yield* carry(a, b, vote("a", origin))
       }
 
-      assert.deepStrictEqual(told.filter(([term, origin]) => (origin ?? -1) < term), [])
+      assert.deepStrictEqual(received.filter(([term, origin]) => (origin ?? -1) < term), [])
       const [peer] = yield* b.peers
       assert.deepStrictEqual(peer?.past, { origin: 4, founders: 0 })
     })
   )
 }
 
-const judging = (on: Declare): void => {
+const checkCases = (on: Declare): void => {
   on(
-    "is judged by the peer, which hears nothing of a node that it refuses until it accepts the node",
+    "is checked by the peer, which receives no messages from a rejected node until it accepts the node",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
-      let verdict: string | undefined = another
+      let verdict: string | undefined = rejection
       let judged = 0
       const a = yield* stage.join("a", { past: () => ({ origin: 2, founders: 0 }) })
       const judge = ({ id, past }: Peer) => {
         judged++
-        return id === "a" && past?.origin === 2 ? verdict : "the transport has told something else"
+        return id === "a" && past?.origin === 2 ? verdict : "the transport reported an unexpected peer"
       }
       const b = yield* stage.join("b", { judge })
       if (a.introduce === undefined) return
       for (const actor of [a, b]) yield* actor.setMembers(members)
 
-      yield* eventually("b judges a", () => {
+      yield* eventually("b checks a", () => {
         a.send("b", vote("a"))
         return judged > 2
       })
@@ -91,7 +91,7 @@ const judging = (on: Declare): void => {
   )
 
   on(
-    "is judged with a word on who has dialled",
+    "is checked with a flag for which side dialled",
     Effect.fnUntraced(function*(stage) {
       const judged: Array<readonly [by: string, peer: string, isDialled: boolean]> = []
       const judge = (by: string) => ({ id }: Peer, isDialled: boolean): string | undefined => {
@@ -109,14 +109,14 @@ const judging = (on: Declare): void => {
   )
 }
 
-const judgingAgain = (on: Declare): void => {
+const recheckCases = (on: Declare): void => {
   for (const changed of ["a peer's", "the node's own"] as const) {
     on(
-      `is judged again when ${changed} past has changed`,
+      `is checked again when ${changed} cluster ID changes`,
       Effect.fnUntraced(function*(stage) {
         const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
         const origins = { a: 0, b: 0 }
-        const judge = ({ past }: Peer) => past?.origin === origins.b ? undefined : another
+        const judge = ({ past }: Peer) => past?.origin === origins.b ? undefined : rejection
         const a = yield* stage.join("a", { past: () => ({ origin: origins.a, founders: 0 }) })
         const b = yield* stage.join("b", { judge, past: () => ({ origin: origins.b, founders: 0 }) })
         if (a.introduce === undefined || b.introduce === undefined) return
@@ -131,7 +131,7 @@ const judgingAgain = (on: Declare): void => {
           b.introduce()
         }
 
-        yield* eventually("they are not connected", () => !a.send("b", vote("a")) && !b.send("a", vote("b")))
+        yield* eventually("a and b are disconnected", () => !a.send("b", vote("a")) && !b.send("a", vote("b")))
       })
     )
   }

@@ -1,4 +1,4 @@
-/** How the cases of `TransportTest` are declared. */
+/** The type of the function that declares a `TransportTest` case. */
 import type { TransportError } from "effect-raft/Transport"
 import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -6,5 +6,5 @@ import type { Stage } from "../../../Stage.ts"
 
 type Case = (stage: Stage) => Effect.Effect<void, TransportError, Scope.Scope>
 
-/** Declares a test with a network of its own. */
-export type Declare = (sentence: string, body: Case) => void
+/** Declares a test with its own network. */
+export type Declare = (title: string, body: Case) => void

@@ -1,4 +1,4 @@
-/** Cases of `TransportTest` for clients that dial. A transport without `dial` passes. */
+/** `TransportTest` cases for clients that dial. A transport without `dial` passes. */
 import { assert } from "@effect/vitest"
 import type { Contact } from "effect-raft/Transport"
 import * as Effect from "effect/Effect"
@@ -7,11 +7,11 @@ import type { Declare } from "./declareCase.ts"
 
 export const dialling = (on: Declare): void => {
   on(
-    "finds a node by its address, and learns its id",
+    "connects to a node by address, and gets its ID",
     Effect.fnUntraced(function*(stage) {
-      const heard: Array<string> = []
+      const senders: Array<string> = []
       const a = yield* stage.join("a")
-      a.notes?.listen((_, from, isClient) => void (isClient && heard.push(from)))
+      a.notes?.listen((_, from, isClient) => void (isClient && senders.push(from)))
       const client = yield* stage.join("client", { isClient: true })
       const { dial, notes } = client
       if (dial === undefined || notes === undefined) return
@@ -21,23 +21,23 @@ export const dialling = (on: Declare): void => {
         assert.strictEqual(yield* Effect.orDie(dial(contact)), "a")
         assert.isTrue(notes.send("a", new Uint8Array(1)))
       }
-      yield* eventually("a note arrives", () => heard.length > 0)
+      yield* eventually("a side-channel message arrives", () => senders.length > 0)
     })
   )
 
   on(
-    "is told why it gets no connection",
+    "gets the reason for a failed connection",
     Effect.fnUntraced(function*(stage) {
       yield* stage.join("a", { cluster: "another" })
       yield* stage.join("b")
       const { dial } = yield* stage.join("client", { isClient: true })
       if (dial === undefined) return
-      const [a, b, nobody] = [yield* stage.member("a"), yield* stage.member("b"), yield* stage.member("nobody")]
+      const [a, b, absent] = [yield* stage.member("a"), yield* stage.member("b"), yield* stage.member("nobody")]
 
       const outcome = (contact: Contact) =>
         Effect.match(dial(contact), { onSuccess: () => "connected", onFailure: ({ reason }) => reason })
       assert.strictEqual(yield* outcome(a), "Cluster")
-      assert.strictEqual(yield* outcome(nobody), "Absent")
+      assert.strictEqual(yield* outcome(absent), "Absent")
       assert.include(["Name", "Absent"], yield* outcome({ ...b, id: "c" }))
     })
   )

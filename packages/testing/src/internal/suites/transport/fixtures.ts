@@ -1,6 +1,4 @@
-/**
- * Messages for the tests of a transport.
- */
+/** Sample messages for `TransportTest`. */
 import type { LogPosition, Membership, Message } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import type { Envelope } from "effect-raft/Transport"
@@ -11,7 +9,7 @@ const envelope = (message: Message.Message, entries?: Entries.Entries): Envelope
 export const vote = (from: LogPosition.NodeId, term = 1): Envelope =>
   envelope({ _tag: "VoteReply", from, term, granted: true })
 
-/** The largest number that a field of a message can have. */
+/** The maximum value of a numeric message field. */
 export const large = Number.MAX_SAFE_INTEGER
 
 /** An `AppendEntries` with these entries. */
@@ -33,7 +31,7 @@ export const appendEntries = (
     sequence: 12
   }, entries)
 
-/** A joint membership in which every field has a value. */
+/** A joint configuration with every field set. */
 const joint: Membership.Membership = {
   members: [
     { id: "a", address: "host:1", metadata: { zone: "é", "": "" }, priority: 0, isWitness: false, incarnation: large },
@@ -54,16 +52,13 @@ export const chunkOf = (
   end: number
 ): Envelope => {
   const snapshot = { index: large, term: 1, membership: joint, size: bytes.length, checksum: 4_294_967_295 }
-  const place = { offset: start, length: end - start, sequence: large }
-  const message = { _tag: "InstallSnapshot", from, term, snapshot, ...place } as const
+  const range = { offset: start, length: end - start, sequence: large }
+  const message = { _tag: "InstallSnapshot", from, term, snapshot, ...range } as const
   return { message, entries: undefined, ...(end > start && { chunk: bytes.subarray(start, end) }) }
 }
 
-/**
- * The messages with which a snapshot is sent. Those of the same kind have different terms, so that tests can match
- * them.
- */
-const ofSnapshots = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => {
+/** Snapshot transfer messages. Those of the same type have different terms, so that tests can match them. */
+const snapshotMessages = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => {
   const whole = Uint8Array.of(0, 1, 254, 255)
   const ofWitness = { index: 1, term: 1, membership: joint, size: 0, checksum: 0 }
   const nothing = { sequence: 0, offset: 0, index: 0, received: 0, stored: 0 }
@@ -78,8 +73,8 @@ const ofSnapshots = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => {
   ]
 }
 
-/** The messages for reads on followers, and for nodes that were removed or lost their disk. */
-const ofOutsiders = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => [
+/** Messages for follower reads, and for nodes that were removed or lost their disk. */
+const readAndRejectionMessages = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => [
   envelope({ _tag: "RequestRead", from, term: 0, read: 0, round: 0, isLease: false }),
   envelope({ _tag: "RequestRead", from, term: large, read: large, round: large, isLease: true }),
   envelope({ _tag: "ReadReply", from, term: large, read: large, round: large, index: large }),
@@ -89,7 +84,7 @@ const ofOutsiders = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => [
   envelope({ _tag: "Disowned", from, term: large, reason: "Epoch", incarnation: undefined })
 ]
 
-/** Messages of every kind, with the smallest and the largest numbers, and with names outside of ASCII. */
+/** Messages of every type, with minimum and maximum values and non-ASCII IDs. */
 export const everyKind = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => {
   const two = Entries.concat([
     Entries.commands(8, 2, [Uint8Array.of(1, 2, 3), new Uint8Array(0)]),
@@ -121,12 +116,12 @@ export const everyKind = (from: LogPosition.NodeId): ReadonlyArray<Envelope> => 
       runs: []
     }),
     envelope({ _tag: "AppendReply", from, term: 6, sequence: 0, accepted: false, match: 9, last: 8, runs }),
-    ...ofSnapshots(from),
-    ...ofOutsiders(from)
+    ...snapshotMessages(from),
+    ...readAndRejectionMessages(from)
   ]
 }
 
-/** An envelope whose bytes are lists of numbers, so that two of them can be compared. */
+/** An envelope with its bytes as arrays, for comparison. */
 interface Plain {
   readonly message: Message.Message | undefined
   readonly entries: Omit<Entries.Entries, "bytes"> & { readonly bytes: ReadonlyArray<number> } | undefined

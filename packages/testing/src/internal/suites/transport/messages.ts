@@ -1,4 +1,4 @@
-/** Cases of `TransportTest` for messages: what arrives, and what `send` refuses. */
+/** `TransportTest` cases for message delivery and for rejected sends. */
 import { assert } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
 import * as Effect from "effect/Effect"
@@ -8,7 +8,7 @@ import { appendEntries, chunkOf, everyKind, plain, vote } from "./fixtures.ts"
 
 export const delivery = (on: Declare): void => {
   on(
-    "of every kind arrives as it was sent, entries included",
+    "of every type arrives unchanged, including its entries",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b-é")
 
@@ -24,40 +24,40 @@ export const delivery = (on: Declare): void => {
     "may be large, and may have many entries",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
-      const big = Uint8Array.from({ length: 3_000_000 }, (_, place) => place * 31)
-      const small = Array.from({ length: 10_000 }, (_, place) => Uint8Array.of(place))
+      const big = Uint8Array.from({ length: 3_000_000 }, (_, index) => index * 31)
+      const small = Array.from({ length: 10_000 }, (_, index) => Uint8Array.of(index))
 
       const received = yield* carry(a, b, appendEntries("a", 3, Entries.commands(2, 3, [big, ...small])))
 
       const entries = received?.entries ?? Entries.noop(0, 0)
       assert.strictEqual(Entries.last(entries), 10_002)
-      assert.strictEqual(Entries.payloadAt(entries, 2).every((byte, place) => byte === big[place]), true)
+      assert.strictEqual(Entries.payloadAt(entries, 2).every((byte, index) => byte === big[index]), true)
       assert.deepStrictEqual([...Entries.payloadAt(entries, 10_002)], [9999 & 255])
     })
   )
 
   on(
-    "brings the very chunk of a snapshot that it speaks of, one after the other",
+    "carries exactly its snapshot chunk, for consecutive chunks",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
-      const bytes = Uint8Array.from({ length: 1_000_000 }, (_, place) => place * 31 + (place >> 8))
+      const bytes = Uint8Array.from({ length: 1_000_000 }, (_, index) => index * 31 + (index >> 8))
       const ends = [1, 300_000, 300_001, 900_000, 1_000_000]
 
-      for (const [place, end] of ends.entries()) {
-        const start = ends[place - 1] ?? 0
-        const sent = chunkOf("a", place + 1, bytes, start, end)
+      for (const [index, end] of ends.entries()) {
+        const start = ends[index - 1] ?? 0
+        const sent = chunkOf("a", index + 1, bytes, start, end)
         const received = yield* carry(a, b, sent)
 
         const expected = bytes.subarray(start, end)
         assert.deepStrictEqual(received?.message, sent.message)
         assert.strictEqual(received?.chunk?.length, expected.length)
-        assert.isTrue(received?.chunk?.every((byte, place) => byte === expected[place]))
+        assert.isTrue(received?.chunk?.every((byte, index) => byte === expected[index]))
       }
     })
   )
 
   on(
-    "comes in the name of its sender, both ways between all",
+    "carries its sender's ID, in both directions between all nodes",
     Effect.fnUntraced(function*(stage) {
       const actors = yield* stage.company("a", "b", "c")
 
@@ -72,7 +72,7 @@ export const delivery = (on: Declare): void => {
 
 export const separation = (on: Declare): void => {
   on(
-    "is received alone: neither while its receiver is busy nor while it sends",
+    "is never delivered re-entrantly, during a receive or a send",
     Effect.fnUntraced(function*(stage) {
       let [depth, deepest, rounds] = [0, 0, 0]
       const enter = (work: () => void) => {
@@ -85,7 +85,7 @@ export const separation = (on: Declare): void => {
       const b = yield* stage.join("b", {}, () => enter(() => void (rounds++ < 50 && b.send("a", vote("b")))))
       for (const actor of [a, b]) yield* actor.setMembers(members)
 
-      yield* eventually("a hundred messages went to and fro", () => {
+      yield* eventually("a hundred messages were exchanged", () => {
         if (rounds === 0 || a.heard.length + b.heard.length < 100) enter(() => void a.send("b", vote("a")))
         return rounds >= 50
       })
@@ -117,7 +117,7 @@ export const separation = (on: Declare): void => {
 
 export const sending = (on: Declare): void => {
   on(
-    "to somebody unknown is refused, and harms nothing",
+    "to an unknown node is rejected and has no effect",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
 
@@ -130,7 +130,7 @@ export const sending = (on: Declare): void => {
   )
 
   on(
-    "to a member that is not there is refused until it comes",
+    "to an absent member is rejected until it joins",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
       const a = yield* stage.join("a")
@@ -144,14 +144,14 @@ export const sending = (on: Declare): void => {
   )
 
   on(
-    "to a node that has left is refused before long",
+    "to a node that has left is eventually rejected",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
       yield* carry(a, b, vote("a"))
 
       yield* b.leave
 
-      yield* eventually("sending to b is refused", () => !a.send("b", vote("a")))
+      yield* eventually("sending to b is rejected", () => !a.send("b", vote("a")))
     })
   )
 }

@@ -1,36 +1,36 @@
-/** Cases of `TransportTest` for notes. A transport without `notes` passes. */
+/** `TransportTest` cases for side-channel messages. A transport without `notes` passes. */
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { type Actor, carry, eventually } from "../../../Stage.ts"
 import type { Declare } from "./declareCase.ts"
 import { vote } from "./fixtures.ts"
 
-/** A note that has arrived. */
-type Heard = readonly [bytes: ReadonlyArray<number>, from: string, isClient: boolean]
+/** A received side-channel message. */
+type Received = readonly [bytes: ReadonlyArray<number>, from: string, isClient: boolean]
 
-const listen = (actor: Actor): ReadonlyArray<Heard> => {
-  const heard: Array<Heard> = []
-  actor.notes?.listen((note, from, isClient) => void heard.push([Array.from(note), from, isClient]))
-  return heard
+const listen = (actor: Actor): ReadonlyArray<Received> => {
+  const received: Array<Received> = []
+  actor.notes?.listen((note, from, isClient) => void received.push([Array.from(note), from, isClient]))
+  return received
 }
 
 export const notes = (on: Declare): void => {
   on(
-    "arrive as they were sent, whatever their size, beside the messages",
+    "arrive unchanged at any size, alongside Raft messages",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
       const { notes } = a
       if (notes === undefined) return
-      const heard = listen(b)
+      const received = listen(b)
 
       for (const size of [0, 1, 1000, 200_000]) {
-        const sent = Uint8Array.from({ length: size }, (_, place) => place * 31 + size)
-        const before = heard.length
-        yield* eventually(`a note of ${size} bytes arrives`, () => {
-          if (heard.length === before) notes.send("b", sent)
-          return heard.length > before
+        const sent = Uint8Array.from({ length: size }, (_, index) => index * 31 + size)
+        const before = received.length
+        yield* eventually(`a side-channel message of ${size} bytes arrives`, () => {
+          if (received.length === before) notes.send("b", sent)
+          return received.length > before
         })
-        assert.deepStrictEqual(heard.at(-1), [Array.from(sent), "a", false])
+        assert.deepStrictEqual(received.at(-1), [Array.from(sent), "a", false])
         yield* carry(a, b, vote("a", size))
       }
 
@@ -39,7 +39,7 @@ export const notes = (on: Declare): void => {
   )
 
   on(
-    "are refused when they are for nobody",
+    "are rejected if the recipient is unknown",
     Effect.fnUntraced(function*(stage) {
       const [a] = yield* stage.company("a", "b")
 
@@ -48,7 +48,7 @@ export const notes = (on: Declare): void => {
   )
 
   on(
-    "are refused past a bound of their own, and leave room for messages",
+    "are rejected beyond their own limit, which leaves capacity for Raft messages",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
       const { notes } = a
@@ -62,8 +62,8 @@ export const notes = (on: Declare): void => {
         assert.isBelow(sent, 100_000)
         return a.send("b", vote("a", 2))
       })
-      // On a busy machine this takes so long that the transport may believe b to be gone.
-      assert.isTrue(yield* Effect.repeat(flood, { until: (hasRoom) => hasRoom, times: 5 }))
+      // On a busy machine this can take so long that the transport considers b disconnected.
+      assert.isTrue(yield* Effect.repeat(flood, { until: (hasCapacity) => hasCapacity, times: 5 }))
       yield* carry(a, b, vote("a", 3))
     })
   )

@@ -1,13 +1,13 @@
-/** Cases of `TransportTest` for peers: what they tell of themselves, and how they join, leave and are found. */
+/** `TransportTest` cases for peer metadata, joining and leaving, and addresses. */
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { carry, eventually } from "../../../Stage.ts"
 import type { Declare } from "./declareCase.ts"
 import { large, vote } from "./fixtures.ts"
 
-export const introductions = (on: Declare): void => {
+export const handshakes = (on: Declare): void => {
   on(
-    "brings what each says of itself, and outlasts a connection",
+    "exchanges peer metadata, which outlives the connection",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
       const a = yield* stage.join("a", { incarnation: 7, attributes: { http: "http://a:80", "": "ü" } })
@@ -28,30 +28,30 @@ export const introductions = (on: Declare): void => {
   )
 
   on(
-    "tells with each message which disk its sender runs on, also when it comes back with another",
+    "attaches the sender's disk ID to each message, also after a restart with another disk",
     Effect.fnUntraced(function*(stage) {
       const members = yield* Effect.forEach(["a", "b"], (id) => stage.member(id))
-      const told: Array<readonly [life: number, incarnation: number]> = []
+      const received: Array<readonly [life: number, incarnation: number]> = []
       const b = yield* stage.join("b", { incarnation: 5 }, ({ message }, incarnation) => {
-        told.push([message.term, incarnation])
+        received.push([message.term, incarnation])
       })
       yield* b.setMembers(members)
 
       const incarnations = [0, large, 7]
-      for (const [place, incarnation] of incarnations.entries()) {
+      for (const [index, incarnation] of incarnations.entries()) {
         const a = yield* stage.join("a", { incarnation })
         yield* a.setMembers(members)
-        yield* carry(a, b, vote("a", place))
+        yield* carry(a, b, vote("a", index))
         yield* a.leave
       }
 
-      assert.deepStrictEqual(told.filter(([life, incarnation]) => incarnations[life] !== incarnation), [])
-      assert.deepStrictEqual([...new Set(told.map(([life]) => life))], [0, 1, 2])
+      assert.deepStrictEqual(received.filter(([generation, incarnation]) => incarnations[generation] !== incarnation), [])
+      assert.deepStrictEqual([...new Set(received.map(([generation]) => generation))], [0, 1, 2])
     })
   )
 
   on(
-    "is renewed when a node comes back with another disk",
+    "is repeated when a node restarts with another disk",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
       yield* carry(a, b, vote("a"))
@@ -68,7 +68,7 @@ export const introductions = (on: Declare): void => {
 
 export const restarts = (on: Declare): void => {
   on(
-    "a node that comes back is heard and reached again, over and over",
+    "a node can send and receive again after each restart",
     Effect.fnUntraced(function*(stage) {
       const [a, first] = yield* stage.company("a", "b")
       let b = first
@@ -84,7 +84,7 @@ export const restarts = (on: Declare): void => {
   )
 
   on(
-    "a name is taken once at a time, and free after its node has left",
+    "a node ID is exclusive until its node has left",
     Effect.fnUntraced(function*(stage) {
       const a = yield* stage.join("a")
 
@@ -97,18 +97,18 @@ export const restarts = (on: Declare): void => {
   )
 
   on(
-    "a node that has left neither hears nor sends",
+    "a node that has left neither receives nor sends",
     Effect.fnUntraced(function*(stage) {
       const [a, b] = yield* stage.company("a", "b")
       yield* carry(a, b, vote("a"))
 
       for (let count = 0; count < 100; count++) a.send("b", vote("a", 2))
       yield* b.leave
-      const heard = b.heard.length
+      const receivedCount = b.heard.length
       const again = yield* stage.join("b")
       yield* carry(a, again, vote("a", 3))
 
-      assert.strictEqual(b.heard.length, heard)
+      assert.strictEqual(b.heard.length, receivedCount)
       assert.isFalse(b.send("a", vote("b")))
     })
   )
@@ -116,9 +116,9 @@ export const restarts = (on: Declare): void => {
 
 export const addresses = (on: Declare): void => {
   on(
-    "a node that lists nobody is found by who lists it, and can answer",
+    "a node without members is reachable by a node that lists it, and can reply",
     Effect.fnUntraced(function*(stage) {
-      // Neither the order of names nor that of coming may matter.
+      // Neither the order of IDs nor the order of joining may matter.
       for (
         const [first, second, lists] of [["a", "b", "a"], ["c", "d", "d"], ["f", "e", "f"], ["h", "g", "g"]] as const
       ) {
@@ -145,7 +145,7 @@ export const addresses = (on: Declare): void => {
 
       yield* carry(a, d, vote("a"))
       yield* carry(a, b, vote("a", 2))
-      yield* eventually("sending to c is refused", () => !a.send("c", vote("a")) && !c.send("a", vote("c")))
+      yield* eventually("sending to c is rejected", () => !a.send("c", vote("a")) && !c.send("a", vote("c")))
     })
   )
 }
