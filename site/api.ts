@@ -1,6 +1,6 @@
 /** Generates the API reference as Markdown in `docs/api`. Fails if a public export has no description. */
 import { globSync } from "node:fs"
-import { Application, type TypeDocOptions } from "typedoc"
+import { Application, OptionDefaults, type TypeDocOptions } from "typedoc"
 import type { PluginOptions } from "typedoc-plugin-markdown"
 import * as EffectConventions from "./effectConventions.ts"
 
@@ -22,6 +22,7 @@ const options: TypeDocOptions & PluginOptions = {
   excludeExternals: true,
   excludeInternal: true,
   disableSources: true,
+  blockTags: [...OptionDefaults.blockTags, "@stability"],
   excludeTags: ["@since"],
   categoryOrder: ["services", "layers", "constructors", "*", "models"],
   useCodeBlocks: true,

@@ -62,8 +62,10 @@ export default defineConfig({
   srcDir: "../docs",
   srcExclude: ["internals/**"],
   rewrites: { "guide/README.md": "guide/index.md" },
-  // The pages are outside this folder, so they cannot resolve packages in its node_modules.
   vite: {
+    // The largest chunk is the search index, which loads on demand.
+    build: { chunkSizeWarningLimit: 4000 },
+    // The pages are outside this folder, so they cannot resolve packages in its node_modules.
     resolve: { alias: [{ find: /^vue(\/server-renderer)?$/, replacement: `${pathOf("../node_modules")}/vue$1` }] }
   },
   markdown: { config: linkToRepository },

@@ -83,7 +83,7 @@ export interface Subject<Self, Service, State, Action, Result> {
  * @category models
  * @since 0.1.0
  */
-export interface Options {
+export interface Options<Config extends RaftConfig.Input = Partial<RaftConfig.Options>> {
   readonly seed: number
   /** The number of nodes. Default: 3. */
   readonly nodes?: number
@@ -101,7 +101,7 @@ export interface Options {
   /** The fault kinds to choose from. Default: `Nemesis.all`. */
   readonly kinds?: ReadonlyArray<Nemesis.Fault>
   /** Overrides for the nodes' limits and timeouts. */
-  readonly config?: Partial<RaftConfig.Options>
+  readonly config?: Config
   /**
    * Provides a custom storage and transport for each node, in place of the in-memory ones. `Nemesis.damagedDisk` and
    * `Nemesis.lostDisk` skip such disks, and the run does not compare their entries.
@@ -187,7 +187,7 @@ const clientOf = <Self, Service, State, Action, Result>(
 }
 
 /** Returns the IDs of the initial members. Throws if `members` contains another ID. */
-const initialIds = ({ members = {}, nodes = 3 }: Options): ReadonlyArray<string> => {
+const initialIds = ({ members = {}, nodes = 3 }: Options<RaftConfig.Input>): ReadonlyArray<string> => {
   const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}`)
   const unknown = Object.keys(members).find((id) => !ids.includes(id))
   if (unknown !== undefined) throw new Error(`unknown node ${unknown}: the nodes are ${ids.join(", ")}`)
@@ -196,7 +196,7 @@ const initialIds = ({ members = {}, nodes = 3 }: Options): ReadonlyArray<string>
 
 const drive = <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result>,
-  options: Options,
+  options: Options<RaftConfig.Input>,
   ids: ReadonlyArray<string>,
   { meanwhile = [], operators = 0, pages = 0 }: Omit<PageOptions, keyof Options> = {}
 ) =>
@@ -231,10 +231,17 @@ const drive = <Self, Service, State, Action, Result>(
     const names = Array.from({ length: clients }, (_, index) => `client ${index + 1}`)
     const working = yield* Effect.forEach(names, (name) => Effect.forkChild(Effect.forever(sendOne(name))))
     if (pages > 0) yield* cluster.web.open
-    const remoteClients = yield* RemoteClients.start(cluster, subject.service, { tcp: outside, http: pages, operators }, sendOne)
+    const remoteClients = yield* RemoteClients.start(
+      cluster,
+      subject.service,
+      { tcp: outside, http: pages, operators },
+      sendOne
+    )
     const others = yield* Nemesis.selection(meanwhile)
     const concurrentFault = Effect.andThen(Effect.flatMap(Random.nextIntBetween(1, 500), Effect.sleep), inject(others))
-    const concurrentFaults = yield* Effect.forkChild(others.length === 0 ? Effect.void : Effect.forever(concurrentFault))
+    const concurrentFaults = yield* Effect.forkChild(
+      others.length === 0 ? Effect.void : Effect.forever(concurrentFault)
+    )
     const selected = yield* Nemesis.selection(kinds)
     for (let count = 0; count < faults && found.fault === undefined; count++) {
       yield* Effect.sleep(yield* Random.nextIntBetween(50, 800))
@@ -284,7 +291,7 @@ type Driven<Action, Result> = Simulation.Run<Outcome<Action, Result>, unknown>
 const reportOf = <State, Action, Result>(
   { duration, ending, fingerprint, steps, trace }: Driven<Action, Result>,
   model: Model<State, Action, Result>,
-  { seed }: Options
+  { seed }: Options<RaftConfig.Input>
 ): Report<Action, Result> => {
   const common = { seed, duration, steps, trace, fingerprint }
   if (ending._tag === "Done" && Exit.isSuccess(ending.exit)) {
@@ -295,7 +302,7 @@ const reportOf = <State, Action, Result>(
   return { ...common, verdict: "stuck", why, operations: [], faults: {} }
 }
 
-const limitsOf = ({ seed }: Options) => ({ seed, maxSteps: 20_000_000 })
+const limitsOf = ({ seed }: Options<RaftConfig.Input>) => ({ seed, maxSteps: 20_000_000 })
 
 /**
  * Runs one simulation and returns its report.
@@ -305,7 +312,7 @@ const limitsOf = ({ seed }: Options) => ({ seed, maxSteps: 20_000_000 })
  */
 export const run = <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result>,
-  options: Options
+  options: Options<RaftConfig.Input>
 ): Report<Action, Result> =>
   reportOf(Simulation.run(drive(subject, options, initialIds(options)), limitsOf(options)), subject.model, options)
 
@@ -315,7 +322,7 @@ export const run = <Self, Service, State, Action, Result>(
  * @category models
  * @since 0.1.0
  */
-export interface PageOptions extends Options {
+export interface PageOptions<Config extends RaftConfig.Input = Partial<RaftConfig.Options>> extends Options<Config> {
   /** The number of HTTP clients (`Replicated.clientHttp`), which connect through proxies. Default: 2. */
   readonly pages?: number
   /** The number of remote operators (`Operator`) that update member metadata. Default: 1. */
@@ -332,7 +339,7 @@ export interface PageOptions extends Options {
  */
 export const runPromise = async <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result>,
-  { meanwhile = Nemesis.allOutside, operators = 1, pages = 2, ...options }: PageOptions
+  { meanwhile = Nemesis.allOutside, operators = 1, pages = 2, ...options }: PageOptions<RaftConfig.Input>
 ): Promise<Report<Action, Result>> => {
   const ran = await SimulatedHttp.withFetch(() =>
     Simulation.runPromise(
@@ -352,7 +359,7 @@ export const runPromise = async <Self, Service, State, Action, Result>(
  */
 export const search = <Self, Service, State, Action, Result>(
   subject: Subject<Self, Service, State, Action, Result>,
-  options: Options & { readonly count: number }
+  options: Options<RaftConfig.Input> & { readonly count: number }
 ): Report<Action, Result> => {
   let report = run(subject, options)
   for (let tried = 1; tried < options.count && report.verdict === "good"; tried++) {

@@ -32,6 +32,7 @@ const takeFitting = <A>(items: Iterable<A>, lengthOf: (item: A) => number): Read
 /** The maximum number of values that one `ClearSome` removes. */
 const clearBatchSize = 2000
 
+/** The replicated service behind `KeyValueStore` and `BackingPersistence`. */
 export class Keys extends Replicated.Service<Keys>()("effect-raft/stores/Keys", {
   state: States.KeysState,
   commands: {

@@ -48,6 +48,7 @@ const failures = (state: QueuesState, query: Query<"Failures">, now: number): Re
   return { failures: found, next: null }
 }
 
+/** The replicated service behind `PersistedQueueStore`. */
 export class Queues
   extends Replicated.Service<Queues>()("effect-raft/stores/Queues", { state: QueuesState, commands, queries })
 {

@@ -7,6 +7,7 @@ import { commands } from "./limitsApi.ts"
 import { due, initial, LimitsState, sweep } from "./limitsState.ts"
 import * as WindowAndBucket from "./windowAndBucket.ts"
 
+/** The replicated service behind `RateLimiterStore`. */
 export class Limits extends Replicated.Service<Limits>()("effect-raft/stores/Limits", {
   state: LimitsState,
   commands,

@@ -1,7 +1,7 @@
 /** Faults that affect remote clients. */
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
-import { randomDelay, type Fault, oneOf } from "./fault.ts"
+import { type Fault, oneOf, randomDelay } from "./fault.ts"
 import { noFaults, type ProxyFaults } from "./simulatedHttp.ts"
 
 /**

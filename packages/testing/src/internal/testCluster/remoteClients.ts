@@ -60,16 +60,22 @@ export const start = Effect.fnUntraced(function*<Self, Service>(
 ) {
   const run = { isDone: false }
   /** Sends requests until the run ends or the cluster name changes. */
-  const runClient = Effect.fnUntraced(function*(name: string, client: Layer.Layer<Self, unknown>, isCurrent: () => boolean) {
-    const own = Context.get(yield* Layer.build(client), service)
-    const send = (caller: string) =>
-      Effect.tap(sendOne(name + caller, own), (hasSucceeded) => Effect.sync(() => hasSucceeded && simulated.answered.add(name)))
-    const call = Effect.fnUntraced(function*(caller: string) {
-      while (!run.isDone && isCurrent()) yield* send(caller)
-      while (isCurrent() && !(yield* send(caller)));
-    })
-    yield* Effect.forEach(callers, call, { concurrency: "unbounded", discard: true })
-  }, Effect.scoped)
+  const runClient = Effect.fnUntraced(
+    function*(name: string, client: Layer.Layer<Self, unknown>, isCurrent: () => boolean) {
+      const own = Context.get(yield* Layer.build(client), service)
+      const send = (caller: string) =>
+        Effect.tap(
+          sendOne(name + caller, own),
+          (hasSucceeded) => Effect.sync(() => hasSucceeded && simulated.answered.add(name))
+        )
+      const call = Effect.fnUntraced(function*(caller: string) {
+        while (!run.isDone && isCurrent()) yield* send(caller)
+        while (isCurrent() && !(yield* send(caller)));
+      })
+      yield* Effect.forEach(callers, call, { concurrency: "unbounded", discard: true })
+    },
+    Effect.scoped
+  )
   /** Restarts a client whenever the cluster name changes. */
   const perClusterName = <E, R>(program: (isCurrent: () => boolean) => Effect.Effect<void, E, R>) =>
     Effect.gen(function*() {
@@ -80,7 +86,10 @@ export const start = Effect.fnUntraced(function*<Self, Service>(
     })
   for (let index = 0; index < tcp; index++) {
     const name = `outside ${index + 1}`
-    yield* simulated.join(name, perClusterName((isCurrent) => runClient(name, overTcp(service, simulated, index), isCurrent)))
+    yield* simulated.join(
+      name,
+      perClusterName((isCurrent) => runClient(name, overTcp(service, simulated, index), isCurrent))
+    )
   }
   for (let index = 0; index < http; index++) {
     const name = `page ${index + 1}`

@@ -55,7 +55,7 @@ export interface ScenarioCluster<Services> {
  * @category models
  * @since 0.1.0
  */
-export interface ScenarioOptions {
+export interface ScenarioOptions<Config extends RaftConfig.Input = Partial<RaftConfig.Options>> {
   /** The number of nodes. Default: 3. */
   readonly nodes?: number
   /** Member attributes by node ID. Other members are plain voters. */
@@ -66,7 +66,7 @@ export interface ScenarioOptions {
    * Overrides for the nodes' limits and timeouts. By default an election takes 2.5 to 5 seconds instead of half a
    * second, so that an hour needs few heartbeats.
    */
-  readonly config?: Partial<RaftConfig.Options>
+  readonly config?: Config
 }
 
 /** Infrequent heartbeats, so that an hour of virtual time takes little real time. */
@@ -92,7 +92,11 @@ const nodeOf = <Services>(
       Effect.flatMap(find, (id) => {
         const services = cluster.nodes.get(id)?.services
         if (services === undefined) return Effect.die(new Error(`${id} is not running`))
-        return untilEnd(Effect.provideContext(program, services), cluster.ended(id), `${id} exited while an effect was running on it`)
+        return untilEnd(
+          Effect.provideContext(program, services),
+          cluster.ended(id),
+          `${id} exited while an effect was running on it`
+        )
       }),
     stop: ending(cluster.stop),
     kill: ending(cluster.kill),
@@ -191,7 +195,7 @@ const clusterOf = <Services>(
 export const scenario = <Services, LayerError, A, E>(
   layer: (options: Raft.Options) => Layer.Layer<Services | Raft.Raft, LayerError, Storage | Transport>,
   program: (cluster: ScenarioCluster<Services>) => Effect.Effect<A, E, Simulation.Simulation | Scope.Scope>,
-  { config, members = {}, nodes = 3, seed = 1 }: ScenarioOptions = {}
+  { config, members = {}, nodes = 3, seed = 1 }: ScenarioOptions<RaftConfig.Input> = {}
 ): Effect.Effect<A, E> =>
   Effect.suspend(() => {
     const ids = Array.from({ length: nodes }, (_, index) => `n${index + 1}`)

@@ -23,7 +23,7 @@ import type * as Simulation from "../../Simulation.ts"
 import { SimulatedHost } from "../simulation/simulatedHost.ts"
 import * as Backup from "./backup.ts"
 import { Disks } from "./disks.ts"
-import { type Release, NodeVersions } from "./nodeVersions.ts"
+import { NodeVersions, type Release } from "./nodeVersions.ts"
 import type { Restoration } from "./restoreCheck.ts"
 import { Web } from "./simulatedHttp.ts"
 import { until } from "./waitUntil.ts"
@@ -48,7 +48,7 @@ export interface Options<Self> {
   readonly ids: ReadonlyArray<string>
   /** Member attributes by node ID. */
   readonly traits: Readonly<Record<string, Traits>>
-  readonly config: Partial<RaftConfig.Options>
+  readonly config: RaftConfig.Input
   readonly ground:
     | ((id: string, cluster: Pick<SimulatedCluster<Self>, "network" | "latency">) => Effect.Effect<Ground>)
     | undefined
@@ -220,11 +220,14 @@ export class SimulatedCluster<Self> {
   })
 
   /** Opens `count` sessions. Each adds a log entry and changes no service state. */
-  private readonly openSessions = Effect.fnUntraced({ self: this }, function*({ answer }: Running<Self>, count: number) {
-    const keys = Array.from({ length: count }, () => (++this.sessionCount).toString(16).padStart(16, "1"))
-    const open = (key: string) => answer(JSON.stringify({ do: [], key, first: 1, wait: 5000, speaks: 2 }))
-    yield* Effect.forEach(keys, open, { concurrency: "unbounded", discard: true })
-  })
+  private readonly openSessions = Effect.fnUntraced(
+    { self: this },
+    function*({ answer }: Running<Self>, count: number) {
+      const keys = Array.from({ length: count }, () => (++this.sessionCount).toString(16).padStart(16, "1"))
+      const open = (key: string) => answer(JSON.stringify({ do: [], key, first: 1, wait: 5000, speaks: 2 }))
+      yield* Effect.forEach(keys, open, { concurrency: "unbounded", discard: true })
+    }
+  )
 
   /** Takes a backup, kills all nodes shortly afterwards, and restores a new cluster from the backup. */
   readonly restore: Effect.Effect<void, never, Simulation.Simulation> = Effect.gen({ self: this }, function*() {

@@ -9,6 +9,7 @@ import * as Retention from "./retention.ts"
 import * as RunnerHandlers from "./runnerHandlers.ts"
 import * as WriteHandlers from "./writeHandlers.ts"
 
+/** The replicated service behind Effect Cluster's message and runner storage. */
 export class Mailboxes extends Replicated.Service<Mailboxes>()("effect-raft/stores/Mailboxes", {
   state: MailboxesState,
   commands,
