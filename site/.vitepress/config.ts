@@ -70,7 +70,7 @@ export default defineConfig({
   },
   markdown: { config: linkToRepository },
   themeConfig: {
-    search: { provider: "local", options: { detailedView: true } },
+    search: { provider: "local" },
     outline: [2, 3],
     nav: [
       { text: "Guide", link: "/guide/" },
