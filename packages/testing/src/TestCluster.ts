@@ -202,13 +202,12 @@ const drive = <Self, Service, State, Action, Result>(
 ) =>
   Effect.gen(function*() {
     const { clients = 3, config = {}, faults = 10, ground, kinds = Nemesis.all, outside = 0 } = options
-    const limits = { ...smallLimits, ...config }
     const cluster = new SimulatedCluster({
       releases: [...subject.releases ?? [], { layer: subject.layer }],
       key: subject.service,
       ids,
       traits: options.members ?? {},
-      config: limits,
+      config: { ...smallLimits, ...config },
       ground
     }, options.seed)
     const history = yield* History.make<Action, Result>()
@@ -231,12 +230,8 @@ const drive = <Self, Service, State, Action, Result>(
     const names = Array.from({ length: clients }, (_, index) => `client ${index + 1}`)
     const working = yield* Effect.forEach(names, (name) => Effect.forkChild(Effect.forever(sendOne(name))))
     if (pages > 0) yield* cluster.web.open
-    const remoteClients = yield* RemoteClients.start(
-      cluster,
-      subject.service,
-      { tcp: outside, http: pages, operators },
-      sendOne
-    )
+    const remote = { tcp: outside, http: pages, operators }
+    const remoteClients = yield* RemoteClients.start(cluster, subject.service, remote, sendOne)
     const others = yield* Nemesis.selection(meanwhile)
     const concurrentFault = Effect.andThen(Effect.flatMap(Random.nextIntBetween(1, 500), Effect.sleep), inject(others))
     const concurrentFaults = yield* Effect.forkChild(

@@ -161,7 +161,9 @@ const withFile = (path: string) =>
       )
       const warning = EnvFile.warningOf(text)
       if (warning !== undefined) yield* Console.error(`${path}: ${warning}`)
-      return ConfigProvider.fromDotEnvContents(EnvFile.keepHashes(text), { preserveEmptyStrings: true })
+      const file = ConfigProvider.fromDotEnvContents(EnvFile.keepHashes(text), { preserveEmptyStrings: true })
+      // An upper-case name in the file also overrides the mixed-case spelling in the environment.
+      return ConfigProvider.orElse(file, ConfigProvider.constantCase(file))
     }),
     { asPrimary: true }
   )

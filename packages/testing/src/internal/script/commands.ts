@@ -16,7 +16,7 @@
  *   transfer n1 to n3 [within 1000] · abort n1
  *   plan n1 n2 · force n1               disaster recovery after quorum loss
  *   disk n1 slow|fast · stall n1 on|off · persist n1 [2]
- *   crash n1 [keeping 1] · restart n1 [founders=n1,n2] · wipe n1 [founders=n1,n2]
+ *   crash n1 [keeping 1] · restart n1 [`founders=n1,n2`] · wipe n1 [`founders=n1,n2`]
  *   damage n1 from 4 · tear n1 from 4
  *   apply n1 slow|fast · applied n1 4 · machine n1 waits|works
  *   snapshot n1 · snapshots n1 slow|fast|otherwise · taken n1 · untaken n1

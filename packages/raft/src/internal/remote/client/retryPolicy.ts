@@ -68,7 +68,7 @@ export class RetryPolicy {
   }
 
   /**
-   * Backs off after a failure. The delay doubles with each pass over all members, and jitter desynchronizes clients. It
+   * Backs off after a failure. The delay doubles with each round through all members, and jitter desynchronizes clients. It
    * is shortened when little time is left, unless the member requested a delay (`requested`).
    */
   backOff(members: number, timeLeft: number, requested = 0): Effect.Effect<void> {
