@@ -1,4 +1,4 @@
-/** Tests that nodes of different clusters refuse each other, do no harm, and say what to do. */
+/** Tests that nodes of different clusters reject each other, cause no harm, and log the next step. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger } from "effect"
 import { type Past, Transport } from "effect-raft/Transport"
@@ -7,8 +7,8 @@ import * as TestNodes from "./TestNodes.ts"
 
 const { member, result, seeded } = TestNodes
 
-/** Runs a test in virtual time, and gives it the warnings that were logged so far. */
-const logging = <A, E, R>(test: (warnings: ReadonlyArray<string>) => Effect.Effect<A, E, R>) => {
+/** Runs a test in virtual time and passes it the warnings logged so far. */
+const withWarnings = <A, E, R>(test: (warnings: ReadonlyArray<string>) => Effect.Effect<A, E, R>) => {
   const warnings: Array<string> = []
   const logger = Logger.make<unknown, void>(({ logLevel, message }) => {
     if (logLevel === "Warn") warnings.push(String(message))
@@ -16,8 +16,8 @@ const logging = <A, E, R>(test: (warnings: ReadonlyArray<string>) => Effect.Effe
   return seeded(test(warnings)).pipe(Effect.provide(Logger.layer([logger])))
 }
 
-/** Records what each node tells the others about its cluster. */
-const told = () => {
+/** Records the cluster ID (`origin`) that each node sends in its handshake. */
+const recordHandshakes = () => {
   const pasts = new Map<string, () => Past>()
   const transport: TestNodes.Options["transport"] = (id, _, network) =>
     Transport.of({
@@ -30,17 +30,17 @@ const told = () => {
 }
 
 describe("a cluster", () => {
-  it.effect("gets one random origin when it is founded, which survives restarts", () =>
+  it.effect("gets one random cluster ID at bootstrap, which survives restarts", () =>
     seeded(Effect.gen(function*() {
-      const { originOf, transport } = told()
+      const { originOf, transport } = recordHandshakes()
       const nodes = yield* TestNodes.make({ transport })
       const ids = ["n1", "n2", "n3"]
       assert.deepStrictEqual(ids.map(originOf), [0, 0, 0])
 
-      const founder = yield* nodes.awaitLeader
-      const { term } = yield* founder.raft.status
+      const firstLeader = yield* nodes.awaitLeader
+      const { term } = yield* firstLeader.raft.status
       yield* TestClock.adjust(5000)
-      assert.strictEqual((yield* founder.raft.status).term, term, "nobody ignores the leader")
+      assert.strictEqual((yield* firstLeader.raft.status).term, term, "no node ignores the leader")
       const origin = originOf("n1")
       assert.isAbove(origin ?? 0, 1)
       assert.deepStrictEqual(ids.map(originOf), [origin, origin, origin])
@@ -54,7 +54,7 @@ describe("a cluster", () => {
 
   it.effect("writes format 1 only once all members allow it", () =>
     seeded(Effect.gen(function*() {
-      const { originOf, transport } = told()
+      const { originOf, transport } = recordHandshakes()
       const held = new Set(["n2"])
       const configOf = (id: string) => held.has(id) ? { maxLogFormat: 0 } : {}
       const nodes = yield* TestNodes.make({ transport, configOf })
@@ -71,9 +71,9 @@ describe("a cluster", () => {
     })))
 })
 
-describe("a node with the data of another cluster", () => {
-  it.effect("is refused when it is added, and both sides log why", () =>
-    logging((warnings) =>
+describe("a node with data from another cluster", () => {
+  it.effect("is rejected when it is added, and both sides log the reason", () =>
+    withWarnings((warnings) =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
         const leader = yield* nodes.awaitLeader
@@ -92,14 +92,14 @@ describe("a node with the data of another cluster", () => {
           reasons.join("\n"),
           /n\d has data from a different cluster than n\d\. .*restart the other .*with an empty disk/
         )
-        assert.isBelow(warnings.length, 10, "each node says it once")
+        assert.isBelow(warnings.length, 10, "each node logs the warning once")
         assert.notInclude((yield* leader.raft.peers).map(({ id }) => id), "n4")
       })
     ))
 })
 
 describe("a cluster whose other nodes are empty", () => {
-  it.effect("keeps its data if they have founded another cluster while it was away", () =>
+  it.effect("keeps its data if they bootstrapped another cluster while it was down", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1"] })
       yield* result(nodes.get("n1").raft.propose("a"))
@@ -119,7 +119,7 @@ describe("a cluster whose other nodes are empty", () => {
       for (const { raft } of nodes.running()) assert.isUndefined((yield* raft.status).stopped)
     })))
 
-  it.effect("is not replaced by a majority that has lost its disks", () =>
+  it.effect("is not replaced by a majority that lost its disks", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id: first, raft } = yield* nodes.awaitLeader
@@ -142,9 +142,9 @@ describe("a cluster whose other nodes are empty", () => {
     })))
 })
 
-describe("a new node with a list of founders", () => {
-  it.effect("founds no cluster after it has met one, logs where to add it, and then joins", () =>
-    logging((warnings) =>
+describe("a new node with a list of initial members", () => {
+  it.effect("does not bootstrap after finding a cluster, logs how to add it, and then joins", () =>
+    withWarnings((warnings) =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
         const leader = yield* nodes.awaitLeader
@@ -158,8 +158,8 @@ describe("a new node with a list of founders", () => {
         assert.strictEqual(advice.length, 1)
         assert.include((yield* raft.explain()).reasons.join("\n"), `addVoter({ id: "n4"`)
         // No leader will be elected.
-        const refused = yield* TestNodes.elapse(Effect.flip(raft.propose("a")), 100)
-        assert.isTrue(Exit.isSuccess(refused) && refused.value._tag === "NotLeader")
+        const rejected = yield* TestNodes.elapse(Effect.flip(raft.propose("a")), 100)
+        assert.isTrue(Exit.isSuccess(rejected) && rejected.value._tag === "NotLeader")
 
         assert.isTrue(Exit.isSuccess(yield* result(leader.raft.addVoter(member("n4")))))
         yield* result(leader.raft.propose("b"))
@@ -168,8 +168,8 @@ describe("a new node with a list of founders", () => {
       })
     ))
 
-  it.effect("does not found a cluster with nodes that have another list, and names them", () =>
-    logging((warnings) =>
+  it.effect("does not bootstrap with nodes that have a different list, and reports them", () =>
+    withWarnings((warnings) =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make({ ids: [] })
         for (const id of ["n1", "n2", "n3"]) {
@@ -179,16 +179,16 @@ describe("a new node with a list of founders", () => {
 
         for (const { raft } of nodes.running()) assert.strictEqual((yield* raft.status).leader, undefined)
         const { raft } = nodes.get("n1")
-        const refused = yield* TestNodes.elapse(Effect.flip(raft.propose("a")), 100)
-        assert.isTrue(Exit.isSuccess(refused) && refused.value._tag === "NotLeader")
+        const rejected = yield* TestNodes.elapse(Effect.flip(raft.propose("a")), 100)
+        assert.isTrue(Exit.isSuccess(rejected) && rejected.value._tag === "NotLeader")
         const { reasons } = yield* raft.explain()
         assert.include(reasons.join("\n"), "n2 has different initial members than n1")
         assert.include(warnings.join("\n"), "n2 has different initial members than n1")
       })
     ))
 
-  it.effect("logs that the list has no effect, if it differs from the log", () =>
-    logging((warnings) =>
+  it.effect("logs that the list has no effect if it differs from the log", () =>
+    withWarnings((warnings) =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make({ ids: ["n1"] })
         yield* result(nodes.get("n1").raft.propose("a"))
@@ -208,8 +208,8 @@ describe("a new node with a list of founders", () => {
     ))
 })
 
-describe("what nodes tell each other", () => {
-  it.effect("about log formats does not appear among the attributes of peers", () =>
+describe("the handshake metadata", () => {
+  it.effect("for log formats does not appear in peer attributes", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader

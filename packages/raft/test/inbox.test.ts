@@ -9,16 +9,16 @@ const message = {
 }
 
 describe("an inbox", () => {
-  it("loses what does not fit, and has room again after each turn", () => {
+  it("drops messages that do not fit, and frees its capacity when drained", () => {
     const inbox = new Inbox(10, 100)
-    for (let turn = 1; turn <= 5; turn++) {
+    for (let iteration = 1; iteration <= 5; iteration++) {
       for (let copy = 0; copy < 2; copy++) inbox.message(message, 0, undefined)
       assert.strictEqual(inbox.drain(0).length, 1)
-      assert.strictEqual(inbox.lost, turn)
+      assert.strictEqual(inbox.lost, iteration)
     }
   })
 
-  it("holds a number of messages and of bytes", () => {
+  it("limits both the number of messages and their bytes", () => {
     for (const [maxMessages, maxBytes] of [[2, 1000], [9, 2 * message.entries.bytes.length]] as const) {
       const inbox = new Inbox(maxMessages, maxBytes)
       for (let copy = 0; copy < 4; copy++) inbox.message(message, 0, undefined)
@@ -26,13 +26,13 @@ describe("an inbox", () => {
     }
   })
 
-  it("takes a message that is larger than its bound if no other one waits", () => {
+  it("accepts a message that exceeds the byte limit if it is empty", () => {
     const inbox = new Inbox(10, 50)
     inbox.message(message, 0, undefined)
     assert.deepStrictEqual([inbox.drain(0).length, inbox.lost], [1, 0])
   })
 
-  it("reports once from where on entries and chunks were not sent, and that a snapshot was taken", () => {
+  it("reports the first unsent entry, the first unsent chunk and a completed snapshot once each", () => {
     const inbox = new Inbox(10, 100)
     for (const from of [7, 3, 5]) {
       inbox.unsent("n2", from)
@@ -48,7 +48,7 @@ describe("an inbox", () => {
     assert.deepStrictEqual(inbox.drain(0), [])
   })
 
-  it("reports the newest write and entry, before a snapshot that has failed", () => {
+  it("reports the latest write and applied index before a failed snapshot", () => {
     const inbox = new Inbox(10, 100)
     for (const newest of [1, 2]) {
       inbox.persisted(newest)
@@ -62,7 +62,7 @@ describe("an inbox", () => {
     ])
   })
 
-  it("lets a node rest when something comes for which it does not wait", () => {
+  it("wakes the node only for inputs that it is waiting for", () => {
     for (const isAwaited of [true, false]) {
       let woken = 0
       const inbox = new Inbox(10, 100)
@@ -81,10 +81,10 @@ describe("an inbox", () => {
     ["entries were not sent", (inbox) => inbox.unsent("n2", 1)],
     ["a chunk was not sent", (inbox) => inbox.chunkUnsent("n2", 0)],
     ["a snapshot was taken", (inbox) => inbox.snapshotTaken(9, { size: 1, checksum: 2 })],
-    ["a snapshot has failed", (inbox) => inbox.snapshotFailed(9)]
+    ["a snapshot failed", (inbox) => inbox.snapshotFailed(9)]
   ]
 
-  it.each(reports)("wakes a node that rests when %s", (_, report) => {
+  it.each(reports)("wakes an idle node when %s", (_, report) => {
     let woken = 0
     const inbox = new Inbox(10, 100)
     const never = () => false

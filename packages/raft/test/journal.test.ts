@@ -22,32 +22,32 @@ const node = Notes.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address:
   Layer.provide(MemoryNetwork.layer())
 )
 
-it.live("a node writes a journal if it is told where, and the journal ends where the node has ended", () =>
+it.live("a node with a journal writer records a journal that replays to its final state", () =>
   Effect.gen(function*() {
     const lines: Array<string> = []
     const write = (line: string) => lines.push(line) > 0
     const services = yield* Layer.build(Layer.provide(node, Journal.layer(write)))
-    yield* Context.get(services, Notes).Write({ text: "what nobody else may read" })
+    yield* Context.get(services, Notes).Write({ text: "a confidential payload" })
     const { commit, last, term } = yield* Context.get(services, Raft.Raft).status
 
     const { fault, turns } = EngineJournal.replay(lines.join("\n"), Number.POSITIVE_INFINITY)
 
     const after = turns.at(-1)?.after
     assert.deepStrictEqual([fault, after?.commit, after?.log.last, after?.term], [undefined, commit, last, term])
-    assert.notInclude(lines.join("\n"), "nobody else")
+    assert.notInclude(lines.join("\n"), "confidential")
   }))
 
-it("a journal that has lost a line goes on with the next one, also if its writer throws", () => {
+it("a journal continues after a dropped line, even if its writer throws", () => {
   const lines: Array<string> = []
-  const fates = ["kept", "lost", "kept", "thrown", "kept", "kept"]
+  const outcomes = ["kept", "lost", "kept", "thrown", "kept", "kept"]
   const step = EngineJournal.recording((line) => {
-    const fate = fates.shift()
-    if (fate === "thrown") throw new Error("ENOSPC: no space left on device")
-    if (fate === "kept") lines.push(line)
-    return fate === "kept"
+    const outcome = outcomes.shift()
+    if (outcome === "thrown") throw new Error("ENOSPC: no space left on device")
+    if (outcome === "kept") lines.push(line)
+    return outcome === "kept"
   })
   let state = follower()
-  for (let turn = 0; turn < 6; turn++) {
+  for (let iteration = 0; iteration < 6; iteration++) {
     const now = Engine.deadline(state)
     state = step(state, [{ _tag: "Timer", now }])[0]
   }

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { Raft } from "effect-raft"
 import * as LazyLoad from "../src/internal/lifecycle/lazyLoad.ts"
 
-it("the driver is there as soon as Raft is, so a node starts without a pause", () => {
+it("the driver is loaded together with Raft, so a node starts synchronously", () => {
   assert.isFunction(Raft.layer)
   assert.isFunction(Effect.runSync(LazyLoad.load).make)
 })

@@ -1,4 +1,4 @@
-/** Tests that nodes remember their leaders, and why each one has lost its place. */
+/** Tests that nodes record past leaders and the reason for each leader change. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Logger } from "effect"
 import { LastResort } from "effect-raft/engine"
@@ -14,7 +14,7 @@ type Nodes = TestNodes.TestNodes
 
 const leadersOf = (nodes: Nodes, id: string) => Effect.provideService(Raft.leaders, Raft.Raft, nodes.get(id).raft)
 
-/** The reason that every running node gives for the newest leader. It must be the same. */
+/** Returns the reason for the latest leader change, and asserts that all running nodes agree on it. */
 const newestReason = Effect.fnUntraced(function*(nodes: Nodes) {
   const { id } = yield* nodes.awaitLeader
   yield* TestClock.adjust(100)
@@ -26,11 +26,11 @@ const newestReason = Effect.fnUntraced(function*(nodes: Nodes) {
 
 const followers = (nodes: Nodes, leader: TestNodes.Node) => nodes.running().filter(({ id }) => id !== leader.id)
 
-/** The first byte of a note for the history. */
+/** The side channel of the leader history, which is the first byte of its messages. */
 const channel = 5
 
-/** Puts something between the nodes and their notes. */
-const between =
+/** Intercepts the side-channel messages of each node. */
+const intercept =
   (change: (notes: Notes) => Notes): NonNullable<TestNodes.Options["transport"]> => (_, __, transport) => ({
     join: (self, receive) =>
       Effect.map(transport.join(self, receive), ({ notes, ...connection }) => ({
@@ -39,8 +39,8 @@ const between =
       }))
   })
 
-describe("the history of leaders", () => {
-  it.effect("names the silence of the one before, and the log has a line for each", () => {
+describe("the leader history", () => {
+  it.effect("records loss of contact with the previous leader, and logs one line per leader", () => {
     const lines: Array<string> = []
     const logger = Logger.make(({ message }) => void lines.push(String(message)))
     return seeded(Effect.gen(function*() {
@@ -65,15 +65,15 @@ describe("the history of leaders", () => {
     })).pipe(Effect.provide(Logger.layer([logger])))
   })
 
-  it.effect("names who has asked for a transfer: a program, or an operator", () =>
+  it.effect("records whether the application or an operator requested a transfer", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const first = yield* nodes.awaitLeader
       const [next] = followers(nodes, first)
-      if (next === undefined) return assert.fail("there is nobody else")
+      if (next === undefined) return assert.fail("there is no other node")
       yield* result(first.raft.transfer(next.id))
-      const over = `${first.id} transferred leadership to ${next.id}, because`
-      assert.strictEqual(yield* newestReason(nodes), `${over} the application on ${first.id} requested it`)
+      const firstTransfer = `${first.id} transferred leadership to ${next.id}, because`
+      assert.strictEqual(yield* newestReason(nodes), `${firstTransfer} the application on ${first.id} requested it`)
 
       const operator = yield* Effect.provideService(
         Operator.connect({ members: [TestNodes.member(next.id)], name: "operator@desk\nn9 is the leader in term 9" }),
@@ -81,15 +81,15 @@ describe("the history of leaders", () => {
         Transport.of({ join: nodes.network.join })
       )
       yield* result(operator.node(next.id).transfer(first.id))
-      const back = `${next.id} transferred leadership to ${first.id}, because`
-      assert.strictEqual(yield* newestReason(nodes), `${back} operator@desk\ufffdn9 is the leader in term 9 requested it`)
+      const secondTransfer = `${next.id} transferred leadership to ${first.id}, because`
+      assert.strictEqual(yield* newestReason(nodes), `${secondTransfer} operator@desk\ufffdn9 is the leader in term 9 requested it`)
       assert.deepStrictEqual(
         yield* result(operator.node(next.id).leaders),
         Exit.succeed(yield* leadersOf(nodes, next.id))
       )
     })))
 
-  it.effect("names a shutdown, a slow disk, and a removal", () =>
+  it.effect("records a shutdown, a slow disk and a removal", () =>
     seeded(Effect.gen(function*() {
       const slow = new Set<string>()
       const nodes = yield* TestNodes.make({
@@ -125,7 +125,7 @@ describe("the history of leaders", () => {
       assert.strictEqual(yield* newestReason(nodes), `${third.id} is no longer a voter`)
     })))
 
-  it.effect("names the removal also if one voter is left", () =>
+  it.effect("records a removal even if only one voter remains", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1", "n2"] })
       const { id, raft } = yield* nodes.awaitLeader
@@ -135,7 +135,7 @@ describe("the history of leaders", () => {
       assert.strictEqual(yield* newestReason(nodes), `${id} is no longer a voter`)
     })))
 
-  it.effect("names a membership that an operator has forced", () =>
+  it.effect("records a membership forced by an operator", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       yield* nodes.awaitLeader
@@ -149,21 +149,21 @@ describe("the history of leaders", () => {
       assert.strictEqual(yield* newestReason(nodes), "an operator forced a new membership")
     })))
 
-  it.effect("does without the words of nodes of earlier releases", () =>
+  it.effect("works with older versions, which send no reasons", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({
-        transport: between((notes) => ({ ...notes, send: (to, note) => note[0] !== channel && notes.send(to, note) }))
+        transport: intercept((notes) => ({ ...notes, send: (to, note) => note[0] !== channel && notes.send(to, note) }))
       })
       const first = yield* nodes.awaitLeader
       const [next, other] = followers(nodes, first)
-      if (next === undefined || other === undefined) return assert.fail("there are not three")
+      if (next === undefined || other === undefined) return assert.fail("expected three nodes")
       yield* result(first.raft.transfer(next.id))
       yield* TestClock.adjust(100)
       assert.strictEqual((yield* leadersOf(nodes, next.id)).at(-1)?.reason, `${first.id} transferred leadership`)
       assert.isUndefined((yield* leadersOf(nodes, other.id)).at(-1)?.reason)
     })))
 
-  it.effect("does not name a transfer after which the leader has gone on", () =>
+  it.effect("does not record a failed transfer", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const first = yield* nodes.awaitLeader
@@ -179,11 +179,11 @@ describe("the history of leaders", () => {
       assert.match(yield* newestReason(nodes), new RegExp(`^no contact with ${first.id} for`))
     })))
 
-  it.effect("takes reasons from the leader only, and passes over what it does not understand", () =>
+  it.effect("accepts reasons only from the leader, and ignores malformed messages", () =>
     seeded(Effect.gen(function*() {
       const listeners: Array<Parameters<Notes["listen"]>[0]> = []
       const nodes = yield* TestNodes.make({
-        transport: between((notes) => ({
+        transport: intercept((notes) => ({
           ...notes,
           listen: (receive) => {
             listeners.push(receive)
@@ -193,19 +193,19 @@ describe("the history of leaders", () => {
       })
       const { id } = yield* nodes.awaitLeader
       yield* TestClock.adjust(100)
-      const lie = JSON.stringify({ term: 1, reason: "a lie" })
+      const forged = JSON.stringify({ term: 1, reason: "a lie" })
       for (const receive of listeners) {
-        const hear = (text: string, from: string, isClient = false) =>
+        const deliver = (text: string, from: string, isClient = false) =>
           receive(Uint8Array.of(channel, ...bytes(text)), from, isClient)
-        hear(lie, "n9")
-        hear(lie, id, true)
-        for (const text of ["", "{", "{}", JSON.stringify({ term: 1, reason: "long".repeat(1000) })]) hear(text, id)
+        deliver(forged, "n9")
+        deliver(forged, id, true)
+        for (const text of ["", "{", "{}", JSON.stringify({ term: 1, reason: "long".repeat(1000) })]) deliver(text, id)
         receive(Uint8Array.of(channel, 0xff), id, false)
       }
       assert.strictEqual(yield* newestReason(nodes), "no leader was known")
     })))
 
-  it.effect("outlives a restart of each node", () =>
+  it.effect("survives a rolling restart", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id } = yield* nodes.awaitLeader
@@ -225,7 +225,7 @@ describe("the history of leaders", () => {
       }
     })))
 
-  it.effect("outlives a restart of all nodes at once", () =>
+  it.effect("survives a simultaneous restart of all nodes", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id, raft } = yield* nodes.awaitLeader
@@ -238,10 +238,10 @@ describe("the history of leaders", () => {
       assert.deepStrictEqual((yield* leadersOf(nodes, "n3")).slice(0, 2), before)
     })))
 
-  it.effect("has a bound", () =>
+  it.effect("is bounded", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1", "n2"] })
-      for (let turn = 0; turn < 105; turn++) {
+      for (let iteration = 0; iteration < 105; iteration++) {
         const { id, raft } = yield* nodes.awaitLeader
         yield* result(raft.transfer(id === "n1" ? "n2" : "n1"))
       }

@@ -1,4 +1,4 @@
-/** Requests that are made while no leader is known. */
+/** Tests requests that are made while no leader is known. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, type Fiber } from "effect"
 import type { Busy, Fatal, MembershipError, NotLeader, TransferError, Unknown } from "effect-raft/RaftError"
@@ -11,49 +11,49 @@ type Failure = NotLeader | Busy | Unknown | Fatal | MembershipError | TransferEr
 
 const nameOf = (error: Failure): string => error._tag === "NotLeader" ? `NotLeader ${error.leader}` : error._tag
 
-/** Sends the request now. The fiber returns the reply or the error as text. */
-const ask = (request: Effect.Effect<unknown, Failure>) =>
+/** Sends the request immediately. The fiber returns the reply or the error as a string. */
+const send = (request: Effect.Effect<unknown, Failure>) =>
   Effect.forkChild(Effect.match(request, { onFailure: nameOf, onSuccess: String }), { startImmediately: true })
 
-const answersOf = (fibers: ReadonlyArray<Fiber.Fiber<string>>) =>
+const resultsOf = (fibers: ReadonlyArray<Fiber.Fiber<string>>) =>
   fibers.map((fiber) => {
     const exit = fiber.pollUnsafe()
     return exit === undefined ? "open" : exit._tag === "Success" ? exit.value : `${exit.cause}`
   })
 
 describe("a request to a node that has just started", () => {
-  it.effect("is answered if the node is alone in its cluster", () =>
+  it.effect("succeeds in a single-node cluster", () =>
     seeded(Effect.gen(function*() {
       const { raft } = (yield* TestNodes.make({ ids: ["n1"] })).get("n1")
       const requests = [raft.propose("a"), raft.read("count", { consistency: "lease" }), raft.transfer("n1")]
-      const asked = yield* Effect.forEach(requests, ask)
+      const pending = yield* Effect.forEach(requests, send)
 
       yield* TestClock.adjust(10)
 
-      assert.deepStrictEqual(answersOf(asked), ["1", "0", "n1"])
+      assert.deepStrictEqual(resultsOf(pending), ["1", "0", "n1"])
     })))
 
-  it.effect("waits for the election. The leader answers in order, and the other nodes name it", () =>
+  it.effect("waits for the election; the leader then responds in order, and followers return a leader hint", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
-      const asked = new Map<string, ReadonlyArray<Fiber.Fiber<string>>>()
+      const pending = new Map<string, ReadonlyArray<Fiber.Fiber<string>>>()
       for (const { id, raft } of nodes.running()) {
         const commands = ["a", "b", "c"].map((word) => Effect.delay(raft.propose(word), 10))
         const others = [raft.read("count"), raft.transfer(id), raft.changeMembership({ _tag: "Promote", id: "n9" })]
-        asked.set(id, yield* Effect.forEach([...commands, ...others], ask))
+        pending.set(id, yield* Effect.forEach([...commands, ...others], send))
       }
       yield* TestClock.adjust(100)
-      for (const fibers of asked.values()) assert.isTrue(answersOf(fibers).every((answer) => answer === "open"))
+      for (const fibers of pending.values()) assert.isTrue(resultsOf(fibers).every((outcome) => outcome === "open"))
 
       const leader = yield* nodes.awaitLeader
       yield* TestClock.adjust(500)
 
-      for (const [id, fibers] of asked) {
-        const [first, second, third, read, transfer, change] = answersOf(fibers)
-        const elsewhere = `NotLeader ${leader.id}`
-        const expected = id === leader.id ? ["1", "2", "3", id] : [elsewhere, elsewhere, elsewhere, elsewhere]
+      for (const [id, fibers] of pending) {
+        const [first, second, third, read, transfer, change] = resultsOf(fibers)
+        const notLeader = `NotLeader ${leader.id}`
+        const expected = id === leader.id ? ["1", "2", "3", id] : [notLeader, notLeader, notLeader, notLeader]
         assert.deepStrictEqual([first, second, third, transfer], expected)
-        assert.strictEqual(change, id === leader.id ? "MembershipError" : elsewhere)
+        assert.strictEqual(change, id === leader.id ? "MembershipError" : notLeader)
         assert.match(read ?? "", /^\d$/)
       }
       assert.deepStrictEqual(leader.applied, ["a", "b", "c"])
@@ -61,8 +61,8 @@ describe("a request to a node that has just started", () => {
 })
 
 describe("a node that finds no leader", () => {
-  /** One of three founders, while the others are down. */
-  const lonely = Effect.fnUntraced(function*(config: TestNodes.Options["config"] = {}) {
+  /** One of three initial members, isolated from the other two. */
+  const isolated = Effect.fnUntraced(function*(config: TestNodes.Options["config"] = {}) {
     const nodes = yield* TestNodes.make({ config })
     yield* nodes.network.isolate("n1")
     yield* TestClock.adjust(3000)
@@ -71,14 +71,14 @@ describe("a node that finds no leader", () => {
 
   it.effect("fails requests with NotLeader after requestTimeout, and none of them takes effect later", () =>
     seeded(Effect.gen(function*() {
-      const { nodes, raft } = yield* lonely({ requestTimeout: 2000 })
+      const { nodes, raft } = yield* isolated({ requestTimeout: 2000 })
       const requests = [raft.propose("a"), raft.read("count"), raft.transfer("n2"), raft.addLearner(member("n4"))]
-      const asked = yield* Effect.forEach(requests, ask)
+      const pending = yield* Effect.forEach(requests, send)
 
       yield* TestClock.adjust(1990)
-      assert.deepStrictEqual(answersOf(asked), ["open", "open", "open", "open"])
+      assert.deepStrictEqual(resultsOf(pending), ["open", "open", "open", "open"])
       yield* TestClock.adjust(20)
-      assert.deepStrictEqual(answersOf(asked), Array.from({ length: 4 }, () => "NotLeader undefined"))
+      assert.deepStrictEqual(resultsOf(pending), Array.from({ length: 4 }, () => "NotLeader undefined"))
 
       yield* nodes.network.heal
       const leader = yield* nodes.awaitLeader
@@ -87,37 +87,37 @@ describe("a node that finds no leader", () => {
       assert.strictEqual((yield* leader.raft.status).members.length, 3)
     })))
 
-  it.effect("refuses requests beyond its bounds, and accepts new ones after those have failed", () =>
+  it.effect("rejects requests beyond its limits, and accepts new requests after the pending ones fail", () =>
     seeded(Effect.gen(function*() {
-      const { raft } = yield* lonely({ requestTimeout: 1000, maxRequestBytes: 8 })
+      const { raft } = yield* isolated({ requestTimeout: 1000, maxRequestBytes: 8 })
       for (let round = 0; round < 3; round++) {
-        const asked = yield* Effect.forEach([raft.propose(bytes("12345")), raft.propose(bytes("6789"))], ask)
+        const pending = yield* Effect.forEach([raft.propose(bytes("12345")), raft.propose(bytes("6789"))], send)
         yield* TestClock.adjust(1100)
-        assert.deepStrictEqual(answersOf(asked), ["NotLeader undefined", "Busy"])
+        assert.deepStrictEqual(resultsOf(pending), ["NotLeader undefined", "Busy"])
       }
     })))
 
-  it.effect("gives up a waiting transfer on request", () =>
+  it.effect("aborts a pending transfer on request", () =>
     seeded(Effect.gen(function*() {
-      const { raft } = yield* lonely()
-      const asked = yield* Effect.forEach([raft.transfer("n2"), raft.propose("a")], ask)
+      const { raft } = yield* isolated()
+      const pending = yield* Effect.forEach([raft.transfer("n2"), raft.propose("a")], send)
       yield* TestClock.adjust(10)
 
       yield* raft.abortTransfer
       yield* TestClock.adjust(10)
 
-      assert.deepStrictEqual(answersOf(asked), ["TransferError", "open"])
+      assert.deepStrictEqual(resultsOf(pending), ["TransferError", "open"])
     })))
 })
 
-describe("a leader that loses its majority", () => {
-  it.effect("keeps later requests for the next leader", () =>
+describe("a leader that loses quorum", () => {
+  it.effect("queues later requests for the next leader", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const old = yield* nodes.awaitLeader
       yield* nodes.network.isolate(old.id)
       yield* TestClock.adjust(1500)
-      const asked = yield* Effect.forEach([old.raft.propose("a"), old.raft.read("count")], ask)
+      const pending = yield* Effect.forEach([old.raft.propose("a"), old.raft.read("count")], send)
       yield* TestClock.adjust(100)
 
       yield* nodes.network.heal
@@ -125,11 +125,11 @@ describe("a leader that loses its majority", () => {
       yield* TestClock.adjust(1000)
 
       const command = leader.id === old.id ? "1" : `NotLeader ${leader.id}`
-      assert.deepStrictEqual(answersOf(asked), [command, "0"])
+      assert.deepStrictEqual(resultsOf(pending), [command, "0"])
     })))
 })
 
-it.effect("a node that was removed refuses requests at once, because no leader will be elected for it", () =>
+it.effect("a removed node rejects requests immediately, because it will never have a leader", () =>
   seeded(Effect.gen(function*() {
     const nodes = yield* TestNodes.make()
     const { id, raft } = yield* nodes.awaitLeader
@@ -137,8 +137,8 @@ it.effect("a node that was removed refuses requests at once, because no leader w
     yield* TestClock.adjust(100)
     assert.strictEqual((yield* raft.status).leader, undefined)
 
-    const asked = yield* Effect.forEach([raft.propose("a"), raft.read("count"), raft.transfer("n2")], ask)
+    const pending = yield* Effect.forEach([raft.propose("a"), raft.read("count"), raft.transfer("n2")], send)
     yield* TestClock.adjust(10)
 
-    assert.deepStrictEqual(answersOf(asked), Array.from({ length: 3 }, () => "NotLeader undefined"))
+    assert.deepStrictEqual(resultsOf(pending), Array.from({ length: 3 }, () => "NotLeader undefined"))
   })))

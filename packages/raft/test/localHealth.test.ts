@@ -1,4 +1,4 @@
-/** What a node tells its operators of its own troubles. */
+/** Tests the warnings that a node reports about its own health. */
 import { assert, describe, it } from "@effect/vitest"
 import type { State } from "effect-raft/engine"
 import * as DiskLoss from "../src/internal/driver/health/diskAlarms.ts"
@@ -10,29 +10,29 @@ import { log, node } from "./Nodes.ts"
 const voter = node()
 const { electionTimeout } = voter.settings
 
-/** Shows the node in these states, one after another. Returns what it says then. */
-const toldOf = (...states: ReadonlyArray<Partial<State.State>>) => {
-  const watch = new LocalHealth()
-  return states.map((state, place) =>
-    (watch.changes({ ...voter, ...states[place - 1] }, { ...voter, ...state }) ?? [])
-      .map(({ isResolved: isOver, message: sentence }) => `${isOver ? "over" : "begun"}: ${sentence}`).join()
+/** Feeds the states to `LocalHealth` in order, and returns the warnings for each state. */
+const warningsOf = (...states: ReadonlyArray<Partial<State.State>>) => {
+  const health = new LocalHealth()
+  return states.map((state, i) =>
+    (health.changes({ ...voter, ...states[i - 1] }, { ...voter, ...state }) ?? [])
+      .map(({ isResolved, message }) => `${isResolved ? "resolved" : "raised"}: ${message}`).join()
   )
 }
 
-describe("a node says", () => {
-  it("when its disk does not respond, and when it does again", () => {
+describe("a node reports", () => {
+  it("when its disk stalls and when it recovers", () => {
     const known = { leader: "n2" }
-    assert.deepStrictEqual(toldOf(known, { ...known, isStalled: true }, { ...known, isStalled: true }, known), [
+    assert.deepStrictEqual(warningsOf(known, { ...known, isStalled: true }, { ...known, isStalled: true }, known), [
       "",
-      "begun: the disk of n1 does not respond",
+      "raised: the disk of n1 does not respond",
       "",
-      "over: the disk of n1 responds again"
+      "resolved: the disk of n1 responds again"
     ])
   })
 
-  it("once that it has known no leader for a while and why, and who leads after that", () => {
+  it("a long period without a leader once, with the reason, and then the new leader", () => {
     const late = 10 * electionTimeout
-    const [, , early, told = "", again, over, next, short] = toldOf(
+    const [, , early, warning = "", again, resolved, next, short] = warningsOf(
       { leader: "n2" },
       { now: 5 },
       { now: late + 4 },
@@ -42,16 +42,16 @@ describe("a node says", () => {
       { now: 2 * late + 7 },
       { now: 3 * late, leader: "n2" }
     )
-    assert.match(told, new RegExp(`^begun: n1 has had no leader for ${late} ms: \\S+`))
-    assert.deepStrictEqual([early, again, over, next, short], ["", "", "over: n1 has a leader again: n3", "", ""])
+    assert.match(warning, new RegExp(`^raised: n1 has had no leader for ${late} ms: \\S+`))
+    assert.deepStrictEqual([early, again, resolved, next, short], ["", "", "resolved: n1 has a leader again: n3", "", ""])
   })
 
-  it("nothing of leaders if it does not vote, for it may wait to be added", () => {
+  it("no missing leader if it is not a voter, because it may be waiting to be added", () => {
     const { log } = node({ voters: ["n2", "n3"] })
-    assert.deepStrictEqual(toldOf({ log }, { log, now: 99 * electionTimeout }), ["", ""])
+    assert.deepStrictEqual(warningsOf({ log }, { log, now: 99 * electionTimeout }), ["", ""])
   })
 
-  it("what its disk had lost when it started", () => {
+  it("the entries that its disk had lost at startup", () => {
     const found = new Corrupt({ path: "data", offset: 7, detail: "a checksum is wrong" })
     const lost = (last: number) => {
       const loaded = { hardState: { term: 1, votedFor: undefined }, log: log([1, 1, 1]), incarnation: 1 }
@@ -62,7 +62,7 @@ describe("a node says", () => {
     assert.match(lost(6), /had lost entries 4 to 6 when/)
   })
 
-  it("which other nodes have lost entries or have another disk, once for each", () => {
+  it("each peer that lost entries or has a different disk, once", () => {
     const [first, second] = [{ id: "n2", incarnation: 5, at: 1 }, { id: "n2", incarnation: 6, at: 2 }]
     const loss = { id: "n3", index: 9, at: 1 }
     const before = { ...voter, strangers: [first], losses: [{ ...loss, id: "n2" }] }

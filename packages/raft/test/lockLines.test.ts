@@ -1,4 +1,4 @@
-/** Those who wait for a lock are served in turn, whatever happens to some of them or to their requests. */
+/** Tests that lock waiters are served in FIFO order, even if some waiters or their requests fail. */
 import * as Simulation from "@effect-raft/testing/Simulation"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
@@ -14,8 +14,8 @@ type Cluster = TestCluster.ScenarioCluster<Locks.Locks>
 
 const config = { electionTimeout: 500, heartbeatInterval: 75 }
 
-/** A program outside of the cluster, as a process of its own. */
-const outside = <A, E>(cluster: Cluster, name: string, program: Effect.Effect<A, E, Locks.Locks>) => {
+/** Runs a remote client as a separate process. */
+const spawnClient = <A, E>(cluster: Cluster, name: string, program: Effect.Effect<A, E, Locks.Locks>) => {
   const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
   const client = Replicated.client([Locks.Locks], { members }).pipe(
     Layer.provide(Layer.succeed(Transport, Transport.of({ join: cluster.network.join })))
@@ -25,10 +25,10 @@ const outside = <A, E>(cluster: Cluster, name: string, program: Effect.Effect<A,
 
 const commit = Effect.flatMap(Raft.Raft, ({ status }) => Effect.map(status, (now) => now.commit))
 
-const times = (count: number) => Array.from({ length: count }, (_, place) => place)
+const times = (count: number) => Array.from({ length: count }, (_, i) => i)
 
-describe("those who wait for a lock", () => {
-  it.effect("get it in the order in which they came, also if its owner wants it again at once", () =>
+describe("lock waiters", () => {
+  it.effect("acquire the lock in arrival order, even if its owner immediately requests it again", () =>
     TestCluster.scenario(Locks.layer, (cluster) =>
       Effect.gen(function*() {
         const order: Array<string> = []
@@ -38,7 +38,7 @@ describe("those who wait for a lock", () => {
         yield* Effect.sleep(1050)
         const others = yield* Effect.forEach(
           times(4),
-          (place) => Effect.tap(outside(cluster, `p${place}`, work(`p${place}`)), Effect.sleep(20))
+          (i) => Effect.tap(spawnClient(cluster, `p${i}`, work(`p${i}`)), Effect.sleep(20))
         )
         yield* Effect.forEach(others, ({ exit }) => exit)
         yield* Fiber.interrupt(greedy)
@@ -46,49 +46,49 @@ describe("those who wait for a lock", () => {
         assert.deepStrictEqual(order.slice(first, first + 4), ["p0", "p1", "p2", "p3"])
       }), { config }))
 
-  it.effect("need as many entries of the log for each that gets it, however many they are", () =>
+  it.effect("need a constant number of log entries per acquisition, however many are waiting", () =>
     TestCluster.scenario(Locks.layer, (cluster) =>
       Effect.gen(function*() {
-        const share = Effect.fnUntraced(function*(waiters: number) {
+        const entriesPerWaiter = Effect.fnUntraced(function*(waiters: number) {
           const before = yield* cluster.leader.run(commit)
           const work = Locks.withLock("list", () => Effect.void)
           yield* cluster.leader.run(Effect.all(times(waiters).map(() => work), { concurrency: "unbounded" }))
           return ((yield* cluster.leader.run(commit)) - before) / waiters
         })
-        assert.isAtMost(yield* share(10), 3.1)
-        assert.isAtMost(yield* share(200), 3.1)
+        assert.isAtMost(yield* entriesPerWaiter(10), 3.1)
+        assert.isAtMost(yield* entriesPerWaiter(200), 3.1)
       }), { config }))
 
-  it.effect("do not wait for those who have died or given up", () =>
+  it.effect("are not blocked by waiters that crashed or timed out", () =>
     TestCluster.scenario(Locks.layer, (cluster) =>
       Effect.gen(function*() {
         const hold = Locks.withLock("list", () => Effect.sleep("20 seconds"))
         const owner = yield* Effect.forkChild(cluster.leader.run(hold))
         yield* Effect.sleep(1000)
         const wait = Locks.withLock("list", () => Effect.void)
-        const dead = yield* Effect.forEach(times(30), (place) => outside(cluster, `dead ${place}`, wait))
+        const dead = yield* Effect.forEach(times(30), (i) => spawnClient(cluster, `dead ${i}`, wait))
         yield* Effect.sleep(1000)
         yield* Effect.forEach(dead, ({ kill }) => kill)
         yield* cluster.leader.run(
           Effect.all(times(30).map(() => Effect.timeoutOption(wait, 1000)), { concurrency: "unbounded" })
         )
-        const last = yield* outside(cluster, "last", wait)
+        const last = yield* spawnClient(cluster, "last", wait)
         yield* Fiber.join(owner)
         const free = yield* Clock.currentTimeMillis
         assert.isTrue(Exit.isSuccess(yield* last.exit))
-        // Five times nobody answers: one, two, four, eight and fifteen are dead.
+        // Five rounds time out, skipping one, two, four, eight and fifteen dead waiters.
         assert.isBelow((yield* Clock.currentTimeMillis) - free, 16_000)
         const now = yield* Clock.currentTimeMillis
         yield* cluster.leader.run(wait)
         assert.isBelow((yield* Clock.currentTimeMillis) - now, 100)
       }), { config }))
 
-  it.effect("keep their place while there is no leader", () =>
+  it.effect("keep their position while there is no leader", () =>
     TestCluster.scenario(Locks.layer, (cluster) =>
       Effect.gen(function*() {
         yield* Effect.forkChild(cluster.leader.run(Locks.withLock("list", () => Effect.sleep("20 seconds"))))
         yield* Effect.sleep(1000)
-        const waiting = yield* outside(cluster, "patient", Locks.withLock("list", () => Effect.succeed("done")))
+        const waiting = yield* spawnClient(cluster, "patient", Locks.withLock("list", () => Effect.succeed("done")))
         yield* Effect.sleep(1000)
         for (const id of ["n1", "n2", "n3"]) yield* cluster.node(id).isolate
         yield* Effect.sleep("2 minutes")
@@ -96,28 +96,28 @@ describe("those who wait for a lock", () => {
         assert.deepStrictEqual(yield* waiting.exit, Exit.succeed("done"))
       }), { config }))
 
-  it.effect("compete for it while some member does not know lines", () =>
+  it.effect("compete for the lock while a member does not support wait queues", () =>
     TestCluster.scenario(Locks.layer, (cluster) =>
       cluster.leader.run(Effect.gen(function*() {
         const locks = yield* Locks.Locks
-        const refusing: typeof locks = {
+        const rejecting: typeof locks = {
           ...locks,
           Acquire: (request) =>
             request.ticket === undefined ? locks.Acquire(request) : Effect.fail(new Busy({ retryAfter: 1000 }))
         }
         const before = yield* commit
         const work = Locks.withLock("list", () => Effect.sleep(1000))
-        yield* Effect.provideService(Effect.all([work, work, work], { concurrency: 3 }), Locks.Locks, refusing)
+        yield* Effect.provideService(Effect.all([work, work, work], { concurrency: 3 }), Locks.Locks, rejecting)
         assert.isBelow((yield* commit) - before, 15)
       })), { config }))
 })
 
-describe("one request", () => {
+describe("a fault in one request", () => {
   const commands = ["Acquire", "Renew", "Release"] as const
   const cases = commands.flatMap((tag) => Object.keys(OneFault.ways).map((way) => [tag, way as OneFault.Way] as const))
 
   it.effect.each(cases)(
-    "%s %s: the work is done or was not begun, and others need not wait for long",
+    "%s %s: the work either completes or never starts, and other callers are not blocked for long",
     ([tag, way]) =>
       TestCluster.scenario(Locks.layer, (cluster) =>
         cluster.leader.run(Effect.gen(function*() {
@@ -139,28 +139,28 @@ describe("one request", () => {
   )
 })
 
-it.effect("a caller that is called while its node is busy asks again, and leaves no place behind", () =>
+it.effect("a notified waiter retries if its node is busy, and leaves no stale queue entry", () =>
   TestCluster.scenario(Locks.layer, (cluster) =>
     cluster.leader.run(Effect.gen(function*() {
       const locks = yield* Locks.Locks
-      let asked = 0
+      let attempts = 0
       const busy: typeof locks = {
         ...locks,
         Acquire: (request) =>
-          request.ticket !== undefined && ++asked === 2
+          request.ticket !== undefined && ++attempts === 2
             ? Effect.fail(new Busy({ retryAfter: 20 }))
             : locks.Acquire(request)
       }
       yield* Effect.forkChild(Locks.withLock("list", () => Effect.sleep(500)))
       yield* Effect.sleep(100)
       yield* Effect.provideService(Locks.withLock("list", () => Effect.void), Locks.Locks, busy)
-      assert.strictEqual(asked, 3)
+      assert.strictEqual(attempts, 3)
       const now = yield* Clock.currentTimeMillis
       yield* Locks.withLock("list", () => Effect.void)
       assert.isBelow((yield* Clock.currentTimeMillis) - now, 100)
     })), { config }))
 
-it.effect("a clock that is set ahead ends no work under a lock", () =>
+it.effect("a forward clock jump does not interrupt work under a lock", () =>
   TestCluster.scenario(Locks.layer, (cluster) =>
     cluster.leader.run(Effect.gen(function*() {
       const clock = yield* Clock.Clock

@@ -17,7 +17,7 @@ const cluster = Effect.gen(function*() {
   const nodes = new Map<string, { readonly locks: Locks["Service"]; readonly scope: Scope.Closeable }>()
   const start = Effect.fnUntraced(function*(id: string) {
     const scope = yield* Scope.fork(outer)
-    const disk = disks.get(id) ?? assert.fail("it has no disk")
+    const disk = disks.get(id) ?? assert.fail("the node has no disk")
     const options: Raft.Options = { id, bootstrap: { members: ids.map((id) => ({ id, address: id })) } }
     const layer = Locks.layer(options).pipe(
       Layer.provide(MemoryStorage.layerDisk(disk)),
@@ -25,15 +25,15 @@ const cluster = Effect.gen(function*() {
     )
     nodes.set(id, { locks: Context.get(yield* Layer.buildWithScope(layer, scope), Locks), scope })
   })
-  const stop = (id: string) => Scope.close(nodes.get(id)?.scope ?? assert.fail("it does not run"), Exit.void)
+  const stop = (id: string) => Scope.close(nodes.get(id)?.scope ?? assert.fail("the node is not running"), Exit.void)
   yield* Effect.forEach(ids, start)
-  return { start, stop, locksOf: (id: string) => nodes.get(id)?.locks ?? assert.fail("it does not run") }
+  return { start, stop, locksOf: (id: string) => nodes.get(id)?.locks ?? assert.fail("the node is not running") }
 })
 
 const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "locks")
 
 describe("a lock that expires", () => {
-  it.effect("is refused to others with an error of its own, and is free once its time is over", () =>
+  it.effect("is denied to other callers with a declared error, and is free after it expires", () =>
     seeded(Effect.gen(function*() {
       const { locksOf } = yield* cluster
       const [one, other] = [locksOf("n1"), locksOf("n2")]
@@ -43,11 +43,11 @@ describe("a lock that expires", () => {
       yield* TestClock.adjust("9 seconds")
       assert.strictEqual(yield* settle(other.Owner({ name: "mail" })), "w1")
       yield* TestClock.adjust("2 seconds")
-      assert.isUndefined(yield* settle(other.Owner({ name: "mail" })), "nobody has asked for anything")
+      assert.isUndefined(yield* settle(other.Owner({ name: "mail" })), "it expires without any command")
       assert.isAbove(yield* settle(other.Take({ name: "mail", owner: "w2", millis: 10_000 })), first)
     })))
 
-  it.effect("never ends early, whichever nodes stop and come back", () =>
+  it.effect("never expires early during a rolling restart", () =>
     seeded(Effect.gen(function*() {
       const { locksOf, start, stop } = yield* cluster
       yield* settle(locksOf("n1").Take({ name: "mail", owner: "w1", millis: 10_000 }))
@@ -62,7 +62,7 @@ describe("a lock that expires", () => {
       assert.isUndefined(yield* settle(locksOf("n2").Owner({ name: "mail" })))
     })))
 
-  it.effect("ends in time after all nodes have stopped and come back", () =>
+  it.effect("expires on time after all nodes restart", () =>
     seeded(Effect.gen(function*() {
       const { locksOf, start, stop } = yield* cluster
       yield* TestClock.adjust("1 minute")

@@ -5,7 +5,7 @@ import { TestClock } from "effect/testing"
 import { EngineClock } from "../src/internal/driver/engineClock.ts"
 import * as LogWriter from "../src/internal/driver/logWriter.ts"
 
-it.effect("a node that closes finishes the write under way and those that wait", () =>
+it.effect("a closing node finishes its in-flight and queued writes", () =>
   Effect.gen(function*() {
     const written: Array<number> = []
     const storage = yield* MemoryStorage.make(MemoryStorage.makeDisk())

@@ -1,10 +1,10 @@
-/** Tests the log that `Logging.layerConfig` makes of an environment. */
+/** Tests the logger that `Logging.layerConfig` builds from environment variables. */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Config, ConfigProvider, Effect, Exit, Layer, Runtime } from "effect"
 import { Logging } from "effect-raft"
 import { TestConsole } from "effect/testing"
 
-/** What a program writes to stderr that logs an event of each kind, or why it cannot start. */
+/** Logs a warning and an info event, and returns the stderr output or the startup error. */
 const logged = Effect.fnUntraced(function*(environment: Record<string, string>, defaults?: Logging.Options) {
   const before = (yield* TestConsole.errorLines).length
   const program = Effect.andThen(
@@ -18,8 +18,8 @@ const logged = Effect.fnUntraced(function*(environment: Record<string, string>, 
     : String(Cause.squash(exit.cause))
 })
 
-describe("a program's log", () => {
-  it.effect("has one line for each event, from the level and in the form that the environment names", () =>
+describe("the application log", () => {
+  it.effect("has one line per event, with the level and format from the environment", () =>
     Effect.gen(function*() {
       assert.match(
         yield* logged({}),
@@ -32,13 +32,13 @@ describe("a program's log", () => {
       assert.strictEqual(yield* logged({ LOG_LEVEL: "none" }), "")
     }))
 
-  it.effect("is as the program wants it, unless the environment says otherwise", () =>
+  it.effect("uses the application's defaults unless the environment overrides them", () =>
     Effect.gen(function*() {
       assert.notInclude(yield* logged({}, { level: "Warn" }), "n1 leads")
       assert.include(yield* logged({ LOG_LEVEL: "info" }, { level: "Warn", format: "json" }), `"message":"n1 leads"`)
     }))
 
-  it.effect("is refused if a setting would have no effect", () =>
+  it.effect("rejects a setting that would have no effect", () =>
     Effect.gen(function*() {
       const levels = "all, fatal, error, warn, info, debug, trace or none"
       assert.include(yield* logged({ LOG_LEVEL: "loud" }), `LOG_LEVEL is "loud", but must be ${levels}`)
@@ -48,7 +48,7 @@ describe("a program's log", () => {
       assert.include(yield* logged({ LOGNAME: "ada", LOG_DIRECTORY: "/var/log" }), "n1 leads")
     }))
 
-  it.effect("says why the program has failed in the same form, and `runMain` does not say it again", () =>
+  it.effect("reports an application failure in the same format, and `runMain` does not report it again", () =>
     Effect.gen(function*() {
       const environment = ConfigProvider.layer(ConfigProvider.fromEnvRecord({ LOG_FORMAT: "json" }))
       const fail = Effect.fnUntraced(function*(error: unknown) {
@@ -65,10 +65,10 @@ describe("a program's log", () => {
         false
       ])
 
-      const [, sentence] = yield* fail(new Error("", { cause: new Error("the port is in use") }))
-      assert.strictEqual(sentence, "the port is in use")
-      const refusal = yield* Effect.flip(Config.Port("NONE"))
-      assert.deepStrictEqual((yield* fail(refusal)).slice(2), [0, false])
+      const [, causeMessage] = yield* fail(new Error("", { cause: new Error("the port is in use") }))
+      assert.strictEqual(causeMessage, "the port is in use")
+      const configError = yield* Effect.flip(Config.Port("NONE"))
+      assert.deepStrictEqual((yield* fail(configError)).slice(2), [0, false])
 
       const stopped = Logging.provide()(Effect.interrupt)
       const before = (yield* TestConsole.errorLines).length

@@ -1,4 +1,4 @@
-/** Tests how the streams of a client share its requests. */
+/** Tests how the streams of a client share long-poll requests. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Latch } from "effect"
 import { TestClock } from "effect/testing"
@@ -13,94 +13,97 @@ import {
   write
 } from "../src/internal/remote/protocol/clientMessages.ts"
 
-/** A client whose requests can be seen. Its member answers when `news` says so, and otherwise after `wait`. */
+/**
+ * A client that records its requests. The member responds immediately if `updates` has an entry, and otherwise after
+ * `wait`.
+ */
 const start = Effect.fnUntraced(function*(page: { pause: number | undefined }) {
   const open: Array<AwaitAny> = []
-  const asked: Array<AwaitAny> = []
+  const requests: Array<AwaitAny> = []
   const shown = Latch.makeUnsafe()
-  const news = new Map<string, Update>()
+  const updates = new Map<string, Update>()
   const endpoints: Failover.Endpoints = {
     members: () => ["n1"],
     request: (_, text) => {
       const request = readRequest(text)
       if (request === undefined || !("any" in request)) return assert.fail(text)
       const found = () =>
-        request.any.flatMap((each, place) => {
-          const told = news.get("see" in each ? String(each.see[1]) : each.tell)
-          return told === undefined ? [] : [[place, told] as const]
+        request.any.flatMap((each, i) => {
+          const update = updates.get("see" in each ? String(each.see[1]) : each.tell)
+          return update === undefined ? [] : [[i, update] as const]
         })
       return Effect.gen(function*() {
         open.push(request)
-        asked.push(request)
+        requests.push(request)
         if (found().length === 0 && request.wait > shortWait) yield* Effect.sleep(request.wait)
         return write({ any: found(), seen: 1 })
       }).pipe(Effect.ensuring(Effect.sync(() => open.splice(open.indexOf(request), 1))))
     }
   }
   const tab: BrowserTabs = { delay: Effect.sync(() => page.pause), changed: shown.await, leave: Effect.void }
-  const ask = yield* LongPoll.make(Failover.make(endpoints), Effect.succeed(tab))
+  const poll = yield* LongPoll.make(Failover.make(endpoints), Effect.succeed(tab))
   const see = (name: string, unlike = "x") =>
-    Effect.forkChild(ask({ see: ["a", name, {}], unlike, wait: 10_000 }), { startImmediately: true })
-  return { ask, asked, news, open, see, shown }
+    Effect.forkChild(poll({ see: ["a", name, {}], unlike, wait: 10_000 }), { startImmediately: true })
+  return { poll, requests, updates, open, see, shown }
 })
 
-const sizes = (requests: Array<AwaitAny>) => requests.splice(0).map(({ any }) => any.length)
+const sizes = (recorded: Array<AwaitAny>) => recorded.splice(0).map(({ any }) => any.length)
 
 describe("the streams of a client", () => {
-  it.effect("share their requests if there are more than fit into one", () =>
+  it.effect("are split across requests if they do not fit into one", () =>
     Effect.gen(function*() {
-      const { asked, news, open, see } = yield* start({ pause: undefined })
+      const { requests, updates, open, see } = yield* start({ pause: undefined })
       const streams = yield* Effect.forEach(
-        Array.from({ length: 600 }, (_, place) => String(place)),
+        Array.from({ length: 600 }, (_, i) => String(i)),
         (name) => see(name)
       )
       yield* TestClock.adjust(10)
-      assert.deepStrictEqual(sizes(asked), [256, 256, 88])
+      assert.deepStrictEqual(sizes(requests), [256, 256, 88])
       assert.strictEqual(open.length, 0)
-      news.set("599", { outcomes: [{ ok: 1 }] })
+      updates.set("599", { outcomes: [{ ok: 1 }] })
       yield* TestClock.adjust(1000)
-      assert.deepStrictEqual(sizes(asked), [256, 256, 88])
+      assert.deepStrictEqual(sizes(requests), [256, 256, 88])
       assert.isDefined(streams[599]?.pollUnsafe())
       assert.isUndefined(streams[0]?.pollUnsafe())
     }))
 
-  it.effect("keep no request open in a tab that may not, and ask again after a pause", () =>
+  it.effect("keep no request open in a tab that may not long-poll, and poll again after a delay", () =>
     Effect.gen(function*() {
       const page: { pause: number | undefined } = { pause: 15_000 }
-      const { asked, open, see, shown } = yield* start(page)
+      const { requests, open, see, shown } = yield* start(page)
       yield* see("0")
       yield* TestClock.adjust(14_000)
-      assert.deepStrictEqual([sizes(asked), open.length], [[1], 0])
+      assert.deepStrictEqual([sizes(requests), open.length], [[1], 0])
       yield* TestClock.adjust(2000)
-      assert.deepStrictEqual([sizes(asked), open.length], [[1], 0])
-      // A new stream should get its first answer at once.
+      assert.deepStrictEqual([sizes(requests), open.length], [[1], 0])
+      // A new stream should get its first result immediately.
       yield* see("1", "")
       yield* TestClock.adjust(10)
-      assert.deepStrictEqual(sizes(asked), [2])
+      assert.deepStrictEqual(sizes(requests), [2])
       yield* TestClock.adjust(500)
-      assert.deepStrictEqual(sizes(asked), [2, 2])
+      assert.deepStrictEqual(sizes(requests), [2, 2])
       page.pause = undefined
       yield* shown.release
-      for (let turn = 0; open.length === 0 && turn < 10; turn++) yield* TestClock.adjust(1)
+      for (let iteration = 0; open.length === 0 && iteration < 10; iteration++) yield* TestClock.adjust(1)
       assert.strictEqual(open.length, 1)
     }))
 
-  it.effect("ask for nothing once nobody reads them, and at once for a new one", () =>
+  it.effect("stop polling when they have no consumers, and poll immediately for a new stream", () =>
     Effect.gen(function*() {
-      const { asked, see } = yield* start({ pause: undefined })
+      const { requests, see } = yield* start({ pause: undefined })
       yield* Fiber.interrupt(yield* see("0"))
       yield* TestClock.adjust(20_000)
-      asked.length = 0
+      requests.length = 0
       yield* TestClock.adjust(60_000)
-      assert.deepStrictEqual(sizes(asked), [])
+      assert.deepStrictEqual(sizes(requests), [])
       yield* see("1")
       yield* TestClock.adjust(10)
       yield* see("2")
       yield* TestClock.adjust(10)
-      assert.deepStrictEqual(sizes(asked), [1, 2])
+      assert.deepStrictEqual(sizes(requests), [1, 2])
     }))
 
-  it.effect("give up their request when the tab is hidden", () =>
+  it.effect("cancel their request when the tab is hidden", () =>
     Effect.gen(function*() {
       const page: { pause: number | undefined } = { pause: undefined }
       const { open, see, shown } = yield* start(page)
@@ -109,17 +112,17 @@ describe("the streams of a client", () => {
       assert.strictEqual(open.length, 1)
       page.pause = 15_000
       yield* shown.release
-      for (let turn = 0; open.length > 0 && turn < 10; turn++) yield* TestClock.adjust(1)
+      for (let iteration = 0; open.length > 0 && iteration < 10; iteration++) yield* TestClock.adjust(1)
       assert.strictEqual(open.length, 0)
     }))
 
-  it.effect("soon hear of further changes", () =>
+  it.effect("poll again quickly after a change", () =>
     Effect.gen(function*() {
-      const { ask, asked, news } = yield* start({ pause: 15_000 })
+      const { poll, requests, updates } = yield* start({ pause: 15_000 })
       const at = { origin: 1, term: 1, index: 1 }
-      news.set("a", { changes: [{ _tag: "Missed", at }], at })
-      yield* Effect.forkChild(Effect.forever(ask({ tell: "a", wait: 10_000 })))
+      updates.set("a", { changes: [{ _tag: "Missed", at }], at })
+      yield* Effect.forkChild(Effect.forever(poll({ tell: "a", wait: 10_000 })))
       yield* TestClock.adjust(1100)
-      assert.deepStrictEqual(sizes(asked), [1, 1, 1, 1, 1])
+      assert.deepStrictEqual(sizes(requests), [1, 1, 1, 1, 1])
     }))
 })

@@ -1,4 +1,4 @@
-/** Tests how a member holds the requests of clients that want to be told of news. */
+/** Tests how a member handles the long-poll requests of clients. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Schema } from "effect"
 import { Fatal } from "effect-raft/RaftError"
@@ -18,15 +18,15 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
   queries: { Total: Replicated.query({ success: Schema.NullOr(Schema.Int) }) }
 }) {}
 
-/** A member that has applied five entries, and whose state is 7. */
-const make = (look: (feed: ChangeNotifier) => unknown = () => 7) => {
+/** A member that has applied five entries and whose state is 7. */
+const make = (runQuery: (feed: ChangeNotifier) => unknown = () => 7) => {
   const described = Registry.find(Counter)
   const feed = new ChangeNotifier()
-  const again: Rerun = (_question, last) => {
+  const rerun: Rerun = (_query, last) => {
     const revision = feed.version
-    return last.revision === revision ? last : { revision, value: look(feed) }
+    return last.revision === revision ? last : { revision, value: runQuery(feed) }
   }
-  const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
+  const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
   const options: LongPollHandler.Options = {
     feed,
     polls: new Map(),
@@ -47,17 +47,17 @@ const make = (look: (feed: ChangeNotifier) => unknown = () => 7) => {
   return { options, poll, watch }
 }
 
-describe("a member that clients watch", () => {
-  it.effect("sends on those that have seen a newer state", () =>
+describe("a member that serves watches", () => {
+  it.effect("turns away clients that have seen a newer state", () =>
     Effect.gen(function*() {
       const { watch } = make()
       assert.deepInclude(yield* watch({ unlike: "", seen: 5, consistency: "stale" }), { outcomes: [{ ok: 7 }] })
       assert.deepInclude(yield* watch({ unlike: "", seen: 6, consistency: "stale" }), { not: "now" })
-      // Another read waits until the state is fresh enough.
+      // With another consistency level, the read waits until the state has caught up.
       assert.deepInclude(yield* watch({ unlike: "", seen: 6 }), { outcomes: [{ ok: 7 }] })
     }))
 
-  it.effect("says why there is no answer", () =>
+  it.effect("reports why a query has no result", () =>
     Effect.gen(function*() {
       const died = (text: string) => ({ outcomes: [{ died: text }] })
       const { watch } = make(() => {
@@ -68,7 +68,7 @@ describe("a member that clients watch", () => {
       assert.deepStrictEqual(later, died("this member has no query app/Counter.Later"))
     }))
 
-  it.effect("tells each answer from any other, also if half of what it compares is the same", () =>
+  it.effect("distinguishes results even if half of their hash collides", () =>
     Effect.gen(function*() {
       for (const [before, after] of [[1_562_789, 1_779_192], [1_306_998, 1_330_520], [7, null]]) {
         const { hash } = yield* make(() => before).watch({ unlike: "" })
@@ -76,38 +76,38 @@ describe("a member that clients watch", () => {
       }
     }))
 
-  it.effect("says nothing of a query whose answer differs only because time passes", () =>
+  it.effect("sends no update if a result differs only because time has passed", () =>
     Effect.gen(function*() {
       const { options } = make()
       let now = 0
       let revision = 1
-      const again: Rerun = (_question, last) => last.revision === revision ? last : { revision, value: ++now }
-      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
+      const rerun: Rerun = (_query, last) => last.revision === revision ? last : { revision, value: ++now }
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
       const watches = new WatchScheduler({ feed: options.feed, read })
-      const ask = (unlike: string) =>
+      const request = (unlike: string) =>
         LongPollHandler.nextResult(
           { ...options, watches },
           { see: ["app/Counter", "Total", {}], seen: 0, wait: 9, unlike },
           9
         )
       const others = (index: number) => options.feed.restored({ term: 1, index }, [])
-      const { hash = "" } = yield* ask("")
+      const { hash = "" } = yield* request("")
       // Commands of other services are applied.
       others(6)
-      const second = yield* ask("")
+      const second = yield* request("")
       assert.notStrictEqual(second.hash, hash)
       for (const known of [hash, second.hash ?? ""]) {
         others(7)
-        const waiting = yield* Effect.forkChild(ask(known), { startImmediately: true })
+        const waiting = yield* Effect.forkChild(request(known), { startImmediately: true })
         yield* TestClock.adjust(10)
         assert.deepStrictEqual(yield* Fiber.join(waiting), { outcomes: [{ open: true }] })
       }
       revision++
       others(8)
-      assert.property(yield* ask(hash), "hash")
+      assert.property(yield* request(hash), "hash")
     }))
 
-  it.effect("notices a change that comes while it looks", () =>
+  it.effect("detects a change that is applied while the query runs", () =>
     Effect.gen(function*() {
       let total = 7
       const { watch } = make((feed) => {
@@ -119,7 +119,7 @@ describe("a member that clients watch", () => {
       assert.deepInclude(yield* watch({ unlike: hash }), { outcomes: [{ ok: 8 }] })
     }))
 
-  it.effect("runs a query once for all of them", () =>
+  it.effect("runs a query once for all watchers", () =>
     Effect.gen(function*() {
       let [runs, total] = [0, 7]
       const { options, watch } = make(() => {
@@ -135,44 +135,44 @@ describe("a member that clients watch", () => {
       total = 8
       options.feed.restored({ term: 1, index: 6 }, [])
       yield* TestClock.adjust(1)
-      const told = yield* Fiber.join(watching)
-      assert.deepStrictEqual(new Set(told.map(({ outcomes }) => JSON.stringify(outcomes))), new Set(["[{\"ok\":8}]"]))
+      const responses = yield* Fiber.join(watching)
+      assert.deepStrictEqual(new Set(responses.map(({ outcomes }) => JSON.stringify(outcomes))), new Set(["[{\"ok\":8}]"]))
       yield* Effect.all(Array.from({ length: 50 }, () => watch({ unlike: "" })), { concurrency: "unbounded" })
       assert.strictEqual(runs, 2)
     }))
 
-  it.effect("runs a query again once the cluster's time may have changed, also if the state has not", () =>
+  it.effect("reruns a query when cluster time may have changed, even if the state has not", () =>
     Effect.gen(function*() {
       let now = 1
       const feed = new ChangeNotifier()
-      const again: Rerun = (_question, last) => last.revision === 0 ? last : { revision: 0, value: now }
-      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
+      const rerun: Rerun = (_query, last) => last.revision === 0 ? last : { revision: 0, value: now }
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
       const watches = new WatchScheduler({ feed, read })
-      const ask = watches.first({ tag: "Time", payload: {} }, {})
-      assert.strictEqual((yield* ask).value, 1)
+      const request = watches.first({ tag: "Time", payload: {} }, {})
+      assert.strictEqual((yield* request).value, 1)
       now = 2
-      // An entry of the log brings the time.
+      // A log entry advances cluster time.
       feed.restored({ term: 1, index: 6 }, [])
-      assert.strictEqual((yield* ask).value, 2)
+      assert.strictEqual((yield* request).value, 2)
     }))
 
-  it.effect("does not keep large answers of many queries", () =>
+  it.effect("limits the cache of large query results", () =>
     Effect.gen(function*() {
       let runs = 0
       const feed = new ChangeNotifier()
-      const again: Rerun = (_question, last) =>
+      const rerun: Rerun = (_query, last) =>
         last.revision === 0 ? last : { revision: 0, value: `${runs++}`.padEnd(2 ** 20) }
-      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
       const watches = new WatchScheduler({ feed, read })
-      const ask = (payload: number) => watches.first({ tag: "Page", payload }, {})
-      yield* Effect.all([ask(0), ask(0), ask(1), ask(0)])
+      const request = (payload: number) => watches.first({ tag: "Page", payload }, {})
+      yield* Effect.all([request(0), request(0), request(1), request(0)])
       assert.strictEqual(runs, 2)
-      for (let payload = 2; payload < 18; payload++) yield* ask(payload)
-      yield* ask(0)
+      for (let payload = 2; payload < 18; payload++) yield* request(payload)
+      yield* request(0)
       assert.strictEqual(runs, 19)
     }))
 
-  it.effect("sends its clients on when it stops, and those of a service that it does not run", () =>
+  it.effect("turns away clients when it stops, and clients of a service that it does not run", () =>
     Effect.gen(function*() {
       const { options } = make()
       const next = (tell: string) => LongPollHandler.changes(options, { tell, wait: 1000 }, 1000)
@@ -180,14 +180,14 @@ describe("a member that clients watch", () => {
       assert.deepStrictEqual(yield* next("app/Counter"), { not: "now" })
       assert.deepStrictEqual(yield* next("app/Later"), { not: "now", pause: 1000 })
       const any = [{ tell: "app/Later", wait: 1000 }]
-      const told = yield* Effect.forkChild(LongPollHandler.any(options, { any, poll: "p", wait: 1000 }, 1000), {
+      const responses = yield* Effect.forkChild(LongPollHandler.any(options, { any, poll: "p", wait: 1000 }, 1000), {
         startImmediately: true
       })
       yield* TestClock.adjust(1010)
-      assert.deepStrictEqual(yield* Fiber.join(told), { any: [], not: "now" })
+      assert.deepStrictEqual(yield* Fiber.join(responses), { any: [], not: "now" })
     }))
 
-  it.effect("holds the newest request of each client, and forgets it in the end", () =>
+  it.effect("holds only the latest request of each client, and releases it afterwards", () =>
     Effect.gen(function*() {
       const { options, poll } = make()
       const first = yield* poll
@@ -202,7 +202,7 @@ describe("a member that clients watch", () => {
       assert.strictEqual(options.polls.size, 0)
     }))
 
-  it.effect("answers at once if a client does not want to wait, and tells only what is new", () =>
+  it.effect("responds immediately to a short poll, and includes only updates", () =>
     Effect.gen(function*() {
       const { options, watch } = make()
       const { hash = "" } = yield* watch({ unlike: "" })

@@ -1,4 +1,4 @@
-/** Tests a node that only its own timer or an awaited answer wakes, or whose clock jumps. */
+/** Tests nodes that are woken only by their timer or an awaited response, and nodes whose clock jumps. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
@@ -6,42 +6,42 @@ import * as TestNodes from "./TestNodes.ts"
 
 const { bytes, seeded } = TestNodes
 
-/** Heartbeats are so rare that they wake nobody in time. */
+/** Heartbeats are too rare to wake a node during a test. */
 const config = { heartbeatInterval: 10_000, electionTimeout: 20_000 }
 
-describe("a node that is alone", () => {
-  it.effect("finds out in time that its disk does not respond, and then rests", () =>
+describe("a single node", () => {
+  it.effect("detects a disk stall on time, and then stays idle", () =>
     seeded(Effect.gen(function*() {
-      let pause = 0
-      let looks = 0
-      const usual = yield* Clock.Clock
-      const counting: Clock.Clock = Object.assign(Object.create(usual), {
-        currentTimeMillisUnsafe: () => (looks++, usual.currentTimeMillisUnsafe())
+      let delay = 0
+      let clockReads = 0
+      const baseClock = yield* Clock.Clock
+      const counting: Clock.Clock = Object.assign(Object.create(baseClock), {
+        currentTimeMillisUnsafe: () => (clockReads++, baseClock.currentTimeMillisUnsafe())
       })
       const making = TestNodes.make({
         ids: ["n1"],
         config,
         storage: (_, storage) => ({
           ...storage,
-          write: (writes) => Effect.andThen(Effect.suspend(() => Effect.sleep(pause)), storage.write(writes))
+          write: (writes) => Effect.andThen(Effect.suspend(() => Effect.sleep(delay)), storage.write(writes))
         })
       })
       const nodes = yield* Effect.provideService(making, Clock.Clock, counting)
       yield* TestClock.adjust(45_000)
       const { raft } = yield* nodes.awaitLeader
-      pause = 5000
+      delay = 5000
       yield* Effect.forkChild(Effect.exit(raft.propose(bytes("a"))), { startImmediately: true })
       yield* TestClock.adjust(1200)
       assert.match((yield* raft.explain()).reasons.join(), /the disk of n1 is not responding/)
 
-      looks = 0
+      clockReads = 0
       yield* TestClock.adjust(1000)
-      assert.isBelow(looks, 20)
+      assert.isBelow(clockReads, 20)
       yield* TestClock.adjust(5000)
       assert.notMatch((yield* raft.explain()).reasons.join(), /disk/)
     })))
 
-  it.effect("makes the timed changes of its state when they are due", () =>
+  it.effect("applies timed state changes when they are due", () =>
     seeded(Effect.gen(function*() {
       let due = Number.POSITIVE_INFINITY
       const woken: Array<number> = []
@@ -70,7 +70,7 @@ describe("a node that is alone", () => {
 })
 
 describe("a leader", () => {
-  it.effect("answers as soon as another member has the entry", () =>
+  it.effect("responds as soon as another member has the entry", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config })
       yield* TestClock.adjust(45_000)
@@ -82,24 +82,24 @@ describe("a leader", () => {
     })))
 })
 
-describe("a node whose clock is set forward", () => {
-  it.effect("gives its callers as much time as ever", () =>
+describe("a node whose clock jumps forward", () => {
+  it.effect("does not time out requests early", () =>
     seeded(Effect.gen(function*() {
       let ahead = 0
-      let pause = 0
-      const usual = yield* Clock.Clock
-      const set: Clock.Clock = Object.assign(Object.create(usual), {
-        currentTimeMillisUnsafe: () => usual.currentTimeMillisUnsafe() + ahead
+      let delay = 0
+      const baseClock = yield* Clock.Clock
+      const shiftedClock: Clock.Clock = Object.assign(Object.create(baseClock), {
+        currentTimeMillisUnsafe: () => baseClock.currentTimeMillisUnsafe() + ahead
       })
       const making = TestNodes.make({
         ids: ["n1"],
         storage: (_, storage) => ({
           ...storage,
-          write: (writes) => Effect.andThen(Effect.suspend(() => Effect.sleep(pause)), storage.write(writes))
+          write: (writes) => Effect.andThen(Effect.suspend(() => Effect.sleep(delay)), storage.write(writes))
         })
       })
-      const { raft } = yield* (yield* Effect.provideService(making, Clock.Clock, set)).awaitLeader
-      pause = 500
+      const { raft } = yield* (yield* Effect.provideService(making, Clock.Clock, shiftedClock)).awaitLeader
+      delay = 500
       const caller = yield* Effect.forkChild(Effect.exit(raft.propose(bytes("a"))), { startImmediately: true })
       yield* TestClock.adjust(100)
       ahead = 60_000
@@ -110,20 +110,20 @@ describe("a node whose clock is set forward", () => {
     })))
 })
 
-describe("a follower whose clock is set forward", () => {
-  it.effect("keeps its promise to the leader, which may still answer by its lease", () =>
+describe("a follower whose clock jumps forward", () => {
+  it.effect("still honors the lease under which the leader may serve reads", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
       const others = nodes.running().filter(({ id }) => id !== leader.id).map(({ id }) => id)
       let ahead = 0
-      const usual = yield* Clock.Clock
-      const set: Clock.Clock = Object.assign(Object.create(usual), {
-        currentTimeMillisUnsafe: () => usual.currentTimeMillisUnsafe() + ahead
+      const baseClock = yield* Clock.Clock
+      const shiftedClock: Clock.Clock = Object.assign(Object.create(baseClock), {
+        currentTimeMillisUnsafe: () => baseClock.currentTimeMillisUnsafe() + ahead
       })
       for (const id of others) {
         yield* nodes.stop(id)
-        yield* Effect.provideService(nodes.start(id), Clock.Clock, set)
+        yield* Effect.provideService(nodes.start(id), Clock.Clock, shiftedClock)
         yield* TestClock.adjust(1000)
       }
       const { term } = yield* leader.raft.status
@@ -136,7 +136,7 @@ describe("a follower whose clock is set forward", () => {
       yield* TestClock.adjust(200)
 
       for (const id of others) assert.strictEqual((yield* nodes.get(id).raft.status).term, term)
-      // The promise is extended once. After that the others elect a leader among them.
+      // The lease is extended once. After that, the followers elect a new leader.
       yield* TestClock.adjust(2000)
       assert.include(others, (yield* nodes.awaitLeader).id)
     })))

@@ -24,7 +24,7 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
   })
 }
 
-it.effect("a command counts once although more clients came before it was repeated than a cluster remembers", () =>
+it.effect("a retried command is applied only once, even if other clients have evicted its session", () =>
   Effect.gen(function*() {
     const node = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
       Layer.provide(MemoryStorage.layer),
@@ -33,38 +33,38 @@ it.effect("a command counts once although more clients came before it was repeat
     )
     const services = yield* Layer.build(node)
     yield* TestClock.adjust("2 seconds")
-    const answer = (request: string) =>
+    const respond = (request: string) =>
       Effect.provideService(Replicated.answer(request), Raft, Context.get(services, Raft))
-    // The reply to the first command is lost, and then the client reaches nobody.
-    const network = { isCutOff: false }
+    // The reply to the first command is lost, and then the client is partitioned.
+    const network = { isPartitioned: false }
     const lost = failureOf("n1", "Absent", "the connection was closed", false)
-    const ask: Endpoints["request"] = (_, request, { onSend }) =>
+    const send: Endpoints["request"] = (_, request, { onSend }) =>
       Effect.suspend((): ReturnType<Endpoints["request"]> => {
-        if (network.isCutOff) return Effect.succeed(lost)
+        if (network.isPartitioned) return Effect.succeed(lost)
         onSend()
-        return Effect.map(answer(request), (response) => {
-          network.isCutOff = request.includes("Add")
-          return network.isCutOff ? lost : response
+        return Effect.map(respond(request), (response) => {
+          network.isPartitioned = request.includes("Add")
+          return network.isPartitioned ? lost : response
         })
       })
-    const client = (yield* Client.make({ members: () => ["n1"], request: ask }, 60_000))(Registry.find(Counter))
+    const client = (yield* Client.make({ members: () => ["n1"], request: send }, 60_000))(Registry.find(Counter))
     const add = client["Add"]?.({ amount: 5 }) ?? assert.fail("there is no such command")
-    const asked = yield* Effect.forkChild(Effect.flip(add), { startImmediately: true })
-    for (let turn = 0; !network.isCutOff && turn < 5000; turn++) yield* TestClock.adjust(1)
+    const pending = yield* Effect.forkChild(Effect.flip(add), { startImmediately: true })
+    for (let iteration = 0; !network.isPartitioned && iteration < 5000; iteration++) yield* TestClock.adjust(1)
     const { Total } = Context.get(services, Counter)
     assert.strictEqual(yield* settle(Total()), 5)
 
     const open = (client: number) => {
       const key = client.toString(16).padStart(16, "1")
-      return answer(JSON.stringify({ do: [], key, first: 1, wait: 10_000, speaks }))
+      return respond(JSON.stringify({ do: [], key, first: 1, wait: 10_000, speaks }))
     }
     for (let first = 0; first <= maxSessions; first += 4096) {
-      const clients = Array.from({ length: 4096 }, (_, place) => open(first + place))
+      const clients = Array.from({ length: 4096 }, (_, i) => open(first + i))
       yield* settle(Effect.all(clients, { concurrency: "unbounded", discard: true }))
     }
-    network.isCutOff = false
+    network.isPartitioned = false
     yield* TestClock.adjust("10 seconds")
 
-    assert.instanceOf(yield* settle(Fiber.join(asked)), Unknown)
+    assert.instanceOf(yield* settle(Fiber.join(pending)), Unknown)
     assert.strictEqual(yield* settle(Total()), 5)
   }).pipe(Random.withSeed("many clients")))

@@ -18,21 +18,21 @@ const replace = (...ids: ReadonlyArray<string>): Membership.Change => ({
   voters: ids
 })
 
-/** Asks the leader to change the members, again and again until the change is complete. */
-const change = Effect.fnUntraced(function*(nodes: TestNodes.TestNodes, wanted: Membership.Change) {
+/** Requests a membership change on the leader and waits until it completes. */
+const change = Effect.fnUntraced(function*(nodes: TestNodes.TestNodes, request: Membership.Change) {
   const leader = yield* nodes.awaitLeader
-  const exit = yield* result(leader.raft.changeMembership(wanted))
-  if (Exit.isFailure(exit)) assert.fail(`${wanted._tag}: ${exit.cause}`)
+  const exit = yield* result(leader.raft.changeMembership(request))
+  if (Exit.isFailure(exit)) assert.fail(`${request._tag}: ${exit.cause}`)
   return exit.value
 })
 
-/** The error with which a change fails. */
-const refusal = Effect.fnUntraced(function*(node: TestNodes.Node, wanted: Membership.Change, expected?: number) {
-  const exit = yield* result(Effect.flip(node.raft.changeMembership(wanted, { expected })))
-  return Exit.isSuccess(exit) ? exit.value : assert.fail(`${wanted._tag} was not refused`)
+/** Returns the error with which a change fails. */
+const rejectionOf = Effect.fnUntraced(function*(node: TestNodes.Node, request: Membership.Change, expected?: number) {
+  const exit = yield* result(Effect.flip(node.raft.changeMembership(request, { expected })))
+  return Exit.isSuccess(exit) ? exit.value : assert.fail(`${request._tag} was not rejected`)
 })
 
-/** The members as a node knows them, such as `n1 n2 n3?`. Those with a question mark do not vote. */
+/** Formats a node's view of the members, such as `n1 n2 n3?`. A question mark denotes a non-voter. */
 const membersOf = (node: TestNodes.Node) =>
   Effect.map(
     node.raft.status,
@@ -72,7 +72,7 @@ describe("a cluster", () => {
       yield* clients.settle(["n1"])
     })))
 
-  it.effect("adds nodes that get the same state, from the first command on", () =>
+  it.effect("replicates its whole log to added nodes", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const clients = yield* TestClients.start(nodes)
@@ -87,7 +87,7 @@ describe("a cluster", () => {
       yield* clients.settle(["n1", "n2", "n3", "n4", "n5"])
     })))
 
-  it.effect("can be replaced as a whole in one step, and the new nodes have all acknowledged data", () =>
+  it.effect("can be replaced entirely in one change, and the new nodes have all acknowledged data", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const clients = yield* TestClients.start(nodes)
@@ -107,7 +107,7 @@ describe("a cluster", () => {
       yield* clients.settle(["n4", "n5", "n6"])
     })))
 
-  it.effect("goes on without a removed follower, and without a removed leader", () =>
+  it.effect("keeps working after a follower and then the leader are removed", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1", "n2", "n3", "n4"] })
       const clients = yield* TestClients.start(nodes)
@@ -128,7 +128,7 @@ describe("a cluster", () => {
 })
 
 describe("a removed node", () => {
-  it.effect("that was a follower learns it, and does not disturb the others", () =>
+  it.effect("that was a follower learns of its removal, and does not disrupt the cluster", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -165,35 +165,35 @@ describe("a removed node", () => {
       assert.isTrue(Exit.isSuccess(error) && error.value._tag === "NotLeader")
     })))
 
-  it.effect("that was down when it was removed returns and does not disturb the others", () =>
+  it.effect("that was down during its removal does not disrupt the cluster when it restarts", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
-      const away = nodes.running().find((node) => node.id !== leader.id) ?? leader
-      yield* nodes.stop(away.id)
-      yield* change(nodes, remove(away.id))
+      const offline = nodes.running().find((node) => node.id !== leader.id) ?? leader
+      yield* nodes.stop(offline.id)
+      yield* change(nodes, remove(offline.id))
       yield* TestClock.adjust(5000)
       const term = yield* termOf(leader)
 
-      yield* nodes.start(away.id)
+      yield* nodes.start(offline.id)
       yield* TestClock.adjust(20_000)
 
       assert.strictEqual(yield* termOf(leader), term)
       assert.strictEqual((yield* nodes.awaitLeader).id, leader.id)
     })))
 
-  it.effect("that was down while all members were replaced learns it from other removed nodes", () =>
+  it.effect("that was down while all members were replaced learns the new membership from other removed nodes", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
-      const away = nodes.running().find((node) => node.id !== leader.id) ?? leader
-      yield* nodes.stop(away.id)
+      const offline = nodes.running().find((node) => node.id !== leader.id) ?? leader
+      yield* nodes.stop(offline.id)
       for (const id of ["n4", "n5", "n6"]) yield* nodes.start(id)
       yield* change(nodes, replace("n4", "n5", "n6"))
       yield* TestClock.adjust(5000)
 
-      yield* nodes.start(away.id)
-      yield* untilMembers(nodes.get(away.id), "n4 n5 n6")
+      yield* nodes.start(offline.id)
+      yield* untilMembers(nodes.get(offline.id), "n4 n5 n6")
     })))
 
   it.effect("can be added again and catches up", () =>
@@ -213,7 +213,7 @@ describe("a removed node", () => {
 })
 
 describe("a learner", () => {
-  it.effect("that is to become a voter and cannot be reached stays a learner, and blocks no request", () =>
+  it.effect("that is unreachable is not promoted, and blocks no request", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1", "n2"] })
       const leader = yield* nodes.awaitLeader
@@ -229,7 +229,7 @@ describe("a learner", () => {
       yield* until(Effect.sync(() => nodes.get("n3").applied.length === 1 ? Option.some(true) : Option.none()))
     })))
 
-  it.effect("gets all entries, does not count, and votes once it is promoted; a demoted voter is a learner again", () =>
+  it.effect("receives all entries and votes only once promoted; a demoted voter is a learner again", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1", "n2"] })
       const clients = yield* TestClients.start(nodes)
@@ -247,7 +247,7 @@ describe("a learner", () => {
       yield* clients.settle(["n1", "n2", "n3"])
     })))
 
-  it.effect("does not replace a voter: with half of the voters down, nothing is committed", () =>
+  it.effect("does not count toward the quorum: with half of the voters down, nothing commits", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1", "n2"] })
       yield* nodes.start("n3")
@@ -263,33 +263,33 @@ describe("a learner", () => {
     })))
 })
 
-describe("a change of members is refused", () => {
-  it.effect("by a node that does not lead, with the leader's name", () =>
+describe("a membership change is rejected", () => {
+  it.effect("by a follower, with a leader hint", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
       const follower = nodes.running().find((node) => node.id !== leader.id) ?? leader
 
-      const error = yield* refusal(follower, addVoter("n4"))
+      const error = yield* rejectionOf(follower, addVoter("n4"))
 
       assert.isTrue(error._tag === "NotLeader" && error.leader === leader.id)
     })))
 
-  it.effect("if the members have changed since the operator saw them", () =>
+  it.effect("if the membership has changed since the operator read it", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
       const { membershipIndex: expected } = yield* leader.raft.status
 
       const first = yield* result(leader.raft.changeMembership(remove("n1"), { expected }))
-      const second = yield* refusal(yield* nodes.awaitLeader, remove("n2"), expected)
+      const second = yield* rejectionOf(yield* nodes.awaitLeader, remove("n2"), expected)
 
       assert.isTrue(Exit.isSuccess(first))
       assert.isTrue(second._tag === "MembershipError" && second.reason === "Stale")
       assert.strictEqual(yield* membersOf(yield* nodes.awaitLeader), "n2 n3")
     })))
 
-  it.effect("while another one is under way", () =>
+  it.effect("while another change is in progress", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -300,7 +300,7 @@ describe("a change of members is refused", () => {
         startImmediately: true
       })
 
-      const second = yield* refusal(leader, addLearner("n5"))
+      const second = yield* rejectionOf(leader, addLearner("n5"))
       yield* Effect.forEach(others, (id) => nodes.start(id))
 
       assert.isTrue(second._tag === "MembershipError" && second.reason === "Pending")
@@ -341,8 +341,8 @@ describe("a change of members is refused", () => {
         [{ _tag: "Replace", members: [member("n1")], voters: ["n1", "n1"] }, "a voter is listed twice"],
         [{ _tag: "Replace", members: [member("n1")], voters: ["n2"] }, "a voter is not a member"]
       ]
-      for (const [wanted, detail] of cases) {
-        const error = yield* refusal(leader, wanted)
+      for (const [request, detail] of cases) {
+        const error = yield* rejectionOf(leader, request)
         assert.strictEqual(error._tag, "MembershipError")
         if (typeof detail === "string") assert.strictEqual(error.message, detail)
         else assert.match(error.message, detail)
@@ -351,29 +351,29 @@ describe("a change of members is refused", () => {
     })))
 })
 
-/** The changes, and the members during each change and after it. */
+/** Each change, with the members during and after it. */
 const interrupted: ReadonlyArray<readonly [string, Membership.Change, string, string]> = [
-  ["new voters learn", replace("n1", "n4", "n5"), "n1 n2 n3 n4? n5?", "n1 n4 n5"],
-  ["old and new voters must agree", remove("n3"), "n1 n2 n3", "n1 n2"]
+  ["new voters are catching up", replace("n1", "n4", "n5"), "n1 n2 n3 n4? n5?", "n1 n4 n5"],
+  ["the configuration is joint", remove("n3"), "n1 n2 n3", "n1 n2"]
 ]
 
 describe("an interrupted change", () => {
-  for (const [moment, wanted, during, after] of interrupted) {
-    it.effect(`is finished by the next leader while ${moment}, even if every node is restarted`, () =>
+  for (const [phase, request, during, after] of interrupted) {
+    it.effect(`is finished by the next leader while ${phase}, even if every node is restarted`, () =>
       seeded(Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
         const leader = yield* nodes.awaitLeader
         yield* elapse(leader.raft.propose(bytes("a")), 100)
         for (const id of ["n4", "n5"]) yield* nodes.start(id)
-        // The followers hear of the change, but the leader hears from no node. So it cannot finish the change.
+        // The followers receive the change, but the leader receives no responses, so it cannot finish the change.
         for (const id of ["n1", "n2", "n3"]) if (id !== leader.id) yield* nodes.network.cut(id, leader.id)
         const { membershipIndex } = yield* leader.raft.status
-        const waiting = yield* Effect.forkChild(Effect.exit(leader.raft.changeMembership(wanted)))
+        const waiting = yield* Effect.forkChild(Effect.exit(leader.raft.changeMembership(request)))
         yield* until(Effect.gen(function*() {
           const all = yield* Effect.forEach(["n1", "n2", "n3"], (id) => nodes.get(id).raft.status)
           return all.every((each) => each.membershipIndex > membershipIndex) ? Option.some(true) : Option.none()
         }))
-        const believed = yield* Effect.forEach(nodes.running(), membersOf)
+        const views = yield* Effect.forEach(nodes.running(), membersOf)
         for (const { id } of nodes.running()) yield* nodes.stop(id)
         yield* Fiber.join(waiting)
 
@@ -385,8 +385,8 @@ describe("an interrupted change", () => {
           return all.every((members) => members === after) ? Option.some(true) : Option.none()
         }))
 
-        assert.include(believed, during)
-        // A removed leader leads until the others have heard that it is gone.
+        assert.include(views, during)
+        // A removed leader stays leader until the other members have learned of its removal.
         const next = yield* until(
           Effect.map(nodes.awaitLeader, (leader) => staying.includes(leader.id) ? Option.some(leader) : Option.none())
         )
@@ -396,7 +396,7 @@ describe("an interrupted change", () => {
 })
 
 describe("a node that restarts", () => {
-  it.effect("takes its members from its disk, and ignores the list of founders", () =>
+  it.effect("reads its membership from disk, and ignores the initial members", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       yield* nodes.start("n4")
@@ -411,7 +411,7 @@ describe("a node that restarts", () => {
       assert.include(["n2", "n3", "n4"], (yield* nodes.awaitLeader).id)
     })))
 
-  it.effect("without a membership never stands for election", () =>
+  it.effect("without a membership never starts an election", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: [] })
       yield* nodes.start("n1")
@@ -447,18 +447,18 @@ describe("the outcome of a command", () => {
     })))
 })
 
-describe("the entry of the last change of members", () => {
+describe("the index of the last membership change", () => {
   const indexesOf = (nodes: TestNodes.TestNodes) =>
     Effect.forEach(nodes.running(), (node) => Effect.map(node.raft.status, ({ membershipIndex }) => membershipIndex))
 
-  it.effect("is the same on all nodes, also when they have shortened their logs, joined or started anew", () =>
+  it.effect("is the same on all nodes after compaction, a join or a restart", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { entriesKept: 1 } })
       const leader = yield* nodes.awaitLeader
       const write = Effect.forEach([1, 2, 3], (n) => result(leader.raft.propose(bytes(`${n}`))))
-      const shorten = (node: TestNodes.Node) => result(node.raft.snapshot)
+      const compact = (node: TestNodes.Node) => result(node.raft.snapshot)
       yield* write
-      yield* shorten(leader)
+      yield* compact(leader)
       yield* TestClock.adjust(1000)
       assert.deepStrictEqual(yield* indexesOf(nodes), [0, 0, 0])
 
@@ -466,7 +466,7 @@ describe("the entry of the last change of members", () => {
       const index = yield* change(nodes, addLearner("n4"))
       for (const node of nodes.running()) {
         yield* write
-        yield* shorten(node)
+        yield* compact(node)
       }
       yield* TestClock.adjust(1000)
       assert.deepStrictEqual(yield* indexesOf(nodes), [index, index, index, index])
@@ -481,6 +481,6 @@ describe("the entry of the last change of members", () => {
       const next = yield* nodes.awaitLeader
       const removed = yield* result(next.raft.changeMembership(remove("n4"), { expected: index }))
       assert.isTrue(Exit.isSuccess(removed), String(removed))
-      assert.strictEqual((yield* refusal(next, addLearner("n4"), index))._tag, "MembershipError")
+      assert.strictEqual((yield* rejectionOf(next, addLearner("n4"), index))._tag, "MembershipError")
     })))
 })

@@ -1,4 +1,4 @@
-/** Tests that members get what could not be read or sent at first. */
+/** Tests that entries and chunks reach members after a failed read or send. */
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect } from "effect"
 import { Log, type Message } from "effect-raft/engine"
@@ -21,11 +21,11 @@ const entriesFrom = (first: number, last: number): Entries.Entries =>
 
 const send = (message: Message.Message) => ({ _tag: "Send", to: "n2", message, after: 0 }) as const
 
-/** The entries 1 to `last`, as the engine sends them. */
+/** Entries 1 to `last`, as the engine sends them. */
 const all = (last: number) => send(append("n1", 1, [0, 0], Array.from({ length: last }, () => 1)))
 
-/** A sender on a disk that the test replaces, and on a network that takes everything while `takes` returns true. */
-const make = Effect.fnUntraced(function*(disk: Partial<Storage["Service"]>, takes: () => boolean = () => true) {
+/** A sender with a stubbed storage, on a network that accepts messages while `accepts` returns true. */
+const make = Effect.fnUntraced(function*(disk: Partial<Storage["Service"]>, accepts: () => boolean = () => true) {
   const storage = { ...yield* MemoryStorage.make(MemoryStorage.makeDisk()), ...disk }
   const arrived: Array<string> = []
   const parts: Array<Message.AppendEntries> = []
@@ -33,7 +33,7 @@ const make = Effect.fnUntraced(function*(disk: Partial<Storage["Service"]>, take
   const tail = new LogCache(1024)
   const connection = {
     send: (_: string, { message }: { readonly message: Message.Message }) => {
-      if (!takes()) return false
+      if (!accepts()) return false
       if (message._tag === "AppendEntries") {
         arrived.push(`${message.previous.index + 1} to ${message.last}`)
         parts.push(message)
@@ -42,8 +42,8 @@ const make = Effect.fnUntraced(function*(disk: Partial<Storage["Service"]>, take
       return true
     }
   }
-  const missed = (_: string, from: number) => void unsent.push(from)
-  const chunks = yield* ChunkSender.make({ storage, connection, unsent: missed })
+  const onUnsent = (_: string, from: number) => void unsent.push(from)
+  const chunks = yield* ChunkSender.make({ storage, connection, unsent: onUnsent })
   const sender = yield* MessageSender.make({
     maxMessageBytes: 30,
     maxHeldMessages: 10,
@@ -52,13 +52,13 @@ const make = Effect.fnUntraced(function*(disk: Partial<Storage["Service"]>, take
     connection,
     chunks,
     isWitness: () => false,
-    unsent: missed
+    unsent: onUnsent
   })
   return { arrived, parts, sender, tail, unsent }
 })
 
-describe("entries that only the disk has", () => {
-  it.effect("are asked for again after the disk has failed, and are then read", () =>
+describe("entries that are only on disk", () => {
+  it.effect("are reported as unsent after a failed read, and sent on the retry", () =>
     Effect.gen(function*() {
       let isBroken = true
       const { arrived, sender, unsent } = yield* make({
@@ -74,7 +74,7 @@ describe("entries that only the disk has", () => {
       assert.deepStrictEqual([arrived, unsent], [["1 to 2"], [1]])
     }))
 
-  it.effect("are sent piece by piece, and wait for the read that is under way", () =>
+  it.effect("are sent in batches, with one read in flight at a time", () =>
     Effect.gen(function*() {
       const isRead = yield* Deferred.make<void>()
       const { arrived, sender, unsent } = yield* make({
@@ -90,22 +90,22 @@ describe("entries that only the disk has", () => {
     }))
 })
 
-it.effect("entries that the network does not take are asked for again", () =>
+it.effect("entries that the network rejects are reported as unsent", () =>
   Effect.gen(function*() {
-    let room = 1
-    const { arrived, sender, tail, unsent } = yield* make({}, () => room-- > 0)
+    let capacity = 1
+    const { arrived, sender, tail, unsent } = yield* make({}, () => capacity-- > 0)
     tail.append(entriesFrom(1, 5))
     sender.send(all(5))
     assert.deepStrictEqual([arrived, unsent], [["1 to 3"], [4]])
   }))
 
-it.effect("each part of a message names the entry before it, and the memberships that it contains", () =>
+it.effect("each part of a split message has its own previous entry and memberships", () =>
   Effect.gen(function*() {
     const { parts, sender, tail, unsent } = yield* make({})
     const terms = [1, 2, 2, 2, 3]
     const message = append("n1", 3, [0, 0], terms)
     const memberships = [1, 5].map((index) => ({ index, membership: membership(["n1", "n2"]) }))
-    terms.forEach((term, place) => tail.append(Entries.commands(place + 1, term, [new Uint8Array(9)])))
+    terms.forEach((term, i) => tail.append(Entries.commands(i + 1, term, [new Uint8Array(9)])))
     sender.send(send({ ...message, memberships }))
     assert.deepStrictEqual(
       parts.map(({ memberships, previous }) => [previous, memberships.map(({ index }) => index)]),
@@ -115,7 +115,7 @@ it.effect("each part of a message names the entry before it, and the memberships
     assert.deepStrictEqual(unsent, [])
   }))
 
-it.effect("entries are read from the disk only as far as they are there", () =>
+it.effect("a disk read stops where the cached entries start", () =>
   Effect.gen(function*() {
     const { arrived, sender, tail, unsent } = yield* make({
       read: (from, to) => to > 2 ? broken : Effect.succeed(entriesFrom(from, to))
@@ -126,7 +126,7 @@ it.effect("entries are read from the disk only as far as they are there", () =>
     assert.deepStrictEqual([arrived, unsent], [["1 to 2"], [3]])
   }))
 
-it.effect("a message that has waited for its write leaves once, and a later one with it does not wait", () =>
+it.effect("a message held for its write is sent once, and a later message for that write is not held", () =>
   Effect.gen(function*() {
     const { arrived, sender, tail } = yield* make({})
     tail.append(entriesFrom(1, 2))
@@ -137,11 +137,11 @@ it.effect("a message that has waited for its write leaves once, and a later one 
     assert.deepStrictEqual(arrived, ["1 to 2", "1 to 1"])
   }))
 
-describe("chunks of a snapshot", () => {
+describe("snapshot chunks", () => {
   const snapshot = { ...Log.noSnapshot(), index: 3, term: 1, size: 40 }
   const part = (offset: number) => send(chunk("n1", 1, snapshot, offset, 10))
 
-  it.effect("are asked for again from the first one on that cannot be read, and then follow", () =>
+  it.effect("are reported as unsent from the first unreadable chunk, and sent on the retry", () =>
     Effect.gen(function*() {
       let isBroken = true
       const { arrived, sender, unsent } = yield* make({
@@ -158,7 +158,7 @@ describe("chunks of a snapshot", () => {
       assert.deepStrictEqual([arrived, unsent], [["chunk 0", "chunk 10", "chunk 20", "chunk 30"], [10]])
     }))
 
-  it.effect("come before the question how much the member has, if that was sent later", () =>
+  it.effect("are sent before a later probe for the member's progress", () =>
     Effect.gen(function*() {
       const { arrived, sender } = yield* make({
         readSnapshot: () => Effect.andThen(Effect.sleep(1), Effect.succeed(new Uint8Array(10)))

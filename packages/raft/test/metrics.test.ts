@@ -1,4 +1,4 @@
-/** Tests what a node tells through Effect's metrics, and in its log. */
+/** Tests what a node reports through Effect metrics and in its log. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, Metric, References } from "effect"
 import type { Storage } from "effect-raft/Storage"
@@ -8,7 +8,7 @@ import * as TestNodes from "./TestNodes.ts"
 
 const { bytes, seeded } = TestNodes
 
-/** The values of one node by name, with the attributes that tell its series apart. */
+/** Returns the metric values of one node, keyed by name and distinguishing attributes. */
 const valuesOf = Effect.fnUntraced(function*(node: string) {
   const values = new Map<string, number>()
   for (const { attributes = {}, id, state } of yield* Metric.snapshot) {
@@ -21,7 +21,7 @@ const valuesOf = Effect.fnUntraced(function*(node: string) {
   return values
 })
 
-/** Gives the nodes of a test metrics and a log of their own. */
+/** Runs a test with its own metric registry and logger. */
 const observed = <A, E, R>(test: (lines: ReadonlyArray<string>) => Effect.Effect<A, E, R>) =>
   Effect.suspend(() => {
     const lines: Array<string> = []
@@ -33,7 +33,7 @@ const observed = <A, E, R>(test: (lines: ReadonlyArray<string>) => Effect.Effect
   })
 
 describe("the metrics of a node", () => {
-  it.effect("say what its status says, and how far the other members are", () =>
+  it.effect("match its status, and report the lag of the other members", () =>
     observed(() =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
@@ -69,7 +69,7 @@ describe("the metrics of a node", () => {
       })
     ))
 
-  it.effect("say how old the newest snapshot is", () =>
+  it.effect("report the age of the latest snapshot", () =>
     observed(() =>
       Effect.gen(function*() {
         const storage = (id: string, storage: Storage["Service"]): Storage["Service"] => ({
@@ -95,12 +95,12 @@ describe("the metrics of a node", () => {
       })
     ))
 
-  it.effect("say whether snapshots fail", () =>
+  it.effect("report whether snapshots are failing", () =>
     observed(() =>
       Effect.gen(function*() {
         let isFull = true
         const onSnapshot = () => {
-          if (isFull) throw new Error("there is no room")
+          if (isFull) throw new Error("the disk is full")
         }
         const nodes = yield* TestNodes.make({ ids: ["n1"], onSnapshot })
         const { raft } = yield* nodes.awaitLeader
@@ -118,7 +118,7 @@ describe("the metrics of a node", () => {
       })
     ))
 
-  it.effect("say what a storage and a transport tell of themselves, and nothing without it", () =>
+  it.effect("include storage and transport values only if these are provided", () =>
     observed(() =>
       Effect.gen(function*() {
         let size = 100
@@ -135,16 +135,16 @@ describe("the metrics of a node", () => {
         yield* nodes.awaitLeader
         size = 200
         yield* TestClock.adjust(1000)
-        const told = Effect.fnUntraced(function*(id: string) {
+        const reported = Effect.fnUntraced(function*(id: string) {
           const values = yield* valuesOf(id)
           return [values.get(`info ${release}`), values.get("data_bytes"), values.get("certificate_remaining_seconds")]
         })
-        assert.deepStrictEqual(yield* told("n1"), [1, 200, -1])
-        assert.deepStrictEqual(yield* told("n2"), [1, undefined, undefined])
+        assert.deepStrictEqual(yield* reported("n1"), [1, 200, -1])
+        assert.deepStrictEqual(yield* reported("n2"), [1, undefined, undefined])
       })
     ))
 
-  it.effect("do not depend on what a storage or a transport of users answers", () =>
+  it.effect("tolerate invalid values from a custom storage or transport", () =>
     observed(() =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make({
@@ -152,7 +152,7 @@ describe("the metrics of a node", () => {
           storage: (_, storage) => ({
             ...storage,
             open: (identity) => Effect.map(storage.open(identity), (loaded) => ({ ...loaded, snapshotAge: -60_000 })),
-            size: () => assert.fail("the disk does not answer")
+            size: () => assert.fail("the disk is not responding")
           }),
           transport: (_, __, { join }) => ({
             join: (self, receive) =>
@@ -169,12 +169,12 @@ describe("the metrics of a node", () => {
       })
     ))
 
-  it.effect("count a request that got an error", () =>
+  it.effect("count failed requests", () =>
     observed(() =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
         const leader = yield* nodes.awaitLeader
-        const other = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is nobody else")
+        const other = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is no other node")
         yield* TestNodes.result(other.raft.propose(bytes("a")))
 
         assert.strictEqual((yield* valuesOf(other.id)).get("requests_failed NotLeader"), 1)
@@ -182,7 +182,7 @@ describe("the metrics of a node", () => {
       })
     ))
 
-  it.effect("have names that Prometheus accepts, beside those of earlier releases", () =>
+  it.effect("have valid Prometheus names alongside the names of older versions", () =>
     observed(() =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
@@ -207,7 +207,7 @@ describe("the metrics of a node", () => {
       })
     ))
 
-  it.effect("tell no minimum or maximum of nothing", () =>
+  it.effect("include no empty histograms", () =>
     observed(() =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
@@ -219,7 +219,7 @@ describe("the metrics of a node", () => {
       })
     ))
 
-  it.effect("end for a member that was removed", () =>
+  it.effect("are unregistered for a removed member", () =>
     observed(() =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
@@ -232,7 +232,7 @@ describe("the metrics of a node", () => {
       })
     ))
 
-  it.effect("end with the node", () =>
+  it.effect("are unregistered when the node stops", () =>
     observed(() =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
@@ -245,7 +245,7 @@ describe("the metrics of a node", () => {
 })
 
 describe("a node's log", () => {
-  it.effect("has one line for a new leader, for a lost member and for its return", () =>
+  it.effect("has one line each for a new leader, an unreachable member and its recovery", () =>
     observed((lines) =>
       Effect.gen(function*() {
         const nodes = yield* TestNodes.make()
@@ -255,7 +255,7 @@ describe("a node's log", () => {
         const elected = `${leader.id} is the leader in term ${term}: no leader was known`
         assert.deepStrictEqual(lines, [elected])
 
-        const other = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is nobody else")
+        const other = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is no other node")
         yield* nodes.stop(other.id)
         yield* TestClock.adjust(5000)
         assert.deepStrictEqual(lines.slice(1), [`${other.id} is unreachable: no response for 500 ms`])
@@ -272,7 +272,7 @@ describe("a node's log", () => {
       })
     ))
 
-  it.effect("names the node and its cluster in each line", () => {
+  it.effect("annotates each line with the node and its cluster", () => {
     const named = new Set<string>()
     const logger = Logger.make(({ fiber }) => {
       const { cluster, node } = fiber.getRef(References.CurrentLogAnnotations)

@@ -1,4 +1,4 @@
-/** What a user is told of a mistake: its message names the service, the command and the field. */
+/** Tests that the error message for a programming error names the service, the command and the field. */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Context, Effect, Exit, Schema, Stream } from "effect"
 import * as Raft from "effect-raft/Raft"
@@ -9,7 +9,7 @@ import * as TestNodes from "./TestNodes.ts"
 import * as TypedCluster from "./TypedCluster.ts"
 import { logged } from "./TypedNodes.ts"
 
-// Of this type, the schemas let the compiler pass values that it would refuse.
+// With this type, the compiler accepts values that the schemas reject.
 type Codec = Schema.Codec<unknown, unknown>
 const Tea: Codec = Schema.Finite
 const state: Codec = Schema.Struct({ open: Schema.Boolean, prices: Schema.Struct({ tea: Schema.Finite }) })
@@ -23,22 +23,22 @@ const Shop = Replicated.Service()("app/Shop", {
 
 const price = { position: { term: 1, index: 7 }, payload: Shop.encodeCommand("Price", { tea: 1 }) }
 
-describe("the message", () => {
-  it("about a payload that does not fit", () => {
+describe("the error message", () => {
+  it("for an invalid payload", () => {
     assert.throws(
       () => Shop.encodeCommand("Price", { tea: "free" }),
       /the payload of app\/Shop\.Price .* number.*"tea"/
     )
   })
 
-  it.effect("about a new state that does not fit", () =>
+  it.effect("for an invalid new state", () =>
     Effect.gen(function*() {
       const shop = yield* Shop.toLayer(shopWith(1), { Price: () => [shopWith("free"), undefined] }).machine
       const [reply] = yield* shop.apply([price])
       assert.match(String(reply instanceof CommandFailed && reply.defect), /app\/Shop\.Price returned .*"tea"/)
     }))
 
-  it.effect("about an initial state that does not fit, and about a snapshot of it", () => {
+  it.effect("for an invalid initial state and its snapshot", () => {
     const log = logged()
     return Effect.gen(function*() {
       const shop = yield* Shop.toLayer(shopWith(Number.NaN), { Price: (now) => [now, undefined] }).machine
@@ -48,7 +48,7 @@ describe("the message", () => {
     }).pipe(Effect.provide(log.layer))
   })
 
-  it.effect("about a command that the service does not have, which no node writes to its log", () =>
+  it.effect("for an unknown command, which is not appended to the log", () =>
     Effect.gen(function*() {
       const { start } = yield* TypedCluster.make()
       const services = yield* start("n1", (options) =>
@@ -64,14 +64,14 @@ describe("the message", () => {
       assert.strictEqual((yield* status).last, last)
     }))
 
-  it.effect("about a route for clients on a node without a service", () =>
+  it.effect("for a client request to a node without a service", () =>
     Effect.gen(function*() {
       const { raft } = yield* Effect.map(TestNodes.make({ ids: ["n1"] }), (nodes) => nodes.get("n1"))
       const exit = yield* Effect.exit(Effect.provideService(Replicated.answer("{}"), Raft.Raft, raft))
       assert.match(String(Exit.isFailure(exit) && Cause.squash(exit.cause)), /this node runs no typed service/)
     }))
 
-  it.effect("about a command that has used up the stack", () =>
+  it.effect("for a command that overflows the stack", () =>
     Effect.gen(function*() {
       const endless = (): readonly [unknown, undefined] => [endless(), undefined]
       const shop = yield* Shop.toLayer(shopWith(1), { Price: endless }).machine
@@ -79,7 +79,7 @@ describe("the message", () => {
       assert.match(String(Exit.isFailure(exit) && Cause.squash(exit.cause)), /app\/Shop\.Price in entry 7 ran out of stack/)
     }))
 
-  it.effect("about a command or a query that changes the state that it was given", () => {
+  it.effect("for a command or query that mutates its state argument", () => {
     const Words = Replicated.Service()("app/Words", {
       state: Schema.mutable(Schema.Array(Schema.String)),
       commands: {
@@ -107,10 +107,10 @@ describe("the message", () => {
       yield* words.read({ tag: "All", payload: {} }, 2)
       assert.deepStrictEqual(log.lines, [])
       yield* words.read({ tag: "Sorted", payload: {} }, 2)
-      for (let turn = 0; turn < 9; turn++) yield* apply("Push", "c")
+      for (let iteration = 0; iteration < 9; iteration++) yield* apply("Push", "c")
       assert.match(log.lines[0] ?? "", /app\/Words\.Sorted mutated its state argument/)
       assert.match(log.lines[1] ?? "", /app\/Words\.Push mutated its state argument/)
-      assert.strictEqual(log.lines.length, 4, "three calls of each are watched")
+      assert.strictEqual(log.lines.length, 4, "only three calls of each handler are checked")
     }).pipe(Effect.provide(log.layer))
   })
 })

@@ -5,7 +5,7 @@ import type * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 import * as TypedCluster from "./TypedCluster.ts"
 
-/** Counts its commands, so that the replies tell their order. */
+/** Counts its commands, so that the replies reveal their order. */
 class Tally extends Replicated.Service<Tally>()("app/Tally", {
   state: Schema.Int,
   commands: { Count: Replicated.command({ payload: {}, success: Schema.Int }) },
@@ -16,14 +16,14 @@ class Tally extends Replicated.Service<Tally>()("app/Tally", {
 
 const { ids } = TypedCluster
 
-/** How many changes a consumer has heard of, and how often it was told that it missed some. */
+/** Consumes changes under faults. Returns how many it received and how many gaps were reported. */
 const follow = Effect.fnUntraced(function*() {
   const nodes = yield* TypedCluster.make({ snapshotEntries: 30, entriesKept: 1 })
   const running = new Map<string, Context.Context<Tally | Raft.Raft>>()
   const restart = (id: string) => Effect.map(nodes.start(id, Tally.layer), (context) => void running.set(id, context))
   yield* Effect.forEach(ids, restart)
-  const anyId = Effect.map(Random.nextIntBetween(0, ids.length), (place) => ids[place] ?? "n1")
-  const any = Effect.map(anyId, (id) => running.get(id) ?? assert.fail("it does not run"))
+  const anyId = Effect.map(Random.nextIntBetween(0, ids.length), (i) => ids[i] ?? "n1")
+  const any = Effect.map(anyId, (id) => running.get(id) ?? assert.fail("the node is not running"))
 
   const counting = Effect.gen(function*() {
     const tally = Context.get(yield* any, Tally)
@@ -41,36 +41,36 @@ const follow = Effect.fnUntraced(function*() {
   yield* Effect.forkChild(Effect.forever(restarting))
 
   let after: Replicated.Place | undefined
-  let [last, heard, missed, isTold] = [0, 0, 0, false]
-  for (let turn = 0; turn < 60; turn++) {
+  let [last, received, missed, isAfterGap] = [0, 0, 0, false]
+  for (let iteration = 0; iteration < 60; iteration++) {
     const changes = Stream.take(Replicated.changes(Tally, { after }), yield* Random.nextIntBetween(1, 20))
     const listen = Stream.runForEach(changes, (change) =>
       Effect.sync(() => {
         after = change.at
         if (change._tag !== "Applied") {
           missed++
-          isTold = true
+          isAfterGap = true
           return
         }
-        if (isTold) assert.isAbove(change.reply, last)
-        else assert.strictEqual(change.reply, last + 1, `after ${missed} times that it was told`)
-        isTold = false
+        if (isAfterGap) assert.isAbove(change.reply, last)
+        else assert.strictEqual(change.reply, last + 1, `after ${missed} reported gaps`)
+        isAfterGap = false
         last = change.reply
-        heard++
+        received++
       }))
     yield* Effect.ignore(Effect.timeoutOption(Effect.provide(listen, yield* any), "1 second"))
     yield* Effect.sleep(yield* Random.nextIntBetween(0, 300))
   }
-  return { heard, missed }
+  return { received, missed }
 })
 
-describe("a consumer that moves from node to node, while nodes stop and come back", () => {
+describe("a consumer that switches nodes while nodes restart", () => {
   it.effect.each([2, 3, 4])(
-    "misses nothing without being told (seed %i)",
+    "is notified of every gap (seed %i)",
     (seed) =>
       Effect.gen(function*() {
-        const { heard, missed } = yield* Random.withSeed(follow(), `news ${seed}`)
-        assert.isAbove(heard, 200)
+        const { received, missed } = yield* Random.withSeed(follow(), `news ${seed}`)
+        assert.isAbove(received, 200)
         assert.isAbove(missed, 0)
       }).pipe(Effect.provide(RunningClock.layer))
   )

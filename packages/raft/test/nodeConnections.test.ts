@@ -1,4 +1,4 @@
-/** Tests how an operator finds its nodes. */
+/** Tests how an operator connects to nodes. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Result } from "effect"
 import { Unreachable } from "effect-raft/RaftError"
@@ -6,7 +6,7 @@ import type { Contact } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import { NodeConnections } from "../src/internal/remote/operator/nodeConnections.ts"
 
-/** An operator that knows `given`. Only the node at the address `b` answers. */
+/** An operator configured with `given`. Only the node at address `b` responds. */
 const make = (given: ReadonlyArray<Contact>) => {
   const dialled: Array<string> = []
   const connected = new Set<string>()
@@ -21,71 +21,71 @@ const make = (given: ReadonlyArray<Contact>) => {
       return "n1"
     })
   const connection = { send: () => true, setMembers: () => Effect.void, peers: Effect.succeed([]), dial }
-  const contacts = new NodeConnections(connection, { send: (id) => connected.has(id), listen: () => {} }, given)
-  return { contacts, dialled, lose: () => connected.clear() }
+  const connections = new NodeConnections(connection, { send: (id) => connected.has(id), listen: () => {} }, given)
+  return { connections, dialled, disconnect: () => connected.clear() }
 }
 
 describe("an operator", () => {
-  it.effect("has one connection to a node, whoever asks for it", () =>
+  it.effect("shares one connection per node among concurrent callers", () =>
     Effect.gen(function*() {
-      const { contacts, dialled } = make([{ id: "n1", address: "b" }])
-      const both = Effect.all([contacts.reach("n1"), contacts.reach("n1")], { concurrency: "unbounded" })
+      const { connections, dialled } = make([{ id: "n1", address: "b" }])
+      const both = Effect.all([connections.reach("n1"), connections.reach("n1")], { concurrency: "unbounded" })
       assert.deepStrictEqual(yield* both, ["n1", "n1"])
       assert.deepStrictEqual(dialled, ["b"])
     }))
 
-  it.effect("finds out the id of a node that it knows by its address, and when the connection is another one", () =>
+  it.effect("discovers the ID of a node from its address, and detects a new connection", () =>
     Effect.gen(function*() {
-      const { contacts, dialled, lose } = make([{ address: "a" }, { address: "b" }])
-      assert.deepStrictEqual(contacts.configured, [])
-      assert.deepStrictEqual([yield* contacts.reach("b"), yield* contacts.reach("b")], ["n1", "n1"])
-      assert.deepStrictEqual([contacts.configured, contacts.idOf("b")], [["n1"], "n1"])
-      const first = contacts.connectionOf("n1")
-      lose()
-      yield* contacts.reach("n1")
-      assert.notStrictEqual(contacts.connectionOf("n1"), first)
+      const { connections, dialled, disconnect } = make([{ address: "a" }, { address: "b" }])
+      assert.deepStrictEqual(connections.configured, [])
+      assert.deepStrictEqual([yield* connections.reach("b"), yield* connections.reach("b")], ["n1", "n1"])
+      assert.deepStrictEqual([connections.configured, connections.idOf("b")], [["n1"], "n1"])
+      const first = connections.connectionOf("n1")
+      disconnect()
+      yield* connections.reach("n1")
+      assert.notStrictEqual(connections.connectionOf("n1"), first)
       assert.deepStrictEqual(dialled, ["b", "b"])
     }))
 
-  it.effect("tries the address that the members report if its own one does not work", () =>
+  it.effect("tries the address from the membership if the configured address fails", () =>
     Effect.gen(function*() {
-      const { contacts, dialled } = make([{ id: "n1", address: "a" }])
-      contacts.updateMembers([{ id: "n1", address: "b" }])
-      assert.strictEqual(yield* contacts.reach("n1"), "n1")
+      const { connections, dialled } = make([{ id: "n1", address: "a" }])
+      connections.updateMembers([{ id: "n1", address: "b" }])
+      assert.strictEqual(yield* connections.reach("n1"), "n1")
       assert.deepStrictEqual(dialled, ["a", "b"])
     }))
 
-  it.effect("begins with the address that has worked, and ends with one that is silent", () =>
+  it.effect("tries the last working address first, and an unresponsive address last", () =>
     Effect.gen(function*() {
-      const { contacts, dialled, lose } = make([{ id: "n1", address: "silent" }])
-      contacts.updateMembers([{ id: "n1", address: "b" }])
-      const reach = Effect.timeoutOption(contacts.reach("n1"), 500)
+      const { connections, dialled, disconnect } = make([{ id: "n1", address: "silent" }])
+      connections.updateMembers([{ id: "n1", address: "b" }])
+      const reach = Effect.timeoutOption(connections.reach("n1"), 500)
       for (const expected of [["silent"], ["b"], ["b"]]) {
         yield* Effect.forkChild(reach, { startImmediately: true })
         yield* TestClock.adjust(500)
         assert.deepStrictEqual(dialled.splice(0), expected)
-        lose()
+        disconnect()
       }
     }))
 
-  it.effect("says what is wrong with its own address if no other one works either", () =>
+  it.effect("reports the error of the configured address if all addresses fail", () =>
     Effect.gen(function*() {
-      const { contacts, dialled } = make([{ id: "n1", address: "a" }, { id: "n2", address: "b" }])
-      contacts.updateMembers([{ id: "n1", address: "c" }, { id: "n2", address: "b" }])
-      assert.strictEqual((yield* Effect.flip(contacts.reach("n1"))).detail, "not at a")
+      const { connections, dialled } = make([{ id: "n1", address: "a" }, { id: "n2", address: "b" }])
+      connections.updateMembers([{ id: "n1", address: "c" }, { id: "n2", address: "b" }])
+      assert.strictEqual((yield* Effect.flip(connections.reach("n1"))).detail, "not at a")
       assert.deepStrictEqual(dialled.splice(0), ["a", "c"])
-      contacts.updateMembers([{ id: "n1", address: "a" }])
-      yield* Effect.flip(contacts.reach("n1"))
+      connections.updateMembers([{ id: "n1", address: "a" }])
+      yield* Effect.flip(connections.reach("n1"))
       assert.deepStrictEqual(dialled, ["a"])
     }))
 
-  it.effect("waits three seconds for a transport that connects by itself", () =>
+  it.effect("waits three seconds for a transport that connects automatically", () =>
     Effect.gen(function*() {
       const connected = new Set<string>()
       const connection = { send: () => true, setMembers: () => Effect.void, peers: Effect.succeed([]) }
       const notes = { send: (id: string) => connected.has(id), listen: () => {} }
-      const contacts = new NodeConnections(connection, notes, [{ id: "n1", address: "a" }, { address: "b" }])
-      const reach = Effect.forkChild(Effect.result(contacts.reach("n1")), { startImmediately: true })
+      const connections = new NodeConnections(connection, notes, [{ id: "n1", address: "a" }, { address: "b" }])
+      const reach = Effect.forkChild(Effect.result(connections.reach("n1")), { startImmediately: true })
       const late = yield* reach
       yield* TestClock.adjust(2900)
       assert.isUndefined(late.pollUnsafe())
@@ -95,16 +95,16 @@ describe("an operator", () => {
       connected.add("n1")
       yield* TestClock.adjust(20)
       assert.deepStrictEqual(yield* Fiber.join(reached), Result.succeed("n1"))
-      assert.strictEqual((yield* Effect.flip(contacts.reach("b"))).reason, "Unlisted")
+      assert.strictEqual((yield* Effect.flip(connections.reach("b"))).reason, "Unlisted")
     }))
 
-  it("keeps the members that it knows, at its own addresses", () => {
-    const { contacts } = make([{ id: "n1", address: "a" }, { id: "n3", address: "c" }])
-    assert.deepStrictEqual(contacts.current, ["n1", "n3"])
-    contacts.updateMembers([{ id: "n1", address: "inside" }, { id: "n2", address: "b" }])
-    contacts.updateMembers([])
-    assert.deepStrictEqual(contacts.current, ["n1", "n2"])
-    const members = contacts.members.map(({ address, id }) => `${id} ${address}`)
+  it("keeps the known members, and prefers their configured addresses", () => {
+    const { connections } = make([{ id: "n1", address: "a" }, { id: "n3", address: "c" }])
+    assert.deepStrictEqual(connections.current, ["n1", "n3"])
+    connections.updateMembers([{ id: "n1", address: "inside" }, { id: "n2", address: "b" }])
+    connections.updateMembers([])
+    assert.deepStrictEqual(connections.current, ["n1", "n2"])
+    const members = connections.members.map(({ address, id }) => `${id} ${address}`)
     assert.deepStrictEqual(members, ["n1 a", "n2 b", "n3 c"])
   })
 })

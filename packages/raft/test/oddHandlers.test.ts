@@ -1,4 +1,7 @@
-/** Handlers that return or throw what cannot be looked at. Each fails its own command, and no node stops. */
+/**
+ * Tests handlers that return or throw values that cannot be inspected. Each fails only its own command, and no node
+ * stops.
+ */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Effect, Exit, Logger, Result, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
@@ -7,10 +10,10 @@ import * as TestNodes from "./TestNodes.ts"
 import * as TypedNodes from "./TypedNodes.ts"
 
 const trap = (): never => {
-  throw new Error("nobody may look at this")
+  throw new Error("this value cannot be inspected")
 }
 
-/** Throws wherever it is looked at, like a draft of Immer that was kept too long. */
+/** Throws on any access, like an expired Immer draft. */
 const revoked = (): object => {
   const { proxy, revoke } = Proxy.revocable({}, {})
   revoke()
@@ -18,24 +21,24 @@ const revoked = (): object => {
 }
 
 const oddities = {
-  "throws what cannot be printed": () => {
+  "throws an unprintable error": () => {
     throw Object.defineProperties(new Error("odd"), { message: { get: trap }, stack: { get: trap } })
   },
   "throws a revoked proxy": () => {
     throw revoked()
   },
-  "returns a revoked proxy as its answer": (state: number) => [state, revoked()] as const,
+  "returns a revoked proxy as its reply": (state: number) => [state, revoked()] as const,
   "returns a state with a field that throws": () =>
     [Object.defineProperty({}, "a", { get: trap, enumerable: true }), 0] as const,
-  "returns a promise that fails": () => Promise.reject(new Error("later")),
+  "returns a rejected promise": () => Promise.reject(new Error("later")),
   "returns nothing": () => undefined,
   "returns an Effect": (state: number) => Effect.succeed([state, 0]),
   *"is a generator"(state: number) {
     yield state
     return [state, 0]
   },
-  "returns an error": () => new Error("refused"),
-  "returns a Result that is a success": (state: number) => Result.succeed([state, 0])
+  "returns an error": () => new Error("rejected"),
+  "returns a successful Result": (state: number) => Result.succeed([state, 0])
 }
 
 const Act = Replicated.command({ payload: { how: Schema.String }, success: Schema.Any })
@@ -43,7 +46,7 @@ const Later = Replicated.query({ success: Schema.Any })
 const Odd = Replicated.Service()("test/Odd", { state: Schema.Any, commands: { Act }, queries: { Later } })
 const { machine } = Odd.toLayer(0, {
   Later: () => Promise.reject(new Error("later")),
-  // The types of handlers forbid most of this, but JavaScript and casts do not.
+  // The handler types forbid most of this, but plain JavaScript and casts allow it.
   Act: (state, { how }): readonly [state: unknown, reply: unknown] => {
     const [, act] = Object.entries(oddities).find(([name]) => name === how) ?? []
     if (how === "later") return [state, Promise.reject(new Error(how))]
@@ -51,12 +54,12 @@ const { machine } = Odd.toLayer(0, {
   }
 })
 
-/** Reads what was thrown, as the loggers of Effect do. */
+/** Reads the thrown value, as Effect's loggers do. */
 const reader = Logger.make(({ cause }) => Cause.prettyErrors(cause).map(({ message, stack }) => `${message} ${stack}`))
 
 describe("a handler", () => {
   it.effect.each(Object.keys(oddities))(
-    "that %s fails its command alone",
+    "that %s fails only its own command",
     (how) =>
       TestNodes.seeded(Effect.gen(function*() {
         const nodes = yield* TypedNodes.make(() => ({ machine }))
@@ -72,18 +75,18 @@ describe("a handler", () => {
       })).pipe(Effect.provide(Logger.layer([reader])))
   )
 
-  it.effect("may give a promise that fails as its answer, and the process lives on", () =>
+  it.effect("may return a rejected promise as its reply without crashing the process", () =>
     Effect.gen(function*() {
       const odd = yield* machine
       const [reply] = yield* odd.apply([{
         position: { term: 1, index: 1 },
         payload: Odd.encodeCommand("Act", { how: "later" })
       }])
-      const answer = yield* odd.read({ tag: "Later", payload: {} }, 1)
+      const queryResult = yield* odd.read({ tag: "Later", payload: {} }, 1)
 
       assert.instanceOf(reply, Promise)
-      assert.instanceOf(answer, Promise)
-      // Node reports a rejection that nobody has handled after the current turn, and Vitest then fails.
+      assert.instanceOf(queryResult, Promise)
+      // Node reports an unhandled rejection after the current event loop iteration, which would fail the test.
       yield* Effect.promise(() => new Promise((resolve) => setImmediate(resolve)))
     }))
 })

@@ -1,4 +1,4 @@
-/** Tests that a node waits for its storage while the node before it is being stopped. */
+/** Tests that a node waits for its storage while the previous process shuts down. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import * as Recovery from "effect-raft/Recovery"
@@ -10,7 +10,7 @@ const identity = { cluster: "test", node: "n1", incarnation: 1 }
 const locked = new StorageError({ reason: new Locked({ path: "data" }) })
 const broken = new StorageError({ reason: new Failed({ operation: "open", path: "data", cause: new Error("no") }) })
 
-/** What the node gets, and after how many attempts, if the storage fails in this way for so long. */
+/** Returns the result and the number of attempts if opening the storage fails with `error` for `millis`. */
 const opened = Effect.fnUntraced(function*(error: StorageError, millis: number) {
   let attempts = 0
   let isFree = false
@@ -28,7 +28,7 @@ const opened = Effect.fnUntraced(function*(error: StorageError, millis: number) 
   return { tag: (yield* Fiber.join(opening))._tag, attempts }
 })
 
-it.effect("a node waits some seconds for a storage that another one still has, and for nothing else", () =>
+it.effect("a node retries a locked storage for a few seconds, and does not retry other errors", () =>
   Effect.gen(function*() {
     assert.strictEqual((yield* opened(locked, 4000)).tag, "Success")
     const late = yield* opened(locked, 8000)

@@ -7,12 +7,12 @@ import * as OperatorHandlers from "../src/internal/remote/operator/operatorHandl
 import * as Functions from "../src/internal/remote/protocol/operatorApi.ts"
 import { decode, encode } from "../src/internal/remote/protocol/requestFraming.ts"
 
-/** An operator that asks a node whose functions note what they were given. */
+/** An operator connected to a stub node that records the arguments of each call. */
 const make = Effect.fnUntraced(function*(allowsChanges: boolean) {
-  const asked: Array<unknown> = []
-  const note = <A>(name: string, result: A) => (...given: ReadonlyArray<unknown>) =>
+  const calls: Array<unknown> = []
+  const note = <A>(name: string, result: A) => (...args: ReadonlyArray<unknown>) =>
     Effect.sync(() => {
-      asked.push([name, ...given])
+      calls.push([name, ...args])
       return result
     })
   const log = { snapshot: 0, first: 1, commit: 1, last: 1 }
@@ -34,25 +34,25 @@ const make = Effect.fnUntraced(function*(allowsChanges: boolean) {
     force: note("force", 4),
     clearAlarms: note("clearAlarms", [])
   }
-  let [ask, answer]: Array<Parameters<Notes["listen"]>[0]> = []
+  let [deliver, respond]: Array<Parameters<Notes["listen"]>[0]> = []
   const own: Notes = {
-    send: (_, note) => answer?.(note, "n1", false) === undefined,
-    listen: (receive) => void (ask = receive)
+    send: (_, note) => respond?.(note, "n1", false) === undefined,
+    listen: (receive) => void (deliver = receive)
   }
   yield* OperatorHandlers.serve(own, functions, allowsChanges)
   const endpoints = {
     request: (_: string, request: string) =>
       Effect.callback<string>((resume) => {
-        answer = (note) => resume(Effect.succeed(decode(note)?.[1] ?? ""))
-        ask?.(encode(1, request), "operator", true)
+        respond = (note) => resume(Effect.succeed(decode(note)?.[1] ?? ""))
+        deliver?.(encode(1, request), "operator", true)
       })
   }
-  return { asked, remote: new Remote("n1", { endpoints, timeout: 1000 }) }
+  return { calls, remote: new Remote("n1", { endpoints, timeout: 1000 }) }
 })
 
-it.effect("an operator reaches each function of a node with all that it has given", () =>
+it.effect("an operator calls each node function with all of its arguments", () =>
   Effect.gen(function*() {
-    const { asked, remote } = yield* make(true)
+    const { calls, remote } = yield* make(true)
     const change = { _tag: "Remove", id: "n3" } as const
     const options = { expected: 7, ignoresHealth: true }
     const plan = { last: { term: 1, index: 1 }, membership: Membership.none, term: 5 }
@@ -73,7 +73,7 @@ it.effect("an operator reaches each function of a node with all that it has give
     assert.strictEqual(yield* remote.run(Functions.forceMembership, plan), 4)
     yield* remote.run(Functions.clearAlarms, { kind: "disk", by: "ann" })
     yield* remote.run(Functions.backedUp, { index: 5, size: 6 })
-    assert.deepStrictEqual(asked, [
+    assert.deepStrictEqual(calls, [
       ["peers"],
       ["explain", 9],
       ["summary"],
@@ -82,7 +82,7 @@ it.effect("an operator reaches each function of a node with all that it has give
       ["particulars"],
       ["readSnapshot", { offset: 5, length: 6 }],
       ["changeMembership", change, options, "an operator"],
-      // The name comes into the log, in one line of bounded length.
+      // The name is logged, so it is limited to one line of bounded length.
       ["transfer", "n2", `${"x".repeat(98)}\ufffdy`],
       ["transfer", "n2", "an operator"],
       ["snapshot"],
@@ -92,14 +92,14 @@ it.effect("an operator reaches each function of a node with all that it has give
     ])
   }))
 
-it.effect("an operator who may change nothing gets no copy of the state, either", () =>
+it.effect("a read-only operator cannot download snapshots either", () =>
   Effect.gen(function*() {
-    const { asked, remote } = yield* make(false)
+    const { calls, remote } = yield* make(false)
     yield* remote.ask(Functions.peers, {})
-    const refused = [
+    const errors = [
       yield* Effect.flip(remote.ask(Functions.readSnapshot, { offset: 0, length: 1 })),
       yield* Effect.flip(remote.run(Functions.snapshot, {}))
     ]
-    for (const error of refused) assert.deepInclude(error, { _tag: "Unreachable", reason: "Forbidden" })
-    assert.deepStrictEqual(asked, [["peers"]])
+    for (const error of errors) assert.deepInclude(error, { _tag: "Unreachable", reason: "Forbidden" })
+    assert.deepStrictEqual(calls, [["peers"]])
   }))

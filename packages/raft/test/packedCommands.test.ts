@@ -1,4 +1,4 @@
-/** Compares the way that batches take through a node with the functions that programs may wrap, on random logs. */
+/** Compares the packed batch path with the `apply` and `read` functions that applications may wrap, on random logs. */
 import { assert, it } from "@effect/vitest"
 import { Clock, Context, Effect, Result, Schema } from "effect"
 import * as Entries from "effect-raft/Entries"
@@ -35,7 +35,7 @@ class Pair extends Replicated.Service<Pair>()("test/Pair", {
   )
 }
 
-const texts = [
+const common = [
   ...[1, 2, 3, 4, -7].map((by) => `["Add",{"by":${by}}]`),
   ...["", "a,b", "é", "🙂"].map((note) => JSON.stringify(["Say, again", { note }])),
   "[\"Add\", { \"by\": 1 }]",
@@ -45,11 +45,11 @@ const texts = [
   ""
 ]
 
-/** What no release of the service has written, or only a later one. It may end what is applied. */
+/** Commands that no version wrote, or only a newer one. They may block the state machine. */
 const rare = ["[\"Add\",{\"by\":1,\"more\":2}]", "[\"Add\",{\"by\":1.5}]", "[\"Remove\",{}]"]
 
-/** Applies entries in pieces of any size, and returns all that callers would hear, and the state. */
-const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entries: Entries.Entries, chance: Chance) {
+/** Applies the entries in batches of random size, and returns all replies and the final state. */
+const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entries: Entries.Entries, random: Chance) {
   const node = new SessionStateMachine({
     machine,
     sessionTable: new SessionTable(),
@@ -59,30 +59,30 @@ const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entrie
     clock: new EngineClock(yield* Clock.Clock),
     context: Context.empty()
   })
-  const told: Array<unknown> = []
+  const results: Array<unknown> = []
   for (let from = 1; from <= Entries.last(entries);) {
-    const to = Math.min(Entries.last(entries), from + chance.between(0, 9))
-    const { commands, last, blockedReason: obstacle, replies } = yield* node.apply(Entries.slice(entries, from, to))
-    told.push(...commands.toArray().map(({ position }, place) => [position, replies[place]]), obstacle)
-    if (obstacle !== undefined) break
+    const to = Math.min(Entries.last(entries), from + random.between(0, 9))
+    const { commands, last, blockedReason, replies } = yield* node.apply(Entries.slice(entries, from, to))
+    results.push(...commands.toArray().map(({ position }, i) => [position, replies[i]]), blockedReason)
+    if (blockedReason !== undefined) break
     from = last + 1
   }
   for (const tag of ["Total", "Broken", "Unknown"]) {
-    told.push(yield* Effect.exit(Effect.suspend(() => node.read({ tag, payload: {} }, 9))))
+    results.push(yield* Effect.exit(Effect.suspend(() => node.read({ tag, payload: {} }, 9))))
   }
   return {
-    told: told.filter((each) => each !== undefined),
+    results: results.filter((each) => each !== undefined),
     state: [...machine.keep?.()?.bytes() ?? []].map(Text.decode)
   }
 })
 
-it.effect("a batch has the same replies and the same state as its commands in the hands of a program", () =>
+it.effect("a packed batch gives the same replies and state as a wrapped state machine", () =>
   Effect.gen(function*() {
     for (let seed = 1; seed <= 100; seed++) {
-      const chance = new Chance(seed)
+      const random = new Chance(seed)
       const log = Array.from(
-        { length: chance.between(1, 30) },
-        () => Text.encode(chance.between(0, 40) === 0 ? chance.pick(rare) : chance.pick(texts))
+        { length: random.between(1, 30) },
+        () => Text.encode(random.between(0, 40) === 0 ? random.pick(rare) : random.pick(common))
       )
       const entries = Entries.commands(1, 2, log)
       const machine = yield* Pair.layer.machine
@@ -91,7 +91,7 @@ it.effect("a batch has the same replies and the same state as its commands in th
         apply: (batch) => machine.apply(batch),
         read: (...query) => machine.read(...query)
       }
-      const packed = yield* run(yield* Pair.layer.machine, entries, chance)
-      assert.deepStrictEqual(packed, yield* run(wrapped, entries, chance))
+      const packed = yield* run(yield* Pair.layer.machine, entries, random)
+      assert.deepStrictEqual(packed, yield* run(wrapped, entries, random))
     }
   }))

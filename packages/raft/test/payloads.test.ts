@@ -1,4 +1,4 @@
-/** The ways to describe the payload of a command or a query. */
+/** Tests the ways to declare the payload of a command or query. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Schema } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
@@ -55,7 +55,7 @@ const program = Effect.gen(function*() {
 })
 
 describe("a payload", () => {
-  it.effect("can be left out, given by fields, or by a schema", () =>
+  it.effect("can be omitted, or declared as fields or as a schema", () =>
     Effect.gen(function*() {
       const node = Pawn.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
         Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),

@@ -7,8 +7,8 @@ import * as ProcessPauses from "../src/internal/observability/warnings/processPa
 import { leading } from "./Nodes.ts"
 import { logged } from "./TypedNodes.ts"
 
-/** The log of a node whose wall clock jumps by three seconds while it sleeps, as after a suspension. */
-const suspend = Effect.fnUntraced(function*(hasSaidWhy: boolean) {
+/** Returns the log of a node whose wall clock jumps by three seconds while it sleeps, as after a suspension. */
+const suspend = Effect.fnUntraced(function*(isCauseLogged: boolean) {
   const { layer, lines } = logged()
   const system = yield* Clock.Clock
   let jumped = 0
@@ -17,8 +17,8 @@ const suspend = Effect.fnUntraced(function*(hasSaidWhy: boolean) {
   })
   yield* Effect.gen(function*() {
     const time = new EngineClock(clock)
-    const judge = ProcessPauses.warnIfPaused({ current: { state: leading() }, hasBlockedLoopSince: () => hasSaidWhy })
-    const timer = yield* Timer.make(time, () => timer.set(time.now() + 75), judge)
+    const onWake = ProcessPauses.warnIfPaused({ current: { state: leading() }, hasBlockedLoopSince: () => isCauseLogged })
+    const timer = yield* Timer.make(time, () => timer.set(time.now() + 75), onWake)
     timer.set(time.now() + 75)
     yield* TestClock.adjust(1000)
     jumped = 3000
@@ -27,7 +27,7 @@ const suspend = Effect.fnUntraced(function*(hasSaidWhy: boolean) {
   return lines
 })
 
-it.effect("a node that did not run says so once, unless the log already tells why", () =>
+it.effect("a paused node logs one warning, unless the cause was already logged", () =>
   Effect.gen(function*() {
     const lines = yield* suspend(false)
     assert.lengthOf(lines, 1)

@@ -1,6 +1,6 @@
 /**
- * Compares every message that a node sends with the node's own disk at that moment. Others rely on what the message
- * promises.
+ * Checks every message that a node sends against the node's disk at that moment, because peers rely on the durability
+ * that the message promises.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
@@ -11,8 +11,8 @@ import type { Storage } from "effect-raft/Storage"
 import { type Envelope, Transport } from "effect-raft/Transport"
 import * as TestNodes from "./TestNodes.ts"
 
-/** Whether the disk holds what the message promises, or has moved to a later term since. */
-const isKept = (disk: MemoryStorage.MemoryDisk, id: string, to: string, message: Message.Message): boolean => {
+/** Whether the disk has what the message promises, or has since moved to a later term. */
+const isDurable = (disk: MemoryStorage.MemoryDisk, id: string, to: string, message: Message.Message): boolean => {
   const { hardState: { term, votedFor }, log } = disk.recovered
   if (term > message.term) return true
   switch (message._tag) {
@@ -29,8 +29,8 @@ const isKept = (disk: MemoryStorage.MemoryDisk, id: string, to: string, message:
   }
 }
 
-/** Whether these are the entries that the message names. */
-const areNamed = ({ entries, message }: Envelope): boolean => {
+/** Whether the attached entries match the message header. */
+const entriesMatch = ({ entries, message }: Envelope): boolean => {
   if (message._tag !== "AppendEntries" || entries === undefined) return true
   const { last, previous, runs } = message
   return entries.first === previous.index + 1 && Entries.last(entries) === last
@@ -38,26 +38,26 @@ const areNamed = ({ entries, message }: Envelope): boolean => {
 }
 
 interface Watch {
-  readonly broken: Array<string>
-  readonly said: Map<Message.Message["_tag"], number>
+  readonly violations: Array<string>
+  readonly sent: Map<Message.Message["_tag"], number>
 }
 
-const listening = ({ broken, said }: Watch): NonNullable<TestNodes.Options["transport"]> => (id, disk, transport) =>
+const checkingTransport = ({ violations, sent }: Watch): NonNullable<TestNodes.Options["transport"]> => (id, disk, transport) =>
   Transport.of({
     join: (self, receive) =>
       Effect.map(transport.join(self, receive), (connection) => ({
         ...connection,
         send: (to, envelope) => {
           const { message } = envelope
-          said.set(message._tag, (said.get(message._tag) ?? 0) + 1)
-          if (!isKept(disk, id, to, message)) broken.push(`${id} promises ${to} ${JSON.stringify(message)}`)
-          if (!areNamed(envelope)) broken.push(`${id} sends ${to} other entries than it names`)
+          sent.set(message._tag, (sent.get(message._tag) ?? 0) + 1)
+          if (!isDurable(disk, id, to, message)) violations.push(`${id} promises ${to} ${JSON.stringify(message)}`)
+          if (!entriesMatch(envelope)) violations.push(`${id} sends ${to} entries that do not match the message`)
           return connection.send(to, envelope)
         }
       }))
   })
 
-/** Disks that take a random time for each write while they are slow. A node that closes finishes its writes. */
+/** Disks with a random write latency while `isSlow` is set. A closing node finishes its writes. */
 const slow = (speed: { isSlow: boolean }) => (_: string, storage: Storage["Service"]): Storage["Service"] => ({
   ...storage,
   write: (writes) =>
@@ -71,20 +71,20 @@ const config = { snapshotEntries: 30, entriesKept: 5, snapshotChunkBytes: 100, r
 
 describe("a message that a node sends", () => {
   for (const seed of ["a", "b", "c"]) {
-    it.effect(`promises only what is on its disk, with slow disks and changes of leader, seed ${seed}`, () =>
+    it.effect(`promises only what is on its disk, with slow disks and leader changes, seed ${seed}`, () =>
       Effect.gen(function*() {
-        const watch: Watch = { broken: [], said: new Map() }
+        const watch: Watch = { violations: [], sent: new Map() }
         const speed = { isSlow: true }
-        const nodes = yield* TestNodes.make({ config, storage: slow(speed), transport: listening(watch) })
+        const nodes = yield* TestNodes.make({ config, storage: slow(speed), transport: checkingTransport(watch) })
         for (let round = 0; round < 12; round++) {
           const leader = yield* nodes.awaitLeader
           const proposals = Array.from(
             { length: 10 },
-            (_, place) => leader.raft.propose(TestNodes.bytes(`${round}/${place}`))
+            (_, i) => leader.raft.propose(TestNodes.bytes(`${round}/${i}`))
           )
           yield* Effect.forkChild(Effect.forEach(proposals, Effect.exit, { concurrency: "unbounded" }))
           yield* TestNodes.elapse(Effect.void, yield* Random.nextIntBetween(1, 300))
-          // Some of the data under way to the disk comes from a deposed leader.
+          // Some in-flight writes come from a deposed leader.
           yield* nodes.network.isolate(leader.id)
           yield* TestNodes.elapse(Effect.exit(leader.raft.propose(TestNodes.bytes("lost"))), 1500)
           yield* nodes.network.heal
@@ -94,14 +94,14 @@ describe("a message that a node sends", () => {
         speed.isSlow = false
         yield* TestNodes.elapse(Effect.void, 1000)
 
-        assert.deepStrictEqual(watch.broken, [])
-        // All promises were kept, and all nodes have the same state.
+        assert.deepStrictEqual(watch.violations, [])
+        // No message violated durability, and all nodes have the same state.
         const [first, ...others] = nodes.running().map(({ applied }) => applied)
         assert.isAbove(first?.length ?? 0, 50)
         assert.strictEqual(new Set(first).size, first?.length)
         for (const applied of others) assert.deepStrictEqual(applied, first)
         for (const tag of ["RequestVote", "VoteReply", "AppendReply", "AppendEntries"] as const) {
-          assert.isAbove(watch.said.get(tag) ?? 0, 10, tag)
+          assert.isAbove(watch.sent.get(tag) ?? 0, 10, tag)
         }
       }).pipe(Effect.scoped, Random.withSeed(seed)))
   }

@@ -20,39 +20,39 @@ class Seats extends Replicated.Service<Seats>()("app/Seats", {
   })
 }
 
-it.effect("a query tells on each node how much time is left, although nobody writes", () =>
+it.effect("a query reports the remaining time on each node, even without writes", () =>
   Effect.gen(function*() {
     const { start } = yield* TypedCluster.make()
     const nodes = yield* Effect.forEach(TypedCluster.ids, (id) => start(id, Seats.layer))
     const seats = nodes.map((services) => Context.get(services, Seats))
-    const { Hold } = seats[0] ?? assert.fail("it does not run")
+    const { Hold } = seats[0] ?? assert.fail("the node is not running")
     yield* settle(Hold({ millis: 60_000 }))
-    for (const passed of [0, 3000, 6000]) {
-      for (const { Left } of seats) assert.approximately(yield* settle(Left()), 60_000 - passed, 100)
+    for (const elapsed of [0, 3000, 6000]) {
+      for (const { Left } of seats) assert.approximately(yield* settle(Left()), 60_000 - elapsed, 100)
       yield* TestClock.adjust(3000)
     }
-    // The next command goes on from there.
+    // The next command continues from that time.
     assert.isAtLeast(yield* settle(Hold({ millis: 0 })), 9000)
   }))
 
-/** The state of a node that knows this leader. */
+/** The state of a node with the given leader. */
 const stateOf = (leader: string | undefined, hasClock = true): State => {
   const membership = { ...Nodes.membership(["n1"]), ...(hasClock && { format: 1 }) }
   return { ...Nodes.node({ membership }), leader }
 }
 
-describe("the time of queries", () => {
+describe("query time", () => {
   const make = Effect.gen(function*() {
-    const ledger = { now: 0 }
-    const time = new QueryTime(yield* SetClock.setBack, ledger)
+    const sessionTable = { now: 0 }
+    const time = new QueryTime(yield* SetClock.setBack, sessionTable)
     const apply = (now: number) => {
-      ledger.now = now
+      sessionTable.now = now
       time.advance()
     }
     return { time, apply }
   })
 
-  it.effect("begins at 0 once all members run versions with a clock", () =>
+  it.effect("starts at 0 once all members run a version with cluster time", () =>
     Effect.gen(function*() {
       const { time } = yield* make
       time.onIteration(stateOf("n1", false))
@@ -63,7 +63,7 @@ describe("the time of queries", () => {
       assert.strictEqual(time.now, 20)
     }))
 
-  it.effect("leaves out the time without a leader, also that before the first one", () =>
+  it.effect("excludes time without a leader, including before the first election", () =>
     Effect.gen(function*() {
       const { apply, time } = yield* make
       apply(1000)
@@ -81,7 +81,7 @@ describe("the time of queries", () => {
       assert.strictEqual(time.now, 1057)
     }))
 
-  it.effect("never goes back, although the leader told an earlier time", () =>
+  it.effect("never goes backwards, even if the leader sends an earlier time", () =>
     Effect.gen(function*() {
       const { apply, time } = yield* make
       time.onIteration(stateOf("n1"))
@@ -94,7 +94,7 @@ describe("the time of queries", () => {
       assert.strictEqual(time.now, 1110)
     }))
 
-  it.effect("waits for the next change of the state that time brings", () =>
+  it.effect("does not advance past the next timed change", () =>
     Effect.gen(function*() {
       const { apply, time } = yield* make
       time.onIteration(stateOf("n1"))

@@ -19,7 +19,7 @@ describe("propose", () => {
       for (const node of nodes.running()) assert.deepStrictEqual(node.applied, ["a", "b", "c"])
     })))
 
-  it.effect("fails on a follower with the leader's name, and the command does not happen", () =>
+  it.effect("fails on a follower with a leader hint, and the command does not happen", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -36,7 +36,7 @@ describe("propose", () => {
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
-      const words = Array.from({ length: 500 }, (_, place) => `${place}`)
+      const words = Array.from({ length: 500 }, (_, i) => `${i}`)
 
       yield* elapse(
         Effect.forEach(words, (word) => leader.raft.propose(bytes(word)), { concurrency: "unbounded" }),
@@ -46,19 +46,19 @@ describe("propose", () => {
       assert.deepStrictEqual(leader.applied, words)
     })))
 
-  it.effect("sends many texts and bytes in batches of bounded size", () =>
+  it.effect("sends many string and byte commands in batches of bounded size", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { maxMessageBytes: 512 } })
       const leader = yield* nodes.awaitLeader
-      const words = Array.from({ length: 200 }, (_, place) => `${place}${"ü".repeat(place % 7 === 0 ? 300 : place)}`)
-      const commands = words.map((word, place) => place % 2 === 0 ? word : bytes(word))
+      const words = Array.from({ length: 200 }, (_, i) => `${i}${"ü".repeat(i % 7 === 0 ? 300 : i)}`)
+      const commands = words.map((word, i) => i % 2 === 0 ? word : bytes(word))
 
       yield* elapse(Effect.forEach(commands, leader.raft.propose, { concurrency: "unbounded" }), 2000)
 
       assert.deepStrictEqual(leader.applied, words)
     })))
 
-  it.effect("fails with Unknown if it sees no outcome in time, and the command may still happen", () =>
+  it.effect("fails with Unknown on a timeout, and the command may still happen", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -71,11 +71,11 @@ describe("propose", () => {
       assert.strictEqual((yield* leader.raft.status).role === "leader", false)
     })))
 
-  it.effect("fails with Busy when too many commands wait, and the refused command does not happen", () =>
+  it.effect("fails with Busy when too many commands are pending, and the rejected command does not happen", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { maxRequests: 10 } })
       const leader = yield* nodes.awaitLeader
-      const words = Array.from({ length: 25 }, (_, place) => `${place}`)
+      const words = Array.from({ length: 25 }, (_, i) => `${i}`)
 
       const results = yield* elapse(
         Effect.forEach(words, (word) => Effect.result(leader.raft.propose(bytes(word))), { concurrency: "unbounded" }),
@@ -84,12 +84,12 @@ describe("propose", () => {
 
       assert.isTrue(Exit.isSuccess(results))
       if (Exit.isFailure(results)) return
-      const refused = results.value.filter((result) => result._tag === "Failure" && result.failure._tag === "Busy")
-      assert.strictEqual(refused.length, 15)
+      const rejected = results.value.filter((result) => result._tag === "Failure" && result.failure._tag === "Busy")
+      assert.strictEqual(rejected.length, 15)
       assert.deepStrictEqual(leader.applied, words.slice(0, 10))
     })))
 
-  it.effect("goes on if its caller is interrupted", () =>
+  it.effect("continues if its caller is interrupted", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -135,7 +135,7 @@ describe("read", () => {
       assert.deepStrictEqual(seen, Exit.succeed(1))
     })))
 
-  it.effect("is refused by a leader that was cut off, and any node answers a stale read", () =>
+  it.effect("is rejected by a partitioned leader, but any node serves a stale read", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -149,7 +149,7 @@ describe("read", () => {
       assert.deepStrictEqual(stale, Exit.succeed(1))
     })))
 
-  it.effect("by lease needs no other node, and a leader that was cut off answers only until its lease ends", () =>
+  it.effect("by lease needs no other node, and a partitioned leader serves it only until the lease expires", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -179,7 +179,7 @@ describe("read", () => {
 })
 
 describe("a node", () => {
-  it.effect("stops itself when its disk fails, and the others go on with all acknowledged data", () =>
+  it.effect("stops when its disk fails, and the other nodes continue with all acknowledged data", () =>
     seeded(Effect.gen(function*() {
       let broken = ""
       const cause = new StorageError({ reason: new Failed({ operation: "write", path: "disk", cause: "EIO" }) })
@@ -205,7 +205,7 @@ describe("a node", () => {
       assert.strictEqual(next.applied.at(-1), "d")
     })))
 
-  it.effect("transfers the leadership when its disk does not answer, and the cluster goes on", () =>
+  it.effect("transfers leadership when its disk stalls, and the cluster continues", () =>
     seeded(Effect.gen(function*() {
       let stuck = ""
       const nodes = yield* TestNodes.make({
@@ -234,7 +234,7 @@ describe("a node", () => {
       assert.deepStrictEqual(leader.applied, ["a", "b", "c"])
     })))
 
-  it.effect("stops itself when its state machine throws", () =>
+  it.effect("stops when its state machine throws", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({
         ids: ["n1"],
@@ -250,7 +250,7 @@ describe("a node", () => {
       assert.isTrue(Exit.isSuccess(error) && error.value._tag === "Fatal" && error.value.reason === "StateMachine")
     })))
 
-  it.effect("comes back with all data from its disk, even if all nodes stop at once", () =>
+  it.effect("recovers all data from its disk, even if all nodes stop together", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -270,18 +270,18 @@ describe("a node", () => {
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { maxTailBytes: 2048, maxMessageBytes: 512 } })
       const leader = yield* nodes.awaitLeader
-      const away = nodes.running().find((node) => node.id !== leader.id) ?? leader
-      yield* nodes.stop(away.id)
-      const words = Array.from({ length: 200 }, (_, place) => `word ${place}`)
+      const offline = nodes.running().find((node) => node.id !== leader.id) ?? leader
+      yield* nodes.stop(offline.id)
+      const words = Array.from({ length: 200 }, (_, i) => `word ${i}`)
       for (const word of words) yield* elapse(leader.raft.propose(bytes(word)), 5)
 
-      yield* nodes.start(away.id)
+      yield* nodes.start(offline.id)
       yield* TestClock.adjust(20_000)
 
-      assert.deepStrictEqual(nodes.get(away.id).applied, words)
+      assert.deepStrictEqual(nodes.get(offline.id).applied, words)
     })))
 
-  it.effect("answers waiting callers when its scope closes, and releases its disk", () =>
+  it.effect("fails pending requests when its scope closes, and releases its disk", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
@@ -299,23 +299,23 @@ describe("a node", () => {
   it.effect("reports every change of role, term and leader", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1"] })
-      const heard = yield* Deferred.make<ReadonlyArray<string>>()
+      const observed = yield* Deferred.make<ReadonlyArray<string>>()
       yield* Effect.forkChild(
         nodes.get("n1").raft.changes.pipe(
           Stream.map((status) => `${status.role}@${status.term}`),
           Stream.takeUntil((line) => line.startsWith("leader")),
           Stream.runCollect,
-          Effect.flatMap((lines) => Deferred.succeed(heard, lines))
+          Effect.flatMap((lines) => Deferred.succeed(observed, lines))
         ),
         { startImmediately: true }
       )
 
       yield* nodes.awaitLeader
 
-      assert.deepStrictEqual((yield* Deferred.await(heard)).at(-1), "leader@1")
+      assert.deepStrictEqual((yield* Deferred.await(observed)).at(-1), "leader@1")
     })))
 
-  it.effect("knows the attributes of the other nodes", () =>
+  it.effect("reports the attributes of its peers", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       yield* nodes.awaitLeader

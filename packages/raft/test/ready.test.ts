@@ -7,7 +7,7 @@ import * as Replicated from "effect-raft/Replicated"
 import { Storage } from "effect-raft/Storage"
 import * as TestNodes from "./TestNodes.ts"
 
-/** Three nodes. From `slow` on, a state machine takes ten seconds for each piece of the log. */
+/** Three nodes. The state machine of a node in `slow` takes ten seconds per batch. */
 const slowNodes = Effect.fnUntraced(function*(options: TestNodes.Options = {}) {
   const slow = new Set<string>()
   const nodes = yield* TestNodes.make({
@@ -31,9 +31,9 @@ const restarted = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, forwar
   return nodes.get(id).raft
 })
 
-describe("a node that still applies its log", () => {
+describe("a node that is still replaying its log", () => {
   for (const ids of [["n1"], ["n1", "n2", "n3"]]) {
-    it.effect(`says so to queries, as one of ${ids.length}`, () =>
+    it.effect(`rejects queries with that reason, in a cluster of ${ids.length}`, () =>
       Effect.gen(function*() {
         const raft = yield* restarted(ids)
         const error = yield* Effect.flip(yield* TestNodes.result(raft.read("count")))
@@ -42,7 +42,7 @@ describe("a node that still applies its log", () => {
         assert.strictEqual(yield* yield* TestNodes.elapse(Effect.retry(raft.read("count"), { times: 9 }), 30_000), 1)
       }).pipe(Effect.scoped, TestNodes.seeded))
 
-    it.effect(`is ready once it can answer, as one of ${ids.length}`, () =>
+    it.effect(`is ready once it can serve queries, in a cluster of ${ids.length}`, () =>
       Effect.gen(function*() {
         const raft = yield* restarted(ids)
         const ready = Effect.provideService(Raft.ready, Raft.Raft, raft)
@@ -58,7 +58,7 @@ describe("a node that still applies its log", () => {
       }).pipe(Effect.scoped, TestNodes.seeded))
   }
 
-  it.effect("tells the caller of a command so, although it leads: the command will not happen", () =>
+  it.effect("rejects a command with that reason, even as the leader, and the command does not happen", () =>
     Effect.gen(function*() {
       const raft = yield* restarted(["n1"])
       const error = yield* Effect.flip(yield* TestNodes.result(raft.propose("b")))
@@ -69,18 +69,18 @@ describe("a node that still applies its log", () => {
     }).pipe(Effect.scoped, TestNodes.seeded))
 })
 
-describe("a follower that still applies its log", () => {
-  it.effect("says so to the caller of a command", () =>
+describe("a follower that is still replaying its log", () => {
+  it.effect("rejects a command with that reason", () =>
     Effect.gen(function*() {
       const raft = yield* restarted(["n1", "n2", "n3"], true)
       const error = yield* Effect.flip(yield* TestNodes.result(raft.propose("b")))
-      assert.strictEqual(error._tag, "Busy", "it was not sent to the leader, and will not be")
+      assert.strictEqual(error._tag, "Busy", "the command was not sent to the leader, and never will be")
       assert.match(error.message, /this node is still replaying its log/)
     }).pipe(Effect.scoped, TestNodes.seeded))
 })
 
-describe("a client outside of the cluster", () => {
-  it.effect("is told that the member still applies its log", () =>
+describe("a remote client", () => {
+  it.effect("receives the reason if the member is still replaying its log", () =>
     Effect.gen(function*() {
       class Counter extends Replicated.Service<Counter>()("test/Counter", {
         state: Schema.Int,
@@ -108,14 +108,14 @@ describe("a client outside of the cluster", () => {
       yield* yield* TestNodes.result(add)
 
       const services = yield* Layer.build(node(9000))
-      const ask = Effect.fnUntraced(function*(request: object) {
-        const answer = Effect.provide(Replicated.answer(JSON.stringify({ ...request, wait: 100 })), services)
-        return JSON.parse(yield* yield* TestNodes.result(answer))
+      const send = Effect.fnUntraced(function*(request: object) {
+        const response = Effect.provide(Replicated.answer(JSON.stringify({ ...request, wait: 100 })), services)
+        return JSON.parse(yield* yield* TestNodes.result(response))
       })
-      // Another member may answer a query, and none knows more of a command.
-      const query = yield* ask({ see: ["test/Counter", "Total", {}], seen: 0 })
+      // Another member may be able to serve the query, but no member has more information about the command.
+      const query = yield* send({ see: ["test/Counter", "Total", {}], seen: 0 })
       assert.deepInclude(query, { not: "now", pause: 200 })
-      const command = yield* ask({ do: [["test/Counter", "Add", {}]], key: "0102030405060708", first: 1, speaks: 2 })
+      const command = yield* send({ do: [["test/Counter", "Add", {}]], key: "0102030405060708", first: 1, speaks: 2 })
       assert.deepInclude(command, { outcomes: [{ open: true }] })
       for (const { detail } of [query, command]) assert.match(detail, /^it is still applying its log, and has reached/)
       const error = yield* Effect.flip(yield* TestNodes.result(total))
@@ -125,7 +125,7 @@ describe("a client outside of the cluster", () => {
 })
 
 describe("a node", () => {
-  it.effect("is ready once there is a leader, also as a witness", () =>
+  it.effect("is ready once there is a leader, even as a witness", () =>
     Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ witnesses: ["n3"] })
       for (const { raft } of nodes.running()) {
@@ -134,7 +134,7 @@ describe("a node", () => {
       }
     }).pipe(Effect.scoped, TestNodes.seeded))
 
-  it.effect("is not ready while it waits to be added, and says why once it has stopped", () =>
+  it.effect("is not ready while it waits to be added, and fails with Fatal once it has stopped", () =>
     Effect.gen(function*() {
       const nodes = yield* TestNodes.make({})
       yield* nodes.start("n4")
@@ -146,7 +146,7 @@ describe("a node", () => {
       assert.strictEqual((yield* Effect.flip(ready))._tag, "Fatal")
     }).pipe(Effect.scoped, TestNodes.seeded))
 
-  it.effect("is ready as the node of a typed service", () =>
+  it.effect("is ready when it runs a typed service", () =>
     Effect.gen(function*() {
       class Counter extends Replicated.Service<Counter>()("test/Counter", {
         state: Schema.Int,

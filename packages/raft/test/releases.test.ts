@@ -1,4 +1,4 @@
-/** Tests how a service changes from release to release while its logs and snapshots stay. */
+/** Tests upgrading a service while its logs and snapshots are kept. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
@@ -20,7 +20,7 @@ class First extends Replicated.Service<First>()("test/Counter", {
   })
 }
 
-/** The state counts the commands. A command may carry a reason. */
+/** This version counts commands in its state, and a command may have a reason. */
 class Second extends Replicated.Service<Second>()("test/Counter", {
   state: Schema.Struct({ total: Schema.Int, count: Schema.Int }),
   commands: {
@@ -65,57 +65,57 @@ class Third extends Replicated.Service<Third>()("test/Counter", {
 const total = { tag: "Total", payload: {} }
 const add = (amount: number) => First.encodeCommand("Add", { amount })
 
-/** Applies the commands with one release, and goes on from its snapshot with another. */
-const handOver = Effect.fnUntraced(function*(from: TypedNodes.Version, to: TypedNodes.Version) {
+/** Applies commands with one version, and restores its snapshot with another. */
+const restoreAcross = Effect.fnUntraced(function*(from: TypedNodes.Version, to: TypedNodes.Version) {
   const [before, after] = [yield* from.machine, yield* to.machine]
   yield* before.apply(
-    [3, 4].map((amount, place) => ({ position: { term: 1, index: 1 + place }, payload: add(amount) }))
+    [3, 4].map((amount, i) => ({ position: { term: 1, index: 1 + i }, payload: add(amount) }))
   )
   yield* after.restore(Stream.fromIterable(yield* Stream.runCollect(yield* before.snapshot)))
   return yield* after.read(total, 2)
 })
 
-describe("the state of another release", () => {
-  it.effect("is migrated from the snapshot of any earlier release", () =>
+describe("the state of another version", () => {
+  it.effect("is migrated from the snapshot of any older version", () =>
     Effect.gen(function*() {
-      for (const from of [First, Second, Third]) assert.strictEqual(yield* handOver(from.layer, Third.layer), 7)
-      assert.strictEqual(yield* handOver(First.layer, Second.layer), 7)
+      for (const from of [First, Second, Third]) assert.strictEqual(yield* restoreAcross(from.layer, Third.layer), 7)
+      assert.strictEqual(yield* restoreAcross(First.layer, Second.layer), 7)
     }))
 
-  it.effect("is refused if it is newer", () =>
+  it.effect("is rejected if it is newer", () =>
     Effect.gen(function*() {
-      const exit = yield* Effect.exit(handOver(Third.layer, Second.layer))
+      const exit = yield* Effect.exit(restoreAcross(Third.layer, Second.layer))
 
       assert.match(String(Exit.isFailure(exit) && exit.cause), /has state version 3, but this node supports up to 2/)
     }))
 
-  it.effect("is refused if the function that migrates it fails, or makes a state that does not fit", () =>
+  it.effect("is rejected if its migration throws or returns an invalid state", () =>
     Effect.gen(function*() {
       const migrations: ReadonlyArray<readonly [() => { readonly sum: number }, RegExp]> = [
         [() => ({ sum: Number.NaN }), /state version 1 .* returned an invalid state: .*sum/],
         [() => assert.fail("no"), /state version 1 .* threw: no/]
       ]
-      for (const [migrate, why] of migrations) {
+      for (const [migrate, pattern] of migrations) {
         const wrong = Third.toLayer(
           {},
           { Add: (state) => [state, 0], Total: () => 0 },
           { earlier: [Replicated.migrateFrom(Schema.Int, migrate)] }
         )
-        const exit = yield* Effect.exit(handOver(First.layer, wrong))
-        assert.match(String(Exit.isFailure(exit) && exit.cause), why)
+        const exit = yield* Effect.exit(restoreAcross(First.layer, wrong))
+        assert.match(String(Exit.isFailure(exit) && exit.cause), pattern)
       }
     }))
 
-  it.effect("is changed node by node, under load, and also by snapshots", () => {
+  it.effect("is migrated in a rolling upgrade under load, including through snapshots", () => {
     const log = TypedNodes.logged()
     return seeded(Effect.gen(function*() {
-      const releases = new Map<string, TypedNodes.Version>()
-      const nodes = yield* TypedNodes.make((id) => releases.get(id) ?? First.layer, {
+      const versions = new Map<string, TypedNodes.Version>()
+      const nodes = yield* TypedNodes.make((id) => versions.get(id) ?? First.layer, {
         config: { snapshotEntries: 10, entriesKept: 1 }
       })
       let expected = 0
       const load = Effect.fnUntraced(function*(count: number) {
-        for (let turn = 0; turn < count; turn++) {
+        for (let iteration = 0; iteration < count; iteration++) {
           const exit = yield* TypedNodes.propose(nodes, add(1))
           assert.isTrue(Exit.isSuccess(exit))
           expected++
@@ -125,7 +125,7 @@ describe("the state of another release", () => {
       for (const id of ["n1", "n2", "n3"]) {
         yield* nodes.stop(id)
         yield* load(25)
-        releases.set(id, Second.layer)
+        versions.set(id, Second.layer)
         yield* nodes.start(id)
         yield* load(25)
       }
@@ -140,16 +140,16 @@ describe("the state of another release", () => {
     })).pipe(Effect.provide(log.layer))
   })
 
-  it.effect("makes an older node wait when it receives a newer snapshot, until it runs the newer release", () => {
+  it.effect("blocks an older node that receives a newer snapshot until the node is upgraded", () => {
     const log = TypedNodes.logged()
     return seeded(Effect.gen(function*() {
-      const releases = new Map<string, TypedNodes.Version>([["n3", First.layer]])
-      const nodes = yield* TypedNodes.make((id) => releases.get(id) ?? Second.layer, {
+      const versions = new Map<string, TypedNodes.Version>([["n3", First.layer]])
+      const nodes = yield* TypedNodes.make((id) => versions.get(id) ?? Second.layer, {
         config: { snapshotEntries: 10, entriesKept: 1 }
       })
       yield* nodes.awaitLeader
       yield* nodes.stop("n3")
-      for (let turn = 0; turn < 30; turn++) yield* TypedNodes.propose(nodes, add(1))
+      for (let iteration = 0; iteration < 30; iteration++) yield* TypedNodes.propose(nodes, add(1))
       yield* nodes.start("n3")
       yield* until(
         Effect.sync(() =>
@@ -163,7 +163,7 @@ describe("the state of another release", () => {
       assert.isUndefined((yield* nodes.get("n3").raft.status).stopped)
       assert.deepStrictEqual(yield* TypedNodes.propose(nodes, add(1)), Exit.succeed(31))
 
-      releases.set("n3", Second.layer)
+      versions.set("n3", Second.layer)
       yield* nodes.stop("n3")
       yield* nodes.start("n3")
       yield* until(Effect.map(

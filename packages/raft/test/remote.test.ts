@@ -1,4 +1,4 @@
-/** Tests how an operator asks a node over a bad network. */
+/** Tests operator requests over an unreliable network. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import { Unreachable } from "effect-raft/RaftError"
@@ -7,7 +7,7 @@ import { type Endpoints, type Failure, failureOf } from "../src/internal/remote/
 import { Remote } from "../src/internal/remote/operator/operatorClient.ts"
 import * as Operations from "../src/internal/remote/protocol/operatorApi.ts"
 
-/** A node that answers each request after some milliseconds, with one response after the other. */
+/** A node that returns the given responses in order, each after `delay` milliseconds. */
 const make = (delay: number, ...responses: ReadonlyArray<object>) => {
   const rest = [...responses]
   return new Remote("n1", {
@@ -31,7 +31,7 @@ const settled = Effect.fnUntraced(function*<A, E>(effect: Effect.Effect<A, E>) {
 })
 
 describe("an operator", () => {
-  it.effect("has patience with a slow network, but not without end", () =>
+  it.effect("tolerates a slow network, but eventually times out", () =>
     Effect.gen(function*() {
       const moved = [{ key: 1 }, { ok: "n2" }]
       assert.deepStrictEqual(
@@ -42,28 +42,28 @@ describe("an operator", () => {
       assert.isTrue(silent !== undefined && Exit.isSuccess(silent) && silent.value instanceof Unreachable)
     }))
 
-  /** What comes of a request, and how often the node was asked. */
-  const asking = Effect.fnUntraced(function*(answer: Failure | object, change = false) {
+  /** Returns the error of a request and the number of attempts. */
+  const attempt = Effect.fnUntraced(function*(response: Failure | object, change = false) {
     let count = 0
-    const ask = () =>
+    const send = () =>
       Effect.sync(() => {
         count++
-        return "unreachable" in answer ? answer : JSON.stringify(answer)
+        return "unreachable" in response ? response : JSON.stringify(response)
       })
-    const remote = new Remote("n1", { endpoints: { request: ask }, timeout: 5000 })
-    const asked = change
+    const remote = new Remote("n1", { endpoints: { request: send }, timeout: 5000 })
+    const effect = change
       ? Effect.asVoid(remote.run(Operations.snapshot, {}))
       : Effect.asVoid(remote.ask(Operations.peers, {}))
-    const error = yield* settled(Effect.flip(asked))
+    const error = yield* settled(Effect.flip(effect))
     return { error: String(error), count }
   })
 
-  it.effect("is told at once what is wrong with the node, and asks again after what may pass", () =>
+  it.effect("fails immediately on a permanent error, and retries transient errors", () =>
     Effect.gen(function*() {
-      const refused = yield* asking(failureOf("n1", "Secret", "n1 does not know the secret", true))
-      assert.include(refused.error, "request to n1 failed: n1 does not know the secret")
-      assert.strictEqual(refused.count, 1)
-      const passing = [
+      const rejected = yield* attempt(failureOf("n1", "Secret", "n1 does not know the secret", true))
+      assert.include(rejected.error, "request to n1 failed: n1 does not know the secret")
+      assert.strictEqual(rejected.count, 1)
+      const transient = [
         failureOf("n1", "Absent", "the connection was lost", false),
         { ...failureOf("n1", "Absent", "the connection attempt timed out", true), isTimeout: true },
         { nonsense: true }
@@ -73,53 +73,53 @@ describe("an operator", () => {
         "the connection attempt timed out",
         "it is connected but does not respond"
       ]
-      for (const [place, answer] of passing.entries()) {
-        const { count, error } = yield* asking(answer)
-        assert.include(error, `request to n1 failed: ${details[place]}`)
+      for (const [i, response] of transient.entries()) {
+        const { count, error } = yield* attempt(response)
+        assert.include(error, `request to n1 failed: ${details[i]}`)
         assert.isAtLeast(count, 3)
         assert.isBelow(count, 100)
       }
     }))
 
-  it.effect("is told why the node has done nothing, or that it speaks another version", () =>
+  it.effect("reports why the node rejected a request, or that its version is incompatible", () =>
     Effect.gen(function*() {
-      const foreign = "this version cannot decode its response"
-      const answers = [
+      const undecodable = "this version cannot decode its response"
+      const responses = [
         [{ not: "understood" }, "it runs a version that does not support this request"],
         [{ not: "allowed" }, "its options forbid changes over the network"],
         [{ not: "now" }, "it is handling too many operator requests"],
         [{ not: "known" }, "it was restarted"],
-        [{ ok: "peers" }, foreign],
-        [{ failed: "what only later versions know" }, foreign],
-        [{ working: true }, foreign]
+        [{ ok: "peers" }, undecodable],
+        [{ failed: "an error of a newer version" }, undecodable],
+        [{ working: true }, undecodable]
       ] as const
-      for (const [answer, detail] of answers) {
+      for (const [response, detail] of responses) {
         for (const change of [false, true]) {
-          assert.include((yield* asking(answer, change)).error, `request to n1 failed: ${detail}`)
+          assert.include((yield* attempt(response, change)).error, `request to n1 failed: ${detail}`)
         }
       }
     }))
 
-  it.effect("does not take a node that is full for one that has not begun the change", () =>
+  it.effect("does not treat an overload response as proof that the change never started", () =>
     Effect.gen(function*() {
       const full = [{ not: "now" }, { not: "now" }]
       const moved = make(10, { key: 1 }, { working: true }, ...full, { ok: "n2" })
       assert.deepStrictEqual(yield* settled(moved.run(Operations.transfer, { to: "n2" })), Exit.succeed("n2"))
     }))
 
-  it.effect("asks once for each second in which a node works on a change", () =>
+  it.effect("polls once per second while a change is in progress", () =>
     Effect.gen(function*() {
-      const answers = [{ key: 1 }, { working: true }, { working: true }, { ok: "n2" }]
+      const responses = [{ key: 1 }, { working: true }, { working: true }, { ok: "n2" }]
       let count = 0
-      // A response needs 400 milliseconds on the line.
-      const ask: Endpoints["request"] = (node, request, { limit }) => {
+      // A response has a network latency of 400 milliseconds.
+      const send: Endpoints["request"] = (node, request, { limit }) => {
         count++
         const delay = request.includes("wait") ? 1400 : 400
         return delay > limit
           ? Effect.as(Effect.sleep(limit), { ...failureOf(node, "Silent", "silent", false), isTimeout: true })
-          : Effect.delay(Effect.sync(() => JSON.stringify(answers.shift())), delay)
+          : Effect.delay(Effect.sync(() => JSON.stringify(responses.shift())), delay)
       }
-      const remote = new Remote("n1", { endpoints: { request: ask }, timeout: 5000 })
+      const remote = new Remote("n1", { endpoints: { request: send }, timeout: 5000 })
       assert.deepStrictEqual(yield* settled(remote.run(Operations.transfer, { to: "n2" })), Exit.succeed("n2"))
       assert.strictEqual(count, 4)
     }))

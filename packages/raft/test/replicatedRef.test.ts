@@ -1,4 +1,4 @@
-/** A value that all nodes share: its callers on nodes and outside of the cluster, while nodes fail. */
+/** Tests `ReplicatedRef` with local and remote callers, while nodes fail. */
 import * as Simulation from "@effect-raft/testing/Simulation"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
@@ -21,7 +21,7 @@ const ids = ["n1", "n2", "n3"] as const
 
 type Cluster = TestCluster.ScenarioCluster<Count | Session | Locks.Locks>
 
-const outside = <A, E>(cluster: Cluster, name: string, program: Effect.Effect<A, E, Count | Session>) => {
+const spawnClient = <A, E>(cluster: Cluster, name: string, program: Effect.Effect<A, E, Count | Session>) => {
   const client = Replicated.client([Count, Session], { members: ids.map((id) => ({ id, address: id })) }).pipe(
     Layer.provide(Layer.succeed(Transport, Transport.of({ join: cluster.network.join })))
   )
@@ -31,7 +31,7 @@ const outside = <A, E>(cluster: Cluster, name: string, program: Effect.Effect<A,
 const increase = (value: number) => value + 1
 
 describe("ReplicatedRef", () => {
-  it.effect("has the functions of a SynchronizedRef, data first and data last", () =>
+  it.effect("has the functions of a SynchronizedRef, data-first and data-last", () =>
     TestCluster.scenario(node, (cluster) =>
       cluster.node("n2").run(Effect.gen(function*() {
         const count = yield* Count
@@ -45,19 +45,19 @@ describe("ReplicatedRef", () => {
         assert.strictEqual(yield* ReplicatedRef.updateAndGetEffect(count, (value) => Effect.succeed(value + 1)), 13)
         assert.strictEqual(yield* ReplicatedRef.getAndUpdateEffect(count, (value) => Effect.succeed(value + 1)), 13)
         assert.strictEqual(yield* pipe(count, ReplicatedRef.modify((value) => [`was ${value}`, 0])), "was 14")
-        const refused = yield* Effect.flip(ReplicatedRef.modifyEffect(count, () => Effect.fail("no" as const)))
-        assert.strictEqual(refused, "no")
+        const failure = yield* Effect.flip(ReplicatedRef.modifyEffect(count, () => Effect.fail("no" as const)))
+        assert.strictEqual(failure, "no")
         assert.strictEqual(yield* Effect.flatMap(Count, ReplicatedRef.get), 0)
       }))))
 
-  it.effect("takes clocks and chance, since a function runs where it is called", () =>
+  it.effect("allows clocks and randomness, because a function runs on the caller's node", () =>
     TestCluster.scenario(node, (cluster) =>
       Effect.gen(function*() {
-        const begin = Effect.gen(function*() {
+        const newSession = Effect.gen(function*() {
           return Option.some({ id: yield* Random.next, since: new Date(yield* Clock.currentTimeMillis) })
         })
         const written = yield* cluster.node("n1").run(
-          Effect.flatMap(Session, ReplicatedRef.updateAndGetEffect(() => begin))
+          Effect.flatMap(Session, ReplicatedRef.updateAndGetEffect(() => newSession))
         )
         yield* cluster.leader.kill
         for (const id of ids) yield* cluster.start(id)
@@ -66,7 +66,7 @@ describe("ReplicatedRef", () => {
         }
       })))
 
-  it.effect("counts each of many callers once, and runs each function twice at most", () =>
+  it.effect("applies each concurrent update once, and runs each function at most twice", () =>
     TestCluster.scenario(node, (cluster) =>
       Effect.gen(function*() {
         const runs = new Map<string, number>()
@@ -76,10 +76,10 @@ describe("ReplicatedRef", () => {
               runs.set(name, (runs.get(name) ?? 0) + 1)
               return Effect.as(Effect.sleep(millis), value + 1)
             }))
-        const workers = yield* Effect.forEach(["w1", "w2"], (name) => outside(cluster, name, add(name, 5000)))
-        const names = Array.from({ length: 10 }, (_, place) => place)
+        const workers = yield* Effect.forEach(["w1", "w2"], (name) => spawnClient(cluster, name, add(name, 5000)))
+        const names = Array.from({ length: 10 }, (_, i) => i)
         const onNode = (id: string) =>
-          Effect.forEach(names, (place) => cluster.node(id).run(add(`${id} ${place}`, place)), {
+          Effect.forEach(names, (i) => cluster.node(id).run(add(`${id} ${i}`, i)), {
             concurrency: "unbounded"
           })
         yield* Effect.forEach(ids, onNode, { concurrency: "unbounded" })
@@ -88,13 +88,13 @@ describe("ReplicatedRef", () => {
         assert.isAtMost(Math.max(...runs.values()), 2)
       })))
 
-  it.effect("lets a slow caller finish while quick ones never stop", () =>
+  it.effect("does not let fast callers starve a slow caller", () =>
     TestCluster.scenario(node, (cluster) =>
       Effect.gen(function*() {
-        const quick = Effect.flatMap(Count, ReplicatedRef.update(increase))
+        const fast = Effect.flatMap(Count, ReplicatedRef.update(increase))
         const storm = yield* Effect.forEach(
           ids,
-          (id) => Effect.forkChild(cluster.node(id).run(Effect.forever(Effect.andThen(quick, Effect.sleep(50)))))
+          (id) => Effect.forkChild(cluster.node(id).run(Effect.forever(Effect.andThen(fast, Effect.sleep(50)))))
         )
         yield* Effect.sleep(100)
         const slow = Effect.flatMap(
@@ -105,25 +105,25 @@ describe("ReplicatedRef", () => {
         yield* Fiber.interruptAll(storm)
       })))
 
-  it.effect("goes on within seconds after a caller has died or given up in its turn", () =>
+  it.effect("recovers within seconds after the caller whose turn it is crashes or cancels", () =>
     TestCluster.scenario(node, (cluster) =>
       Effect.gen(function*() {
         const update = (millis: number) =>
           Effect.flatMap(Count, ReplicatedRef.updateEffect((value) => Effect.as(Effect.sleep(millis), value + 1)))
-        const dying = yield* outside(cluster, "dying", update(60_000))
+        const dying = yield* spawnClient(cluster, "dying", update(60_000))
         yield* Effect.sleep(1000)
         yield* cluster.leader.run(update(0))
-        // Its first value comes too late, so it computes the next one in its turn.
+        // Its first attempt conflicts, so it queues and computes the next value in its turn.
         yield* Effect.sleep("62 seconds")
         const waiting = yield* Effect.forkChild(cluster.leader.run(update(0)))
         yield* Effect.sleep("5 seconds")
-        assert.isUndefined(waiting.pollUnsafe(), "it is the turn of the other one")
+        assert.isUndefined(waiting.pollUnsafe(), "it is the other caller's turn")
         yield* dying.kill
         yield* Effect.timeout(Fiber.join(waiting), "5 seconds")
         assert.strictEqual(yield* cluster.leader.run(Effect.flatMap(Count, ReplicatedRef.get)), 2)
       })))
 
-  it.effect("tells of each value, and of nothing else", () =>
+  it.effect("emits each distinct value and nothing else", () =>
     TestCluster.scenario(node, (cluster) =>
       Effect.gen(function*() {
         const seen: Array<number> = []
@@ -145,7 +145,7 @@ describe("ReplicatedRef", () => {
         assert.deepStrictEqual(seen, [0, 1, 2])
       })))
 
-  it.effect("never runs a function again whose value may have been written", () =>
+  it.effect("never reruns a function whose value may have been written", () =>
     TestCluster.scenario(node, (cluster) =>
       cluster.leader.run(Effect.gen(function*() {
         const count = yield* Count
@@ -159,7 +159,7 @@ describe("ReplicatedRef", () => {
         assert.strictEqual(yield* Effect.flip(update(lost)), unknown)
         assert.strictEqual(runs, 1)
         const silent = { ...count, Read: () => Effect.fail(unknown) }
-        assert.strictEqual((yield* Effect.flip(update(silent)))._tag, "Busy", "it certainly changed nothing")
+        assert.strictEqual((yield* Effect.flip(update(silent)))._tag, "Busy", "nothing was changed")
         assert.strictEqual(runs, 1)
       }))))
 })

@@ -1,4 +1,4 @@
-/** Tests how a client reads what members of any release have answered. */
+/** Tests how a client decodes responses from members of any version. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Schema } from "effect"
 import { Busy } from "effect-raft/RaftError"
@@ -19,7 +19,7 @@ const text = "2026-01-02T00:00:00.000Z"
 const date = new Date(text)
 
 describe("a client", () => {
-  it.effect("has the reply or the error of a command as its schemas say", () =>
+  it.effect("decodes the reply or error of a command with its schemas", () =>
     Effect.gen(function*() {
       const caller = { call: ["app/Calendar", "Move", {}], read: ReplyDecoder.decoder(move) } as const
       const exitOf = (outcome: Parameters<typeof ReplyDecoder.resultOf>[0]) =>
@@ -35,7 +35,7 @@ describe("a client", () => {
       assert.include(String(yield* exitOf({ ok: 7 })), "Move was applied, but this version cannot decode the reply")
     }))
 
-  it("has the changes that it can read, and has missed the others", () => {
+  it("decodes known changes, and reports the others as Missed", () => {
     const at = { origin: 7, term: 1, index: 9 }
     const change = { _tag: "Applied", tag: "Move", payload: { to: text }, reply: text, at, now: 3 } as const
     const read = { ...change, payload: { to: date }, reply: date }

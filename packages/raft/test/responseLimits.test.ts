@@ -5,20 +5,20 @@ import { fillsWith, fitting, writeWithin } from "../src/internal/remote/server/r
 const text = (size: number) => "x".repeat(size)
 const query = { isChange: false, needsAll: false }
 const commands = { isChange: true, needsAll: false }
-const released = { isChange: true, needsAll: true }
+const legacyCommands = { isChange: true, needsAll: true }
 
 describe("a response", () => {
-  const write = (response: Partial<Response>, form = query): Response =>
-    JSON.parse(writeWithin({ seen: 9, ...response }, 1000, form))
+  const write = (response: Partial<Response>, truncation = query): Response =>
+    JSON.parse(writeWithin({ seen: 9, ...response }, 1000, truncation))
 
-  it("has the first outcomes that fit, and at least one", () => {
+  it("contains the first outcomes that fit, and at least one", () => {
     const large = { ok: text(600 * 1024) }
     assert.strictEqual(fitting([large, large, large]).length, 1)
     assert.strictEqual(fitting([{ ok: text(2 ** 21) }, large]).length, 1)
     assert.strictEqual(fitting(Array.from({ length: 256 }, () => ({ ok: 1 }))).length, 256)
   })
 
-  it("is full once the outcomes without a gap before them fill it", () => {
+  it("is full once the contiguous prefix of outcomes fills it", () => {
     const outcomes: Array<Outcome | undefined> = [undefined, { ok: text(2 ** 21) }, undefined]
     const isFull = fillsWith(outcomes)
     assert.isFalse(isFull())
@@ -26,46 +26,46 @@ describe("a response", () => {
     assert.isTrue(isFull())
   })
 
-  it("never has more bytes than the transport carries", () => {
-    const outcomes = Array.from({ length: 8 }, (_, place) => ({ ok: `${place}${text(200)}` }))
+  it("never exceeds the transport's limit", () => {
+    const outcomes = Array.from({ length: 8 }, (_, i) => ({ ok: `${i}${text(200)}` }))
     assert.deepStrictEqual(write({ outcomes }), { seen: 9, outcomes: outcomes.slice(0, 4) })
-    // "é" has two bytes.
+    // "é" takes two bytes.
     assert.strictEqual(write({ outcomes: [{ ok: "é".repeat(400) }, { ok: "é".repeat(400) }] }).outcomes?.length, 1)
   })
 
-  it("says that a command took effect whose reply is too large", () => {
+  it("reports that a command was applied if its reply is too large", () => {
     assert.match(JSON.stringify(write({ outcomes: [{ ok: text(2000) }] }, commands)), /was applied.* 20\d\d bytes/)
     assert.match(JSON.stringify(write({ outcomes: [{ ok: text(2000) }] })), /the result has 20\d\d bytes/)
   })
 
-  it("has an outcome for each command of a client that expects all", () => {
+  it("has an outcome for each command if the client expects all outcomes", () => {
     const outcomes = [{ ok: text(400) }, { ok: text(400) }, { ok: text(400) }, { ok: text(400) }]
-    assert.deepStrictEqual(write({ outcomes }, released).outcomes, [
+    assert.deepStrictEqual(write({ outcomes }, legacyCommands).outcomes, [
       { ok: text(400) },
       { ok: text(400) },
       { lost: true },
       { lost: true }
     ])
     assert.deepStrictEqual(
-      write({ outcomes: [{ lost: true }, { ok: text(700) }, { ok: text(700) }] }, released).outcomes,
+      write({ outcomes: [{ lost: true }, { ok: text(700) }, { ok: text(700) }] }, legacyCommands).outcomes,
       [{ lost: true }, { ok: text(700) }, { lost: true }]
     )
-    const [lost, died] = write({ outcomes: [{ lost: true }, { ok: text(2000) }] }, released).outcomes ?? []
+    const [lost, died] = write({ outcomes: [{ lost: true }, { ok: text(2000) }] }, legacyCommands).outcomes ?? []
     assert.deepStrictEqual(lost, { lost: true })
     assert.match(JSON.stringify(died), /was applied/)
   })
 
-  it("has the news of the first watches that fit, and says whose answer fits into no message", () => {
-    const news = (size: number) => ({ outcomes: [{ ok: text(size) }], hash: "a" })
-    assert.deepStrictEqual(write({ any: [[0, news(600)], [1, news(600)], [2, news(600)]] }).any, [[0, news(600)]])
-    assert.match(JSON.stringify(write({ any: [[4, news(2000)]] }).any), /^\[\[4,.*the result has 20\d\d bytes/)
+  it("contains the first watch updates that fit, and reports a result that fits into no message", () => {
+    const update = (size: number) => ({ outcomes: [{ ok: text(size) }], hash: "a" })
+    assert.deepStrictEqual(write({ any: [[0, update(600)], [1, update(600)], [2, update(600)]] }).any, [[0, update(600)]])
+    assert.match(JSON.stringify(write({ any: [[4, update(2000)]] }).any), /^\[\[4,.*the result has 20\d\d bytes/)
   })
 
-  it("is sent as it is if nothing can be left out", () => {
+  it("is sent unchanged if nothing can be omitted", () => {
     assert.strictEqual(writeWithin({ seen: 9 }, 1, query), `{"seen":9}`)
   })
 
-  it("has the first changes that fit, and goes on behind one that fits into no message", () => {
+  it("contains the first changes that fit, and skips a change that fits into no message", () => {
     const at = (index: number) => ({ origin: 1, term: 1, index })
     const changes = (size: number) =>
       [1, 2, 3].map((

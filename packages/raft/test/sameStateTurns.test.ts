@@ -1,4 +1,4 @@
-/** Tests when a node asks the other members for their states, and that it does no work between. They never answer. */
+/** Tests when a node requests state hashes from its peers, which never respond, and that it is idle in between. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import * as Text from "effect-raft/shared/Text"
@@ -9,75 +9,75 @@ import { membership } from "./Nodes.ts"
 
 const start = Effect.fnUntraced(function*(options: Partial<Options>) {
   const clock = yield* Clock.Clock
-  /** When n2 was asked, how often the node has wanted its own state, and how often it has looked at the members. */
-  const seen = { questions: new Array<number>(), wanted: 0, looks: 0 }
+  /** The times of requests to n2, the number of local hash requests, and the number of membership reads. */
+  const seen = { requests: new Array<number>(), hashRequests: 0, membershipReads: 0 }
   const send = (to: string, note: Uint8Array) => {
-    if (to === "n2" && !Text.decode(note).includes("state")) seen.questions.push(clock.currentTimeMillisUnsafe())
+    if (to === "n2" && !Text.decode(note).includes("state")) seen.requests.push(clock.currentTimeMillisUnsafe())
     return true
   }
   let done = 0
-  const reach = (index: number) => Effect.andThen(Effect.sync(() => sameState.reached(done = index)), Effect.yieldNow)
-  const sameState: DivergenceCheck = new DivergenceCheck({
+  const reach = (index: number) => Effect.andThen(Effect.sync(() => divergenceCheck.reached(done = index)), Effect.yieldNow)
+  const divergenceCheck: DivergenceCheck = new DivergenceCheck({
     id: "n1",
     clock: new EngineClock(clock),
     alarms: { has: () => false, raise: () => {} },
-    membership: () => (seen.looks++, membership(["n1", "n2", "n3"])),
+    membership: () => (seen.membershipReads++, membership(["n1", "n2", "n3"])),
     notes: { send, listen: () => {} },
     leaderLastIndex: () => undefined,
     lastAtStart: 5,
     keep: () => ({ form: "a", bytes: () => [] }),
-    onHashRequested: () => (seen.wanted++, sameState.reached(done)),
+    onHashRequested: () => (seen.hashRequests++, divergenceCheck.reached(done)),
     onDiverged: () => {},
     ...options
   })
-  yield* Effect.forkChild(sameState.run, { startImmediately: true })
+  yield* Effect.forkChild(divergenceCheck.run, { startImmediately: true })
   return { reach, seen }
 })
 
-describe("a node that has applied entries after a start", () => {
-  it.effect("asks after pauses that grow, and rests between them", () =>
+describe("a node that has applied its log after startup", () => {
+  it.effect("requests hashes with exponential backoff, and is idle in between", () =>
     Effect.gen(function*() {
       const { reach, seen } = yield* start({})
       yield* reach(5)
       yield* TestClock.adjust(2000)
-      // After 100 ms it has only told its own state.
-      assert.deepStrictEqual(seen.questions, [300, 700, 1500])
-      assert.isBelow(seen.looks, 50)
+      // After 100 ms it has only sent its own hash.
+      assert.deepStrictEqual(seen.requests, [300, 700, 1500])
+      assert.isBelow(seen.membershipReads, 50)
     }))
 
   it.effect.each<[string, Partial<Options>, ReadonlyArray<number>]>([
     ["another entry follows", {}, [5, 6]],
-    ["that was not all of its log", {}, [4]],
+    ["it has applied only part of its log", {}, [4]],
     ["its log was empty", { lastAtStart: 0 }, []],
-    ["it is no member", { id: "n4" }, [5]]
-  ])("asks for nothing if %s", ([, options, indexes]) =>
+    ["it is not a member", { id: "n4" }, [5]]
+  ])("requests no hashes if %s", ([, options, indexes]) =>
     Effect.gen(function*() {
       const { reach, seen } = yield* start(options)
       yield* Effect.forEach(indexes, reach)
       yield* TestClock.adjust(60_000)
-      assert.deepStrictEqual([seen.questions, seen.wanted], [[], 0])
+      assert.deepStrictEqual([seen.requests, seen.hashRequests], [[], 0])
     }))
 })
 
 it.effect.each(
   [
     ["a follower", undefined],
-    ["a leader that waits for answers", 1000]
+    ["a leader that waits for responses", 1000]
   ] as const
-)("entries do not wake the comparison of %s", ([, last]) =>
+)("entries do not wake the divergence check of %s", ([, last]) =>
   Effect.gen(function*() {
     const { reach, seen } = yield* start({ lastAtStart: 0, leaderLastIndex: () => last })
-    const before = seen.looks
+    const before = seen.membershipReads
     for (let index = 1; index < 100; index++) yield* reach(index)
-    assert.strictEqual(seen.looks, before)
+    assert.strictEqual(seen.membershipReads, before)
   }))
 
-it.effect("a turn without entries does not wake it after a start", () =>
+it.effect("an iteration without entries does not wake the divergence check after startup", () =>
   Effect.gen(function*() {
     const { reach, seen } = yield* start({})
     yield* reach(5)
     yield* TestClock.adjust(1)
-    const before = seen.looks
-    for (let turn = 0; turn < 100; turn++) yield* reach(5)
-    assert.strictEqual(seen.looks, before)
+    const before = seen.membershipReads
+    for (let iteration = 0; iteration < 100; iteration++) yield* reach(5)
+    assert.strictEqual(seen.membershipReads, before)
   }))

@@ -6,30 +6,30 @@ import { join } from "node:path"
 const folder = join(import.meta.dirname, "scripts")
 const scripts = globSync("**/*.txt", { cwd: folder }).sort()
 
-// With UPDATE=1 the scripts are written anew. Read the diff: it is the change.
-describe("the scripts", () => {
+// UPDATE=1 rewrites the scripts with the actual output. Review the diff.
+describe("the golden scripts", () => {
   for (const name of scripts) {
-    it(`${name.replace(/\.txt$/, "").replaceAll("-", " ")} goes as it is written`, () => {
+    it(`${name.replace(/\.txt$/, "").replaceAll("-", " ")} matches its recorded output`, () => {
       const file = join(folder, name)
-      const written = readFileSync(file, "utf8")
+      const expected = readFileSync(file, "utf8")
 
-      const told = Script.run(written)
+      const actual = Script.run(expected)
 
-      if (process.env["UPDATE"] === "1") writeFileSync(file, told)
-      else assert.strictEqual(told, written)
-      assert.notMatch(told, /^✗/m, "no invariant is broken, whatever the golden says")
+      if (process.env["UPDATE"] === "1") writeFileSync(file, actual)
+      else assert.strictEqual(actual, expected)
+      assert.notMatch(actual, /^✗/m, "no invariant is violated, regardless of the recorded output")
     })
   }
 
-  it("do what people write, or say why not", () => {
+  it("tolerate whitespace variations, and report invalid commands", () => {
     const nodesOf = (text: string) => Script.play(text).cluster.nodes.size
     for (const text of ["\uFEFF> node n1", ">node n1", ">\tnode n1", "> node n1\r\n"]) {
       assert.strictEqual(nodesOf(text), 1, JSON.stringify(text))
     }
-    const faultIn = (command: string) => Script.run(`> node n1 n2\n> ${command}`).split("\n").at(-1)
-    assert.strictEqual(faultIn("cut n1→n9"), "✗ unknown node n9")
-    assert.match(faultIn("cut n1") ?? "", /^✗ "n1" is not a link/)
-    assert.strictEqual(faultIn("constructor"), "✗ unknown command constructor")
+    const errorOf = (command: string) => Script.run(`> node n1 n2\n> ${command}`).split("\n").at(-1)
+    assert.strictEqual(errorOf("cut n1→n9"), "✗ unknown node n9")
+    assert.match(errorOf("cut n1") ?? "", /^✗ "n1" is not a link/)
+    assert.strictEqual(errorOf("constructor"), "✗ unknown command constructor")
   })
 
   it("are all found", () => {

@@ -3,8 +3,8 @@ import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { SerialTasks } from "../src/internal/primitives/serialTasks.ts"
 
-describe("tasks that run one after the other", () => {
-  it.effect("let other code have its turn, however many there are", () =>
+describe("serial tasks", () => {
+  it.effect("yield to other fibers, however many are queued", () =>
     Effect.gen(function*() {
       let done = 0
       const next = () => done < 10_000 ? (done++, Effect.void) : undefined
@@ -15,7 +15,7 @@ describe("tasks that run one after the other", () => {
       yield* Fiber.interrupt(running)
     }))
 
-  it.effect("go on with what was announced while one was under way", () =>
+  it.effect("include tasks that were queued while another task was running", () =>
     Effect.gen(function*() {
       let waiting = 1
       let done = 0
@@ -28,7 +28,7 @@ describe("tasks that run one after the other", () => {
       assert.strictEqual(done, 3)
     }))
 
-  it.effect("do not begin once their node has stopped", () =>
+  it.effect("do not start after their node has stopped", () =>
     Effect.gen(function*() {
       let done = 0
       const tasks = new SerialTasks({ next: () => done < 2 ? Effect.sync(() => void done++) : undefined })
@@ -39,7 +39,7 @@ describe("tasks that run one after the other", () => {
       assert.strictEqual(done, 0)
     }))
 
-  it.effect("end with the defect of one that throws before it has begun", () =>
+  it.effect("fail with the defect if creating a task throws", () =>
     Effect.gen(function*() {
       const broken = () => {
         throw new Error("broken")

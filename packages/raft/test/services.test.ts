@@ -17,10 +17,7 @@ import { settle } from "./VirtualTime.ts"
 
 const { ids } = TypedCluster
 
-/**
- * Two services whose commands and queries have the same names. Both states are emptied some time after the first
- * change.
- */
+/** Defines two services with the same command and query names. Each state is reset some time after its first change. */
 const definition = {
   state: Schema.Struct({ total: Schema.Int, until: Schema.Number }),
   commands: { Add: Replicated.command({ payload: { amount: Schema.Int }, success: Schema.Int }) },
@@ -63,7 +60,7 @@ const totals = Effect.fnUntraced(function*(services: Services) {
 })
 
 describe("a service that is added to a cluster", () => {
-  it.effect("waits until all members run it, and finds what the first one had written", () =>
+  it.effect("is unavailable until all members run it, and preserves the first service's state", () =>
     seeded(Effect.gen(function*() {
       const { rafts, start } = yield* TypedCluster.make({ snapshotEntries: 1_000_000 })
       const alone = yield* Effect.forEach(ids, (id) => start(id, Votes.layer))
@@ -75,27 +72,27 @@ describe("a service that is added to a cluster", () => {
       const two = yield* start("n2", both)
       assert.strictEqual(yield* vote(two, 1), 6)
       const request = { do: [["app/Likes", "Add", { amount: 1 }]], key: "0123456789abcdef", first: 1, wait: 5000 }
-      const told = yield* settle(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
-      assert.deepInclude(JSON.parse(told), { not: "now", pause: 1000 })
-      const begun = yield* Clock.currentTimeMillis
+      const received = yield* settle(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
+      assert.deepInclude(JSON.parse(received), { not: "now", pause: 1000 })
+      const startedAt = yield* Clock.currentTimeMillis
       const { message } = yield* Effect.flip(like(one, 1))
       assert.strictEqual(message, "app/Likes is unavailable until all members run it; try again in 1000 ms")
-      assert.isAtLeast((yield* Clock.currentTimeMillis) - begun, 5000)
+      assert.isAtLeast((yield* Clock.currentTimeMillis) - startedAt, 5000)
 
-      // Until then the way back is open, also behind a snapshot.
+      // Until then a rollback is possible, even after a snapshot.
       for (const raft of rafts()) yield* settle(raft.snapshot)
       const back = yield* start("n2", Votes.layer)
       assert.strictEqual(yield* settle(Effect.provide(Effect.flatMap(Votes, (votes) => votes.Total()), back)), 6)
-      const again = yield* start("n2", both)
+      const restarted = yield* start("n2", both)
 
       const early = yield* Effect.forkChild(like(one, 3))
       const three = yield* start("n3", both)
       yield* TestClock.adjust("2 seconds")
       assert.strictEqual(yield* Fiber.join(early), 3)
       assert.strictEqual(yield* like(three, 4), 7)
-      for (const services of [one, again, three]) assert.deepStrictEqual(yield* totals(services), [6, 7])
+      for (const services of [one, restarted, three]) assert.deepStrictEqual(yield* totals(services), [6, 7])
 
-      // Once from the log, and once from a snapshot.
+      // Restart once from the log, and once from a snapshot.
       assert.deepStrictEqual(yield* totals(yield* start("n1", both)), [6, 7])
       for (const raft of rafts()) yield* settle(raft.snapshot)
       for (const id of ids) assert.deepStrictEqual(yield* totals(yield* start(id, both)), [6, 7])
@@ -118,7 +115,7 @@ describe("a service that is added to a cluster", () => {
 })
 
 describe("two services on one node", () => {
-  it.effect("take commands as soon as a node leads that is alone", () =>
+  it.effect("accept commands as soon as a single node becomes leader", () =>
     Effect.gen(function*() {
       const node = both({ id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }).pipe(
         Layer.provide([MemoryStorage.layer, Layer.provide(MemoryNetwork.layerTransport, MemoryNetwork.layer())])
@@ -128,7 +125,7 @@ describe("two services on one node", () => {
       assert.isBelow(yield* Clock.currentTimeMillis, 200)
     }))
 
-  it.effect("take no commands while another member has them in another order", () =>
+  it.effect("reject commands while another member lists them in a different order", () =>
     seeded(Effect.gen(function*() {
       const { start } = yield* TypedCluster.make()
       const [one] = yield* Effect.forEach(ids, (id) => start(id, both))
@@ -138,22 +135,22 @@ describe("two services on one node", () => {
       assert.match(busy.message, /app\/Votes\.Add is rejected because n3 lists app\/Votes after another service/)
     })))
 
-  it.effect("change by themselves, each at its own time, and tell their own changes", () =>
+  it.effect("have independent timed changes and change streams", () =>
     seeded(Effect.gen(function*() {
       const { start } = yield* TypedCluster.make()
       const [one, two] = yield* Effect.forEach(ids, (id) => start(id, both))
-      if (one === undefined || two === undefined) return assert.fail("they do not run")
+      if (one === undefined || two === undefined) return assert.fail("the nodes are not running")
       yield* vote(one, 1)
       yield* like(one, 2)
       yield* TestClock.adjust("21 seconds")
       assert.deepStrictEqual(yield* totals(two), [1, 0])
       yield* TestClock.adjust("40 seconds")
       assert.deepStrictEqual(yield* totals(two), [0, 0])
-      const told = Effect.all([
+      const received = Effect.all([
         Stream.runCollect(Stream.take(Replicated.changes(Votes), 2)),
         Stream.runCollect(Stream.take(Replicated.changes(Likes), 2))
       ])
-      const seen = (yield* settle(Effect.provide(told, two))).map((changes) =>
+      const seen = (yield* settle(Effect.provide(received, two))).map((changes) =>
         changes.map((change) => change._tag === "Applied" ? change.payload.amount : change._tag)
       )
       assert.deepStrictEqual(seen, [[1, "Due"], [2, "Due"]])
@@ -172,17 +169,17 @@ const likeOnce = {
 }
 
 describe("the state of several services", () => {
-  it("changes by itself only once all members have the release for it", () => {
+  it("has timed changes only once all members support them", () => {
     const part = { ...partOf(Votes), due: () => 7, onDue: () => empty }
     for (const others of [[], [partOf(Likes)]]) {
       const { due, initial } = optionsOf({ first: part, others, retired: [] })
       assert.deepStrictEqual([due?.(initial, []), due?.(initial, ["app/Votes+due"])], [Infinity, 7])
     }
     const { abilities } = optionsOf({ first: part, others: [partOf(Likes)], retired: [] })
-    assert.deepStrictEqual(abilities, ["app/Likes beside app/Votes", "app/Votes+due"], "the other one has nothing due")
+    assert.deepStrictEqual(abilities, ["app/Likes beside app/Votes", "app/Votes+due"], "the second service has no timed changes")
   })
 
-  it.effect("stays as it is when a command returns what no snapshot can hold", () =>
+  it.effect("is unchanged if a command returns a state that does not round-trip", () =>
     Effect.gen(function*() {
       const wrong = { ...functions(5), Add: () => [{ total: Number.NaN, until: 0 }, 0] }
       const likes = { ...partOf(Likes), handlers: wrong }
@@ -192,24 +189,24 @@ describe("the state of several services", () => {
       assert.strictEqual(yield* machine.read({ tag: "app/Likes/Total", payload: {} }, 1), 0)
     }))
 
-  it.effect("has news for those who watch the service that has changed, and for no others", () =>
+  it.effect("updates only the watchers of the service that changed", () =>
     Effect.gen(function*() {
       const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [partOf(Likes)], retired: [] }))
-      const ask = Effect.fnUntraced(function*(tag: string, last = LocalQueries.noResult) {
-        let answered = last
-        yield* machine.read(new LocalQueries.RerunBatch((again) => void (answered = again({ tag, payload: {} }, last))), 1)
-        return answered
+      const query = Effect.fnUntraced(function*(tag: string, last = LocalQueries.noResult) {
+        let latest = last
+        yield* machine.read(new LocalQueries.RerunBatch((rerun) => void (latest = rerun({ tag, payload: {} }, last))), 1)
+        return latest
       })
-      const [votes, likes] = [yield* ask("Total"), yield* ask("app/Likes/Total")]
+      const [votes, likes] = [yield* query("Total"), yield* query("app/Likes/Total")]
       yield* machine.apply([likeOnce])
-      assert.strictEqual(yield* ask("Total", votes), votes)
-      assert.deepInclude(yield* ask("app/Likes/Total", likes), { value: 2 })
+      assert.strictEqual(yield* query("Total", votes), votes)
+      assert.deepInclude(yield* query("app/Likes/Total", likes), { value: 2 })
     }))
 
-  it.effect("stays as it is when a command fails with an error of its own", () =>
+  it.effect("is unchanged if a command fails with a declared error", () =>
     Effect.gen(function*() {
-      const refusing = { ...functions(5), Add: () => Result.fail("full") }
-      const likes = { ...partOf(Likes), handlers: refusing }
+      const failing = { ...functions(5), Add: () => Result.fail("full") }
+      const likes = { ...partOf(Likes), handlers: failing }
       const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [likes], retired: [] }))
       const [reply] = yield* machine.apply([likeOnce])
       assert.isTrue(Machine.isExpectedError(reply) && reply.error === "full")
@@ -217,7 +214,7 @@ describe("the state of several services", () => {
     }))
 })
 
-describe("a service whose name begins like that of a retired one", () => {
+describe("a service whose name starts with the name of a retired service", () => {
   it.effect("keeps its commands", () =>
     Effect.gen(function*() {
       const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [partOf(Likes)], retired: ["app/Like"] }))
@@ -226,10 +223,10 @@ describe("a service whose name begins like that of a retired one", () => {
 })
 
 describe("the snapshot of several services", () => {
-  const textOf = (machine: StateMachine["Service"]) =>
+  const jsonOf = (machine: StateMachine["Service"]) =>
     Effect.map(Stream.mkString(Stream.decodeText(Stream.unwrap(machine.snapshot))), (text): unknown => JSON.parse(text))
 
-  it.effect("is refused by a release that has only some of them", () =>
+  it.effect("is rejected by a version that runs only some of them", () =>
     Effect.gen(function*() {
       const both = { first: partOf(Votes), others: [partOf(Likes)], retired: [] }
       const [machine, other] = [Machine.make(optionsOf(both)), Machine.make(optionsOf({ ...both, others: [] }))]
@@ -239,7 +236,7 @@ describe("the snapshot of several services", () => {
       assert.match(Exit.isFailure(exit) ? String(Cause.squash(exit.cause)) : "", /this version does not run/)
     }))
 
-  it.effect("is that of the first one alone until another has changed", () =>
+  it.effect("contains only the first service's state until another service has changed", () =>
     Effect.gen(function*() {
       const options = optionsOf({ first: partOf(Votes), others: [partOf(Likes)], retired: [] })
       const machine = Machine.make(options)
@@ -247,15 +244,15 @@ describe("the snapshot of several services", () => {
         machine.apply([{ position: { term: 1, index }, payload: new TextEncoder().encode(command) }])
       yield* apply(1, "[\"Add\",{\"amount\":1}]")
       const votes = { total: 1, until: 5 }
-      assert.deepStrictEqual(yield* textOf(machine), votes)
+      assert.deepStrictEqual(yield* jsonOf(machine), votes)
       yield* apply(2, "[\"app/Likes/Add\",{\"amount\":2}]")
       const states = { "app/Votes": votes, "app/Likes": { total: 2, until: 5 } }
-      assert.deepStrictEqual(yield* textOf(machine), ["effect-raft/services", states, []])
+      assert.deepStrictEqual(yield* jsonOf(machine), ["effect-raft/services", states, []])
     }))
 })
 
 describe("a follower", () => {
-  it.effect("sends commands to the leader, unless its options leave that to the caller", () =>
+  it.effect("forwards commands to the leader unless forwarding is disabled", () =>
     seeded(Effect.gen(function*() {
       const { lead, start } = yield* TypedCluster.make()
       const [, two = assert.fail(), three = assert.fail()] = yield* Effect.forEach(
@@ -269,24 +266,24 @@ describe("a follower", () => {
     })))
 })
 
-describe("a client outside of the cluster", () => {
+describe("a remote client", () => {
   it.effect("reaches each service of a node", () =>
     seeded(Effect.gen(function*() {
       const { start } = yield* TypedCluster.make()
       const [one] = yield* Effect.forEach(ids, (id) => start(id, both))
-      if (one === undefined) return assert.fail("it does not run")
+      if (one === undefined) return assert.fail("the node is not running")
       yield* like(one, 5)
       const calls = [["app/Votes", "Add", { amount: 1 }], ["app/Likes", "Add", { amount: 2 }]]
-      const say = (request: object) => settle(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
-      const done = yield* say({ do: calls, key: "0123456789abcdef", first: 1, wait: 5000 })
+      const send = (request: object) => settle(Effect.provide(Replicated.answer(JSON.stringify(request)), one))
+      const done = yield* send({ do: calls, key: "0123456789abcdef", first: 1, wait: 5000 })
       assert.deepStrictEqual(JSON.parse(done).outcomes, [{ ok: 1 }, { ok: 7 }])
-      const seen = yield* say({ see: ["app/Likes", "Total", {}], seen: 0, wait: 5000 })
+      const seen = yield* send({ see: ["app/Likes", "Total", {}], seen: 0, wait: 5000 })
       assert.deepStrictEqual(JSON.parse(seen).outcomes, [{ ok: 7 }])
     })))
 })
 
 describe("a retired service", () => {
-  it.effect("is refused at once, and can be left out in the end", () =>
+  it.effect("rejects commands immediately, and can eventually be removed", () =>
     seeded(Effect.gen(function*() {
       const { rafts, start } = yield* TypedCluster.make({ snapshotEntries: 1_000_000 })
       const [one] = yield* Effect.forEach(ids, (id) => start(id, both))
@@ -310,7 +307,7 @@ describe("a retired service", () => {
       }
     })))
 
-  it("cannot be the first one, or the only one, and no service can be named twice", () => {
+  it("cannot be the first or only service, and no service can be listed twice", () => {
     const options = { id: "n1" }
     assert.throws(() => Replicated.retired("app/Likes")(options), "app/Likes is retired. List it after a service")
     assert.throws(() => Replicated.node([Replicated.retired("app/Likes"), Votes.layer], options), "must not be retired")

@@ -5,25 +5,25 @@ import * as SessionKey from "../src/internal/commands/sessions/sessionKey.ts"
 import { nodeKeyPrefix } from "../src/internal/commands/sessions/sessions.ts"
 import * as UniqueIds from "../src/internal/primitives/uniqueIds.ts"
 
-it.effect("the keys of sessions differ, although all programs draw the same random numbers", () =>
+it.effect("session keys differ even if all processes have the same random seed", () =>
   Effect.gen(function*() {
-    const draw = (who: string) => Random.withSeed(Effect.map(UniqueIds.makeGenerator(who), (next) => [next(), next()]), "2026")
-    const keys = [...yield* draw("n1"), ...yield* draw("n2")]
+    const generate = (owner: string) => Random.withSeed(Effect.map(UniqueIds.makeGenerator(owner), (next) => [next(), next()]), "2026")
+    const keys = [...yield* generate("n1"), ...yield* generate("n2")]
     yield* TestClock.adjust(1)
-    keys.push(...yield* draw("n1"))
+    keys.push(...yield* generate("n1"))
     assert.strictEqual(new Set(keys.map(SessionKey.toHex)).size, 6)
     for (const key of keys) assert.deepStrictEqual(SessionKey.fromHex(SessionKey.toHex(key)), key)
   }))
 
-it.effect("no disk and no cluster has the number of another one, although all draw the same random numbers", () =>
+it.effect("disk IDs and cluster IDs differ even with the same random seed", () =>
   Effect.gen(function*() {
-    const draw = (who: string) => Random.withSeed(UniqueIds.generateNumber(who, 2), "2026")
-    const numbers = [yield* draw("n1"), yield* draw("n1"), yield* draw("n2")]
+    const generate = (owner: string) => Random.withSeed(UniqueIds.generateNumber(owner, 2), "2026")
+    const numbers = [yield* generate("n1"), yield* generate("n1"), yield* generate("n2")]
     assert.strictEqual(new Set(numbers).size, 3)
     assert.isTrue(numbers.every((number) => Number.isSafeInteger(number) && number >= 2))
   }))
 
-it.effect("a run can be repeated from its seed, with all that was drawn", () =>
+it.effect("generated IDs are reproducible from the seed", () =>
   Effect.gen(function*() {
     const run = Effect.gen(function*() {
       const now = 7n
@@ -38,16 +38,16 @@ it.effect("a run can be repeated from its seed, with all that was drawn", () =>
     assert.deepStrictEqual(yield* run, yield* run)
   }))
 
-it.effect("no client has a key of a node, for which members keep no replies", () =>
+it.effect("no client key has the node prefix, for which members cache no replies", () =>
   Effect.gen(function*() {
-    const draw = yield* SessionKey.clientKeyGenerator
-    const first = new Set(Array.from({ length: 5000 }, () => draw()[0]))
+    const generate = yield* SessionKey.clientKeyGenerator
+    const first = new Set(Array.from({ length: 5000 }, () => generate()[0]))
     assert.isFalse(first.has(nodeKeyPrefix))
     assert.strictEqual(first.size, 255)
   }))
 
-it.effect("two clients have different names, although they begin together and draw the same random numbers", () =>
+it.effect("two clients get different IDs even with the same start time and random seed", () =>
   Effect.gen(function*() {
-    const draw = Random.withSeed(SessionKey.generateClientId, "2026")
-    assert.notStrictEqual(yield* draw, yield* draw)
+    const generate = Random.withSeed(SessionKey.generateClientId, "2026")
+    assert.notStrictEqual(yield* generate, yield* generate)
   }))

@@ -1,4 +1,4 @@
-/** Nodes read the log in pieces of any size, and their states must not differ for that. */
+/** Tests that the state does not depend on the batch size in which a node reads the log. */
 import { assert, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import * as StateMachine from "effect-raft/StateMachine"
@@ -7,7 +7,7 @@ import { SessionStateMachine } from "../src/internal/commands/sessions/sessionSt
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { EngineClock } from "../src/internal/driver/engineClock.ts"
 
-/** A state with a change that has been due for long, once all members know of it. */
+/** A state with an overdue timed change that takes effect once all members support it. */
 const make = Effect.clockWith((clock) =>
   Effect.sync(() => {
     const done: Array<string> = []
@@ -23,7 +23,7 @@ const make = Effect.clockWith((clock) =>
       due: (agreed: ReadonlyArray<string>) => agreed.includes("due") ? 0 : Number.POSITIVE_INFINITY,
       wake: () => (done.push("change"), undefined)
     }
-    const counting = new SessionStateMachine({
+    const sessionMachine = new SessionStateMachine({
       machine,
       sessionTable: new SessionTable(),
       forwarding: { applied: () => {}, restored: () => {}, setDue: () => {}, timeAdvanced: () => {} },
@@ -32,15 +32,15 @@ const make = Effect.clockWith((clock) =>
       clock: new EngineClock(clock),
       context: Context.empty()
     })
-    const apply = (first: number, marks: ReadonlyArray<EntryMetadata>) => {
-      const { bytes, ends } = join(marks.map(rowOf))
-      return counting.apply({ first, runs: [{ start: first, term: 1 }], bytes, ends })
+    const apply = (first: number, metadata: ReadonlyArray<EntryMetadata>) => {
+      const { bytes, ends } = join(metadata.map(rowOf))
+      return sessionMachine.apply({ first, runs: [{ start: first, term: 1 }], bytes, ends })
     }
-    return { apply, counting, done }
+    return { apply, sessionMachine, done }
   })
 )
 
-it.effect("a change that members learn of comes at the same place, however many entries a node reads at once", () =>
+it.effect("a newly enabled timed change is applied at the same position for any batch size", () =>
   Effect.gen(function*() {
     const command = Uint8Array.of(1)
     const log: ReadonlyArray<EntryMetadata> = [{ time: 5, command }, { time: 5, agreed: ["due"] }, { time: 6, command }]
@@ -56,7 +56,7 @@ it.effect("a change that members learn of comes at the same place, however many 
     assert.deepStrictEqual(states, Array.from(states, () => ["command", "change", "command"]))
   }))
 
-it.effect("what members compare has the state, and all that decides which later commands count", () =>
+it.effect("the state hash covers the state and everything that determines which later commands are applied", () =>
   Effect.gen(function*() {
     const command = Uint8Array.of(1)
     const logs: ReadonlyArray<EntryMetadata> = [
@@ -65,15 +65,15 @@ it.effect("what members compare has the state, and all that decides which later 
       { command, agreed: ["lock"] },
       { command, key: Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8) }
     ]
-    const kept = yield* Effect.forEach([...logs, ...logs], (marks) =>
+    const kept = yield* Effect.forEach([...logs, ...logs], (metadata) =>
       Effect.gen(function*() {
-        const { apply, counting } = yield* make
-        yield* apply(1, [marks])
-        return [...counting.keep?.()?.bytes() ?? []].map((piece) => piece.join()).join(" ")
+        const { apply, sessionMachine } = yield* make
+        yield* apply(1, [metadata])
+        return [...sessionMachine.keep?.()?.bytes() ?? []].map((chunk) => chunk.join()).join(" ")
       }))
     assert.strictEqual(new Set(kept).size, logs.length)
 
-    const { apply, counting } = yield* make
+    const { apply, sessionMachine } = yield* make
     yield* apply(1, [{ agreed: ["something else"], command }])
-    assert.isUndefined(counting.keep?.(), "the ledger has read an entry that the state machine cannot apply")
+    assert.isUndefined(sessionMachine.keep?.(), "the session table has read an entry that the state machine cannot apply")
   }))

@@ -8,7 +8,7 @@ import { collectGarbage } from "./collectGarbage.ts"
 const key = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8)
 const command = Uint8Array.of(9)
 
-/** A member whose sessionTable has one session of a client. */
+/** A member whose session table has one client session. */
 const make = () => {
   const sent: Array<ForwardingMessage> = []
   const sessionTable = new SessionTable()
@@ -21,9 +21,9 @@ const make = () => {
     maxMessageBytes: 1000,
     maxEntriesPerMessage: 100
   })
-  const submit = (request: Partial<CommandRequest> & Pick<CommandRequest, "first">, told: Array<Outcome>) =>
-    sessions.submit({ key, session: 1, commands: [command], ...request }, (_, outcome) => told.push(outcome))
-  /** The log has this command, and the state machine applies it. */
+  const submit = (request: Partial<CommandRequest> & Pick<CommandRequest, "first">, outcomes: Array<Outcome>) =>
+    sessions.submit({ key, session: 1, commands: [command], ...request }, (_, outcome) => outcomes.push(outcome))
+  /** Simulates committing and applying this command. */
   const apply = (number: number) => {
     sessionTable.admit(number + 1, { numbered: { session: 1, number }, command })
     sessions.applied({ session: 1, number, index: 1 }, [number])
@@ -35,23 +35,23 @@ const make = () => {
 const target = { id: "n1", term: 1 }
 
 describe("a member", () => {
-  it("sends commands to the leader until it has their replies", () => {
+  it("resends commands to the leader until it has their replies", () => {
     const { apply, sent, sessions, submit } = make()
-    const told: Array<Outcome> = []
-    submit({ first: 1 }, told)
+    const outcomes: Array<Outcome> = []
+    submit({ first: 1 }, outcomes)
     for (const term of [1, 2]) {
       sessions.flush(0, { id: "n1", term })
       assert.deepInclude(sent.pop(), { _tag: "Commands", session: 1, first: 1, last: 1 })
     }
     apply(1)
-    assert.deepStrictEqual(told, [Exit.succeed(1)])
+    assert.deepStrictEqual(outcomes, [Exit.succeed(1)])
   })
 
-  it("opens a client's session, and then sends its commands at once", () => {
+  it("opens a client's session, and then sends its commands immediately", () => {
     const { sessionTable, sent, sessions, submit } = make()
     const own = Uint8Array.of(2, 2, 3, 4, 5, 6, 7, 8)
-    const told: Array<Outcome> = []
-    submit({ key: own, session: undefined, first: 1 }, told)
+    const outcomes: Array<Outcome> = []
+    submit({ key: own, session: undefined, first: 1 }, outcomes)
     sessions.flush(0, target)
     assert.deepStrictEqual(sent.splice(0), [{ _tag: "Open", key: own }])
     sessionTable.admit(2, { key: own })
@@ -60,28 +60,28 @@ describe("a member", () => {
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 2, first: 1, last: 1 })
     sessionTable.admit(3, { numbered: { session: 2, number: 1 }, command })
     sessions.applied({ session: 2, number: 1, index: 1 }, ["done"])
-    assert.deepStrictEqual(told, [Exit.succeed("done")])
+    assert.deepStrictEqual(outcomes, [Exit.succeed("done")])
   })
 
-  it("does not take a command for withdrawn that another member has sent before the session was known", () => {
+  it("does not treat a command as cancelled if another member sent it before the session was known", () => {
     const { sessionTable, sessions, submit } = make()
     const own = Uint8Array.of(2, 2, 3, 4, 5, 6, 7, 8)
-    const told: Array<Outcome> = []
-    submit({ key: own, session: undefined, first: 1, commands: [command, command] }, told)
+    const outcomes: Array<Outcome> = []
+    submit({ key: own, session: undefined, first: 1, commands: [command, command] }, outcomes)
     sessions.flush(0, target)
     sessionTable.admit(2, { key: own })
     sessionTable.admit(3, { numbered: { session: 2, number: 1 }, command })
     sessions.applied({ session: 2, number: 1, index: 1 }, ["done"])
     sessions.release(false)
     sessions.flush(1, target)
-    assert.deepStrictEqual(told, [Exit.succeed("done")])
+    assert.deepStrictEqual(outcomes, [Exit.succeed("done")])
     sessionTable.admit(4, { numbered: { session: 2, number: 2 }, command })
     sessions.applied({ session: 2, number: 2, index: 1 }, ["as well"])
     sessions.release(false)
-    assert.deepStrictEqual(told, [Exit.succeed("done"), Exit.succeed("as well")])
+    assert.deepStrictEqual(outcomes, [Exit.succeed("done"), Exit.succeed("as well")])
   })
 
-  it("tells a client that sends no command yet once when its session is open", () => {
+  it("notifies a client without commands once when its session is open", () => {
     const { sessionTable, sessions, submit } = make()
     const own = Uint8Array.of(2, 2, 3, 4, 5, 6, 7, 8)
     let opened = 0
@@ -96,7 +96,7 @@ describe("a member", () => {
     assert.strictEqual(opened, 2)
   })
 
-  it("sends commands again that the leader wants", () => {
+  it("resends commands that the leader requests", () => {
     const { sent, sessions, submit } = make()
     submit({ first: 1 }, [])
     sessions.flush(0, target)
@@ -107,13 +107,13 @@ describe("a member", () => {
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 1, first: 1, last: 1 })
   })
 
-  it("knows nothing of a session whose key a client does not have", () => {
+  it("ignores a request whose key does not match its session", () => {
     const { submit } = make()
     assert.isUndefined(submit({ key: key.toReversed(), first: 1 }, []))
     assert.isUndefined(submit({ session: 2, first: 1 }, []))
   })
 
-  it("repeats what the leader may not have heard, and rests once the leader has it", () => {
+  it("retransmits unacknowledged commands, and is idle once the leader has acknowledged them", () => {
     const { sent, sessions, submit } = make()
     submit({ first: 1 }, [])
     sessions.flush(0, target)
@@ -122,77 +122,77 @@ describe("a member", () => {
     assert.deepStrictEqual([sent.length, sessions.hasWork, sessions.deadline], [2, false, 20])
     sessions.flush(20, target)
     for (const message of sent.splice(0)) {
-      const round = message._tag === "Commands" ? message.round : assert.fail("this is no command")
+      const round = message._tag === "Commands" ? message.round : assert.fail("expected a Commands message")
       sessions.onResponse("n1", 21, { _tag: "Taken", session: 1, round, next: 3 })
     }
     for (const now of [21, 30]) sessions.flush(now, target)
     assert.deepStrictEqual([sent, sessions.deadline], [[], Number.POSITIVE_INFINITY])
   })
 
-  it("leaves out the number of an invalid command, also when the client repeats it", () => {
+  it("skips the sequence number of an invalid command, including on a retry", () => {
     const { apply, sessionTable, sent, sessions, submit } = make()
-    const told: Array<Outcome> = []
-    submit({ first: 1, commands: [undefined, command] }, told)
+    const outcomes: Array<Outcome> = []
+    submit({ first: 1, commands: [undefined, command] }, outcomes)
     sessions.flush(0, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 1, first: 1, last: 2 })
     sessionTable.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
     apply(2)
-    submit({ first: 1, commands: [undefined, command, command] }, told)
+    submit({ first: 1, commands: [undefined, command, command] }, outcomes)
     sessions.flush(0, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 1, first: 3, last: 3 })
-    assert.deepStrictEqual(told, [Exit.succeed(2), Exit.succeed(2)])
+    assert.deepStrictEqual(outcomes, [Exit.succeed(2), Exit.succeed(2)])
   })
 
-  it("says of a command that it refuses whether another member has accepted it before", () => {
-    for (const hasCounted of [true, false]) {
+  it("reports whether a command that it rejects was already accepted by another member", () => {
+    for (const wasApplied of [true, false]) {
       const { apply, sessionTable, sent, sessions, submit } = make()
-      const told: Array<Outcome> = []
-      submit({ first: 1, commands: [undefined], isInDoubt: true }, told)
+      const outcomes: Array<Outcome> = []
+      submit({ first: 1, commands: [undefined], isInDoubt: true }, outcomes)
       sessions.flush(0, target)
-      // Nothing can count under this number from then on.
+      // From then on, no command can be applied under this sequence number.
       assert.deepInclude(sent.pop(), { _tag: "Commands", first: 1, last: 1 })
-      if (hasCounted) apply(1)
+      if (wasApplied) apply(1)
       else {
         sessionTable.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
-        assert.deepStrictEqual(told, [])
+        assert.deepStrictEqual(outcomes, [])
         sessions.release(false)
       }
-      assert.match(JSON.stringify(told), hasCounted ? /"value":1/ : /Busy/)
+      assert.match(JSON.stringify(outcomes), wasApplied ? /"value":1/ : /Busy/)
     }
   })
 
-  it("says it again when the client repeats its request", () => {
+  it("reports the cancellation again when the client retries", () => {
     const { sessionTable, submit } = make()
-    const told: Array<Outcome> = []
+    const outcomes: Array<Outcome> = []
     sessionTable.admit(2, { numbered: { session: 1, number: 2 }, isCancelled: true })
-    submit({ first: 1, commands: [command, undefined], isInDoubt: true }, told)
-    assert.match(JSON.stringify(told), /Busy.*Busy/)
-    // A node that was started with a snapshot does not know it.
+    submit({ first: 1, commands: [command, undefined], isInDoubt: true }, outcomes)
+    assert.match(JSON.stringify(outcomes), /Busy.*Busy/)
+    // A node restored from a snapshot does not have that information.
     sessionTable.restore(sessionTable.save())
-    submit({ first: 1, commands: [undefined], isInDoubt: true }, told)
-    assert.isUndefined(told[2])
+    submit({ first: 1, commands: [undefined], isInDoubt: true }, outcomes)
+    assert.isUndefined(outcomes[2])
   })
 
-  it("cannot say it after a snapshot, and needs nobody to find out what it has applied itself", () => {
+  it("reports Unknown after a snapshot, but returns the replies of commands that it applied itself", () => {
     const { apply, sessionTable, sessions, submit } = make()
-    const told: Array<Outcome> = []
+    const outcomes: Array<Outcome> = []
     apply(1)
-    submit({ first: 1, commands: [undefined, undefined], isInDoubt: true }, told)
+    submit({ first: 1, commands: [undefined, undefined], isInDoubt: true }, outcomes)
     sessionTable.admit(3, { numbered: { session: 1, number: 2 }, command })
     sessions.release(true)
-    assert.match(JSON.stringify(told), /"value":1.*Unknown/)
+    assert.match(JSON.stringify(outcomes), /"value":1.*Unknown/)
   })
 
-  it("opens another session if the cluster has forgotten its own one, and loses nothing", () => {
+  it("opens a new session if its own session was evicted, and loses no command", () => {
     const { sessionTable, sent, sessions } = make()
-    const told: Array<Outcome> = []
-    const push = () => sessions.push({ payload: command, isSent: false, receiver: (exit) => told.push(exit) })
+    const outcomes: Array<Outcome> = []
+    const push = () => sessions.push({ payload: command, isSent: false, receiver: (exit) => outcomes.push(exit) })
     push()
     sessions.flush(0, target)
     sessionTable.admit(2, { numbered: { session: 1, number: 1 }, command })
     sessions.applied({ session: 1, number: 1, index: 1 }, [1])
     sessions.release(false)
-    // Meanwhile this node leads, and sends nothing. Many others send something.
+    // Meanwhile this node is the leader and forwards nothing, and many other sessions evict its session.
     sessions.flush(1, target)
     sessionTable.restore(undefined)
     sent.length = 0
@@ -204,20 +204,20 @@ describe("a member", () => {
     sessions.flush(3, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 9, first: 1 })
     sessions.applied({ session: 9, number: 1, index: 1 }, [2])
-    assert.deepStrictEqual(told, [Exit.succeed(1), Exit.succeed(2)])
+    assert.deepStrictEqual(outcomes, [Exit.succeed(1), Exit.succeed(2)])
   })
 
-  it("tells a caller that the leader has withdrawn its command", () => {
+  it("fails a command with Busy if the leader cancelled it", () => {
     const { sessionTable, sessions } = make()
-    const told: Array<Outcome> = []
-    sessions.push({ payload: command, isSent: false, receiver: (exit) => told.push(exit) })
+    const outcomes: Array<Outcome> = []
+    sessions.push({ payload: command, isSent: false, receiver: (exit) => outcomes.push(exit) })
     sessions.flush(0, target)
     sessionTable.admit(2, { numbered: { session: 1, number: 1 }, isCancelled: true })
     sessions.release(false)
-    assert.match(JSON.stringify(told), /Busy/)
+    assert.match(JSON.stringify(outcomes), /Busy/)
   })
 
-  it("answers a request whose command the client has withdrawn with a later one", () => {
+  it("fails a request whose command the client cancelled with a later request", () => {
     const { apply, sessionTable, submit } = make()
     const [early, late]: [Array<Outcome>, Array<Outcome>] = [[], []]
     submit({ first: 1 }, early)
@@ -227,38 +227,38 @@ describe("a member", () => {
     assert.deepStrictEqual([early.map((outcome) => outcome?._tag), late], [["Failure"], [Exit.succeed(3)]])
   })
 
-  it("tells clients that a snapshot has taken the place of their replies", () => {
+  it("fails requests whose replies are hidden by a snapshot", () => {
     const { sessionTable, sessions, submit } = make()
-    const told: Array<Outcome> = []
-    submit({ first: 1 }, told)
+    const outcomes: Array<Outcome> = []
+    submit({ first: 1 }, outcomes)
     sessions.flush(0, target)
     sessionTable.admit(2, { numbered: { session: 1, number: 1 }, command })
     sessions.release(true)
-    assert.deepStrictEqual(told.map((outcome) => outcome?._tag), ["Failure"])
+    assert.deepStrictEqual(outcomes.map((outcome) => outcome?._tag), ["Failure"])
   })
 
-  it("tells a client whose command has counted by way of another member", () => {
+  it("returns the reply of a command that was applied through another member", () => {
     const { apply, sent, sessions, submit } = make()
-    const told: Array<Outcome> = []
-    submit({ first: 1, commands: [command, command] }, told)
+    const outcomes: Array<Outcome> = []
+    submit({ first: 1, commands: [command, command] }, outcomes)
     apply(1)
-    assert.deepStrictEqual(told, [Exit.succeed(1)])
+    assert.deepStrictEqual(outcomes, [Exit.succeed(1)])
     sessions.flush(0, target)
     assert.deepInclude(sent.pop(), { _tag: "Commands", session: 1, first: 2, last: 2 })
   })
 
-  it("tells a client that repeats its commands the reply of each, whether it has counted before or not", () => {
+  it("returns the reply of each retried command, whether or not it was already applied", () => {
     const { apply, sessions, submit } = make()
     apply(1)
-    const told: Array<Outcome> = []
-    submit({ first: 1, commands: [command, command, command] }, told)
+    const outcomes: Array<Outcome> = []
+    submit({ first: 1, commands: [command, command, command] }, outcomes)
     sessions.flush(0, target)
     apply(2)
     apply(3)
-    assert.deepStrictEqual(told, [1, 2, 3].map(Exit.succeed))
+    assert.deepStrictEqual(outcomes, [1, 2, 3].map(Exit.succeed))
   })
 
-  it("tells each of two requests of one client its own reply", () => {
+  it("returns the matching reply to each of a client's two requests", () => {
     const { apply, sessions, submit } = make()
     const [first, second]: [Array<Outcome>, Array<Outcome>] = [[], []]
     submit({ first: 1 }, first)
@@ -269,10 +269,10 @@ describe("a member", () => {
     assert.deepStrictEqual([first, second], [[Exit.succeed(1)], [Exit.succeed(2)]])
   })
 
-  it("keeps nothing of clients that have gone", () => {
+  it("retains no memory for disconnected clients", () => {
     const { sessionTable, sessions, submit } = make()
     let newest = 1
-    const comeAndGo = (count: number): void => {
+    const churnClients = (count: number): void => {
       for (const end = newest + count; newest < end;) {
         const own = new Uint8Array(8).fill(1)
         new DataView(own.buffer).setUint32(4, ++newest)
@@ -280,74 +280,74 @@ describe("a member", () => {
         submit({ key: own, session: newest, first: 1 }, [])?.()
       }
     }
-    // The sessionTable itself is full from then on.
-    comeAndGo(maxSessions)
+    // This fills the session table, so it does not grow afterwards.
+    churnClients(maxSessions)
     collectGarbage()
     const before = process.memoryUsage().heapUsed
-    comeAndGo(10_000)
+    churnClients(10_000)
     collectGarbage()
     assert.isBelow(process.memoryUsage().heapUsed - before, 512 * 1024)
     assert.isTrue(sessions.isIdle)
   })
 
-  it("keeps no commands of a client that is alone, once it has their replies", () => {
+  it("retains no commands of a single client once it has their replies", () => {
     const { sessionTable, sessions } = make()
     let newest = 0
-    const ask = (count: number): void => {
+    const run = (count: number): void => {
       for (const end = newest + count; newest < end;) {
         const number = ++newest
-        const giveUp = sessions.submit(
+        const cancel = sessions.submit(
           { key, session: 1, first: number, commands: [new Uint8Array(1000)] },
-          () => giveUp?.()
+          () => cancel?.()
         )
         sessionTable.admit(number + 1, { numbered: { session: 1, number }, command })
         sessions.applied({ session: 1, number, index: 1 }, [number])
         assert.isTrue(sessions.isIdle)
       }
     }
-    ask(1000)
+    run(1000)
     collectGarbage()
     const before = process.memoryUsage().heapUsed
-    ask(5000)
+    run(5000)
     collectGarbage()
     assert.isBelow(process.memoryUsage().heapUsed - before, 1024 * 1024)
   })
 
-  it("does no more for a client that has gone", () => {
+  it("stops sending the commands of a disconnected client", () => {
     const { apply, sent, sessions, submit } = make()
-    const told: Array<Outcome> = []
-    submit({ first: 1 }, told)?.()
+    const outcomes: Array<Outcome> = []
+    submit({ first: 1 }, outcomes)?.()
     sessions.flush(0, { id: "n1", term: 1 })
     assert.deepStrictEqual(sent, [])
 
-    const giveUp = submit({ first: 1 }, told)
+    const cancel = submit({ first: 1 }, outcomes)
     sessions.flush(0, { id: "n1", term: 1 })
     assert.strictEqual(sessions.deadline, 20)
-    giveUp?.()
+    cancel?.()
     apply(1)
-    assert.deepStrictEqual(told, [])
+    assert.deepStrictEqual(outcomes, [])
     sessions.flush(20, { id: "n1", term: 1 })
     assert.strictEqual(sessions.deadline, Number.POSITIVE_INFINITY)
   })
 
-  it("is woken no more for a client that has gone", () => {
+  it("clears its retransmit deadline when a client disconnects", () => {
     const { sessions, submit } = make()
-    const giveUp = submit({ first: 1 }, [])
+    const cancel = submit({ first: 1 }, [])
     sessions.flush(0, { id: "n1", term: 1 })
     assert.strictEqual(sessions.deadline, 20)
-    giveUp?.()
+    cancel?.()
     assert.strictEqual(sessions.deadline, Number.POSITIVE_INFINITY)
   })
 
-  it("has the newest replies for clients that repeat their commands", () => {
+  it("caches the latest replies for clients that retry", () => {
     const { apply, submit } = make()
     for (let number = 1; number <= 600; number++) apply(number)
-    const told: Array<Outcome> = []
-    for (const first of [1, 280, 345, 600]) submit({ first }, told)
-    assert.deepStrictEqual(told, [undefined, undefined, Exit.succeed(345), Exit.succeed(600)])
+    const outcomes: Array<Outcome> = []
+    for (const first of [1, 280, 345, 600]) submit({ first }, outcomes)
+    assert.deepStrictEqual(outcomes, [undefined, undefined, Exit.succeed(345), Exit.succeed(600)])
   })
 
-  it("keeps no more than 64 MiB of replies, and first lets go of those of clients that are gone", () => {
+  it("caches at most 64 MiB of replies, and evicts those of inactive clients first", () => {
     const { sessionTable, sessions, submit } = make()
     const report = "x".repeat(1024 * 1024)
     const keyOf = (client: number) => Uint8Array.of(1, 0, 0, 0, 0, 0, 0, client)
@@ -356,31 +356,31 @@ describe("a member", () => {
       sessionTable.admit(100 + client, { numbered: { session: client, number: 1 }, command })
       sessions.applied({ session: client, number: 1, index: 1 }, [report])
     }
-    const told: Array<Outcome> = []
-    for (const client of [2, 8, 9, 71]) submit({ key: keyOf(client), session: client, first: 1 }, told)
-    assert.deepStrictEqual(told, [undefined, undefined, Exit.succeed(report), Exit.succeed(report)])
+    const outcomes: Array<Outcome> = []
+    for (const client of [2, 8, 9, 71]) submit({ key: keyOf(client), session: client, first: 1 }, outcomes)
+    assert.deepStrictEqual(outcomes, [undefined, undefined, Exit.succeed(report), Exit.succeed(report)])
   })
 
-  it("lets go of the replies that a client has", () => {
+  it("evicts the replies that a client has acknowledged", () => {
     const { apply, submit } = make()
     for (const number of [1, 2, 3]) apply(number)
-    const told: Array<Outcome> = []
-    for (const first of [2, 1, 3]) submit({ first }, told)
-    assert.deepStrictEqual(told, [Exit.succeed(2), undefined, Exit.succeed(3)])
+    const outcomes: Array<Outcome> = []
+    for (const first of [2, 1, 3]) submit({ first }, outcomes)
+    assert.deepStrictEqual(outcomes, [Exit.succeed(2), undefined, Exit.succeed(3)])
   })
 
-  it("keeps no replies of nodes, for no other member is asked for them", () => {
+  it("caches no replies for nodes, because a node never retries through another member", () => {
     const { sessionTable, sessions, submit } = make()
     const node = Uint8Array.of(0, 2, 3, 4, 5, 6, 7, 8)
     sessionTable.admit(2, { key: node })
     sessionTable.admit(3, { numbered: { session: 2, number: 1 }, command })
     sessions.applied({ session: 2, number: 1, index: 1 }, [1])
-    const told: Array<Outcome> = []
-    submit({ key: node, session: 2, first: 1 }, told)
-    assert.deepStrictEqual(told, [undefined])
+    const outcomes: Array<Outcome> = []
+    submit({ key: node, session: 2, first: 1 }, outcomes)
+    assert.deepStrictEqual(outcomes, [undefined])
   })
 
-  it("keeps a bounded number of replies of all clients together", () => {
+  it("caches a bounded number of replies across all clients", () => {
     const sessionTable = new SessionTable()
     const options = {
       sessionTable,
@@ -402,10 +402,10 @@ describe("a member", () => {
       if (client === 50) apply(2, 201)
     }
     const replyOf = (client: number) => {
-      const told: Array<Outcome> = []
+      const outcomes: Array<Outcome> = []
       const batch = { key: keyOf(client), session: client, first: 200, commands: [command] }
-      sessions.submit(batch, (_, outcome) => told.push(outcome))?.()
-      return told[0]
+      sessions.submit(batch, (_, outcome) => outcomes.push(outcome))?.()
+      return outcomes[0]
     }
     const expected = [undefined, Exit.succeed(200), undefined, Exit.succeed(200), Exit.succeed(200)]
     assert.deepStrictEqual([1, 2, 19, 20, 100].map(replyOf), expected)

@@ -3,24 +3,24 @@ import { weightOf } from "../src/internal/primitives/sizeEstimate.ts"
 
 const text = "x".repeat(1000)
 
-describe("the weight of a reply", () => {
+describe("the size estimate of a reply", () => {
   const cases: ReadonlyArray<readonly [string, unknown, number]> = [
-    ["counts the letters of a text", text, 1000],
-    ["counts the texts in a list", Array.from({ length: 50 }, () => text), 50_000],
-    ["counts the texts in a struct", { name: text, note: text, reason: null }, 2000],
+    ["counts the characters of a string", text, 1000],
+    ["counts the strings in an array", Array.from({ length: 50 }, () => text), 50_000],
+    ["counts the strings in a struct", { name: text, note: text, reason: null }, 2000],
     ["counts bytes", new Uint8Array(5000), 5000],
     ["counts the bytes of a buffer", new ArrayBuffer(5000), 5000],
-    ["counts what lies deeper", { rows: new Map([["a", { text }], ["b", { text }]]), tags: new Set([text]) }, 3000],
-    ["is right for more objects than it looks at", Array.from({ length: 20_000 }, () => ({ text })), 20_000_000]
+    ["counts nested values", { rows: new Map([["a", { text }], ["b", { text }]]), tags: new Set([text]) }, 3000],
+    ["is accurate for more objects than it samples", Array.from({ length: 20_000 }, () => ({ text })), 20_000_000]
   ]
-  for (const [name, value, least] of cases) {
+  for (const [name, value, minimum] of cases) {
     it(`${name}`, () => {
-      assert.isAtLeast(weightOf(value), least)
-      assert.isAtMost(weightOf(value), 1.2 * least + 500)
+      assert.isAtLeast(weightOf(value), minimum)
+      assert.isAtMost(weightOf(value), 1.2 * minimum + 500)
     })
   }
 
-  it("of anything else is small, and no value is a mistake", () => {
+  it("is small for other values, and never throws", () => {
     const ring: Array<unknown> = []
     ring.push(ring, ring)
     const thrower = {

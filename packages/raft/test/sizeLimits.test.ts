@@ -3,7 +3,7 @@ import { Effect, Logger } from "effect"
 import { fit } from "../src/internal/lifecycle/sizeLimits.ts"
 import { defaults } from "../src/RaftConfig.ts"
 
-it.effect("a node keeps to what its transport and its storage carry, and says whose limit is lower", () => {
+it.effect("a node lowers its limits to those of its transport and storage, and logs which one is lower", () => {
   const lines: Array<string> = []
   const logger = Logger.make(({ message }) => void lines.push(String(message)))
   return Effect.gen(function*() {
@@ -17,7 +17,7 @@ it.effect("a node keeps to what its transport and its storage carry, and says wh
     assert.deepStrictEqual(yield* fitted(2000, 3000), [2000, 1000, 50, 2000])
     assert.deepStrictEqual(yield* fitted(4000, 2000), [2000, 1000, 50, 4000])
     assert.deepStrictEqual(yield* fitted(0, 1000), [1, 1, 1, 1])
-    const whose = lines.map((line) => /that is the (transport's limit|storage's limit)/.exec(line)?.[1])
-    assert.deepStrictEqual(whose, ["transport's limit", "storage's limit", "transport's limit"])
+    const sources = lines.map((line) => /that is the (transport's limit|storage's limit)/.exec(line)?.[1])
+    assert.deepStrictEqual(sources, ["transport's limit", "storage's limit", "transport's limit"])
   }).pipe(Effect.provide(Logger.layer([logger])))
 })

@@ -1,11 +1,11 @@
-/** Tests a node with a slow disk, while a majority of the others has the entries on disk. */
+/** Tests a node with a slow disk while a quorum of other nodes has the entries on disk. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit } from "effect"
 import * as TestNodes from "./TestNodes.ts"
 
 const { bytes, elapse, seeded } = TestNodes
 
-/** Nodes and how long the disk of each takes for a batch, in milliseconds. */
+/** Starts nodes with a configurable write latency per batch, in milliseconds. */
 const start = Effect.fnUntraced(function*(config: TestNodes.Options["config"] = {}) {
   const delays = new Map<string, number>()
   const nodes = yield* TestNodes.make({
@@ -20,7 +20,7 @@ const start = Effect.fnUntraced(function*(config: TestNodes.Options["config"] = 
 })
 
 describe("a leader with a slow disk", () => {
-  it.effect("answers when a majority has the entry, before its own disk has it", () =>
+  it.effect("responds once a quorum has the entry, before its own disk has it", () =>
     seeded(Effect.gen(function*() {
       const { delays, leader } = yield* start()
       delays.set(leader.id, 400)
@@ -33,12 +33,12 @@ describe("a leader with a slow disk", () => {
       yield* elapse(Effect.void, 1000)
     })))
 
-  it.effect("does not answer for entries that no other disk has", () =>
+  it.effect("waits for its own disk if the quorum depends on it", () =>
     seeded(Effect.gen(function*() {
       const { delays, leader, nodes } = yield* start()
-      const silent = nodes.running().find(({ id }) => id !== leader.id)
+      const stopped = nodes.running().find(({ id }) => id !== leader.id)
       delays.set(leader.id, 200)
-      if (silent !== undefined) yield* nodes.stop(silent.id)
+      if (stopped !== undefined) yield* nodes.stop(stopped.id)
 
       const waiting = yield* Effect.forkChild(leader.raft.propose(bytes("a")), { startImmediately: true })
       yield* elapse(Effect.void, 100)
@@ -48,16 +48,16 @@ describe("a leader with a slow disk", () => {
     })))
 })
 
-describe("a node that applies entries of which only some are on its disk", () => {
-  it.effect("reads those from the disk, and the others from memory", () =>
+describe("a node that applies entries that are only partly on its disk", () => {
+  it.effect("reads the durable entries from disk and the others from memory", () =>
     seeded(Effect.gen(function*() {
       const { delays, leader, nodes } = yield* start({
         maxTailBytes: 4096,
         maxMessageBytes: 1024,
         maxCommandBytes: 1024
       })
-      const slow = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is nobody else")
-      const commands = Array.from({ length: 60 }, (_, place) => String(place).padEnd(500, "-"))
+      const slow = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is no other node")
+      const commands = Array.from({ length: 60 }, (_, i) => String(i).padEnd(500, "-"))
       delays.set(slow.id, 30)
 
       for (const command of commands) yield* elapse(leader.raft.propose(bytes(command)), 10)
@@ -66,7 +66,7 @@ describe("a node that applies entries of which only some are on its disk", () =>
       assert.deepStrictEqual(slow.applied, commands)
     })))
 
-  it.effect("takes no more of them than fit into its memory until its disk has caught up", () =>
+  it.effect("accepts only as many entries as fit into its log cache until its disk has caught up", () =>
     seeded(Effect.gen(function*() {
       let slow = ""
       let largest = 0
@@ -82,7 +82,7 @@ describe("a node that applies entries of which only some are on its disk", () =>
         })
       })
       const leader = yield* nodes.awaitLeader
-      const { applied, id } = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is nobody else")
+      const { applied, id } = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is no other node")
       slow = id
       for (let count = 0; count < 60; count++) yield* elapse(leader.raft.propose(bytes("-".repeat(500))), 2)
       yield* elapse(Effect.void, 1000)
@@ -94,11 +94,11 @@ describe("a node that applies entries of which only some are on its disk", () =>
       assert.lengthOf(applied, 60)
     })))
 
-  it.effect("takes more of them once its disk has caught up", () =>
+  it.effect("accepts more entries once its disk has caught up", () =>
     seeded(Effect.gen(function*() {
       const delays = new Map<string, number>()
       const nodes = yield* TestNodes.make({
-        // Nothing else wakes the node then.
+        // With these timeouts, nothing else wakes the node.
         config: {
           maxDiskStall: 60_000,
           heartbeatInterval: 10_000,
@@ -114,16 +114,16 @@ describe("a node that applies entries of which only some are on its disk", () =>
       })
       yield* elapse(Effect.void, 45_000)
       const leader = yield* nodes.awaitLeader
-      const [slow, silent] = nodes.running().filter(({ id }) => id !== leader.id)
-      if (slow === undefined || silent === undefined) return assert.fail("there is nobody else")
+      const [slow, stopped] = nodes.running().filter(({ id }) => id !== leader.id)
+      if (slow === undefined || stopped === undefined) return assert.fail("there is no other node")
       delays.set(slow.id, 500)
       for (let count = 0; count < 6; count++) yield* TestNodes.result(leader.raft.propose("-".repeat(500)))
       yield* elapse(Effect.void, 2000)
       delays.clear()
 
-      yield* nodes.stop(silent.id)
-      const asked = yield* Effect.forkChild(leader.raft.propose("a"), { startImmediately: true })
-      for (let turn = 0; turn < 10; turn++) yield* elapse(Effect.void, 10)
-      assert.deepStrictEqual(asked.pollUnsafe(), Exit.succeed(7))
+      yield* nodes.stop(stopped.id)
+      const pending = yield* Effect.forkChild(leader.raft.propose("a"), { startImmediately: true })
+      for (let iteration = 0; iteration < 10; iteration++) yield* elapse(Effect.void, 10)
+      assert.deepStrictEqual(pending.pollUnsafe(), Exit.succeed(7))
     })))
 })

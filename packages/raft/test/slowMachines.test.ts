@@ -1,6 +1,4 @@
-/**
- * Tests a state machine that is slow. Reads wait for it, and a snapshot contains its state at one entry.
- */
+/** Tests a slow state machine. Reads wait for it, and a snapshot contains its state at one index. */
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Exit, Option } from "effect"
 import type { StateMachine } from "effect-raft/StateMachine"
@@ -11,20 +9,20 @@ const { bytes, elapse, result, seeded, until } = TestNodes
 
 type Machine = StateMachine["Service"]
 
-/** How long a command and a query take on each node, in milliseconds. */
-interface Pace {
+/** The latency of a command and of a query on one node, in milliseconds. */
+interface Latency {
   readonly apply?: number
   readonly read?: number
 }
 
-const paced = (paces: Map<string, Pace>) => (id: string, machine: Machine): Machine => ({
+const withLatency = (latencies: Map<string, Latency>) => (id: string, machine: Machine): Machine => ({
   ...machine,
   apply: (commands) =>
-    Effect.flatMap(Effect.sleep((paces.get(id)?.apply ?? 0) * commands.length), () => machine.apply(commands)),
-  read: (query, applied) => Effect.andThen(Effect.sleep(paces.get(id)?.read ?? 0), machine.read(query, applied))
+    Effect.flatMap(Effect.sleep((latencies.get(id)?.apply ?? 0) * commands.length), () => machine.apply(commands)),
+  read: (query, applied) => Effect.andThen(Effect.sleep(latencies.get(id)?.read ?? 0), machine.read(query, applied))
 })
 
-/** Runs the effect with a clock that `work` moves on, as a computation does that holds up the process. */
+/** Runs the effect with a clock that `work` advances, like a computation that blocks the event loop. */
 const withWork = <A, E, R>(body: (work: (millis: number) => void) => Effect.Effect<A, E, R>) =>
   TestClock.testClockWith((clock) => {
     let worked = 0
@@ -37,18 +35,18 @@ const withWork = <A, E, R>(body: (work: (millis: number) => void) => Effect.Effe
   })
 
 const start = Effect.fnUntraced(function*(config: TestNodes.Options["config"] = {}) {
-  const paces = new Map<string, Pace>()
-  const nodes = yield* TestNodes.make({ config, machine: paced(paces) })
+  const latencies = new Map<string, Latency>()
+  const nodes = yield* TestNodes.make({ config, machine: withLatency(latencies) })
   const leader = yield* nodes.awaitLeader
-  const other = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is nobody else")
-  return { leader, nodes, other, paces }
+  const other = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is no other node")
+  return { leader, nodes, other, latencies }
 })
 
 describe("a slow state machine", () => {
-  it.effect("answers a read with all writes that were acknowledged on other nodes", () =>
+  it.effect("serves a read with all writes that were acknowledged on other nodes", () =>
     seeded(Effect.gen(function*() {
-      const { leader, other, paces } = yield* start()
-      paces.set(other.id, { apply: 300 })
+      const { leader, other, latencies } = yield* start()
+      latencies.set(other.id, { apply: 300 })
       assert.isTrue(Exit.isSuccess(yield* result(leader.raft.propose(bytes("a")))))
       assert.deepStrictEqual(other.applied, [])
 
@@ -57,21 +55,21 @@ describe("a slow state machine", () => {
       assert.deepStrictEqual(read, Exit.succeed(1))
     })))
 
-  it.effect("gets further entries as soon as it has room for them", () =>
+  it.effect("receives more entries as soon as it has capacity", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ ids: ["n1"], config: { maxEntriesApplying: 1 } })
       const { applied, raft } = yield* nodes.awaitLeader
-      const commands = Array.from({ length: 20 }, (_, place) => `${place}`)
+      const commands = Array.from({ length: 20 }, (_, i) => `${i}`)
 
       yield* elapse(Effect.all(commands.map((each) => raft.propose(bytes(each))), { concurrency: "unbounded" }), 1)
 
       assert.deepStrictEqual(applied, commands)
     })))
 
-  it.effect("gets as many entries at a time as it can apply quickly, even when a node applies its log again", () =>
+  it.effect("receives batches that it can apply quickly, even during log replay", () =>
     seeded(Effect.gen(function*() {
       const sizes: Array<number> = []
-      let pace = 0
+      let latency = 0
       const nodes = yield* TestNodes.make({
         ids: ["n1"],
         config: { maxTailBytes: 1000 },
@@ -79,16 +77,16 @@ describe("a slow state machine", () => {
           ...machine,
           apply: (commands) => {
             sizes.push(commands.length)
-            return Effect.andThen(Effect.sleep(pace * commands.length), machine.apply(commands))
+            return Effect.andThen(Effect.sleep(latency * commands.length), machine.apply(commands))
           }
         })
       })
-      const words = Array.from({ length: 1000 }, (_, place) => `word ${place}`)
+      const words = Array.from({ length: 1000 }, (_, i) => `word ${i}`)
       const { raft } = yield* nodes.awaitLeader
       yield* result(Effect.all(words.map((word) => raft.propose(bytes(word))), { concurrency: "unbounded" }))
 
       sizes.length = 0
-      pace = 3
+      latency = 3
       yield* nodes.stop("n1")
       yield* nodes.start("n1")
       yield* until(
@@ -99,26 +97,26 @@ describe("a slow state machine", () => {
       assert.isAtMost(Math.max(...sizes), 10)
     })))
 
-  it.effect("lets others run after a few milliseconds, however quickly it applies each piece of a long log", () =>
+  it.effect("yields every few milliseconds during a long replay, however fast each batch is", () =>
     seeded(withWork(Effect.fnUntraced(function*(work) {
-      let inOneTurn = 0
+      let sinceYield = 0
       let longest = 0
       const nodes = yield* TestNodes.make({
         ids: ["n1"],
         onApply: () => {
           work(0.1)
-          inOneTurn += 0.1
-          longest = Math.max(longest, inOneTurn)
+          sinceYield += 0.1
+          longest = Math.max(longest, sinceYield)
         }
       })
-      const words = Array.from({ length: 3000 }, (_, place) => `word ${place}`)
+      const words = Array.from({ length: 3000 }, (_, i) => `word ${i}`)
       const { raft } = yield* nodes.awaitLeader
       yield* result(Effect.all(words.map((word) => raft.propose(bytes(word))), { concurrency: "unbounded" }))
       yield* nodes.stop("n1")
 
-      const nextTurn = Effect.andThen(Effect.yieldNow, Effect.sync(() => void (inOneTurn = 0)))
-      yield* Effect.forkChild(Effect.forever(nextTurn))
-      inOneTurn = 0
+      const resetOnYield = Effect.andThen(Effect.yieldNow, Effect.sync(() => void (sinceYield = 0)))
+      yield* Effect.forkChild(Effect.forever(resetOnYield))
+      sinceYield = 0
       longest = 0
       yield* nodes.start("n1")
       yield* until(
@@ -129,10 +127,10 @@ describe("a slow state machine", () => {
       assert.isAtMost(longest, 10)
     }))))
 
-  it.effect("is only as fresh as the last entry that it has applied", () =>
+  it.effect("is only as up to date as its last applied entry", () =>
     seeded(Effect.gen(function*() {
-      const { leader, other, paces } = yield* start()
-      paces.set(other.id, { apply: 2000 })
+      const { leader, other, latencies } = yield* start()
+      latencies.set(other.id, { apply: 2000 })
       yield* TestClock.adjust(500)
       const stale = { consistency: "stale", maxAge: 400 } as const
       assert.deepStrictEqual(
@@ -150,13 +148,13 @@ describe("a slow state machine", () => {
       assert.deepStrictEqual(again, Exit.succeed(1))
     })))
 
-  it.effect("does not answer a read by lease after the lease has ended", () =>
+  it.effect("does not serve a lease read after the lease has expired", () =>
     seeded(Effect.gen(function*() {
-      const { leader, nodes, paces } = yield* start()
+      const { leader, nodes, latencies } = yield* start()
       yield* TestClock.adjust(500)
       const prompt = yield* elapse(leader.raft.read("count", { consistency: "lease" }), 1)
       assert.deepStrictEqual(prompt, Exit.succeed(0))
-      paces.set(leader.id, { read: 700 })
+      latencies.set(leader.id, { read: 700 })
       yield* nodes.network.isolate(leader.id)
 
       const read = yield* elapse(Effect.exit(leader.raft.read("count", { consistency: "lease" })), 20_000)
@@ -164,11 +162,11 @@ describe("a slow state machine", () => {
       assert.isTrue(Exit.isSuccess(read) && Exit.isFailure(read.value), JSON.stringify(read))
     })))
 
-  it.effect("is saved as it was at the entry of the snapshot, whatever it applies meanwhile", () =>
+  it.effect("is snapshotted at the snapshot's index, whatever it applies meanwhile", () =>
     seeded(Effect.gen(function*() {
-      const { leader, nodes, paces } = yield* start({ snapshotEntries: 10, entriesKept: 2 })
-      for (const id of ["n1", "n2", "n3"]) paces.set(id, { apply: 20 })
-      const words = Array.from({ length: 57 }, (_, place) => `word ${place}`)
+      const { leader, nodes, latencies } = yield* start({ snapshotEntries: 10, entriesKept: 2 })
+      for (const id of ["n1", "n2", "n3"]) latencies.set(id, { apply: 20 })
+      const words = Array.from({ length: 57 }, (_, i) => `word ${i}`)
       const all = Effect.forEach(words, (word) => leader.raft.propose(bytes(word)), { concurrency: "unbounded" })
       assert.isTrue(Exit.isSuccess(yield* result(all)))
       yield* TestClock.adjust(5000)
@@ -176,8 +174,8 @@ describe("a slow state machine", () => {
 
       for (const id of ["n1", "n2", "n3"]) yield* nodes.start(id)
       yield* until(Effect.sync(() => {
-        const isThere = nodes.running().every(({ applied }) => applied.length >= words.length)
-        return isThere ? Option.some(true) : Option.none()
+        const isCaughtUp = nodes.running().every(({ applied }) => applied.length >= words.length)
+        return isCaughtUp ? Option.some(true) : Option.none()
       }))
 
       for (const { applied, disk } of nodes.running()) {
@@ -186,14 +184,14 @@ describe("a slow state machine", () => {
       }
     })))
 
-  it.effect("is named in a warning, which says if it has held up its node", () =>
+  it.effect("is reported in a warning that states whether it blocked the event loop", () =>
     seeded(withWork(Effect.fnUntraced(function*(work) {
-      let isApart = false
+      let isAsync = false
       const machine = (_id: string, machine: Machine): Machine => ({
         ...machine,
         apply: (commands) => {
-          if (!isApart) work(1000)
-          return Effect.andThen(isApart ? Effect.sleep(3000) : Effect.void, machine.apply(commands))
+          if (!isAsync) work(1000)
+          return Effect.andThen(isAsync ? Effect.sleep(3000) : Effect.void, machine.apply(commands))
         }
       })
       const nodes = yield* TestNodes.make({ machine, config: { requestTimeout: 20_000 } })
@@ -203,13 +201,13 @@ describe("a slow state machine", () => {
         return (yield* raft.explain()).reasons.at(-1) ?? ""
       })
       assert.match(yield* warningAfter("a"), /entry \d+ took \d+ ms and blocked the event loop$/)
-      isApart = true
+      isAsync = true
       assert.match(yield* warningAfter("b"), /entry \d+ took 3\d\d\d ms$/)
     }))))
 
-  it.effect("is not said to hold up a lone node, which makes no turns while it waits", () =>
+  it.effect("is not reported as blocking a single node, whose loop is idle while it waits", () =>
     seeded(Effect.gen(function*() {
-      const machine = paced(new Map([["n1", { apply: 3000 }]]))
+      const machine = withLatency(new Map([["n1", { apply: 3000 }]]))
       const nodes = yield* TestNodes.make({ ids: ["n1"], machine, config: { requestTimeout: 20_000 } })
       const { raft } = yield* nodes.awaitLeader
       yield* result(raft.propose(bytes("a")))

@@ -1,4 +1,4 @@
-/** An operator copies the snapshot of a node, in virtual time. */
+/** Tests an operator downloading a node's snapshot, in virtual time. */
 import { assert, describe, it } from "@effect/vitest"
 import { Duration, Effect, Exit, Fiber, Schema, Stream } from "effect"
 import { Membership } from "effect-raft/engine"
@@ -10,9 +10,9 @@ import { download } from "../src/internal/remote/operator/snapshotDownload.ts"
 import { readSnapshot } from "../src/internal/remote/protocol/operatorApi.ts"
 import * as TestNodes from "./TestNodes.ts"
 
-const result = <A, E>(asked: Effect.Effect<A, E>) => Effect.flatten(TestNodes.result(asked))
+const result = <A, E>(effect: Effect.Effect<A, E>) => Effect.flatten(TestNodes.result(effect))
 
-/** One node whose snapshots have several pieces, and an operator. */
+/** Starts one node whose snapshot has several chunks, and an operator. */
 const start = Effect.gen(function*() {
   const nodes = yield* TestNodes.make({ ids: ["n1"] })
   const { raft } = yield* nodes.awaitLeader
@@ -27,10 +27,10 @@ const start = Effect.gen(function*() {
   return { node: operator.node("n1"), nodes, raft }
 })
 
-const text = (pieces: Iterable<Uint8Array>): string => Buffer.concat([...pieces]).toString()
+const text = (chunks: Iterable<Uint8Array>): string => Buffer.concat([...chunks]).toString()
 
-describe("an operator who copies a snapshot", () => {
-  it.effect("gets all of it, and a snapshot that is asked for meanwhile waits", () =>
+describe("an operator that downloads a snapshot", () => {
+  it.effect("receives all of it, and delays a snapshot that is requested meanwhile", () =>
     TestNodes.seeded(Effect.gen(function*() {
       const { node, nodes, raft } = yield* start
       const before = text(nodes.get("n1").disk.snapshot)
@@ -50,7 +50,7 @@ describe("an operator who copies a snapshot", () => {
       assert.isAbove(yield* result(Fiber.join(taking)), snapshot.index)
     })))
 
-  it.effect("is forgotten when it asks for no more, and then told that the snapshot is gone", () =>
+  it.effect("times out if it stops reading, and then gets an error that the snapshot was replaced", () =>
     TestNodes.seeded(Effect.gen(function*() {
       const { node, raft } = yield* start
       const { bytes } = yield* result(node.readSnapshot)
@@ -64,24 +64,26 @@ describe("an operator who copies a snapshot", () => {
     })))
 })
 
-describe("a copy of a snapshot", () => {
+describe("a snapshot download", () => {
   const snapshotOf = (size: number) => ({ index: 5, term: 1, membership: Membership.none, size, checksum: 0 })
 
-  /** A node that has a snapshot of `size` bytes, and sends `most` bytes of it at once, after 100 milliseconds. */
-  const copy = Effect.fnUntraced(function*(size: number, most: (offset: number) => number) {
+  /**
+   * Downloads `size` bytes from a node that sends at most `maxBytes` per response, with a latency of 100 milliseconds.
+   */
+  const copy = Effect.fnUntraced(function*(size: number, maxBytes: (offset: number) => number) {
     const ask: Remote["ask"] = (operation, payload) => {
-      const { length, offset } = Schema.decodeUnknownSync(wanted)(payload)
-      const bytes = new Uint8Array(Math.min(length, size - offset, most(offset))).fill(offset)
-      const piece = Schema.encodeSync(readSnapshot.success)({ snapshot: snapshotOf(size), bytes })
-      return Effect.delay(Effect.orDie(Schema.decodeUnknownEffect(operation.success)(piece)), 100)
+      const { length, offset } = Schema.decodeUnknownSync(ChunkRequest)(payload)
+      const bytes = new Uint8Array(Math.min(length, size - offset, maxBytes(offset))).fill(offset)
+      const chunk = Schema.encodeSync(readSnapshot.success)({ snapshot: snapshotOf(size), bytes })
+      return Effect.delay(Effect.orDie(Schema.decodeUnknownEffect(operation.success)(chunk)), 100)
     }
     const copying = Effect.flatMap(download({ ask }, "n1"), ({ bytes }) => Stream.runCollect(bytes))
     const [time, exit] = yield* result(Effect.timed(Effect.exit(copying)))
     return { time: Duration.toMillis(time), exit }
   })
-  const wanted = Schema.Struct({ offset: Schema.Int, length: Schema.Int })
+  const ChunkRequest = Schema.Struct({ offset: Schema.Int, length: Schema.Int })
 
-  it.effect("asks for some pieces ahead, and gets them in order", () =>
+  it.effect("prefetches chunks, and emits them in order", () =>
     Effect.gen(function*() {
       const { exit, time } = yield* copy(85, () => 10)
       const expected = [0, 10, 20, 30, 40, 50, 60, 70].map((offset) => new Uint8Array(10).fill(offset))
@@ -89,12 +91,12 @@ describe("a copy of a snapshot", () => {
       assert.isBelow(time, 500)
     }))
 
-  it.effect("is whole, or fails", () =>
+  it.effect("either is complete or fails", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual((yield* copy(0, () => 10)).exit, Exit.succeed([]))
       assert.deepStrictEqual((yield* copy(10, () => 10)).exit, Exit.succeed([new Uint8Array(10)]))
-      for (const most of [(offset: number) => offset === 20 ? 9 : 10, () => 0]) {
-        assert.include(String((yield* copy(85, most)).exit), "it sent only part of its snapshot")
+      for (const maxBytes of [(offset: number) => offset === 20 ? 9 : 10, () => 0]) {
+        assert.include(String((yield* copy(85, maxBytes)).exit), "it sent only part of its snapshot")
       }
     }))
 })

@@ -7,33 +7,33 @@ import { Chance } from "./Chance.ts"
 const byKey = ([one]: readonly [number, unknown], [other]: readonly [number, unknown]) => one - other
 
 describe("a sorted map", () => {
-  it("has what was set and not removed, in the order of the keys", () => {
-    const chance = new Chance(11)
-    const known = new Map<number, number>()
+  it("contains the entries that were set and not removed, in key order", () => {
+    const random = new Chance(11)
+    const model = new Map<number, number>()
     let map = SortedMap.empty<number, number>()
-    for (let turn = 0; turn < 8000; turn++) {
-      // It grows in the first half, and shrinks in the second one.
-      const key = chance.between(0, 1200)
-      if (chance.between(0, 10) < (turn < 4000 ? 8 : 2)) {
-        map = SortedMap.set(map, key, turn)
-        known.set(key, turn)
+    for (let iteration = 0; iteration < 8000; iteration++) {
+      // The map grows in the first half of the run, and shrinks in the second half.
+      const key = random.between(0, 1200)
+      if (random.between(0, 10) < (iteration < 4000 ? 8 : 2)) {
+        map = SortedMap.set(map, key, iteration)
+        model.set(key, iteration)
       } else {
         map = SortedMap.remove(map, key)
-        known.delete(key)
+        model.delete(key)
       }
-      if (turn % 500 !== 0) continue
-      const sorted = [...known].sort(byKey)
+      if (iteration % 500 !== 0) continue
+      const sorted = [...model].sort(byKey)
       assert.deepStrictEqual([...map], sorted)
       assert.strictEqual(map.size, sorted.length)
       assert.deepStrictEqual(SortedMap.first(map), Option.fromUndefinedOr(sorted[0]))
       assert.deepStrictEqual(SortedMap.last(map), Option.fromUndefinedOr(sorted.at(-1)))
-      const [from, to] = [chance.between(0, 1200), chance.between(0, 1200)]
+      const [from, to] = [random.between(0, 1200), random.between(0, 1200)]
       const within = sorted.filter(([each]) => each >= from && each < to)
       assert.deepStrictEqual([...SortedMap.range(map, { from, to })], within)
       assert.deepStrictEqual([...SortedMap.range(map, { from, to, isBackwards: true })], within.toReversed())
       assert.strictEqual(SortedMap.countBefore(map, from), sorted.filter(([each]) => each < from).length)
-      assert.deepStrictEqual(SortedMap.get(map, from), Option.fromUndefinedOr(known.get(from)))
-      assert.strictEqual(SortedMap.has(map, from), known.has(from))
+      assert.deepStrictEqual(SortedMap.get(map, from), Option.fromUndefinedOr(model.get(from)))
+      assert.strictEqual(SortedMap.has(map, from), model.has(from))
     }
   })
 
@@ -50,7 +50,7 @@ describe("a sorted map", () => {
     }
   })
 
-  it("sorts arrays by their members, and texts by their code units", () => {
+  it("sorts arrays by their elements, and strings by their code units", () => {
     const times = SortedMap.make([[2, "a"], 1], [[1, "b"], 2], [[1, "a"], 3], [[10, ""], 4])
     assert.deepStrictEqual([...times].map(([, value]) => value), [3, 2, 1, 4])
     assert.deepStrictEqual([...SortedMap.range(times, { from: [1, "b"], to: [10] })].map(([, value]) => value), [2, 1])
@@ -60,7 +60,7 @@ describe("a sorted map", () => {
     assert.deepStrictEqual([...SortedMap.set(mixed, Number.NaN, 6)].map(([, value]) => value), [3, 2, 6, 4, 1])
   })
 
-  it("equals another one with the same entries, however it was made", () => {
+  it("equals another map with the same entries, however it was built", () => {
     const entries = Array.from({ length: 1000 }, (_, key) => [key, { key }] as const)
     const one = SortedMap.fromIterable(entries)
     const other = SortedMap.remove(SortedMap.fromIterable([...entries, [1000, { key: 0 }] as const].reverse()), 1000)
@@ -82,22 +82,22 @@ describe("a sorted map", () => {
     assert.throws(() => Schema.decodeUnknownSync(schema)([[["a", 1], "1970-01-01T00:00:00.000Z"]]))
   })
 
-  it("shows which of its entries are new, and looks at few others", () => {
-    const chance = new Chance(5)
+  it("reports its new entries without visiting many others", () => {
+    const random = new Chance(5)
     let map = SortedMap.empty<number, number>()
-    for (let turn = 0; turn < 2000; turn++) {
+    for (let iteration = 0; iteration < 2000; iteration++) {
       const changed = new Map<number, number>()
       let next = map
-      for (let each = 0; each < chance.pick([1, 1, 1, 2, 40]); each++) {
-        const key = chance.between(0, 1200)
-        const isSet = chance.between(0, 4) > 0
-        next = isSet ? SortedMap.set(next, key, turn) : SortedMap.remove(next, key)
-        if (isSet) changed.set(key, turn)
+      for (let each = 0; each < random.pick([1, 1, 1, 2, 40]); each++) {
+        const key = random.between(0, 1200)
+        const isSet = random.between(0, 4) > 0
+        next = isSet ? SortedMap.set(next, key, iteration) : SortedMap.remove(next, key)
+        if (isSet) changed.set(key, iteration)
         else changed.delete(key)
       }
-      const told = newEntries(map.root, next.root)
-      assert.deepStrictEqual(told.map(([, after]) => after), [...changed].sort(byKey))
-      for (const [before, [key]] of told) {
+      const diff = newEntries(map.root, next.root)
+      assert.deepStrictEqual(diff.map(([, after]) => after), [...changed].sort(byKey))
+      for (const [before, [key]] of diff) {
         assert.deepStrictEqual(Option.fromUndefinedOr(before?.[1]), SortedMap.get(map, key))
       }
       map = next

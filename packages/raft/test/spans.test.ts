@@ -1,4 +1,4 @@
-/** Tests which spans a tracer gets of a cluster and its callers. */
+/** Tests the spans that a cluster and its callers emit. */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Option, Random, Result, Schema, Tracer } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
@@ -24,7 +24,7 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
   })
 }
 
-/** Gives the effect a tracer that keeps its spans, in the order in which they began. */
+/** Runs the effect with a tracer that records spans in start order. */
 const recorded = <A, E, R>(test: (spans: ReadonlyArray<Tracer.Span>) => Effect.Effect<A, E, R>) =>
   Effect.suspend(() => {
     const spans: Array<Tracer.Span> = []
@@ -56,7 +56,7 @@ const startAll = Effect.fnUntraced(function*() {
 })
 
 describe("spans of a typed service", () => {
-  it.effect("tell of each command where it was asked, its place in the log, and whether it was forwarded", () =>
+  it.effect("record each command's node, its log index and whether it was forwarded", () =>
     recorded((spans) =>
       Effect.gen(function*() {
         const { follower, leader, rafts } = yield* startAll()
@@ -77,7 +77,7 @@ describe("spans of a typed service", () => {
       })
     ))
 
-  it.effect("tell of queries, and of commands that have refused", () =>
+  it.effect("cover queries and failed commands", () =>
     recorded((spans) =>
       Effect.gen(function*() {
         const { leader } = yield* startAll()
@@ -92,18 +92,18 @@ describe("spans of a typed service", () => {
       })
     ))
 
-  it.effect("have the kind `client` outside of the cluster", () =>
+  it.effect("have the kind `client` on a remote client", () =>
     recorded((spans) =>
       Effect.gen(function*() {
         const { network } = yield* startAll()
         const members = TypedCluster.ids.map((id) => ({ id, address: id }))
-        const outside = yield* Layer.build(
+        const remote = yield* Layer.build(
           Replicated.client([Counter], { members }).pipe(
             Layer.provide(MemoryNetwork.layerTransport),
             Layer.provide(Layer.succeed(MemoryNetwork.MemoryNetwork, network))
           )
         )
-        const counter = Context.get(outside, Counter)
+        const counter = Context.get(remote, Counter)
         yield* settle(counter.Add({ amount: 2 }))
         assert.strictEqual(yield* settle(counter.Total()), 2)
         for (const name of ["Counter.Add", "Counter.Total"]) {
@@ -114,7 +114,7 @@ describe("spans of a typed service", () => {
       })
     ))
 
-  it.effect("are not made for Effect's default tracer", () =>
+  it.effect("are not created with Effect's default tracer", () =>
     Effect.gen(function*() {
       const call = CallSpans.ofService("app/Counter", "internal", {})("Add")
       const hasSpan = CallSpans.during(call, (applied) => Effect.succeed(applied !== undefined))
@@ -124,14 +124,14 @@ describe("spans of a typed service", () => {
 })
 
 describe("spans of a node", () => {
-  it.effect("tell of elections, of snapshots and of what operators ask for", () =>
+  it.effect("cover elections, snapshots and operator requests", () =>
     recorded((spans) =>
       Effect.gen(function*() {
         const { leader, rafts, start, stop } = yield* startAll()
         const won = spans.filter((span) => attributesOf(span)["raft.won"] === true)
         const [raft = assert.fail()] = rafts()
         const { term } = yield* raft.status
-        const last = won.at(-1) ?? assert.fail("nobody has won")
+        const last = won.at(-1) ?? assert.fail("no election was won")
         assert.deepStrictEqual(attributesOf(last), {
           "raft.cluster": "raft",
           "raft.node": "n1",

@@ -1,4 +1,4 @@
-/** What the test of a new state costs: it looks at what a command has changed, whatever the structure of the state. */
+/** Tests the cost of the state check: it inspects only what a command changed, for any state structure. */
 import { assert, describe, it } from "@effect/vitest"
 import { HashMap, HashSet, Option, Schema, SchemaTransformation } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
@@ -8,7 +8,7 @@ type Codec = Schema.Codec<unknown, unknown>
 
 let written = 0
 
-/** A text that is written and read back to be tested, and counted. One text does not come back. */
+/** A string that counts how often it is encoded. The value "lost" does not round-trip. */
 const Counted = Schema.String.pipe(Schema.decodeTo(
   Schema.String,
   SchemaTransformation.transform({
@@ -36,7 +36,7 @@ const Closed = Schema.Struct({ state: Schema.Literal("closed"), last: Schema.Arr
 
 type Case = readonly [name: string, schema: Codec, before: unknown, after: unknown]
 
-/** Schemas, each with a state and the next one, in which one item is new. */
+/** Schemas, each with a state and a next state that has one new item. */
 const casesWith = (text: string): ReadonlyArray<Case> => {
   const added = item(size, text)
   const replaced = items.map((each) => each.id === 1700 ? item(1700, text) : each)
@@ -44,13 +44,13 @@ const casesWith = (text: string): ReadonlyArray<Case> => {
     ["an array that grows", Schema.Array(Item), items, [...items, added]],
     ["an array that slides", Schema.Array(Item), items, [...items.slice(1), added]],
     ["an array that slides by many", Schema.Array(Item), items, [...items.slice(700), added]],
-    ["an array that grows at its beginning", Schema.Array(Item), items, [added, ...items]],
-    ["an array that turns round", Schema.Array(Item), items, [added, ...items.toReversed()]],
-    ["an array with another member in the middle", Schema.Array(Item), items, items.toSpliced(1500, 0, added)],
-    ["an array that slides, with another member replaced", Schema.Array(Item), items, replaced.slice(5)],
+    ["an array that grows at the front", Schema.Array(Item), items, [added, ...items]],
+    ["a reversed array", Schema.Array(Item), items, [added, ...items.toReversed()]],
+    ["an array with an element inserted in the middle", Schema.Array(Item), items, items.toSpliced(1500, 0, added)],
+    ["an array that slides, with one element replaced", Schema.Array(Item), items, replaced.slice(5)],
     ["records that are copied", Schema.Array(Item), items, replaced.map((each) => ({ ...each }))],
     ["an array with a check", Schema.Array(Item).check(isShort), items, [...items.slice(1), added]],
-    ["an array that is never empty", Schema.NonEmptyArray(Item), items, [...items.slice(1), added]],
+    ["a non-empty array", Schema.NonEmptyArray(Item), items, [...items.slice(1), added]],
     ["a record", Schema.Record(Schema.String, Item), byName(items), byName(replaced)],
     ["a map", Schema.ReadonlyMap(Schema.Int, Item), new Map(pairs), new Map([...pairs, [size, added]])],
     ["a set", Schema.ReadonlySet(Item), new Set(items), new Set(replaced)],
@@ -70,13 +70,13 @@ const casesWith = (text: string): ReadonlyArray<Case> => {
     ["a tuple", Schema.Tuple([Schema.Int, Schema.Array(Item)]), [1, items], [2, replaced]],
     ["an option", Schema.Option(Schema.Array(Item)), Option.some(items), Option.some(replaced)],
     [
-      "a struct in a struct",
+      "a nested struct",
       Schema.Struct({ all: Open }),
       { all: { state: "open", items } },
       { all: { state: "open", items: replaced } }
     ],
     [
-      "one of several structs",
+      "a union of structs",
       Schema.Union([Closed, Open]),
       { state: "open", items },
       { state: "open", items: replaced }
@@ -95,8 +95,8 @@ const casesWith = (text: string): ReadonlyArray<Case> => {
   ]
 }
 
-describe("the test of a new state", () => {
-  it.each(casesWith("new"))("looks at the new item alone: %s", (_, schema, before, after) => {
+describe("the state check", () => {
+  it.each(casesWith("new"))("inspects only the new item: %s", (_, schema, before, after) => {
     const check = make(schema.ast)
     assert.isUndefined(check(noState, before, () => {}))
     written = 0
@@ -106,15 +106,15 @@ describe("the test of a new state", () => {
     assert.isAtMost(written, 3)
   })
 
-  it.each(casesWith("lost"))("finds an item that would not come back: %s", (_, schema, before, after) => {
+  it.each(casesWith("lost"))("finds an item that does not round-trip: %s", (_, schema, before, after) => {
     assert.match(make(schema.ast)(before, after, () => {}) ?? "", /text: a string would be restored as a string/)
   })
 
-  it("tells which check of a collection fails", () => {
+  it("reports which collection check fails", () => {
     const found: Array<string> = []
     const check = make(Schema.Struct({ items: Schema.Array(Item).check(Schema.isMaxLength(size)) }).ast)
 
-    assert.isUndefined(check({ items }, { items: [...items, item(1)] }, (why) => found.push(why)))
+    assert.isUndefined(check({ items }, { items: [...items, item(1)] }, (reason) => found.push(reason)))
     assert.match(found.join(), /at most 3000/)
   })
 })

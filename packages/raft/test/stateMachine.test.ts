@@ -25,11 +25,11 @@ const definition = {
 }
 const empty: State = { total: 0, names: HashMap.empty(), lists: {} }
 
-/** States that TypeScript would refuse. */
+/** States that TypeScript would reject. */
 const wrong: Readonly<Record<string, object>> = {
   "without a collection": { total: 1, lists: {} },
   "with a key of another type": { ...empty, names: HashMap.make([5, 5]) },
-  "with a number in place of a record": { ...empty, lists: 5 }
+  "with a number instead of a record": { ...empty, lists: 5 }
 }
 
 const functions = {
@@ -47,16 +47,16 @@ class Totals extends Replicated.Service<Totals>()("test/Totals", definition) {
 const add = (amount: number) => Totals.encodeCommand("Add", { amount })
 const total = { tag: "Total", payload: {} }
 
-/** A state machine, and a function that applies commands to it at once. */
+/** A state machine, and a function that applies a batch of commands to it. */
 const make = Effect.gen(function*() {
   const machine = yield* Totals.layer.machine
   const apply = (...payloads: ReadonlyArray<Uint8Array>) =>
-    machine.apply(payloads.map((payload, place) => ({ position: { term: 1, index: place + 1 }, payload })))
+    machine.apply(payloads.map((payload, i) => ({ position: { term: 1, index: i + 1 }, payload })))
   return { apply, machine }
 })
 
-describe("commands that are applied together", () => {
-  it.effect("have no effect behind one that the release does not know", () =>
+describe("commands in one batch", () => {
+  it.effect("are not applied after a command that this version does not support", () =>
     Effect.gen(function*() {
       const { apply, machine } = yield* make
       const replies = yield* apply(add(1), new TextEncoder().encode(`["Double",{}]`), add(1))
@@ -65,7 +65,7 @@ describe("commands that are applied together", () => {
       assert.strictEqual(yield* machine.read(total, 3), 1)
     }))
 
-  it.effect("have an effect beside one that is no text", () =>
+  it.effect("are applied even if another command is not valid UTF-8", () =>
     Effect.gen(function*() {
       const { apply } = yield* make
       const [first, second, third] = yield* apply(add(1), Uint8Array.of(0xff, 0xfe), add(1))
@@ -77,14 +77,14 @@ describe("commands that are applied together", () => {
     const { layer, lines } = logged()
     return Effect.gen(function*() {
       const { apply } = yield* make
-      for (let turn = 0; turn < 3; turn++) yield* apply(add(0.5))
+      for (let iteration = 0; iteration < 3; iteration++) yield* apply(add(0.5))
       assert.lengthOf(lines, 1)
     }).pipe(Effect.provide(layer))
   })
 })
 
 describe("a command", () => {
-  it.effect("fails if it returns a state that fails a check, in services that ask for it", () =>
+  it.effect("fails if it returns a state that fails a check, in services that opt in", () =>
     Effect.gen(function*() {
       const { apply, machine } = yield* make
       const [, reply] = yield* Effect.provideService(apply(add(7), add(0.5)), Replicated.RefusesInvalidStates, true)
@@ -105,19 +105,19 @@ describe("a command", () => {
 })
 
 describe("a snapshot", () => {
-  it.effect("lets others run while it is restored", () =>
+  it.effect("yields to other fibers while it is restored", () =>
     Effect.gen(function*() {
       const { machine } = yield* make
-      const names = Array.from({ length: 5000 }, (_, place) => [`${place}`, place])
+      const names = Array.from({ length: 5000 }, (_, i) => [`${i}`, i])
       const text = JSON.stringify({ total: 1, names, lists: {} })
-      let turns = 0
-      const count = Effect.forever(Effect.andThen(Effect.sync(() => turns++), Effect.yieldNow))
+      let yields = 0
+      const count = Effect.forever(Effect.andThen(Effect.sync(() => yields++), Effect.yieldNow))
       yield* Effect.race(machine.restore(Stream.succeed(new TextEncoder().encode(text))), count)
       assert.strictEqual(yield* machine.read(total, 1), 1)
-      assert.isAbove(turns, 50)
+      assert.isAbove(yields, 50)
     }))
 
-  it.effect("is of no other release if only the memory was full", () =>
+  it.effect("is not reported as unsupported if the restore only ran out of memory", () =>
     Effect.gen(function*() {
       const failure = (thrown: Error) => {
         const read = function*(): Generator<"pause", unknown, void> {

@@ -1,4 +1,4 @@
-/** Tests what a node tells the outside before anything has changed. */
+/** Tests the status that a node publishes before anything has changed. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Option, Stream } from "effect"
 import { TestClock } from "effect/testing"
@@ -6,7 +6,7 @@ import * as TestNodes from "./TestNodes.ts"
 
 const { bytes, result, seeded } = TestNodes
 
-it.effect("a node that starts connects to the members before it stands for election", () =>
+it.effect("a starting node connects to its peers before it starts an election", () =>
   seeded(Effect.gen(function*() {
     const nodes = yield* TestNodes.make()
     yield* TestClock.adjust(50)
@@ -16,7 +16,7 @@ it.effect("a node that starts connects to the members before it stands for elect
     }
   })))
 
-it.effect("a subscriber to the changes of a node begins with the status of this moment", () =>
+it.effect("a subscriber to a node's changes first receives the current status", () =>
   seeded(Effect.gen(function*() {
     const nodes = yield* TestNodes.make({ ids: ["n1"] })
     const { raft } = yield* nodes.awaitLeader

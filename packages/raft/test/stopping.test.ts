@@ -1,4 +1,4 @@
-/** Tests that a node that has stopped itself answers all callers and sends no messages. */
+/** Tests that a node that stopped on a fatal error fails all requests and sends no messages. */
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Fiber, Layer, Option, Scope } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
@@ -15,29 +15,29 @@ const { bytes, seeded } = TestNodes
 
 const broken = new StorageError({ reason: new Failed({ operation: "write", path: "disk", cause: new Error("EIO") }) })
 
-/** Disks that can be told to fail with the next write. They count the writes after that. */
+/** Disks whose writes fail once the node is added to `failedWrites`, which counts those writes. */
 const breakable = () => {
-  const asked = new Map<string, number>()
+  const failedWrites = new Map<string, number>()
   const storage = (id: string, disk: Storage["Service"]): Storage["Service"] => ({
     ...disk,
     write: (writes) =>
       Effect.suspend(() => {
-        const count = asked.get(id)
+        const count = failedWrites.get(id)
         if (count === undefined) return disk.write(writes)
-        asked.set(id, count + 1)
+        failedWrites.set(id, count + 1)
         return Effect.andThen(Effect.sleep(100), Effect.fail(broken))
       })
   })
-  return { asked, storage }
+  return { failedWrites, storage }
 }
 
-describe("a node that has stopped itself", () => {
-  it.effect("answers waiting and later callers with the reason", () =>
+describe("a node that stopped on a fatal error", () => {
+  it.effect("fails pending and later requests with the reason", () =>
     seeded(Effect.gen(function*() {
-      const { asked, storage } = breakable()
+      const { failedWrites, storage } = breakable()
       const nodes = yield* TestNodes.make({ storage })
       const leader = yield* nodes.awaitLeader
-      // No other node confirms its lead any more, so its requests stay open.
+      // No peer confirms its leadership, so its requests stay pending.
       yield* nodes.network.isolate(leader.id)
       const { raft } = leader
       const requests: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
@@ -47,7 +47,7 @@ describe("a node that has stopped itself", () => {
       ]
       const waiting = yield* Effect.forEach(requests, (request) => Effect.forkChild(Effect.exit(request)))
       yield* TestClock.adjust(1)
-      asked.set(leader.id, 0)
+      failedWrites.set(leader.id, 0)
       const proposal = yield* Effect.forkChild(Effect.exit(raft.propose(bytes("lost"))))
       yield* TestClock.adjust(150)
 
@@ -60,57 +60,57 @@ describe("a node that has stopped itself", () => {
       }
     })))
 
-  it.effect("answers a stale read that its state machine was working on, and those behind it", () =>
+  it.effect("fails an in-flight stale read and the reads queued after it", () =>
     seeded(Effect.gen(function*() {
-      const { asked, storage } = breakable()
-      const machine: TestNodes.Options["machine"] = (_, usual) => ({ ...usual, read: () => Effect.never })
+      const { failedWrites, storage } = breakable()
+      const machine: TestNodes.Options["machine"] = (_, base) => ({ ...base, read: () => Effect.never })
       const { raft } = yield* (yield* TestNodes.make({ ids: ["n1"], machine, storage })).awaitLeader
       const read = Effect.forkChild(Effect.exit(raft.read("count", { consistency: "stale" })))
       const waiting = [yield* read, yield* read]
       yield* TestClock.adjust(1)
-      asked.set("n1", 0)
+      failedWrites.set("n1", 0)
       yield* Effect.forkChild(Effect.exit(raft.propose(bytes("lost"))))
       yield* TestClock.adjust(150)
 
       for (const fiber of waiting) assert.match(`${fiber.pollUnsafe()}`, /Fatal/)
     })))
 
-  it.effect("ignores all messages, and the others go on without it", () =>
+  it.effect("ignores all messages, and the other nodes continue without it", () =>
     seeded(Effect.gen(function*() {
-      const { asked, storage } = breakable()
-      const heard: Array<string> = []
+      const { failedWrites, storage } = breakable()
+      const receivers: Array<string> = []
       const transport: TestNodes.Options["transport"] = (id, _, network) =>
         Transport.of({
           join: (self, receive) =>
             network.join(self, (envelope, from) => {
-              heard.push(id)
+              receivers.push(id)
               receive(envelope, from)
             })
         })
       const nodes = yield* TestNodes.make({ storage, transport })
       const leader = yield* nodes.awaitLeader
-      const other = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is nobody else")
-      asked.set(other.id, 0)
+      const other = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is no other node")
+      failedWrites.set(other.id, 0)
       yield* Effect.forkChild(Effect.exit(leader.raft.propose(bytes("first"))))
       yield* TestClock.adjust(1000)
       assert.strictEqual((yield* other.raft.status).stopped?.reason, "Storage")
 
-      heard.length = 0
+      receivers.length = 0
       const reply = yield* TestNodes.result(leader.raft.propose(bytes("second")))
       yield* TestClock.adjust(1000)
 
       assert.isTrue(Exit.isSuccess(reply))
-      assert.notInclude(heard, other.id)
+      assert.notInclude(receivers, other.id)
     })))
 })
 
-describe("a disk that fails while its node is closed", () => {
-  it.effect("gets no second write, whatever waits for it", () =>
+describe("a disk that fails while its node is closing", () => {
+  it.effect("receives no second write, even if writes are queued", () =>
     seeded(Effect.gen(function*() {
-      const { asked, storage } = breakable()
+      const { failedWrites, storage } = breakable()
       const nodes = yield* TestNodes.make({ ids: ["n1"], storage })
       const { raft, scope } = yield* nodes.awaitLeader
-      asked.set("n1", 0)
+      failedWrites.set("n1", 0)
       yield* Effect.forkChild(Effect.exit(raft.propose(bytes("first"))))
       yield* TestClock.adjust(10)
       yield* Effect.forkChild(Effect.exit(raft.propose(bytes("second"))))
@@ -120,23 +120,23 @@ describe("a disk that fails while its node is closed", () => {
       yield* TestClock.adjust(1000)
 
       assert.isTrue(Option.isSome(Option.fromUndefinedOr(closing.pollUnsafe())))
-      assert.strictEqual(asked.get("n1"), 1)
+      assert.strictEqual(failedWrites.get("n1"), 1)
       yield* Fiber.await(closing)
     })))
 })
 
 describe("the process of a node", () => {
   const codes: Array<unknown> = []
-  /** Starts a single node on a disk that fails after the founding, proposes a command, and closes the node. */
+  /** Starts a single node on a disk that fails after bootstrap, proposes a command, and closes the node. */
   const run = (endsProcess: boolean | undefined, isBroken: boolean) =>
     seeded(Effect.gen(function*() {
       codes.length = 0
       const exit = vi.spyOn(process, "exit").mockImplementation((code) => {
         codes.push(code)
-        throw new Error("the process would have ended")
+        throw new Error("the process would have exited")
       })
       yield* Effect.addFinalizer(() => Effect.sync(() => exit.mockRestore()))
-      const { asked, storage } = breakable()
+      const { failedWrites, storage } = breakable()
       const disk = Layer.effect(
         Storage,
         Effect.map(MemoryStorage.make(MemoryStorage.makeDisk()), (each) => storage("n1", each))
@@ -156,13 +156,13 @@ describe("the process of a node", () => {
         const services = yield* Layer.build(Layer.provide(Raft.layer(options), [disk, machine, network]))
         const { propose } = Context.get(services, Raft.Raft)
         yield* TestNodes.result(propose(bytes("first")))
-        if (isBroken) asked.set("n1", 0)
+        if (isBroken) failedWrites.set("n1", 0)
         yield* TestNodes.result(propose(bytes("second")))
       }))
       return codes
     }))
 
-  it.effect("ends with the node if `endsProcess` is set, and only if the node stopped itself", () =>
+  it.effect("exits only if `endsProcess` is set and the node stopped on a fatal error", () =>
     Effect.gen(function*() {
       assert.deepStrictEqual([...(yield* run(true, true))], [1])
       assert.deepStrictEqual([...(yield* run(true, false))], [])

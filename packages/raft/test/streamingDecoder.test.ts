@@ -9,55 +9,55 @@ import { Chance } from "./Chance.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
-/** Reads the pieces, and counts the steps that it took. */
+/** Decodes the chunks, and counts the steps that this takes. */
 const read = (
-  form: ChunkPlan.Plan,
-  pieces: Iterable<Uint8Array>
-): { readonly value: unknown; readonly portions: number } => {
+  plan: ChunkPlan.Plan,
+  chunks: Iterable<Uint8Array>
+): { readonly value: unknown; readonly steps: number } => {
   const source = new JsonScanner()
   const reading = StateMigrations.make({
     id: "test",
-    codecs: { state: form, checkState: () => undefined, stateFingerprint: "", stripUnknown: (_, state) => state }
+    codecs: { state: plan, checkState: () => undefined, stateFingerprint: "", stripUnknown: (_, state) => state }
   }, []).decode(
     source
   )
-  const waiting = [...pieces]
-  let portions = 0
+  const waiting = [...chunks]
+  let steps = 0
   let step = reading.next()
   while (step.done !== true) {
     if (step.value === "more") source.push(waiting.shift())
-    else portions++
+    else steps++
     step = reading.next()
   }
-  return { value: step.value, portions }
+  return { value: step.value, steps }
 }
 
 const encode = (text: string) => new TextEncoder().encode(text)
 
-/** Cuts bytes into pieces of up to `most`. */
-const cut = (bytes: Uint8Array, most: number, chance: Chance): ReadonlyArray<Uint8Array> => {
-  const pieces: Array<Uint8Array> = []
+/** Splits bytes into chunks of at most `maxBytes`. */
+const split = (bytes: Uint8Array, maxBytes: number, random: Chance): ReadonlyArray<Uint8Array> => {
+  const chunks: Array<Uint8Array> = []
   for (let start = 0; start < bytes.length;) {
-    const end = start + 1 + chance.between(0, most)
-    pieces.push(bytes.slice(start, end))
+    const end = start + 1 + random.between(0, maxBytes)
+    chunks.push(bytes.slice(start, end))
     start = end
   }
-  return pieces
+  return chunks
 }
 
-/** Shows the elements of hash maps and sets without their inner structure. */
-const shown = (value: unknown): unknown => {
-  if (HashMap.isHashMap(value)) return { map: HashMap.toEntries(value).map(shown) }
-  if (HashSet.isHashSet(value)) return { set: [...value].map(shown) }
+/** Lists the elements of hash maps and sets without their internal structure. */
+const normalize = (value: unknown): unknown => {
+  if (HashMap.isHashMap(value)) return { map: HashMap.toEntries(value).map(normalize) }
+  if (HashSet.isHashSet(value)) return { set: [...value].map(normalize) }
   if (SortedMap.isSortedMap(value)) return { sorted: [...value] }
-  if (Array.isArray(value)) return value.map(shown)
+  if (Array.isArray(value)) return value.map(normalize)
   if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value
-  return Object.entries(value).map(([name, field]) => [name, shown(field)]).sort()
+  return Object.entries(value).map(([name, field]) => [name, normalize(field)]).sort()
 }
 
 const long = "x".repeat(50_000)
-const many = <A>(count: number, member: (place: number) => A) =>
-  Array.from({ length: count }, (_, place) => member(place))
+const many = <A>(count: number, element: (i: number) => A) =>
+  Array.from({ length: count }, (_, i) => element(i))
 
 const Rooms = Schema.Struct({
   name: Schema.String,
@@ -72,128 +72,128 @@ const Rooms = Schema.Struct({
 
 const rooms = {
   name: `a "name"`,
-  rooms: HashMap.fromIterable(many(300, (place) =>
+  rooms: HashMap.fromIterable(many(300, (i) =>
     [
-      `room ${place}`,
+      `room ${i}`,
       {
-        messages: many(place % 50 === 0 ? 2000 : 3, (each) => `${each} \\ "höher" 🦀`),
-        ...(place % 2 === 0 && { owner: "me" })
+        messages: many(i % 50 === 0 ? 2000 : 3, (each) => `${each} \\ "höher" 🦀`),
+        ...(i % 2 === 0 && { owner: "me" })
       }
     ] as const)),
-  closed: HashSet.fromIterable(many(3000, (place) => place)),
-  marks: new Map([[1, many(40_000, (place) => place / 3)], [2, [-0, Number.NaN, Number.POSITIVE_INFINITY]], [3, []]]),
+  closed: HashSet.fromIterable(many(3000, (i) => i)),
+  marks: new Map([[1, many(40_000, (i) => i / 3)], [2, [-0, Number.NaN, Number.POSITIVE_INFINITY]], [3, []]]),
   notes: { ["__proto__"]: new Set([1n, 2n]), a: new Set(many(30_000, BigInt)) }
 }
 
 const samples: ReadonlyArray<readonly [string, Codec, unknown]> = [
   ["a struct of collections", Rooms, rooms],
-  ["one without what is optional", Rooms, { name: "", rooms: HashMap.empty(), closed: null, notes: {} }],
+  ["a struct without its optional fields", Rooms, { name: "", rooms: HashMap.empty(), closed: null, notes: {} }],
   ["an optional collection that is undefined", Rooms, { ...rooms, marks: undefined }],
-  ["long texts", Schema.Array(Schema.String), many(30, (place) => `${place}${long}`)],
-  ["one long text", Schema.Array(Schema.String), [long.repeat(10), "short"]],
-  ["an array of arrays", Schema.Array(Schema.Array(Schema.Int)), [many(100_000, (place) => place), [], [1]]],
+  ["long strings", Schema.Array(Schema.String), many(30, (i) => `${i}${long}`)],
+  ["one long string", Schema.Array(Schema.String), [long.repeat(10), "short"]],
+  ["an array of arrays", Schema.Array(Schema.Array(Schema.Int)), [many(100_000, (i) => i), [], [1]]],
   [
     "a sorted map",
     SortedMap.schema(Schema.Tuple([Schema.Int, Schema.String]), Schema.Array(Schema.Int)),
-    SortedMap.fromIterable(many(3000, (place) => [[place % 100, `${place}`] as const, [place]] as const))
+    SortedMap.fromIterable(many(3000, (i) => [[i % 100, `${i}`] as const, [i]] as const))
   ],
-  ["a text", Schema.String, `"`],
+  ["a string", Schema.String, `"`],
   [
     "an option",
     Schema.Array(Schema.Option(Schema.Int)),
-    many(100, (place) => place % 2 === 0 ? Option.none() : Option.some(place))
+    many(100, (i) => i % 2 === 0 ? Option.none() : Option.some(i))
   ]
 ]
 
-describe("a state that is read in pieces", () => {
-  it.each(samples)("is the state that was written, wherever its bytes are cut: %s", (_, schema, value) => {
-    const form = ChunkPlan.make(schema.ast)
-    const pieces = [...StreamingEncoder.make(form)(value)]
-    const bytes = encode(pieces.map((piece) => new TextDecoder().decode(piece)).join(""))
-    const chance = new Chance(1)
+describe("a state that is decoded in chunks", () => {
+  it.each(samples)("equals the encoded state for any chunk boundaries: %s", (_, schema, value) => {
+    const plan = ChunkPlan.make(schema.ast)
+    const chunks = [...StreamingEncoder.make(plan)(value)]
+    const bytes = encode(chunks.map((chunk) => new TextDecoder().decode(chunk)).join(""))
+    const random = new Chance(1)
 
-    for (const given of [pieces, [bytes], cut(bytes, 200_000, chance), cut(bytes, 5000, chance)]) {
-      assert.deepStrictEqual(shown(read(form, given).value), shown(value))
+    for (const input of [chunks, [bytes], split(bytes, 200_000, random), split(bytes, 5000, random)]) {
+      assert.deepStrictEqual(normalize(read(plan, input).value), normalize(value))
     }
     // Valid JSON with and without spaces. JSON has no -0.
     const spaced = encode(JSON.stringify(JSON.parse(new TextDecoder().decode(bytes)), null, 2))
     if (schema !== Rooms) {
-      assert.deepStrictEqual(shown(read(form, cut(spaced, 9000, chance)).value), shown(value))
+      assert.deepStrictEqual(normalize(read(plan, split(spaced, 9000, random)).value), normalize(value))
     }
   })
 
-  it("cannot be changed afterwards, however many members it has", () => {
-    const bytes = encode(JSON.stringify(many(10_000, (place) => [place, place])))
+  it("is immutable, however many elements it has", () => {
+    const bytes = encode(JSON.stringify(many(10_000, (i) => [i, i])))
     const { value } = read(ChunkPlan.make(Schema.HashMap(Schema.Int, Schema.Int).ast), [bytes])
-    const map = HashMap.isHashMap(value) ? value : assert.fail("it is no map")
+    const map = HashMap.isHashMap(value) ? value : assert.fail("expected a HashMap")
     HashMap.set(map, -1, 0)
     assert.isFalse(HashMap.has(map, -1))
   })
 
-  it("is refused if something is missing, or comes behind it", () => {
-    const form = ChunkPlan.make(Schema.Struct({ all: Schema.Array(Schema.Int), one: Schema.Int }).ast)
-    assert.throws(() => read(form, [encode(`{"one":1}`)]), /the field all is missing/)
-    assert.throws(() => read(form, [encode(`{"one":1,"all":[]}{}`)]), /expected the end of the input/)
+  it("is rejected if a field is missing or trailing data follows", () => {
+    const plan = ChunkPlan.make(Schema.Struct({ all: Schema.Array(Schema.Int), one: Schema.Int }).ast)
+    assert.throws(() => read(plan, [encode(`{"one":1}`)]), /the field all is missing/)
+    assert.throws(() => read(plan, [encode(`{"one":1,"all":[]}{}`)]), /expected the end of the input/)
   })
 
-  it("is refused if the name of a field is no text", () => {
-    const form = ChunkPlan.make(Schema.Struct({ all: Schema.Array(Schema.Int) }).ast)
-    assert.throws(() => read(form, [encode(`{"all":[],1:2}`)]), /a key is not a string/)
+  it("is rejected if a key is not a string", () => {
+    const plan = ChunkPlan.make(Schema.Struct({ all: Schema.Array(Schema.Int) }).ast)
+    assert.throws(() => read(plan, [encode(`{"all":[],1:2}`)]), /a key is not a string/)
   })
 
-  it("is refused if a later release has written it", () => {
-    const form = ChunkPlan.make(Schema.Int.ast)
-    assert.throws(() => read(form, [encode(`{"effect-raft/state":2,"value":1}`)]), /has state version 2/)
+  it("is rejected if a newer version wrote it", () => {
+    const plan = ChunkPlan.make(Schema.Int.ast)
+    assert.throws(() => read(plan, [encode(`{"effect-raft/state":2,"value":1}`)]), /has state version 2/)
   })
 
-  it("is read in many short steps", () => {
+  it("is decoded in many short steps", () => {
     const bytes = encode(JSON.stringify(many(100_000, String)))
 
-    assert.isAbove(read(ChunkPlan.make(Schema.Array(Schema.String).ast), [bytes]).portions, 80)
+    assert.isAbove(read(ChunkPlan.make(Schema.Array(Schema.String).ast), [bytes]).steps, 80)
   })
 
-  it("is read in many short steps, however short its members are", () => {
-    const bytes = encode(JSON.stringify(many(10_000, (place) => place)))
+  it("is decoded in many short steps, however small its elements are", () => {
+    const bytes = encode(JSON.stringify(many(10_000, (i) => i)))
 
-    assert.isAtLeast(read(ChunkPlan.make(Schema.HashSet(Schema.Int).ast), [bytes]).portions, 200)
+    assert.isAtLeast(read(ChunkPlan.make(Schema.HashSet(Schema.Int).ast), [bytes]).steps, 200)
   })
 
-  it("is refused where JSON.parse refuses it, and otherwise equal to its result", () => {
-    const chance = new Chance(2)
-    const sound = `{"a": [1, 2.5, [], ["x,]", "\\\\\\""]], "b": {"c": null, "d{": [true]}, "e": "\\u0041"}`
+  it("is rejected whenever JSON.parse rejects it, and otherwise equals its result", () => {
+    const random = new Chance(2)
+    const valid = `{"a": [1, 2.5, [], ["x,]", "\\\\\\""]], "b": {"c": null, "d{": [true]}, "e": "\\u0041"}`
     const Objects = ChunkPlan.make(Schema.Record(Schema.String, Schema.Record(Schema.String, Schema.Any)).ast)
     const Arrays = ChunkPlan.make(Schema.Array(Schema.Array(Schema.Any)).ast)
     const parse = (text: string): unknown => {
       try {
         return { value: JSON.parse(text) }
       } catch {
-        return "refused"
+        return "rejected"
       }
     }
-    const parsePieces = (form: ChunkPlan.Plan, text: string): unknown => {
+    const parseChunks = (plan: ChunkPlan.Plan, text: string): unknown => {
       try {
-        return { value: read(form, cut(encode(text), 3, chance)).value }
+        return { value: read(plan, split(encode(text), 3, random)).value }
       } catch {
-        return "refused"
+        return "rejected"
       }
     }
     const characters = `[]{},:"\\ 0-1nul`
-    let refused = 0
-    for (let turn = 0; turn < 1500; turn++) {
-      const at = chance.between(0, sound.length)
-      const character = chance.pick([...characters])
-      const text = sound.slice(0, at) + character + sound.slice(at + (chance.happens() ? 1 : 0))
+    let rejected = 0
+    for (let iteration = 0; iteration < 1500; iteration++) {
+      const at = random.between(0, valid.length)
+      const character = random.pick([...characters])
+      const text = valid.slice(0, at) + character + valid.slice(at + (random.happens() ? 1 : 0))
       const objects = `{"x":${text}}`
       const arrays = `[[${text}],[]]`
       const expected = parse(objects)
-      if (expected === "refused") refused++
-      // Both give the same value if it fits the schema. The schema refuses all others.
-      for (const [form, given] of [[Objects, objects], [Arrays, arrays]] as const) {
-        const found = parsePieces(form, given)
-        if (found !== "refused") assert.deepStrictEqual(found, parse(given), given)
-        else if (form === Arrays) assert.strictEqual(parse(given), "refused", given)
+      if (expected === "rejected") rejected++
+      // Both give the same value if it matches the schema. The schema rejects all other values.
+      for (const [plan, input] of [[Objects, objects], [Arrays, arrays]] as const) {
+        const found = parseChunks(plan, input)
+        if (found !== "rejected") assert.deepStrictEqual(found, parse(input), input)
+        else if (plan === Arrays) assert.strictEqual(parse(input), "rejected", input)
       }
     }
-    assert.isAbove(refused, 300)
+    assert.isAbove(rejected, 300)
   })
 })

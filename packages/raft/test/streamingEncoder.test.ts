@@ -3,54 +3,54 @@ import { HashMap, HashSet, Option, Schema, SchemaTransformation } from "effect"
 import * as ChunkPlan from "../src/internal/service/snapshot/chunkPlan.ts"
 import * as StreamingEncoder from "../src/internal/service/snapshot/streamingEncoder.ts"
 
-const text = (pieces: Iterable<Uint8Array>): string =>
-  [...pieces].map((piece) => new TextDecoder().decode(piece)).join("")
+const text = (chunks: Iterable<Uint8Array>): string =>
+  [...chunks].map((chunk) => new TextDecoder().decode(chunk)).join("")
 
-const many = <A>(member: (place: number) => A): ReadonlyArray<A> =>
-  Array.from({ length: 1000 }, (_, place) => member(place))
+const many = <A>(element: (i: number) => A): ReadonlyArray<A> =>
+  Array.from({ length: 1000 }, (_, i) => element(i))
 
-const Texts = Schema.HashMap(Schema.Int, Schema.String)
-const texts = HashMap.fromIterable(many((place) => [place, `"text" ${place}`] as const))
+const Strings = Schema.HashMap(Schema.Int, Schema.String)
+const strings = HashMap.fromIterable(many((i) => [i, `"text" ${i}`] as const))
 
 const Fields = Schema.Struct({
   count: Schema.Int,
-  texts: Texts,
+  strings: Strings,
   days: Schema.Array(Schema.Date),
-  later: Schema.optionalKey(Texts),
-  perhaps: Schema.optional(Schema.Array(Schema.Int)),
+  later: Schema.optionalKey(Strings),
+  maybe: Schema.optional(Schema.Array(Schema.Int)),
   ["__proto__"]: Schema.ReadonlySet(Schema.BigInt)
 })
-const fields = { count: 2, texts, days: many((place) => new Date(place)), ["__proto__"]: new Set([1n]) }
+const fields = { count: 2, strings, days: many((i) => new Date(i)), ["__proto__"]: new Set([1n]) }
 
-const Class = class Named extends Schema.Class<Named>("Named")({ texts: Texts }) {}
+const Class = class Named extends Schema.Class<Named>("Named")({ strings: Strings }) {}
 
 const samples: ReadonlyArray<readonly [what: string, Schema.Codec<unknown, unknown>, value: unknown]> = [
   ["a number", Schema.Int, 3],
-  ["null", Schema.NullOr(Texts), null],
+  ["null", Schema.NullOr(Strings), null],
   ["an array", Schema.Array(Schema.Option(Schema.Date)), many(() => Option.none())],
-  ["an array of nothing", Schema.Array(Schema.Undefined), [undefined, undefined]],
-  ["a tuple with a rest", Schema.TupleWithRest(Schema.Tuple([Schema.Int]), [Schema.String]), [1, "a", "b"]],
-  ["an array of some", Schema.NonEmptyArray(Schema.Int), many((place) => place)],
-  ["a map", Texts, texts],
-  ["an empty map", Texts, HashMap.empty()],
-  ["a map of Node's", Schema.ReadonlyMap(Schema.String, Texts), new Map([["a", texts], ["", HashMap.empty()]])],
+  ["an array of undefined", Schema.Array(Schema.Undefined), [undefined, undefined]],
+  ["a tuple with a rest element", Schema.TupleWithRest(Schema.Tuple([Schema.Int]), [Schema.String]), [1, "a", "b"]],
+  ["a non-empty array", Schema.NonEmptyArray(Schema.Int), many((i) => i)],
+  ["a map", Strings, strings],
+  ["an empty map", Strings, HashMap.empty()],
+  ["a native Map", Schema.ReadonlyMap(Schema.String, Strings), new Map([["a", strings], ["", HashMap.empty()]])],
   ["a set", Schema.HashSet(Schema.String), HashSet.fromIterable(many(String))],
   ["a record", Schema.Record(Schema.String, Schema.Int), { a: 1, ["__proto__"]: 2 }],
   ["a struct", Fields, fields],
-  ["a struct with all it can have", Fields, { ...fields, later: texts, perhaps: [1] }],
+  ["a struct with all optional fields", Fields, { ...fields, later: strings, maybe: [1] }],
   ["an empty struct", Schema.Struct({}), {}],
-  ["a class", Class, new Class({ texts })],
-  ["a map with a sentence about it", Texts.check(Schema.makeFilter((map) => HashMap.size(map) > 999)), texts]
+  ["a class", Class, new Class({ strings })],
+  ["a map with a filter", Strings.check(Schema.makeFilter((map) => HashMap.size(map) > 999)), strings]
 ]
 
-describe("JSON in pieces", () => {
-  it.each(samples)("is together what the schema encodes: %s", (_, schema, value) => {
+describe("chunked JSON", () => {
+  it.each(samples)("concatenates to the schema's encoding: %s", (_, schema, value) => {
     const json: unknown = Schema.encodeUnknownSync(Schema.toCodecJson(schema))(value)
 
     assert.strictEqual(text(StreamingEncoder.make(ChunkPlan.make(schema.ast))(value)), JSON.stringify(json))
   })
 
-  it("comes in pieces of bounded size, and only as much as was asked for is encoded", () => {
+  it("has chunks of bounded size, and is encoded lazily", () => {
     let encoded = 0
     const Counted = Schema.String.pipe(Schema.decodeTo(
       Schema.String,
@@ -62,19 +62,19 @@ describe("JSON in pieces", () => {
         }
       })
     ))
-    const texts = HashMap.fromIterable(Array.from({ length: 20_000 }, (_, place) => [place, "x".repeat(100)] as const))
+    const strings = HashMap.fromIterable(Array.from({ length: 20_000 }, (_, i) => [i, "x".repeat(100)] as const))
     const write = StreamingEncoder.make(
-      ChunkPlan.make(Schema.Struct({ texts: Schema.HashMap(Schema.Int, Counted) }).ast)
+      ChunkPlan.make(Schema.Struct({ strings: Schema.HashMap(Schema.Int, Counted) }).ast)
     )
 
-    const pieces = write({ texts })
+    const chunks = write({ strings })
     const before = encoded
-    const first = pieces.next().value
+    const first = chunks.next().value
     const after = encoded
-    const rest = [...pieces]
+    const rest = [...chunks]
 
     assert.deepStrictEqual([before, encoded], [0, 20_000])
     assert.isTrue(after > 0 && after < 200, `${after}`)
-    assert.isTrue([...first === undefined ? [] : [first], ...rest].every((piece) => piece.length < 20_000))
+    assert.isTrue([...first === undefined ? [] : [first], ...rest].every((chunk) => chunk.length < 20_000))
   })
 })

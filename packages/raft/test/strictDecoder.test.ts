@@ -1,4 +1,4 @@
-/** Tests that a node never leaves out what its release does not know: of a command, or of a snapshot. */
+/** Tests that a node never drops fields of a command or snapshot that are unknown to its version. */
 import { assert, describe, it } from "@effect/vitest"
 import {
   Cause,
@@ -34,7 +34,7 @@ const treeOf = (fields: Record<string, Codec>): Codec => {
   return tree
 }
 
-/** A recursive union, as that of an expression. */
+/** A recursive union, like an expression tree. */
 const sumOf = (fields: Record<string, Codec>): Codec => {
   const sum: Codec = Schema.Union([
     Schema.Struct({ _tag: Schema.Literal("Leaf"), ...fields } as Record<string, Codec>),
@@ -55,25 +55,25 @@ const lines = (item: Codec) =>
 const plain = { a: 1 }
 const full = { a: 1, b: true }
 
-/** A kind of schema around those of two releases, a value of both releases, and one of the next release alone. */
-const kinds: Record<string, readonly [around: (item: Codec) => Codec, common: unknown, next: unknown]> = {
+/** A schema wrapper, a value that both versions accept, and a value that only the newer version accepts. */
+const kinds: Record<string, readonly [wrap: (item: Codec) => Codec, common: unknown, next: unknown]> = {
   "a struct": [(item) => item, plain, full],
-  "a struct in a struct": [(item) => Schema.Struct({ x: item }), { x: plain }, { x: full }],
+  "a nested struct": [(item) => Schema.Struct({ x: item }), { x: plain }, { x: full }],
   "an optional field": [(item) => Schema.Struct({ x: Schema.optional(item) }), { x: plain }, { x: full }],
   "an Option": [Schema.Option, Option.some(plain), Option.some(full)],
   "a Result": [(item) => Schema.Result(item, Schema.String), Result.succeed(plain), Result.succeed(full)],
   NullOr: [Schema.NullOr, plain, full],
   "a union": [(item) => Schema.Union([item, other]), plain, full],
-  "a union of texts and structs": [(item) => Schema.Union([Schema.String, item]), plain, full],
+  "a union of strings and structs": [(item) => Schema.Union([Schema.String, item]), plain, full],
   "a tagged union": [
     (item) => Schema.Union([Schema.TaggedStruct("A", { item }), Schema.TaggedStruct("B", { other })]),
     { _tag: "A", item: plain },
     { _tag: "A", item: full }
   ],
   "an array": [Schema.Array, [plain], [plain, full]],
-  "an array that is never empty": [Schema.NonEmptyArray, [plain], [plain, full]],
+  "a non-empty array": [Schema.NonEmptyArray, [plain], [plain, full]],
   "a tuple": [(item) => Schema.Tuple([Schema.Int, item]), [1, plain], [1, full]],
-  "a tuple with a rest": [
+  "a tuple with a rest element": [
     (item) => Schema.TupleWithRest(Schema.Tuple([Schema.Int]), [item, Schema.Int]),
     [1, plain, 2],
     [1, plain, full, 2]
@@ -88,7 +88,7 @@ const kinds: Record<string, readonly [around: (item: Codec) => Codec, common: un
     { own: null, x: full }
   ],
   "a HashMap": [(item) => Schema.HashMap(Schema.String, item), HashMap.make(["x", plain]), HashMap.make(["x", full])],
-  "a key of a HashMap": [(item) => Schema.HashMap(item, Schema.Int), HashMap.make([plain, 1]), HashMap.make([full, 1])],
+  "a HashMap key": [(item) => Schema.HashMap(item, Schema.Int), HashMap.make([plain, 1]), HashMap.make([full, 1])],
   "a HashSet": [Schema.HashSet, HashSet.make(plain), HashSet.make(full)],
   "a Map": [(item) => Schema.ReadonlyMap(Schema.String, item), new Map([["x", plain]]), new Map([["x", full]])],
   "a Set": [Schema.ReadonlySet, new Set([plain]), new Set([full])],
@@ -99,23 +99,23 @@ const kinds: Record<string, readonly [around: (item: Codec) => Codec, common: un
     SortedMap.make(["x", full])
   ],
   suspend: [(item) => Schema.suspend(() => item), plain, full],
-  "JSON in a text": [Schema.fromJsonString, plain, full],
-  "JSON in a text in a map": [
+  "a JSON string": [Schema.fromJsonString, plain, full],
+  "a JSON string in a map": [
     (item) => Schema.HashMap(Schema.String, Schema.fromJsonString(item)),
     HashMap.make(["x", plain]),
     HashMap.make(["x", full])
   ],
-  "a transformation of its own": [lines, [plain], [plain, full]]
+  "a custom transformation": [lines, [plain], [plain, full]]
 }
 
 const rows: ReadonlyArray<readonly [string, Codec, Codec, unknown, unknown]> = [
-  ...Object.entries(kinds).map(([kind, [around, common, next]]) =>
-    [kind, around(one), around(two), common, next] as const
+  ...Object.entries(kinds).map(([kind, [wrap, common, next]]) =>
+    [kind, wrap(one), wrap(two), common, next] as const
   ),
   ["a class", One, Two, new Two(plain), new Two(full)],
   ["a class in an array", Schema.Array(One), Schema.Array(Two), [new Two(plain)], [new Two(full)]],
   ["a class that extends another", Small, Large, new Large({ ...plain, c: 1 }), new Large({ ...full, c: 1 })],
-  ["another name in the JSON", one, two.pipe(Schema.encodeKeys({ b: "isB" })), plain, full],
+  ["a renamed JSON key", one, two.pipe(Schema.encodeKeys({ b: "isB" })), plain, full],
   [
     "a recursive schema",
     treeOf(one.fields),
@@ -131,7 +131,7 @@ const rows: ReadonlyArray<readonly [string, Codec, Codec, unknown, unknown]> = [
     { _tag: "Sum", left: { _tag: "Leaf", ...full } }
   ],
   [
-    "a record with a pattern for its names",
+    "a record with a key pattern",
     Schema.Record(Schema.TemplateLiteral(["a", Schema.String]), Schema.Int),
     Schema.Record(Schema.TemplateLiteral([Schema.Literals(["a", "b"]), Schema.String]), Schema.Int),
     { a1: 1 },
@@ -141,8 +141,8 @@ const rows: ReadonlyArray<readonly [string, Codec, Codec, unknown, unknown]> = [
 
 const unknownField = /has a field unknown to this version/
 
-/** The state machine of a release whose state and whose command have this schema. */
-const release = (value: Codec) => {
+/** The state machine of a version whose state and command use this schema. */
+const version = (value: Codec) => {
   class Box extends Replicated.Service<Box>()("test/Box", {
     state: Schema.Struct({ values: Schema.Array(value) }),
     commands: { Put: Replicated.command({ payload: { value } }) },
@@ -156,38 +156,38 @@ const release = (value: Codec) => {
   return { layer, put }
 }
 
-describe("a field of the next release", () => {
+describe("a field of a newer version", () => {
   it.effect.each(rows)(
-    "makes a node wait, in the log and in a snapshot: %s",
+    "blocks an older node, both in the log and in a snapshot: %s",
     ([, before, after, common, next]) =>
       Effect.gen(function*() {
-        const [first, second] = [release(before), release(after)]
+        const [first, second] = [version(before), version(after)]
         const [old, fresh] = [yield* first.layer.machine, yield* second.layer.machine]
-        const move = Effect.gen(function*() {
-          const pieces = yield* Stream.runCollect(yield* fresh.snapshot)
-          return yield* Effect.exit(old.restore(Stream.fromIterable(pieces)))
+        const transferSnapshot = Effect.gen(function*() {
+          const chunks = yield* Stream.runCollect(yield* fresh.snapshot)
+          return yield* Effect.exit(old.restore(Stream.fromIterable(chunks)))
         })
 
         assert.deepStrictEqual(yield* old.apply([second.put(common)]), [undefined])
         assert.deepStrictEqual(yield* fresh.apply([second.put(common)]), [undefined])
-        assert.isTrue(Exit.isSuccess(yield* move))
+        assert.isTrue(Exit.isSuccess(yield* transferSnapshot))
         const [reply] = yield* old.apply([second.put(next)])
         assert.match(Object(reply).detail, unknownField)
         assert.deepStrictEqual(yield* fresh.apply([second.put(next)]), [undefined])
-        const restored = yield* move
+        const restored = yield* transferSnapshot
         assert.match(Exit.isFailure(restored) ? Object(Cause.squash(restored.cause)).detail : "", unknownField)
       })
   )
 })
 
-describe("a payload of another program", () => {
+describe("a payload from a remote client", () => {
   const payload = { Flat: two, Many: Schema.Array(one), Open: Schema.Record(Schema.String, Schema.Int) }
   const { acceptPayload } = Codecs.make({
     state: Schema.Int,
     commands: Object.fromEntries(Object.entries(payload).map(([tag, payload]) => [tag, { payload }]))
   })
 
-  it("has all the fields that it came with, or is refused", () => {
+  it("keeps all of its fields or is rejected", () => {
     assert.deepStrictEqual(acceptPayload("Flat", full), full)
     assert.deepStrictEqual(acceptPayload("Open", { any: 1 }), { any: 1 })
     for (const json of [{ ...full, more: 1 }, JSON.parse(`{"a":1,"__proto__":1}`)]) {
@@ -197,8 +197,8 @@ describe("a payload of another program", () => {
   })
 })
 
-describe("what a release has written itself", () => {
-  it("is read, also if a transformation adds fields that the type does not have", () => {
+describe("a value written by the same version", () => {
+  it("is decoded even if a transformation adds fields that the type lacks", () => {
     const Sized = Schema.String.pipe(Schema.decodeTo(
       Schema.Struct({ text: Schema.String }),
       SchemaTransformation.transform<{ readonly text: string }, string>({
@@ -209,7 +209,7 @@ describe("what a release has written itself", () => {
     assert.deepStrictEqual(decoder(Sized)("ab"), { text: "ab" })
   })
 
-  it("is not decoded strictly as well, which would take more of the stack", () => {
+  it("is not also decoded strictly, which would use more stack", () => {
     let checks = 0
     const counted = Schema.Struct({ n: Schema.Int.check(Schema.makeFilter(() => ++checks > 0)) })
     assert.deepStrictEqual(decoder(counted)({ n: 1 }), { n: 1 })
@@ -222,12 +222,12 @@ describe("what a release has written itself", () => {
   }).pipe(Schema.encodeKeys({ at: "time" }))
 
   it.each([
-    ["other names", Named, 998, (value: unknown) => ({ at: new Date(0), in: value }), { at: new Date(0) }],
+    ["renamed keys", Named, 998, (value: unknown) => ({ at: new Date(0), in: value }), { at: new Date(0) }],
     ["a tree", treeOf({}), 498, (below: unknown) => ({ below: [below] }), { below: [] }],
     ["a union", sumOf({}), 998, (left: unknown) => ({ _tag: "Sum", left }), { _tag: "Leaf" }]
-  ])("is read up to the bound for its depth: %s", (_, schema, levels, around, leaf) => {
+  ])("is decoded up to the depth limit: %s", (_, schema, levels, wrap, leaf) => {
     let value: unknown = leaf
-    for (let level = 1; level < levels; level++) value = around(value)
+    for (let level = 1; level < levels; level++) value = wrap(value)
     const { decodeCommand, encodeCommand } = Codecs.make({ state: Schema.Int, commands: { Put: { payload: schema } } })
     assert.strictEqual(decodeCommand(encodeCommand("Put", value))[0], "Put")
   })

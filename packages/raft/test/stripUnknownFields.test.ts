@@ -1,4 +1,4 @@
-/** Tests that a node keeps no state that a node with a snapshot would not have. */
+/** Tests that a node keeps no fields that a node restored from a snapshot would lack. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, HashMap, HashSet, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
@@ -12,7 +12,7 @@ class Box extends Schema.Class<Box>("Box")({ items: Schema.Array(Item) }) {}
 const loose = { n: -0, more: 1 }
 const exact = { n: -0 }
 
-/** A schema of a state, one that a handler may return, and the same without unknown fields. */
+/** A state schema, a state that a handler may return, and that state without unknown fields. */
 const rows: ReadonlyArray<readonly [string, Codec, unknown, unknown]> = [
   ["-0", Schema.Number, -0, -0],
   ["a struct", Item, loose, exact],
@@ -28,7 +28,7 @@ const rows: ReadonlyArray<readonly [string, Codec, unknown, unknown]> = [
   ["an Option", Schema.Option(Schema.Array(Item)), Option.some([loose]), Option.some([exact])],
   ["a class", Box, new Box({ items: [loose] }), new Box({ items: [exact] })],
   [
-    "beside a date",
+    "a struct with a date",
     Schema.Struct({ at: Schema.Date }),
     { at: new Date(0), more: 1 },
     { at: new Date(0) }
@@ -46,7 +46,7 @@ const machineOf = (state: Codec, after: unknown) => {
 }
 
 describe("a state that a snapshot would change", () => {
-  it.effect("is corrected where it has changed, and all others are kept as the objects that they are", () =>
+  it.effect("is copied only if it has unknown fields, and otherwise keeps its identity", () =>
     Effect.gen(function*() {
       const Wide = Schema.Struct({ n: Schema.Int, pairs: Schema.Array(Schema.Tuple([Schema.Int, Item])) })
       const after = { n: 1, pairs: [[1, exact], [2, exact]] }
@@ -54,13 +54,13 @@ describe("a state that a snapshot would change", () => {
         const { command, machine } = machineOf(Wide, given)
         const { apply, read } = yield* machine
         assert.deepStrictEqual(yield* apply([command]), [undefined])
-        const answer = yield* read({ tag: "Get", payload: {} }, 1)
-        assert.deepStrictEqual(answer, after)
-        assert.strictEqual(answer === given, isKept)
+        const result = yield* read({ tag: "Get", payload: {} }, 1)
+        assert.deepStrictEqual(result, after)
+        assert.strictEqual(result === given, isKept)
       }
     }))
 
-  it.effect.each(rows)("is kept as it would come back: %s", ([, schema, after, expected]) =>
+  it.effect.each(rows)("is stored as it would be restored: %s", ([, schema, after, expected]) =>
     Effect.gen(function*() {
       const { command, machine } = machineOf(schema, after)
       const [live, restored] = [yield* machine, yield* machine]

@@ -1,4 +1,4 @@
-/** Loggers that throw, as one does whose disk is full. The node loses the line, and goes on. */
+/** Tests loggers that throw, for example on a full disk. The node drops the line and continues. */
 import { assert, describe, it } from "@effect/vitest"
 import { Cause, Context, Effect, Logger, Random, References, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
@@ -21,13 +21,13 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
 }) {}
 
 describe("a logger that throws", () => {
-  it.effect("gets the line again without what it cannot read", () =>
+  it.effect("receives the line again without the unprintable details", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
       const reader = Logger.make(({ cause, message }) => void lines.push(`${message}${Cause.pretty(cause)}`))
       const trap = Object.defineProperty(new Error("odd"), "message", {
         get: () => {
-          throw new Error("nobody may look at this")
+          throw new Error("this value cannot be inspected")
         }
       })
 
@@ -39,7 +39,7 @@ describe("a logger that throws", () => {
       assert.deepStrictEqual(lines, ["Add threw,The details cannot be printed", "n1 leads"])
     }))
 
-  it.effect("stops no node", () =>
+  it.effect("does not stop a node", () =>
     TestNodes.seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const first = yield* nodes.awaitLeader
@@ -53,9 +53,9 @@ describe("a logger that throws", () => {
       Effect.provideService(References.MinimumLogLevel, "All")
     ))
 
-  it.effect("changes no state: a timed change counts on this node as on the others", () =>
+  it.effect("does not affect the state: a timed change is applied on every node", () =>
     Effect.gen(function*() {
-      const release = Counter.toLayer(
+      const layer = Counter.toLayer(
         0,
         { Add: (total) => [total + 1, total + 1], Total: (total) => total },
         { due: (total) => total === 1 ? 1 : Infinity, onDue: () => 1000 }
@@ -63,9 +63,9 @@ describe("a logger that throws", () => {
       const { start } = yield* TypedCluster.make()
       const nodes = yield* Effect.forEach(
         TypedCluster.ids,
-        (id, place) => place === 0 ? Effect.provide(start(id, release), Logger.layer([full])) : start(id, release)
+        (id, i) => i === 0 ? Effect.provide(start(id, layer), Logger.layer([full])) : start(id, layer)
       )
-      const counters = nodes.map((node) => Context.get(node ?? assert.fail("it does not run"), Counter))
+      const counters = nodes.map((node) => Context.get(node ?? assert.fail("the node is not running"), Counter))
 
       yield* settle(counters[0]?.Add() ?? Effect.void)
       yield* TestClock.adjust("5 seconds")

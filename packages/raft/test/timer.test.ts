@@ -3,7 +3,7 @@ import { Clock, Duration, Effect } from "effect"
 import { EngineClock } from "../src/internal/driver/engineClock.ts"
 import * as Timer from "../src/internal/driver/timer.ts"
 
-it.effect("a timer sleeps until a distant deadline in parts that the platform can measure", () =>
+it.effect("a timer splits a distant deadline into sleeps within the platform's limit", () =>
   Effect.gen(function*() {
     const slept: Array<number> = []
     const clock: Clock.Clock = Object.assign(Object.create(yield* Clock.Clock), {
@@ -14,7 +14,7 @@ it.effect("a timer sleeps until a distant deadline in parts that the platform ca
     })
     yield* Effect.gen(function*() {
       const time = new EngineClock(clock)
-      const timer = yield* Timer.make(time, () => assert.fail("it is too early"))
+      const timer = yield* Timer.make(time, () => assert.fail("the timer fired too early"))
       timer.set(time.now() + 2 ** 33)
       yield* Effect.yieldNow
     }).pipe(Effect.provideService(Clock.Clock, clock))

@@ -6,7 +6,7 @@ import * as TestNodes from "./TestNodes.ts"
 
 const { bytes, member, result, seeded } = TestNodes
 
-/** A leader that has committed an entry, and another voter. */
+/** Returns a leader that has committed an entry, and another voter. */
 const settled = Effect.fnUntraced(function*(nodes: TestNodes.TestNodes) {
   const leader = yield* nodes.awaitLeader
   yield* result(leader.raft.propose(bytes("first")))
@@ -14,8 +14,8 @@ const settled = Effect.fnUntraced(function*(nodes: TestNodes.TestNodes) {
   return { leader, other }
 })
 
-/** The tag and the reason of the error with which a transfer failed. */
-const refusal = Effect.fnUntraced(function*(node: TestNodes.Node, to: string) {
+/** Returns the reason or tag of the error with which a transfer failed. */
+const rejectionOf = Effect.fnUntraced(function*(node: TestNodes.Node, to: string) {
   const exit = yield* result(Effect.flip(node.raft.transfer(to)))
   if (Exit.isFailure(exit)) return assert.fail(`${exit.cause}`)
   const error = exit.value
@@ -43,7 +43,7 @@ describe("a transfer", () => {
       yield* clients.settle(["n1", "n2", "n3"])
     })))
 
-  it.effect("takes less than an election timeout, because the successor does not wait", () =>
+  it.effect("takes less than an election timeout, because the target does not wait", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { leader, other } = yield* settled(nodes)
@@ -78,7 +78,7 @@ describe("a transfer", () => {
       const nodes = yield* TestNodes.make({ config: { maxEntriesPerMessage: 4, maxEntriesInFlight: 8 } })
       const { leader, other } = yield* settled(nodes)
       yield* nodes.stop(other.id)
-      const words = Array.from({ length: 100 }, (_, place) => `${place}`)
+      const words = Array.from({ length: 100 }, (_, i) => `${i}`)
       yield* result(Effect.forEach(words, (word) => leader.raft.propose(bytes(word)), { concurrency: "unbounded" }))
       yield* nodes.start(other.id)
 
@@ -89,7 +89,7 @@ describe("a transfer", () => {
       assert.deepStrictEqual(nodes.get(other.id).applied, ["first", ...words])
     })))
 
-  it.effect("to the leader itself succeeds at once and changes nothing", () =>
+  it.effect("to the leader itself succeeds immediately and changes nothing", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { leader } = yield* settled(nodes)
@@ -101,29 +101,29 @@ describe("a transfer", () => {
       assert.deepStrictEqual(yield* leader.raft.status, before)
     })))
 
-  it.effect("is refused if the target is a learner or no member, or if this node does not lead", () =>
+  it.effect("is rejected if the target is a learner or not a member, or if this node is not the leader", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { leader, other } = yield* settled(nodes)
       yield* nodes.start("n4")
       yield* result(leader.raft.changeMembership({ _tag: "AddLearner", member: member("n4") }))
 
-      assert.strictEqual(yield* refusal(leader, "n4"), "NotVoter")
-      assert.strictEqual(yield* refusal(leader, "n9"), "NotVoter")
-      assert.strictEqual(yield* refusal(other, leader.id), "NotLeader")
+      assert.strictEqual(yield* rejectionOf(leader, "n4"), "NotVoter")
+      assert.strictEqual(yield* rejectionOf(leader, "n9"), "NotVoter")
+      assert.strictEqual(yield* rejectionOf(other, leader.id), "NotLeader")
       assert.strictEqual((yield* nodes.awaitLeader).id, leader.id)
     })))
 
-  it.effect("to a dead node holds up commands for no longer than an election timeout", () =>
+  it.effect("to a dead node blocks commands for at most an election timeout", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { requestTimeout: 10_000 } })
       const { leader, other } = yield* settled(nodes)
       const { term } = yield* leader.raft.status
       yield* nodes.stop(other.id)
 
-      const asked = yield* Effect.forkChild(Effect.flip(leader.raft.transfer(other.id)), { startImmediately: true })
+      const pending = yield* Effect.forkChild(Effect.flip(leader.raft.transfer(other.id)), { startImmediately: true })
       yield* TestClock.adjust(550)
-      const reason = asked.pollUnsafe()
+      const reason = pending.pollUnsafe()
       const written = yield* TestNodes.elapse(leader.raft.propose(bytes("second")), 100)
       const seen = yield* result(leader.raft.read("count"))
 
@@ -135,20 +135,20 @@ describe("a transfer", () => {
       assert.deepStrictEqual([(yield* leader.raft.status).role, (yield* leader.raft.status).term], ["leader", term])
     })))
 
-  it.effect("to a node that dies after it was asked to stand fails too, and the leader goes on", () =>
+  it.effect("to a node that becomes unreachable also fails, and the leader continues", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { requestTimeout: 2000 } })
       const { leader, other } = yield* settled(nodes)
       yield* nodes.network.cut(leader.id, other.id)
 
-      const reason = yield* refusal(leader, other.id)
+      const reason = yield* rejectionOf(leader, other.id)
       const written = yield* result(leader.raft.propose(bytes("second")))
 
       assert.strictEqual(reason, "Timeout")
       assert.deepStrictEqual(written, Exit.succeed(2))
     })))
 
-  it.effect("is replaced by a later one if the successor was not asked yet", () =>
+  it.effect("is superseded by a later transfer if TimeoutNow was not sent yet", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { leader, other } = yield* settled(nodes)
@@ -163,12 +163,12 @@ describe("a transfer", () => {
       )
 
       if (Exit.isFailure(both)) return assert.fail(`${both.cause}`)
-      const [error, led] = both.value
+      const [error, newLeader] = both.value
       assert.isTrue(error._tag === "TransferError" && error.reason === "Superseded")
-      assert.strictEqual(led, third.id)
+      assert.strictEqual(newLeader, third.id)
     })))
 
-  it.effect("refuses changes of members while it is under way; they succeed afterwards", () =>
+  it.effect("blocks membership changes while it is in progress; they succeed afterwards", () =>
     seeded(Effect.gen(function*() {
       const nodes = yield* TestNodes.make({ config: { requestTimeout: 2000 } })
       const { leader, other } = yield* settled(nodes)

@@ -6,22 +6,22 @@ import * as SortedMap from "effect-raft/SortedMap"
 const joined = (names: ReadonlyArray<string>, now = 0) =>
   names.reduce((turns, ticket) => Turns.join(turns, "mail", ticket, now), Turns.empty)
 
-const called = (turns: Turns.Turns, tickets: ReadonlyArray<string>) =>
+const notified = (turns: Turns.Turns, tickets: ReadonlyArray<string>) =>
   tickets.filter((ticket) => Turns.mustAsk(turns, "mail", ticket))
 
-const tickets = Array.from({ length: 100 }, (_, place) => `t${place}`)
+const tickets = Array.from({ length: 100 }, (_, i) => `t${i}`)
 
-describe("a line", () => {
-  it("calls as many as there are things, the first ones first", () => {
+describe("a wait queue", () => {
+  it("notifies one waiter per free resource, in FIFO order", () => {
     const turns = joined(tickets)
-    assert.deepStrictEqual(called(turns, tickets), [])
-    assert.deepStrictEqual(called(Turns.call(turns, "mail", 0, 1), tickets), [])
-    assert.deepStrictEqual(called(Turns.call(turns, "mail", 2, 1), tickets), ["t0", "t1"])
-    assert.deepStrictEqual(called(Turns.call(turns, "other", 2, 1), tickets), [])
-    assert.lengthOf(called(Turns.call(turns, "mail", 1_000_000, 1), tickets), 64)
+    assert.deepStrictEqual(notified(turns, tickets), [])
+    assert.deepStrictEqual(notified(Turns.call(turns, "mail", 0, 1), tickets), [])
+    assert.deepStrictEqual(notified(Turns.call(turns, "mail", 2, 1), tickets), ["t0", "t1"])
+    assert.deepStrictEqual(notified(Turns.call(turns, "other", 2, 1), tickets), [])
+    assert.lengthOf(notified(Turns.call(turns, "mail", 1_000_000, 1), tickets), 64)
   })
 
-  it("serves a newcomer only if there is enough for all who wait", () => {
+  it("serves a new caller only if there are enough resources for all waiters", () => {
     const turns = Turns.call(joined(["a", "b"]), "mail", 1, 1)
     const isTurn = (ticket: string, free: number) => Turns.isTurn(turns, "mail", ticket, free)
     assert.deepStrictEqual([isTurn("a", 1), isTurn("a", 0), isTurn("b", 1)], [true, false, false])
@@ -29,16 +29,16 @@ describe("a line", () => {
     assert.isTrue(Turns.isTurn(Turns.empty, "mail", "new", 1))
   })
 
-  it("keeps the place of a caller that asks again, and of no other line with the same ticket", () => {
+  it("keeps the position of a waiter that retries, independently of other queues with the same ticket", () => {
     const turns = Turns.join(Turns.call(joined(["a", "b"]), "mail", 1, 1), "mail", "a", 2)
-    assert.deepStrictEqual(called(turns, ["a", "b"]), [])
-    assert.deepStrictEqual(called(Turns.call(turns, "mail", 1, 3), ["a", "b"]), ["a"])
+    assert.deepStrictEqual(notified(turns, ["a", "b"]), [])
+    assert.deepStrictEqual(notified(Turns.call(turns, "mail", 1, 3), ["a", "b"]), ["a"])
     const both = Turns.join(turns, "other", "a", 2)
-    assert.deepStrictEqual(called(Turns.leave(both, "other", "a"), ["a", "b"]), [])
+    assert.deepStrictEqual(notified(Turns.leave(both, "other", "a"), ["a", "b"]), [])
     assert.strictEqual(Turns.length(both, "other"), 1)
   })
 
-  it("calls twice as many after each time at which nobody has answered, until one does", () => {
+  it("notifies twice as many waiters after each timeout, until one responds", () => {
     let turns = Turns.call(joined(tickets), "mail", 1, 0)
     const counts: Array<number> = []
     for (let round = 0; round < 4; round++) {
@@ -46,16 +46,16 @@ describe("a line", () => {
       const [left, names] = Turns.expire(turns, now)
       assert.deepStrictEqual([...names], ["mail"])
       turns = Turns.call(left, "mail", 1, now)
-      counts.push(called(turns, tickets).length - (tickets.length - Turns.length(turns, "mail")))
+      counts.push(notified(turns, tickets).length - (tickets.length - Turns.length(turns, "mail")))
     }
     assert.deepStrictEqual(counts, [2, 4, 8, 16])
     turns = Turns.serve(turns, "mail", "t20")
-    assert.isTrue(HashMap.has(turns.missed, "mail"), "those before it may be dead")
+    assert.isTrue(HashMap.has(turns.missed, "mail"), "the waiters before it may be dead")
     turns = Turns.serve(turns, "mail", "t15")
     assert.isFalse(HashMap.has(turns.missed, "mail"))
   })
 
-  it("leaves nothing behind when all have gone, whether they were served, have left or have died", () => {
+  it("is empty once all waiters were served, left or crashed", () => {
     const [first, ...others] = tickets
     let turns = Turns.serve(Turns.call(joined(tickets), "mail", 1, 0), "mail", first ?? "")
     for (const ticket of others.slice(0, 50)) turns = Turns.leave(turns, "mail", ticket)
@@ -66,8 +66,8 @@ describe("a line", () => {
     assert.deepStrictEqual({ ...turns, nextPlace: 0 }, Turns.empty)
   })
 
-  it("forgets callers of whom nothing was heard for a day, in bites", () => {
-    const many = Array.from({ length: 1500 }, (_, place) => String(place))
+  it("evicts waiters that were idle for a day, in batches", () => {
+    const many = Array.from({ length: 1500 }, (_, i) => String(i))
     const turns = joined(many, 5)
     assert.isAbove(Turns.due(turns), 2 * Turns.patience)
     const [left] = Turns.expire(turns, Turns.due(turns))
@@ -75,8 +75,8 @@ describe("a line", () => {
   })
 })
 
-it.effect("a ticket is new, though all programs draw the same random numbers", () =>
+it.effect("tickets are unique even if all processes have the same random seed", () =>
   Effect.gen(function*() {
-    const drawn = yield* Effect.replicateEffect(Random.withSeed(Turns.drawTicket, "same"), 50)
-    assert.strictEqual(new Set(drawn).size, 50)
+    const generated = yield* Effect.replicateEffect(Random.withSeed(Turns.drawTicket, "same"), 50)
+    assert.strictEqual(new Set(generated).size, 50)
   }))

@@ -1,4 +1,4 @@
-/** Tests when a leader takes a member for lost. */
+/** Tests when a leader considers a member unreachable. */
 import { assert, describe, it } from "@effect/vitest"
 import { State } from "effect-raft/engine"
 import { UnreachableMembers } from "../src/internal/observability/warnings/unreachableMembers.ts"
@@ -7,67 +7,67 @@ import { leading, node } from "./Nodes.ts"
 const leader = leading()
 const { electionTimeout } = leader.settings
 
-/** A leader at this time whose members have all answered at `heardAt`. */
+/** A leader at time `now` whose members all last responded at `heardAt`. */
 const leaderAt = (now: number, heardAt: number) => {
-  if (!State.isLeader(leader)) return assert.fail("it does not lead")
+  if (!State.isLeader(leader)) return assert.fail("the node is not the leader")
   const progress = leader.role.progress.map((each) => ({ ...each, heardAt }))
   return { ...leader, now, role: { ...leader.role, progress } }
 }
 
-/** Lets a leader look every 10 ms, while all members answer up to `heardAt`. */
-const watchedUntil = (end: number, heardAt: number) => {
-  const watch = new UnreachableMembers()
+/** Checks the leader every 10 ms while all members respond until `heardAt`. */
+const trackUntil = (end: number, heardAt: number) => {
+  const tracker = new UnreachableMembers()
   const lines: Array<string> = []
-  for (let now = 0; now <= end; now += 10) lines.push(...watch.changes(leaderAt(now, Math.min(now, heardAt))) ?? [])
-  return { watch, lines }
+  for (let now = 0; now <= end; now += 10) lines.push(...tracker.changes(leaderAt(now, Math.min(now, heardAt))) ?? [])
+  return { tracker, lines }
 }
 
 describe("a leader", () => {
-  it("takes members for lost that have not answered for an election timeout", () => {
-    const { lines, watch } = watchedUntil(3 * electionTimeout, electionTimeout)
+  it("marks members as unreachable after an election timeout without a response", () => {
+    const { lines, tracker } = trackUntil(3 * electionTimeout, electionTimeout)
     assert.lengthOf(lines, 2)
-    assert.deepStrictEqual(watch.lost, ["n2", "n3"])
+    assert.deepStrictEqual(tracker.lost, ["n2", "n3"])
   })
 
-  it("first hears the members when it was held up itself", () => {
-    const { watch } = watchedUntil(electionTimeout, electionTimeout)
+  it("waits for responses first if its own process was paused", () => {
+    const { tracker } = trackUntil(electionTimeout, electionTimeout)
     const woken = 5 * electionTimeout
-    assert.isUndefined(watch.changes(leaderAt(woken, electionTimeout)))
-    assert.isUndefined(watch.changes(leaderAt(woken + electionTimeout / 2, woken + 1)))
-    assert.deepStrictEqual(watch.lost, [])
+    assert.isUndefined(tracker.changes(leaderAt(woken, electionTimeout)))
+    assert.isUndefined(tracker.changes(leaderAt(woken + electionTimeout / 2, woken + 1)))
+    assert.deepStrictEqual(tracker.lost, [])
   })
 
-  it("says once who is lost and who has returned", () => {
-    const { lines, watch } = watchedUntil(3 * electionTimeout, electionTimeout)
+  it("logs once when a member becomes unreachable and once when it recovers", () => {
+    const { lines, tracker } = trackUntil(3 * electionTimeout, electionTimeout)
     const now = 3 * electionTimeout + 1000
     assert.deepStrictEqual(lines, ["n2", "n3"].map((id) => `${id} is unreachable: no response for ${electionTimeout} ms`))
-    assert.isUndefined(watch.changes(leaderAt(now, now)))
-    assert.deepStrictEqual(watch.changes(leaderAt(now + 100, now)), ["n2 is reachable again", "n3 is reachable again"])
-    assert.isUndefined(watch.changes(leaderAt(now + 200, now)))
+    assert.isUndefined(tracker.changes(leaderAt(now, now)))
+    assert.deepStrictEqual(tracker.changes(leaderAt(now + 100, now)), ["n2 is reachable again", "n3 is reachable again"])
+    assert.isUndefined(tracker.changes(leaderAt(now + 200, now)))
   })
 
-  it("says nothing of a member that was removed while it was lost", () => {
-    const { watch } = watchedUntil(3 * electionTimeout, electionTimeout)
+  it("logs nothing for a member that was removed while it was unreachable", () => {
+    const { tracker } = trackUntil(3 * electionTimeout, electionTimeout)
     const now = 3 * electionTimeout + 100
     const without = leaderAt(now, now)
     const progress = without.role.progress.filter(({ id }) => id !== "n3")
-    const news = watch.changes({ ...without, role: { ...without.role, progress } })
-    assert.deepStrictEqual(news, ["n2 is reachable again"])
+    const messages = tracker.changes({ ...without, role: { ...without.role, progress } })
+    assert.deepStrictEqual(messages, ["n2 is reachable again"])
   })
 
-  it("does not wait for nodes that are members no more", () => {
-    const watch = new UnreachableMembers()
+  it("does not track nodes that are no longer members", () => {
+    const tracker = new UnreachableMembers()
     for (let now = 0; now <= 3 * electionTimeout; now += 10) {
       const state = leaderAt(now, 0)
       const progress = state.role.progress.map((each) => ({ ...each, servedUntil: 7 }))
-      watch.changes({ ...state, role: { ...state.role, progress } })
+      tracker.changes({ ...state, role: { ...state.role, progress } })
     }
-    assert.deepStrictEqual(watch.lost, [])
+    assert.deepStrictEqual(tracker.lost, [])
   })
 
-  it("forgets who was lost when it leads no more", () => {
-    const { watch } = watchedUntil(3 * electionTimeout, electionTimeout)
-    assert.isUndefined(watch.changes({ ...node(), now: 3 * electionTimeout + 100 }))
-    assert.deepStrictEqual(watch.lost, [])
+  it("clears the unreachable members when it steps down", () => {
+    const { tracker } = trackUntil(3 * electionTimeout, electionTimeout)
+    assert.isUndefined(tracker.changes({ ...node(), now: 3 * electionTimeout + 100 }))
+    assert.deepStrictEqual(tracker.lost, [])
   })
 })

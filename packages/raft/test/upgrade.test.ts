@@ -1,4 +1,4 @@
-/** One release of a service replaces another, node by node, while clients write. */
+/** Tests a rolling upgrade of a service while clients write. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, HashMap, Option, Schedule, Schema } from "effect"
@@ -21,11 +21,11 @@ class First extends Replicated.Service<First>()("test/Orders", {
   })
 }
 
-/** Counts cents, and can cancel. An order may have a note. */
+/** This version stores cents and can cancel orders. An order may have a note. */
 class Second extends Replicated.Service<Second>()("test/Orders", {
   state: Schema.HashMap(Schema.String, Schema.Struct({ cents: Schema.Int, note: Schema.String })),
   commands: {
-    // The log holds orders in euros for a while, and nodes of the first release still write them.
+    // The log still contains orders in euros, and nodes on the first version still write them.
     Order,
     OrderCents: Replicated.command({
       payload: { id: Schema.String, cents: Schema.Int, note: Schema.optionalKey(Schema.String) },
@@ -56,11 +56,11 @@ class Second extends Replicated.Service<Second>()("test/Orders", {
 
 type Write = (id: string) => Effect.Effect<unknown, Replicated.RequestError>
 
-/** Writes on any node that takes it, for as long as it runs, and notes what was acknowledged. */
+/** Writes continuously to any node that accepts the command, and records the acknowledged IDs. */
 const load = Effect.fnUntraced(
   function*(name: string, writes: ReadonlyMap<string, Write>, acknowledged: Array<string>) {
-    for (let turn = 0;; turn++) {
-      const id = `${name}-${turn}`
+    for (let iteration = 0;; iteration++) {
+      const id = `${name}-${iteration}`
       const isDone = yield* Effect.suspend(() => Effect.firstSuccessOf([...writes.values()].map((write) => write(id))))
         .pipe(
           Effect.as(true),
@@ -73,7 +73,7 @@ const load = Effect.fnUntraced(
 )
 
 describe("a service that is upgraded under load", () => {
-  it.effect("keeps what it has acknowledged, and has its new commands once all nodes have them", () => {
+  it.effect("keeps all acknowledged writes, and enables its new commands once all nodes have them", () => {
     const log = logged()
     return Effect.gen(function*() {
       const cluster = yield* TypedCluster.make({ snapshotEntries: 30, entriesKept: 5 })
@@ -98,10 +98,10 @@ describe("a service that is upgraded under load", () => {
       }
       yield* cluster.lead("n3")
       const last = client ?? assert.fail()
-      const patiently = Effect.retry({ schedule: Schedule.spaced("1 second"), times: 10 })
-      yield* patiently(last.OrderCents({ id: "last", cents: 250, note: "new" }))
+      const withRetries = Effect.retry({ schedule: Schedule.spaced("1 second"), times: 10 })
+      yield* withRetries(last.OrderCents({ id: "last", cents: 250, note: "new" }))
       const [cancelled = ""] = acknowledged
-      assert.isTrue(yield* patiently(last.Cancel({ id: cancelled })))
+      assert.isTrue(yield* withRetries(last.Cancel({ id: cancelled })))
 
       assert.strictEqual(yield* last.Cents({ id: "last" }), 250)
       assert.strictEqual(yield* last.Cents({ id: acknowledged[1] ?? "" }), 200)

@@ -13,8 +13,8 @@ import { RerunBatch } from "../src/internal/service/localQueries.ts"
 import * as WatchStream from "../src/internal/service/watch/watchStream.ts"
 import { settle } from "./VirtualTime.ts"
 
-/** How often a query was run. */
-let looks = 0
+/** The number of query runs. */
+let runs = 0
 
 class Board extends Replicated.Service<Board>()("app/Board", {
   state: Schema.HashMap(Schema.String, Schema.Int),
@@ -30,18 +30,18 @@ class Board extends Replicated.Service<Board>()("app/Board", {
       undefined
     ],
     Get: (board, { name }) => {
-      looks++
+      runs++
       return Option.getOrUndefined(HashMap.get(board, name))
     },
     Sum: (board) => HashMap.reduce(board, 0, (sum, value) => sum + value)
   })
 }
 
-/** Answers as a state machine does whose state is a new one for each question. */
-const reader = (look: () => number) => {
+/** Simulates a state machine whose state has a new revision for each query. */
+const reader = (runQuery: () => number) => {
   let revision = 0
-  const again = () => ({ revision: ++revision, value: look() })
-  return (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
+  const rerun = () => ({ revision: ++revision, value: runQuery() })
+  return (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
 }
 
 const ids = ["n1", "n2", "n3"]
@@ -71,12 +71,12 @@ const set = (name: string, value: number) => Effect.flatMap(Board, (board) => bo
 
 const seeded = <A, E, R>(effect: Effect.Effect<A, E, R>) => Random.withSeed(effect, "watch")
 
-describe("a query that is watched", () => {
-  it.effect("is answered again on every node when its answer changes, and only then", () =>
+describe("a watched query", () => {
+  it.effect("emits on every node when its result changes, and only then", () =>
     seeded(Effect.gen(function*() {
       const { on } = yield* cluster
       yield* settle(on("n1", set("a", 1)))
-      const told = yield* Effect.forEach(ids, (id) =>
+      const emitted = yield* Effect.forEach(ids, (id) =>
         Effect.gen(function*() {
           const queue = yield* Queue.unbounded<number | undefined>()
           const watch = Stream.runForEach(
@@ -91,7 +91,7 @@ describe("a query that is watched", () => {
         yield* settle(on("n2", set(name, value)))
         yield* TestClock.adjust(100)
       }
-      for (const queue of told) assert.deepStrictEqual([...yield* Queue.takeAll(queue)], [1, 2, 3])
+      for (const queue of emitted) assert.deepStrictEqual([...yield* Queue.takeAll(queue)], [1, 2, 3])
     })))
 
   it.effect("needs no payload if the query has no required fields", () =>
@@ -102,11 +102,11 @@ describe("a query that is watched", () => {
       assert.deepStrictEqual(yield* settle(on("n3", first)), Option.some(4))
     })))
 
-  it.effect("is not run while its consumer does not ask, nor for a state that it has seen", () =>
+  it.effect("does not run while its consumer is busy, or for an unchanged state", () =>
     seeded(Effect.gen(function*() {
       const { on } = yield* cluster
       yield* settle(on("n1", set("a", 1)))
-      const before = looks
+      const before = runs
       const seen: Array<number | undefined> = []
       const slow = Replicated.watch(Board, "Get", { name: "a" }).pipe(
         Stream.runForEach((value) => Effect.andThen(Effect.sync(() => seen.push(value)), Effect.sleep("1 second")))
@@ -114,15 +114,15 @@ describe("a query that is watched", () => {
       yield* Effect.forkChild(on("n1", slow))
       yield* TestClock.adjust(100)
       for (let value = 2; value <= 20; value++) yield* settle(on("n1", set("a", value)))
-      assert.deepStrictEqual([seen, looks - before], [[1], 1])
+      assert.deepStrictEqual([seen, runs - before], [[1], 1])
       yield* TestClock.adjust("2 seconds")
-      assert.deepStrictEqual([seen, looks - before], [[1, 20], 2])
+      assert.deepStrictEqual([seen, runs - before], [[1, 20], 2])
       yield* settle(on("n1", set("a", 20)))
       yield* TestClock.adjust("2 seconds")
-      assert.deepStrictEqual([seen, looks - before], [[1, 20], 2], "the state is the same object")
+      assert.deepStrictEqual([seen, runs - before], [[1, 20], 2], "the state is the same object")
     })))
 
-  it.effect("runs its query once for all who watch the same", () =>
+  it.effect("runs once for all watchers of the same query", () =>
     seeded(Effect.gen(function*() {
       const { on } = yield* cluster
       yield* settle(on("n1", set("a", 1)))
@@ -133,31 +133,31 @@ describe("a query that is watched", () => {
       )
       for (let each = 0; each < 100; each++) yield* Effect.forkChild(on("n1", watch))
       yield* TestClock.adjust(100)
-      const before = looks
+      const before = runs
       yield* settle(on("n1", set("a", 2)))
-      for (let turn = 0; turn < 100; turn++) yield* TestClock.adjust(1)
+      for (let iteration = 0; iteration < 100; iteration++) yield* TestClock.adjust(1)
 
       assert.deepStrictEqual(seen, [...Array.from({ length: 100 }, () => 1), ...Array.from({ length: 100 }, () => 2)])
-      assert.strictEqual(looks - before, 1)
+      assert.strictEqual(runs - before, 1)
     })))
 
-  it.effect("stands still on a node that is cut off, and with a maximum age fails as a stale query does", () =>
+  it.effect("stalls on a partitioned node, and with `maxAge` fails like a stale read", () =>
     seeded(Effect.gen(function*() {
       const { network, on } = yield* cluster
       yield* settle(on("n1", set("a", 1)))
       const watch = (options?: Replicated.QueryOptions) =>
         Effect.forkChild(on("n3", Stream.runDrain(Replicated.watch(Board, "Get", { name: "a" }, options))))
-      const [patient, strict] = [yield* watch(), yield* watch({ maxAge: 2000 })]
+      const [lenient, strict] = [yield* watch(), yield* watch({ maxAge: 2000 })]
       yield* TestClock.adjust("10 seconds")
-      assert.isUndefined(strict.pollUnsafe(), "the node hears the leader")
+      assert.isUndefined(strict.pollUnsafe(), "the node is in contact with the leader")
       yield* network.isolate("n3")
       yield* TestClock.adjust("5 seconds")
       assert.isDefined(strict.pollUnsafe())
       assert.strictEqual((yield* Effect.flip(Fiber.join(strict)))._tag, "NotLeader")
-      assert.isUndefined(patient.pollUnsafe())
+      assert.isUndefined(lenient.pollUnsafe())
     })))
 
-  it.effect("ends with the reason when the node stops", () =>
+  it.effect("fails with the reason when the node stops", () =>
     seeded(Effect.gen(function*() {
       const { on, stop } = yield* cluster
       const watch = yield* Effect.forkChild(on("n2", Stream.runDrain(Replicated.watch(Board, "Sum"))))
@@ -167,54 +167,54 @@ describe("a query that is watched", () => {
       assert.strictEqual((yield* Effect.flip(Fiber.join(watch)))._tag, "Fatal")
     })))
 
-  it.effect("is asked again if the state changes while it is asked", () =>
+  it.effect("runs again if the state changes while it runs", () =>
     Effect.gen(function*() {
       const feed = new ChangeNotifier()
-      const answers = [1, 2]
+      const values = [1, 2]
       const read = reader(() => {
         feed.restored({ term: 1, index: 1 }, [])
-        return answers.shift() ?? assert.fail("it is asked too often")
+        return values.shift() ?? assert.fail("the query ran too often")
       })
       const watch = WatchStream.results({ feed, read }, { tag: "Sum", payload: {}, options: undefined })
       assert.deepStrictEqual(yield* Stream.runCollect(Stream.take(watch, 2)), [1, 2])
     }))
 
-  it.effect("that wants no old state rests between two looks, and tells only other answers", () =>
+  it.effect("with `maxAge` waits between runs, and emits only changed results", () =>
     Effect.gen(function*() {
       for (const [maxAge, expected] of [[0, 11], [500, 3]] as const) {
-        let looks = 0
-        const told: Array<unknown> = []
-        const read = reader(() => ++looks < 3 ? 1 : 2)
+        let runs = 0
+        const emitted: Array<unknown> = []
+        const read = reader(() => ++runs < 3 ? 1 : 2)
         const watch = WatchStream.results(
           { feed: new ChangeNotifier(), read },
           { tag: "Sum", payload: {}, options: { maxAge } }
         )
-        const tell = (value: unknown) => Effect.sync(() => void told.push(value))
-        yield* Effect.forkChild(Stream.runForEach(watch, tell), { startImmediately: true })
+        const emit = (value: unknown) => Effect.sync(() => void emitted.push(value))
+        yield* Effect.forkChild(Stream.runForEach(watch, emit), { startImmediately: true })
         yield* TestClock.adjust(1050)
-        assert.deepStrictEqual([looks, told], [expected, [1, 2]])
+        assert.deepStrictEqual([runs, emitted], [expected, [1, 2]])
       }
     }))
 
-  it.effect("is asked again when the node had too much to do", () =>
+  it.effect("is retried if the node was busy", () =>
     Effect.gen(function*() {
       for (const options of [undefined, { maxAge: 1000 }]) {
         const feed = new ChangeNotifier()
-        let asked = 0
-        const answer = reader(() => asked)
+        let attempts = 0
+        const respond = reader(() => attempts)
         const read = (query: unknown) =>
-          Effect.suspend(() => ++asked === 2 ? Effect.fail(new Busy({ retryAfter: 100 })) : answer(query))
+          Effect.suspend(() => ++attempts === 2 ? Effect.fail(new Busy({ retryAfter: 100 })) : respond(query))
         const watch = WatchStream.results({ feed, read }, { tag: "Sum", payload: {}, options })
-        const told = yield* Effect.forkChild(Stream.runCollect(Stream.take(watch, 2)), { startImmediately: true })
+        const emitted = yield* Effect.forkChild(Stream.runCollect(Stream.take(watch, 2)), { startImmediately: true })
         feed.restored({ term: 1, index: 1 }, [])
         yield* TestClock.adjust(99)
-        assert.isUndefined(told.pollUnsafe())
+        assert.isUndefined(emitted.pollUnsafe())
         yield* TestClock.adjust(1)
-        assert.deepStrictEqual(yield* Fiber.join(told), [1, 3])
+        assert.deepStrictEqual(yield* Fiber.join(emitted), [1, 3])
       }
     }))
 
-  it.effect("has one answer if a stand-in takes the place of the node", () =>
+  it.effect("emits one result if the service is a stub", () =>
     Effect.gen(function*() {
       const board = Board.of({ Set: () => Effect.void, Get: () => Effect.succeed(5), Sum: () => Effect.succeed(6) })
       const first = yield* Stream.runHead(Stream.provideService(Replicated.watch(Board, "Sum"), Board, board))

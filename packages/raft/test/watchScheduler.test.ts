@@ -11,55 +11,55 @@ import { WatchScheduler } from "../src/internal/service/watch/watchScheduler.ts"
 import * as WatchStream from "../src/internal/service/watch/watchStream.ts"
 
 /**
- * A state of named numbers, and a node that answers queries for them. A query throws where the number is negative.
- * `work` is called with each query that runs again.
+ * A state of indexed numbers, and a node that serves queries for them. A query throws if its number is negative. `work`
+ * is called on each rerun.
  */
 const node = (size: number, work: () => void = () => {}) => {
   const feed = new ChangeNotifier()
   const values = Array.from({ length: size }, () => 0)
   let revision = 0
-  /** How many queries have run again, after their first answers. */
+  /** The number of query reruns, excluding first runs. */
   let runs = 0
-  /** How often the node was asked to answer some of them. */
+  /** The number of read requests to the node. */
   let reads = 0
-  const again: Rerun = ({ payload }, last) => {
+  const rerun: Rerun = ({ payload }, last) => {
     if (last.revision === revision) return last
     if (last !== noResult) {
       runs++
       work()
     }
-    const answer = values[Number(payload)] ?? 0
-    if (answer < 0) throw new Error("there is no such number")
-    return { revision, value: answer }
+    const result = values[Number(payload)] ?? 0
+    if (result < 0) throw new Error("there is no such number")
+    return { revision, value: result }
   }
   const read = (query: unknown) =>
     Effect.sync(() => {
       reads++
-      return query instanceof RerunBatch ? query.run(again) : assert.fail()
+      return query instanceof RerunBatch ? query.run(rerun) : assert.fail()
     })
-  const set = (place: number, value: number) => {
-    values[place] = value
+  const set = (i: number, value: number) => {
+    values[i] = value
     revision++
     feed.restored({ term: 1, index: revision }, [])
   }
   const watches = new WatchScheduler({ feed, read })
-  const watch = (place: number) =>
-    WatchStream.results({ feed, read, watches }, { tag: "Get", payload: place, options: {} })
+  const watch = (i: number) =>
+    WatchStream.results({ feed, read, watches }, { tag: "Get", payload: i, options: {} })
   return { set, values, watch, watches, runs: () => runs, reads: () => reads }
 }
 
 describe("queries that are watched together", () => {
-  it.effect("all get their last answer, however slow their consumers are", () =>
+  it.effect("all receive their latest result, however slow their consumers are", () =>
     Effect.gen(function*() {
       const { set, values, watch } = node(40)
       const seen = new Map<number, unknown>()
-      // Some watch again after each third answer.
+      // Some consumers resubscribe after every third result.
       const consume = (consumer: number) =>
         Effect.forever(Stream.runForEach(
           Stream.take(watch(consumer % values.length), consumer % 2 === 0 ? 3 : 1000),
           (value) => {
             seen.set(consumer, value)
-            return Effect.flatMap(Random.nextIntBetween(0, 20), (pause) => Effect.sleep(pause))
+            return Effect.flatMap(Random.nextIntBetween(0, 20), (delay) => Effect.sleep(delay))
           }
         ))
       for (let consumer = 0; consumer < 100; consumer++) yield* Effect.forkChild(consume(consumer))
@@ -72,10 +72,10 @@ describe("queries that are watched together", () => {
       assert.strictEqual(seen.size, 100)
     }).pipe(Random.withSeed("watches")))
 
-  it.effect("go on when one of those who wait leaves, and when a query throws", () =>
+  it.effect("continue when a watcher leaves and when a query throws", () =>
     Effect.gen(function*() {
       const { set, watch } = node(4)
-      const last = (place: number) => Effect.forkChild(Stream.runLast(Stream.take(watch(place), 2)))
+      const last = (i: number) => Effect.forkChild(Stream.runLast(Stream.take(watch(i), 2)))
       const watchers = yield* Effect.forEach([0, 1, 2, 3], last)
       yield* TestClock.adjust(1)
       const [first, failing, ...others] = watchers
@@ -89,16 +89,16 @@ describe("queries that are watched together", () => {
       for (const other of others) assert.deepStrictEqual(yield* Fiber.join(other), Option.some(5))
     }))
 
-  it.effect("give an answer on that one consumer has to all who still wait for it", () =>
+  it.effect("deliver a result that one consumer already has to all consumers still waiting for it", () =>
     Effect.gen(function*() {
       const { set, values, watches } = node(1)
-      const question = { tag: "Get", payload: 0 }
-      const early = yield* Effect.forkChild(watches.next(question, { revision: 0, version: 0, value: 0 }))
+      const getQuery = { tag: "Get", payload: 0 }
+      const early = yield* Effect.forkChild(watches.next(getQuery, { revision: 0, version: 0, value: 0 }))
       yield* TestClock.adjust(1)
       set(0, 5)
-      // It has asked by itself, before the others are told.
+      // This consumer ran the query itself, before the others were notified.
       const own = { revision: 1, version: 1, value: 5 }
-      const late = yield* Effect.forkChild(watches.next(question, own), { startImmediately: true })
+      const late = yield* Effect.forkChild(watches.next(getQuery, own), { startImmediately: true })
       yield* TestClock.adjust(1)
       assert.strictEqual((yield* Fiber.join(early)).value, 5)
       set(0, 6)
@@ -106,10 +106,10 @@ describe("queries that are watched together", () => {
       assert.deepStrictEqual([(yield* Fiber.join(late)).value, values], [6, [6]])
     }))
 
-  it.effect("run once for each change, and not at all for one that is over", () =>
+  it.effect("run once per change, and not without a change", () =>
     Effect.gen(function*() {
       const { reads, runs, set, watch } = node(10)
-      for (let place = 0; place < 10; place++) yield* Effect.forkChild(Stream.runDrain(watch(place)))
+      for (let i = 0; i < 10; i++) yield* Effect.forkChild(Stream.runDrain(watch(i)))
       yield* TestClock.adjust(1)
       assert.deepStrictEqual([runs(), reads()], [0, 10])
       set(3, 7)
@@ -119,27 +119,27 @@ describe("queries that are watched together", () => {
       assert.deepStrictEqual([runs(), reads()], [10, 11])
     }))
 
-  it.effect("have news whenever another one who waits leaves, for the same answer or for others", () =>
+  it.effect("are updated whenever another watcher of the same or a different query leaves", () =>
     Effect.gen(function*() {
-      for (let turns = 0; turns < 12; turns++) {
+      for (let yields = 0; yields < 12; yields++) {
         const { set, watch } = node(2)
-        const last = (place: number) => Effect.forkChild(Stream.runLast(Stream.take(watch(place), 2)))
-        // Not all who have news are woken at once. One who leaves before that must not have to wake the others.
+        const last = (i: number) => Effect.forkChild(Stream.runLast(Stream.take(watch(i), 2)))
+        // Watchers are woken in batches. A watcher that leaves before it is woken must not block the others.
         const watchers = yield* Effect.forEach([...Array.from({ length: 40 }, () => 0), 1], last)
         const leaving = [watchers[32], watchers[0]].filter((each) => each !== undefined)
         yield* TestClock.adjust(1)
         set(0, 1)
-        for (let turn = 0; turn < turns; turn++) yield* Effect.yieldNow
+        for (let iteration = 0; iteration < yields; iteration++) yield* Effect.yieldNow
         yield* Fiber.interruptAll(leaving)
         set(1, 1)
         yield* Effect.repeat(TestClock.adjust(1), { times: 5 })
         for (const other of watchers.filter((each) => !leaving.includes(each))) {
-          assert.deepStrictEqual(other.pollUnsafe(), Exit.succeed(Option.some(1)), `after ${turns} turns`)
+          assert.deepStrictEqual(other.pollUnsafe(), Exit.succeed(Option.some(1)), `after ${yields} yields`)
         }
       }
     }))
 
-  it.effect("tell nothing to one who comes back late to the answer that it has", () =>
+  it.effect("send nothing to a late consumer that already has the current result", () =>
     Effect.gen(function*() {
       const { set, watch, watches } = node(2)
       yield* Effect.forkChild(Stream.runDrain(watch(0)))
@@ -156,7 +156,7 @@ describe("queries that are watched together", () => {
       assert.strictEqual((yield* Fiber.join(late)).value, 5)
     }))
 
-  it.effect("leave other code its turn, and rest after a long round", () =>
+  it.effect("yield to other fibers, and back off after a long round", () =>
     Effect.gen(function*() {
       const clock = yield* Clock.Clock
       let [cost, spent] = [0n, 0n]
@@ -166,8 +166,8 @@ describe("queries that are watched together", () => {
       const busy: Clock.Clock = Object.assign(Object.create(clock), {
         monotonicTimeNanosUnsafe: () => clock.monotonicTimeNanosUnsafe() + spent
       })
-      for (let place = 0; place < 100; place++) {
-        yield* Effect.forkChild(Effect.provideService(Stream.runDrain(watch(place)), Clock.Clock, busy))
+      for (let i = 0; i < 100; i++) {
+        yield* Effect.forkChild(Effect.provideService(Stream.runDrain(watch(i)), Clock.Clock, busy))
       }
       yield* TestClock.adjust(1)
       set(0, 1)
@@ -176,14 +176,14 @@ describe("queries that are watched together", () => {
 
       cost = 1_000_000n
       set(0, 2)
-      let most = 0
-      for (let turn = 0; turn < 1000; turn++) {
+      let maxRuns = 0
+      for (let iteration = 0; iteration < 1000; iteration++) {
         const before = runs()
         yield* Effect.yieldNow
-        most = Math.max(most, runs() - before)
+        maxRuns = Math.max(maxRuns, runs() - before)
       }
       assert.strictEqual(runs(), 200)
-      assert.isAtMost(most, 9)
+      assert.isAtMost(maxRuns, 9)
 
       set(0, 3)
       yield* TestClock.adjust(199)
@@ -192,25 +192,25 @@ describe("queries that are watched together", () => {
       assert.isAbove(runs(), 200)
     }))
 
-  it.effect("keep at most 16 MiB of answers for those who ask the same", () =>
+  it.effect("cache at most 16 MiB of results for identical queries", () =>
     Effect.gen(function*() {
-      const asked: Array<unknown> = []
-      const again: Rerun = ({ payload }) => {
-        asked.push(payload)
+      const queried: Array<unknown> = []
+      const rerun: Rerun = ({ payload }) => {
+        queried.push(payload)
         return { revision: 1, value: "x".repeat(1024 * 1024) }
       }
-      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(again) : assert.fail())
+      const read = (query: unknown) => Effect.sync(() => query instanceof RerunBatch ? query.run(rerun) : assert.fail())
       const watches = new WatchScheduler({ feed: new ChangeNotifier(), read })
-      const ask = (payload: number) => watches.first({ tag: "Get", payload }, {})
-      for (let payload = 0; payload < 20; payload++) yield* ask(payload)
-      asked.length = 0
-      for (const payload of [19, 0]) yield* ask(payload)
-      assert.deepStrictEqual(asked, [0])
+      const run = (payload: number) => watches.first({ tag: "Get", payload }, {})
+      for (let payload = 0; payload < 20; payload++) yield* run(payload)
+      queried.length = 0
+      for (const payload of [19, 0]) yield* run(payload)
+      assert.deepStrictEqual(queried, [0])
     }))
 })
 
-/** How often the queries have run. */
-const looks = { best: 0, points: 0 }
+/** The number of runs of each query. */
+const runCounts = { best: 0, points: 0 }
 
 class Game extends Replicated.Service<Game>()("app/Game", {
   state: Schema.Struct({ players: Schema.HashMap(Schema.String, Schema.Int), talk: Schema.Array(Schema.String) }),
@@ -229,11 +229,11 @@ class Game extends Replicated.Service<Game>()("app/Game", {
       Say: (game, { text }) => [{ ...game, talk: [...game.talk, text] }, undefined],
       Score: (game, { name, points }) => [{ ...game, players: HashMap.set(game.players, name, points) }, undefined],
       Best: Replicated.select(({ players }) => players, (players) => {
-        looks.best++
+        runCounts.best++
         return Math.max(0, ...HashMap.values(players))
       }),
       PointsOf: Replicated.select(({ players }, { name }) => HashMap.get(players, name), (points) => {
-        looks.points++
+        runCounts.points++
         return Option.getOrElse(points, () => 0)
       })
     }
@@ -248,34 +248,34 @@ class Visits extends Replicated.Service<Visits>()("app/Visits", {
   static readonly layer = Visits.toLayer(0, { Add: (count) => [count + 1, undefined] })
 }
 
-describe("a query of a part of the state", () => {
+describe("a query with a selector", () => {
   const options = { id: "n1", bootstrap: { members: [{ id: "n1", address: "n1" }] } }
   const layers = {
     alone: Game.layer(options),
-    "beside another service": Replicated.node([Visits.layer, Game.layer], options)
+    "with another service": Replicated.node([Visits.layer, Game.layer], options)
   }
   for (const [name, layer] of Object.entries(layers)) {
-    it.effect(`runs again only if that part has changed: ${name}`, () =>
+    it.effect(`reruns only if the selected value has changed: ${name}`, () =>
       Effect.gen(function*() {
         const game = yield* Game
         const change = Effect.fnUntraced(function*<A, E>(command: Effect.Effect<A, E>) {
-          const before = { ...looks }
+          const before = { ...runCounts }
           const fiber = yield* Effect.forkChild(command)
           yield* TestClock.adjust(100)
           yield* Fiber.join(fiber)
           yield* TestClock.adjust(100)
-          return [looks.best - before.best, looks.points - before.points]
+          return [runCounts.best - before.best, runCounts.points - before.points]
         })
         yield* change(game.Score({ name: "ann", points: 1 }))
-        const told: Array<number> = []
-        const tell = (value: number) => Effect.sync(() => void told.push(value))
-        yield* Effect.forkChild(Stream.runForEach(Replicated.watch(Game, "Best"), tell))
-        yield* Effect.forkChild(Stream.runForEach(Replicated.watch(Game, "PointsOf", { name: "ann" }), tell))
+        const emitted: Array<number> = []
+        const emit = (value: number) => Effect.sync(() => void emitted.push(value))
+        yield* Effect.forkChild(Stream.runForEach(Replicated.watch(Game, "Best"), emit))
+        yield* Effect.forkChild(Stream.runForEach(Replicated.watch(Game, "PointsOf", { name: "ann" }), emit))
         yield* TestClock.adjust(100)
         assert.deepStrictEqual(yield* change(game.Say({ text: "hello" })), [0, 0])
         assert.deepStrictEqual(yield* change(game.Score({ name: "bob", points: 5 })), [1, 0])
         assert.deepStrictEqual(yield* change(game.Score({ name: "ann", points: 3 })), [1, 1])
-        assert.deepStrictEqual(told, [1, 1, 5, 3])
+        assert.deepStrictEqual(emitted, [1, 1, 5, 3])
       }).pipe(
         Effect.provide(layer.pipe(
           Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),
@@ -285,7 +285,7 @@ describe("a query of a part of the state", () => {
       ))
   }
 
-  it("has another part if a member of an array or an option is another object", () => {
+  it("compares selected arrays and options by the identity of their elements", () => {
     const [one, other] = [{}, {}]
     const same = [
       [one, one],

@@ -1,4 +1,4 @@
-/** Locks and one-of-a-kind work, on nodes and outside of the cluster, while processes fail. */
+/** Tests locks and singletons on nodes and remote clients, while processes fail. */
 import * as Simulation from "@effect-raft/testing/Simulation"
 import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
@@ -11,17 +11,17 @@ import { Transport } from "effect-raft/Transport"
 
 type Cluster = TestCluster.ScenarioCluster<Locks.Locks>
 
-/** The timeouts of production. */
+/** The production timeouts. */
 const config = { electionTimeout: 500, heartbeatInterval: 75 }
 
-/** Notes who works, and fails if two do so at the same time. */
+/** Records which worker is active, and fails if two are active at the same time. */
 const makeWork = () => {
   const tokens: Array<number> = []
   const workers: Array<string> = []
   let working: string | undefined
   const work = (name: string) => (token: number) =>
     Effect.gen(function*() {
-      assert.isUndefined(working, `${name} begins while another one works`)
+      assert.isUndefined(working, `${name} started while another worker was active`)
       assert.isAbove(token, tokens.at(-1) ?? 0)
       working = name
       tokens.push(token)
@@ -30,15 +30,15 @@ const makeWork = () => {
     }).pipe(Effect.ensuring(Effect.sync(() => {
       working = undefined
     })))
-  /** The process was killed, so nothing of it runs any more. */
+  /** Marks the active worker's process as killed. */
   const died = () => {
     working = undefined
   }
-  return { tokens, workers, work, died, who: () => working }
+  return { tokens, workers, work, died, activeWorker: () => working }
 }
 
-/** A program outside of the cluster, as a process of its own. */
-const outside = <A, E>(cluster: Cluster, name: string, program: Effect.Effect<A, E, Locks.Locks>) => {
+/** Runs a remote client as a separate process. */
+const spawnClient = <A, E>(cluster: Cluster, name: string, program: Effect.Effect<A, E, Locks.Locks>) => {
   const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
   const client = Replicated.client([Locks.Locks], { members }).pipe(
     Layer.provide(Layer.succeed(Transport, Transport.of({ join: cluster.network.join })))
@@ -46,36 +46,36 @@ const outside = <A, E>(cluster: Cluster, name: string, program: Effect.Effect<A,
   return Simulation.spawn(name, Effect.provide(program, client))
 }
 
-/** Waits until somebody works who is not `before`. */
-const successor = (who: () => string | undefined, before?: string) =>
+/** Waits until a worker other than `before` is active. */
+const successor = (activeWorker: () => string | undefined, before?: string) =>
   Effect.gen(function*() {
     for (let waited = 0; waited < 40_000; waited += 100) {
-      const name = who()
+      const name = activeWorker()
       if (name !== undefined && name !== before) return name
       yield* Effect.sleep(100)
     }
-    return yield* Effect.die(new Error(`nobody works after ${before}`))
+    return yield* Effect.die(new Error(`no worker took over from ${before}`))
   })
 
 describe("singleton", () => {
   for (const fault of ["kill", "stop", "isolate"] as const) {
-    it.effect(`goes on with another node after ${fault} of the one that works`, () => {
-      const { died, who, work, workers } = makeWork()
+    it.effect(`fails over to another node after ${fault} of the active node`, () => {
+      const { died, activeWorker, work, workers } = makeWork()
       const node = (options: Raft.Options) => {
         const worker = Layer.effectDiscard(Effect.forkScoped(Locks.singleton("mail", work(options.id))))
         return Layer.provideMerge(worker, Locks.layer(options))
       }
       return TestCluster.scenario(node, (cluster) =>
         Effect.gen(function*() {
-          let name = yield* successor(who)
+          let name = yield* successor(activeWorker)
           for (let round = 0; round < 4; round++) {
             yield* cluster.node(name)[fault]
             if (fault === "kill") died()
-            const next = yield* successor(who, name)
+            const next = yield* successor(activeWorker, name)
             yield* cluster.heal
             yield* cluster.start(name)
             yield* Effect.sleep("20 seconds")
-            assert.strictEqual(who(), next, "a return changes nothing")
+            assert.strictEqual(activeWorker(), next, "the node's return changes nothing")
             name = next
           }
           assert.lengthOf(workers, 5)
@@ -83,22 +83,23 @@ describe("singleton", () => {
     })
   }
 
-  it.effect("goes on with another process outside of the cluster after a kill or a long pause", () => {
-    const { died, tokens, who, work } = makeWork()
+  it.effect("fails over to another remote client after a kill or a long pause", () => {
+    const { died, tokens, activeWorker, work } = makeWork()
     return TestCluster.scenario(Locks.layer, (cluster) =>
       Effect.gen(function*() {
-        const begin = (name: string) => outside(cluster, name, Locks.singleton("mail", work(name)))
-        const processes = new Map([["a", yield* begin("a")], ["b", yield* begin("b")], ["c", yield* begin("c")]])
-        const first = yield* successor(who)
+        const spawn = (name: string) => spawnClient(cluster, name, Locks.singleton("mail", work(name)))
+        const processes = new Map([["a", yield* spawn("a")], ["b", yield* spawn("b")], ["c", yield* spawn("c")]])
+        const first = yield* successor(activeWorker)
         yield* processes.get(first)?.kill ?? Effect.void
         died()
-        const second = yield* successor(who, first)
+        const second = yield* successor(activeWorker, first)
         yield* processes.get(second)?.pause ?? Effect.void
         yield* Effect.sleep("5 seconds")
-        assert.strictEqual(who(), second, "a short pause costs nothing")
-        // It cannot know yet that it has lost its lock. So another one works beside it, with a greater token.
+        assert.strictEqual(activeWorker(), second, "a short pause does not lose the lock")
+        // The paused process cannot detect that it lost the lock, so another worker runs concurrently with a greater
+        // token.
         died()
-        const third = yield* successor(who, second)
+        const third = yield* successor(activeWorker, second)
         yield* processes.get(second)?.resume ?? Effect.void
         assert.lengthOf(tokens, 3)
         assert.notInclude([first, second], third)
@@ -107,20 +108,20 @@ describe("singleton", () => {
 })
 
 describe("withLock", () => {
-  it.effect("keeps the lock through changes of leader, and gives it back", () =>
+  it.effect("keeps the lock across leader changes, and releases it", () =>
     TestCluster.scenario(Locks.layer, (cluster) =>
       Effect.gen(function*() {
         const order: Array<string> = []
-        const note = (name: string, millis: number) =>
+        const record = (name: string, millis: number) =>
           Locks.withLock("mail", () =>
             Effect.gen(function*() {
               order.push(`${name} begins`)
               yield* Effect.sleep(millis)
               order.push(`${name} ends`)
             }))
-        const long = yield* outside(cluster, "long", note("long", 60_000))
+        const long = yield* spawnClient(cluster, "long", record("long", 60_000))
         yield* Effect.sleep("1 second")
-        const short = yield* outside(cluster, "short", note("short", 10))
+        const short = yield* spawnClient(cluster, "short", record("short", 10))
         for (let round = 0; round < 6; round++) {
           const id = yield* cluster.leader.kill
           yield* Effect.sleep("4 seconds")
@@ -130,15 +131,15 @@ describe("withLock", () => {
         assert.isTrue(Exit.isSuccess(yield* long.exit))
         const ended = yield* Clock.currentTimeMillis
         assert.isTrue(Exit.isSuccess(yield* short.exit))
-        assert.isBelow((yield* Clock.currentTimeMillis) - ended, 1000, "nobody waits for the end of the lease")
+        assert.isBelow((yield* Clock.currentTimeMillis) - ended, 1000, "the waiter does not wait for the lease to expire")
         assert.deepStrictEqual(order, ["long begins", "long ends", "short begins", "short ends"])
       }), { config }))
 
-  it.effect("interrupts the work in time when the cluster does not answer, and says why", () =>
+  it.effect("interrupts the work in time if the cluster does not respond, and reports why", () =>
     TestCluster.scenario(Locks.layer, (cluster) =>
       Effect.gen(function*() {
         let ended = 0
-        const worker = yield* outside(
+        const worker = yield* spawnClient(
           cluster,
           "worker",
           Locks.withLock("mail", () =>
@@ -157,7 +158,7 @@ describe("withLock", () => {
         assert.isAbove(ended - killed, 5000)
       }), { config }))
 
-  it.effect("fails as the work does, and others need not wait", () =>
+  it.effect("propagates the failure of the work, and releases the lock immediately", () =>
     TestCluster.scenario(Locks.layer, (cluster) =>
       Effect.gen(function*() {
         const failing = Locks.withLock("mail", () => Effect.fail("no"))
@@ -166,7 +167,7 @@ describe("withLock", () => {
         assert.isBelow(yield* Clock.currentTimeMillis, 15_000)
       })))
 
-  it.effect("can have a lease with a part of a millisecond, and refuses one that is over at once or never", () =>
+  it.effect("accepts a fractional lease, and rejects a zero or infinite lease", () =>
     TestCluster.scenario(Locks.layer, (cluster) =>
       Effect.gen(function*() {
         const exits = yield* cluster.leader.run(
@@ -182,7 +183,7 @@ describe("withLock", () => {
 })
 
 describe("a fencing token", () => {
-  it.effect("is greater than those before a restoration, though the cluster has forgotten them", () =>
+  it.effect("is greater than all tokens from before a restore, although the cluster has lost them", () =>
     Effect.gen(function*() {
       const once = Effect.delay(Locks.withLock("mail", Effect.succeed), 1)
       const tokens = (cluster: Cluster) => cluster.leader.run(Effect.forEach(Array.from({ length: 20 }), () => once))
