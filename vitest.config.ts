@@ -7,22 +7,21 @@ export default defineConfig({
   test: {
     include: ["{packages,examples}/*/test/**/*.test.ts", "{scripts,test}/**/*.test.ts"],
     setupFiles: ["test/seededChance.ts"],
-    // A test may hang, or change the working directory. A process can be killed then, a thread cannot.
+    // Use processes, not threads: a test may change the working directory, or hang and have to be killed.
     pool: "forks",
-    // To load Effect for each file takes longer than most files. Tests share no state, because the packages have no
+    // Loading Effect takes longer than running most test files. Isolation is unnecessary, because the packages have no
     // global state.
     isolate: false,
-    // Many tests wait for processes that they have started. One more worker than there are cores uses that time.
+    // Many tests wait for child processes, so one extra worker keeps the cores busy.
     maxWorkers: availableParallelism() + 1,
     sequence: { sequencer: LongestFirst },
-    // Only for tests that hang. What a slow or busy machine needs is no failure.
+    // These timeouts only catch hangs, and allow for a slow or busy machine.
     testTimeout: 300_000,
     hookTimeout: 60_000,
     env: {
-      // Tests start hundreds of Node processes, most of them from the same sources. With a cache they start in half the
-      // time.
+      // Tests start hundreds of Node.js processes from mostly the same sources. The cache halves their startup time.
       NODE_COMPILE_CACHE: fileURLToPath(new URL("node_modules/.cache/node", import.meta.url)),
-      // Programs that were bundled before may be out of date: see `test/programs.ts`.
+      // Bundles older than this timestamp are rebuilt: see `test/programs.ts`.
       RUN_BEGAN: `${Date.now()}`
     }
   }

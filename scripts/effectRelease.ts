@@ -1,7 +1,7 @@
 /**
- * Checks and tests `@effect-raft/stores` with another release of Effect: `node scripts/effectRelease.ts 4.2.0`.
+ * Type-checks and tests `@effect-raft/stores` against another version of Effect: `node scripts/effectRelease.ts 4.2.0`.
  *
- * Effect changes the interfaces of these stores in patch releases. So this tells before an update what it would break.
+ * Effect changes these store interfaces in patch releases, so run this before an update to see what it would break.
  */
 import { execFileSync } from "node:child_process"
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs"
@@ -10,7 +10,7 @@ import { join } from "node:path"
 
 const [version = ""] = process.argv.slice(2)
 if (!/^\d+\.\d+\.\d+/.test(version)) {
-  console.error("Which release of Effect? For example: node scripts/effectRelease.ts 4.2.0")
+  console.error("Specify a version of Effect, for example: node scripts/effectRelease.ts 4.2.0")
   process.exit(2)
 }
 const root = join(import.meta.dirname, "..")
@@ -27,6 +27,6 @@ try {
   run("node_modules/.bin/tsc", "-b", "packages/stores")
   run("node_modules/.bin/vitest", "run", "packages/stores")
 } catch {
-  // The command itself has said what is wrong.
+  // The failed command has already printed the error.
   process.exitCode = 1
 }

@@ -1,8 +1,8 @@
 /**
- * The layers of tests that `pnpm mutate` runs, from quick to slow.
+ * The test layers that `pnpm mutate` runs, fastest first.
  *
- * A layer is a set of test files. The test file named after a module of the engine is left out for mutants of that
- * module, because it repeats the code.
+ * A layer is a set of test files. For a mutant of an engine module, the test file named after that module is excluded,
+ * because it mirrors the code.
  */
 import { existsSync, globSync, readFileSync, rmSync } from "node:fs"
 import { basename, dirname, join, relative, sep } from "node:path"
@@ -11,14 +11,14 @@ import { runNode } from "./runNode.ts"
 
 export interface Layer {
   readonly name: string
-  /** What the report says about the layer. */
-  readonly meaning: string
-  /** Patterns for the test files, from the root of the project. */
+  /** The description of the layer in the report. */
+  readonly description: string
+  /** Glob patterns for the test files, relative to the project root. */
   readonly files: ReadonlyArray<string>
   readonly areas: ReadonlyArray<Area>
-  /** Whether only those files count that the mutant names, or that import its module or are named after it. */
+  /** Whether to run only the files that the mutant names, that import its module, or that are named after it. */
   readonly isNear?: true
-  /** After this many seconds a run counts as failed. The default is 240. */
+  /** The timeout in seconds, after which a run counts as failed. Default: 240. */
   readonly limit?: number
 }
 
@@ -27,26 +27,26 @@ const nodes = "raft|membership|snapshots|disks|transfer|anywhere|leaderless|slow
 export const layers: ReadonlyArray<Layer> = [
   {
     name: "near",
-    meaning: "the tests that import the module, are named after it, or were written for the rule",
+    description: "tests that import the module, are named after it, or were written for the rule",
     files: ["packages/*/test/**/*.test.ts"],
     areas: ["engine", "driver", "storage", "sqlite", "transport", "stores", "sql", "cli"],
     isNear: true
   },
   {
     name: "scripts",
-    meaning: "golden scripts",
+    description: "golden scripts",
     files: ["packages/raft/test/scripts.test.ts"],
     areas: ["engine"]
   },
   {
     name: "paper",
-    meaning: "the properties and figures of the paper",
+    description: "the properties and figures of the Raft paper",
     files: ["packages/raft/test/paper*.test.ts"],
     areas: ["engine"]
   },
   {
     name: "suites",
-    meaning: "the suites of the contracts",
+    description: "conformance suites",
     files: [
       "packages/storage/test/FileStorage.test.ts",
       "packages/transport/test/TcpTransport.test.ts",
@@ -56,19 +56,19 @@ export const layers: ReadonlyArray<Layer> = [
   },
   {
     name: "nodes",
-    meaning: "whole nodes in memory",
+    description: "whole nodes in memory",
     files: [`packages/raft/test/@(${nodes}).test.ts`],
     areas: ["engine", "driver"]
   },
   {
     name: "services",
-    meaning: "typed services, sessions, watches, clients, and what else nodes in memory show",
+    description: "typed services, sessions, watches, clients and other tests on in-memory nodes",
     files: [`packages/raft/test/!(${nodes}|Memory*|paper*|scripts|simulation).test.ts`],
     areas: ["driver"]
   },
   {
     name: "wire",
-    meaning: "sockets, frames and what is wrong with them",
+    description: "sockets, frames and malformed input",
     files: [
       "packages/transport/test/{wire,handshake,strangers,connections,protocol,sendQueue,secrets,sockets,tls,dialling,past,names,fuzz,operator}*.test.ts"
     ],
@@ -76,80 +76,80 @@ export const layers: ReadonlyArray<Layer> = [
   },
   {
     name: "damage",
-    meaning: "files that are torn, damaged, missing, foreign or old",
+    description: "torn, corrupt, missing, foreign and old files",
     files: ["packages/storage/test/!(Crash|Faults|FileStorage|Sqlite*).test.ts"],
     areas: ["storage"]
   },
   {
     name: "stores",
-    meaning: "Effect's stores on nodes in memory",
+    description: "Effect's stores on in-memory nodes",
     files: ["packages/stores/test/!(faults).test.ts"],
     areas: ["stores"]
   },
   {
     name: "databases",
-    meaning: "a SQL database on nodes",
+    description: "the replicated SQL database",
     files: ["packages/sql/test/*.test.ts"],
     areas: ["sql"]
   },
   {
     name: "commands",
-    meaning: "what operators type and read",
+    description: "CLI commands and their output",
     files: ["packages/cli/test/*.test.ts"],
     areas: ["cli"]
   },
   {
     name: "crashes",
-    meaning: "a crash after, and a fault at, every call of the disk",
+    description: "a crash after, and an error in, every disk call",
     files: ["packages/storage/test/{Crash,Faults}.test.ts"],
     areas: ["storage"]
   },
   {
     name: "sqlite",
-    meaning: "the suite of the contract on SQLite, killed processes, damage and faults",
+    description: "the conformance suite on SQLite, killed processes, corruption and I/O errors",
     files: ["packages/storage/test/Sqlite*.test.ts"],
     areas: ["sqlite"]
   },
   {
     name: "rules",
-    meaning: "tests of the engine that are named after another part of it",
+    description: "unit tests of other engine modules",
     files: ["packages/raft/test/engine/!(walk|model*).test.ts"],
     areas: ["engine"]
   },
   {
     name: "walks",
-    meaning: "random walks under the invariants",
+    description: "random walks with invariant checks",
     files: ["packages/raft/test/engine/walk.test.ts"],
     areas: ["engine"]
   },
   {
     name: "model",
-    meaning: "the model checker",
+    description: "the model checker",
     files: ["packages/raft/test/engine/model*.test.ts"],
     areas: ["engine"]
   },
   {
     name: "wholenode",
-    meaning: "the real storage, driver and wire under one seed",
+    description: "deterministic simulation of the real storage, driver and wire format",
     files: ["test/wholenode*.test.ts"],
     areas: ["engine", "driver", "storage", "transport"]
   },
   {
     name: "simulation",
-    meaning: "whole nodes in memory under a seed, killed and judged",
+    description: "deterministic simulation of in-memory nodes, with crashes and history checks",
     files: ["packages/raft/test/simulation*.test.ts", "packages/testing/test/testCluster.test.ts"],
     areas: ["engine", "driver"]
   },
   {
     name: "processes",
-    meaning: "real processes",
+    description: "real processes",
     files: ["test/!(browser|toolchain|wholenode*).test.ts"],
     areas: ["engine", "driver", "storage", "transport"],
     limit: 900
   }
 ]
 
-/** The test files of a layer that count for a mutant. */
+/** The test files of a layer that apply to a mutant. */
 export const filesOf = (
   root: string,
   layer: Layer,
@@ -167,7 +167,7 @@ export const filesOf = (
     .sort()
 }
 
-/** The relative imports of a file, from the root of the project. */
+/** The relative imports of a file, resolved against the project root. */
 const importsOf = (root: string, file: string): ReadonlyArray<string> =>
   [...readFileSync(join(root, file), "utf8").matchAll(/ from "(\.[^"]+)"/g)]
     .map(([, path = ""]) => join(dirname(file), path))
@@ -184,14 +184,14 @@ interface Report {
   }>
 }
 
-/** So many test files run one after the other. */
+/** Up to this many test files run in a single worker. */
 const fewFiles = 10
 
 /**
- * Runs test files in the project at `root` until one fails. A run that takes longer than `seconds` is a failure too.
- * Mutants often make a test hang, so each test gets less time than usual.
+ * Runs test files in the project at `root` until one fails. Exceeding `seconds` is also a failure. Mutants often make a
+ * test hang, so the per-test timeout is shorter than usual.
  */
-export const ask = async (root: string, files: ReadonlyArray<string>, seconds: number): Promise<Finding> => {
+export const runTests = async (root: string, files: ReadonlyArray<string>, seconds: number): Promise<Finding> => {
   if (files.length === 0) return undefined
   const results = join(root, "findings.json")
   rmSync(results, { force: true })
@@ -204,23 +204,23 @@ export const ask = async (root: string, files: ReadonlyArray<string>, seconds: n
     "--testTimeout=60000",
     "--reporter=json",
     `--outputFile.json=${results}`,
-    // Each worker loads Effect, which takes longer than a few files.
+    // Each worker loads Effect, which takes longer than running a few files.
     ...(files.length > fewFiles ? [] : ["--maxWorkers=1"]),
     ...files
   ]
   const env = { ...outerEnvironment(), NODE_OPTIONS: "--max-old-space-size=3072" }
   const end = await runNode([vitest, ...args], { cwd: root, env, stdio: "ignore" }, seconds * 1000)
-  if (end === "late") return { test: `no end within ${seconds} seconds` }
+  if (end === "timeout") return { test: `timed out after ${seconds} seconds` }
   if (end === 0) return undefined
   if (!existsSync(results)) return { test: "the tests did not run" }
   return firstFailure(root, JSON.parse(readFileSync(results, "utf8")))
 }
 
-/** The environment without the variables of a test runner that started this one. */
+/** The environment without the variables set by a parent test runner. */
 export const outerEnvironment = (): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_ENV|NODE_OPTIONS)/.test(name)))
 
-/** Prefers failed tests to files that did not load: after a failure, the files that still run are stopped. */
+/** Prefers a failed test to a file that did not load, because Vitest aborts the running files after a failure. */
 const firstFailure = (root: string, { testResults }: Report): Finding => {
   const nameOf = (path: string) => relative(root, path).split(sep).join("/")
   for (const { assertionResults, name } of testResults) {
@@ -230,6 +230,6 @@ const firstFailure = (root: string, { testResults }: Report): Finding => {
   const broken = testResults.find(({ assertionResults, status }) =>
     status === "failed" && assertionResults.length === 0
   )
-  if (broken === undefined) return { test: "an error outside of any test" }
+  if (broken === undefined) return { test: "an error outside any test" }
   return { test: `${nameOf(broken.name)} did not load`, file: nameOf(broken.name) }
 }

@@ -1,6 +1,6 @@
 /**
- * Runs every program of the README and the guide, and compares what it prints with what the page says. Checks that the
- * links of all pages lead somewhere.
+ * Runs every code example in the README and the guide, and compares its output with the documented output. Also checks
+ * the links of all pages.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { execFile } from "node:child_process"
@@ -11,30 +11,30 @@ import { bundlePrograms } from "../test/bundle.ts"
 import { withoutRoutine } from "../test/printed.ts"
 
 const root = new URL("../", import.meta.url)
-// Below the root, so that imports find the packages of the workspace, as a reader's program finds installed ones.
+// Inside the project, so that imports resolve to the workspace packages as if they were installed.
 const work = new URL("results/guide/", root)
 
 const run = promisify(execFile)
 
-/** The programs of a page, in order. */
+/** The TypeScript examples of a page, in order. */
 const programsOf = (page: string): ReadonlyArray<string> =>
   [...readFileSync(new URL(page, root), "utf8").matchAll(/^```ts\n(.*?)^```$/gms)].map((match) => match[1] ?? "")
 
 const expected = (program: string): string =>
   [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map((match) => `${match[1]}\n`).join("")
 
-/** Whether Vitest has to run the program. */
+/** Whether the example must be run by Vitest. */
 const isSuite = (program: string): boolean => /^(?:\w+Test\.suite|it\.\w+)\(/m.test(program)
 
-/** Whether the program runs until it is stopped. */
+/** Whether the example runs until it is stopped. */
 const isServer = (program: string): boolean => program.includes("NodeRuntime.runMain")
 
-/** The environment without what Vitest adds, so that a program runs as it does for a reader. */
+/** The environment without Vitest's variables, so that an example runs as it does for a reader. */
 const environment = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_ENV|NODE_OPTIONS)/.test(name))
 )
 
-/** The compiler's options of a strict project. */
+/** The compiler options of a strict project. */
 const configuration = JSON.stringify({
   compilerOptions: {
     strict: true,
@@ -49,7 +49,7 @@ const configuration = JSON.stringify({
   }
 })
 
-/** Writes files into a folder of their own. */
+/** Writes files into a new folder. */
 const write = (name: string, files: ReadonlyMap<string, string>): URL => {
   const folder = new URL(`${name}/`, work)
   mkdirSync(folder, { recursive: true })
@@ -57,14 +57,14 @@ const write = (name: string, files: ReadonlyMap<string, string>): URL => {
   return folder
 }
 
-/** Runs Node in a folder of its own that has these files, and returns what it printed. */
+/** Runs Node.js in a temporary folder with these files, and returns its stdout. */
 const runNode = async (name: string, files: ReadonlyMap<string, string>, args: ReadonlyArray<string>) => {
   const folder = write(name, files)
   try {
     const options = { cwd: fileURLToPath(folder), timeout: 240_000, env: environment }
     return (await run(process.execPath, args, options)).stdout
   } catch (error) {
-    // The message of the error has what the program wrote to stderr alone.
+    // The error message contains only stderr, so append stdout.
     throw new Error(`${String(error)}\n${String(Object(error).stdout)}`, { cause: error })
   } finally {
     rmSync(folder, { recursive: true })
@@ -79,7 +79,7 @@ describe("the guide", () => {
     )
   ]
   const programs = pages.flatMap((page) =>
-    programsOf(page).map((text, place) => ({ page, name: `${page.replaceAll("/", "-")}-${place}`, text }))
+    programsOf(page).map((text, index) => ({ page, name: `${page.replaceAll("/", "-")}-${index}`, text }))
   )
   const scripts = programs.filter(({ text }) => !isSuite(text) && !isServer(text))
   const suites = programs.filter(({ text }) => isSuite(text))
@@ -96,13 +96,13 @@ describe("the guide", () => {
     }
   })
 
-  it("begins with the counter that the example has and the tests run", () => {
+  it("starts with the counter from examples/counter", () => {
     const source = readFileSync(new URL("examples/counter/src/Counter.ts", root), "utf8")
     const [, counter = "nothing"] = /^export (class Counter.*?^\})$/ms.exec(source) ?? []
     assert.include(programsOf("README.md")[0], counter)
   })
 
-  it("imports only what the line of the README installs", () => {
+  it("imports only the packages that the README installs", () => {
     const [, installed = ""] = /^npm install (.*?) \S*\/dist/m.exec(readFileSync(new URL("README.md", root), "utf8")) ??
       []
     const imported = scripts.concat(programs.filter(({ text }) => isServer(text)))
@@ -111,13 +111,13 @@ describe("the guide", () => {
     assert.deepStrictEqual([...foreign].sort(), installed.split(" ").sort())
   })
 
-  it("has programs that compile with strict", async () => {
+  it("has examples that compile in strict mode", async () => {
     const files = new Map(programs.map(({ name, text }) => [`${name}.ts`, text]))
     const tsc = fileURLToPath(new URL("node_modules/typescript/bin/tsc", root))
     assert.strictEqual(await runNode("types", files.set("tsconfig.json", configuration), [tsc, "-p", "."]), "")
   })
 
-  it.each([...new Set(scripts.map(({ page }) => page))])("prints what %s says it prints", async (page) => {
+  it.each([...new Set(scripts.map(({ page }) => page))])("documents the actual output in %s", async (page) => {
     for (const { name, text } of scripts.filter((program) => program.page === page)) {
       const printed = await runNode(name, new Map(), [fileURLToPath(new URL(`${name}.mjs`, bundles))])
       assert.strictEqual(withoutRoutine(printed), expected(text))
@@ -139,7 +139,7 @@ describe("the guide", () => {
   })
 })
 
-/** The anchors that GitHub makes of a page's headings. */
+/** The anchors that GitHub generates for a page's headings. */
 const anchorsOf = (markdown: string): ReadonlyArray<string> =>
   [...markdown.matchAll(/^#+ (.*)$/gm)].map(([, heading = ""]) =>
     heading.toLowerCase().replaceAll(/[^\p{L}\p{N}\- ]/gu, "").replaceAll(" ", "-")
@@ -151,9 +151,9 @@ describe("the pages", () => {
     exclude: ["**/node_modules/**", "**/dist/**", "**/results/**", "docs/api/**"]
   })
 
-  it.each(pages)("%s leads to pages and files that exist", (page) => {
+  it.each(pages)("%s links only to existing pages and files", (page) => {
     const at = new URL(page, root)
-    // Code is no link, and what it says is checked by the compiler.
+    // Skip code blocks: they contain no links, and the compiler checks them.
     const text = readFileSync(at, "utf8").replaceAll(/^```.*?^```$/gms, "")
     const links = [...text.matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)]
     const broken = links.filter(([, path = "", anchor]) => {

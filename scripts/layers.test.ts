@@ -1,10 +1,11 @@
+/** Tests the import rules. */
 import { assert, describe, it } from "@effect/vitest"
 import { layers } from "./layers.ts"
 import { stabilityOf } from "./stability.ts"
 
 const manifest = JSON.stringify({ dependencies: { "effect-raft": "*" }, peerDependencies: { effect: "*" } })
 
-/** Effect with three modules of different stability. */
+/** A fake Effect package with stable and unstable modules. */
 const effect = new Map([
   ["Schema.ts", "/** @stability stable */\n\n/** @stability unstable */\nexport const MacKey = 1"],
   ["Effect.ts", "/** @stability stable */"],
@@ -14,20 +15,20 @@ const effect = new Map([
 ])
 const stability = stabilityOf((path) => effect.get(path))
 
-/** What `layers` finds in these files, as it is printed. */
-const faults = (files: Readonly<Record<string, string>>): ReadonlyArray<string> => {
+/** The formatted violations that `layers` reports for these files. */
+const violations = (files: Readonly<Record<string, string>>): ReadonlyArray<string> => {
   const manifests = ["raft", "storage", "transport", "testing"].map((
     name
   ) => [`packages/${name}/package.json`, manifest])
   const sources = new Map<string, string>()
   for (const [file = "", text = ""] of [...manifests, ...Object.entries(files)]) sources.set(file, text)
-  return layers(sources, stability).map(({ file, line, sentence }) => `${file}:${line}: ${sentence}`)
+  return layers(sources, stability).map(({ file, line, message }) => `${file}:${line}: ${message}`)
 }
 
 describe("layers", () => {
   it("accepts imports from lower layers", () => {
     assert.deepStrictEqual(
-      faults({
+      violations({
         "packages/raft/src/Raft.ts":
           `import { Effect, pipe } from "effect"\nimport * as loop from "./internal/loop.ts"`,
         "packages/raft/src/internal/driver/loop.ts": `import { step } from "../../engine/Step.ts"`,
@@ -40,9 +41,9 @@ describe("layers", () => {
     )
   })
 
-  it("finds a file of the engine that imports a later one", () => {
+  it("rejects an engine file that imports a later one", () => {
     assert.deepStrictEqual(
-      faults({
+      violations({
         "packages/raft/src/engine/data/Log.ts": `// §\nimport type { Next } from "./Next.ts"`,
         "packages/raft/src/engine/data/Next.ts": ""
       }),
@@ -50,12 +51,12 @@ describe("layers", () => {
     )
   })
 
-  it("finds a public module that users cannot import by its name", () => {
+  it("rejects a public module that is missing from the exports map", () => {
     const exports = { "./Map": "./src/Map.ts", "./*": "./src/deprecated/*.ts" }
     const publishConfig = { exports: { "./Map": "./dist/Map.js", "./*": "./dist/deprecated/*.js" } }
-    const places = "exports and publishConfig.exports in packages/storage/package.json"
+    const fields = "exports and publishConfig.exports in packages/storage/package.json"
     assert.deepStrictEqual(
-      faults({
+      violations({
         "packages/storage/package.json": JSON.stringify({ exports, publishConfig }),
         "packages/storage/src/Map.ts": "",
         "packages/storage/src/New.ts": "",
@@ -64,65 +65,65 @@ describe("layers", () => {
         "packages/storage/src/deprecated/Old.ts": ""
       }),
       [
-        `packages/storage/src/New.ts:1: ${places} do not both lead from ./New to it`,
-        `packages/storage/src/deprecated/Map.ts:1: ${places} do not both lead from ./Map to it`
+        `packages/storage/src/New.ts:1: ${fields} must both map ./New to this file`,
+        `packages/storage/src/deprecated/Map.ts:1: ${fields} must both map ./Map to this file`
       ]
     )
   })
 
-  it("finds a file that the tables do not name", () => {
+  it("rejects a file that is missing from the tables", () => {
     assert.deepStrictEqual(
-      faults({
+      violations({
         "packages/raft/src/engine/Gossip.ts": "",
         "packages/raft/src/Server.ts": "",
         "packages/web/src/Page.ts": ""
       }),
       [
-        "packages/raft/src/engine/Gossip.ts:1: Gossip has no place in the engine's order in scripts/layers.ts",
-        "packages/raft/src/Server.ts:1: Server has no place among the storeys of scripts/layers.ts",
-        "packages/web/src/Page.ts:1: packages/web has no place among the packages of scripts/layers.ts"
+        "packages/raft/src/engine/Gossip.ts:1: Gossip is missing from `engine` in scripts/layers.ts",
+        "packages/raft/src/Server.ts:1: Server is missing from `coreLayers` in scripts/layers.ts",
+        "packages/web/src/Page.ts:1: packages/web is missing from `packages` in scripts/layers.ts"
       ]
     )
   })
 
-  it("finds an engine that imports what runs effects", () => {
+  it("rejects an engine file that imports Effect's runtime", () => {
     assert.deepStrictEqual(
-      faults({ "packages/raft/src/engine/data/Log.ts": `import { Effect } from "effect"` }),
-      ["packages/raft/src/engine/data/Log.ts:1: imports Effect of effect, and the engine imports only data and Schema"]
+      violations({ "packages/raft/src/engine/data/Log.ts": `import { Effect } from "effect"` }),
+      ["packages/raft/src/engine/data/Log.ts:1: imports Effect from effect, but the engine may import only data and Schema"]
     )
   })
 
-  it("finds a contract that imports the driver, and an engine that imports a contract", () => {
+  it("rejects a contract that imports the driver, and an engine file that imports a contract", () => {
     assert.deepStrictEqual(
-      faults({
+      violations({
         "packages/raft/src/Storage.ts": `export * from "./internal/driver/logWriter.ts"`,
         "packages/raft/src/engine/data/Log.ts": `export const late = () => import("../../Storage.ts")`
       }),
       [
-        "packages/raft/src/Storage.ts:1: imports internal/driver/logWriter, which stands above it",
-        "packages/raft/src/engine/data/Log.ts:1: imports Storage, which stands above it"
+        "packages/raft/src/Storage.ts:1: imports internal/driver/logWriter, which is in a higher layer",
+        "packages/raft/src/engine/data/Log.ts:1: imports Storage, which is in a higher layer"
       ]
     )
   })
 
-  it("finds a folder of the core that imports from one above it, also a mere type, and a folder without a place", () => {
+  it("rejects a type import from a higher core layer, and an unlisted folder", () => {
     assert.deepStrictEqual(
-      faults({
+      violations({
         "packages/raft/src/internal/driver/applier.ts":
-          `import type { Ledger } from "../commands/sessions/sessionTable.ts"`,
+          `import type { SessionTable } from "../commands/sessions/sessionTable.ts"`,
         "packages/raft/src/internal/commands/sessions/sessionTable.ts": `export * from "../../primitives/defects.ts"`,
         "packages/raft/src/internal/extras/more.ts": ""
       }),
       [
-        "packages/raft/src/internal/driver/applier.ts:1: imports internal/commands/sessions/sessionTable, which stands above it",
-        "packages/raft/src/internal/extras/more.ts:1: internal/extras/more has no place among the storeys of scripts/layers.ts"
+        "packages/raft/src/internal/driver/applier.ts:1: imports internal/commands/sessions/sessionTable, which is in a higher layer",
+        "packages/raft/src/internal/extras/more.ts:1: internal/extras/more is missing from `coreLayers` in scripts/layers.ts"
       ]
     )
   })
 
-  it("finds a core that imports Node or unstable modules of Effect", () => {
+  it("rejects a core file that imports Node.js or unstable Effect modules", () => {
     assert.deepStrictEqual(
-      faults({
+      violations({
         "packages/raft/src/Raft.ts": [
           `import { readFileSync } from "node:fs"`,
           `import { FileSystem, Schema } from "effect"`,
@@ -131,57 +132,60 @@ describe("layers", () => {
         ].join("\n")
       }),
       [
-        "packages/raft/src/Raft.ts:1: imports node:fs, and packages/raft may not",
-        "packages/raft/src/Raft.ts:2: imports FileSystem of effect, and effect does not call it stable",
-        "packages/raft/src/Raft.ts:4: imports effect/FileSystem, and effect does not call it stable",
-        "packages/raft/src/Raft.ts:3: uses Schema.MacKey, and effect does not call it stable"
+        "packages/raft/src/Raft.ts:1: imports node:fs, which is not allowed in packages/raft",
+        "packages/raft/src/Raft.ts:2: imports FileSystem from effect, which is not marked stable",
+        "packages/raft/src/Raft.ts:4: imports effect/FileSystem, which is not marked stable",
+        "packages/raft/src/Raft.ts:3: uses Schema.MacKey, which is not marked stable"
       ]
     )
   })
 
-  it("lets one file import Effect's compiler of schemas by `import()`", () => {
-    const inTime = `import { enable } from "effect/schema/SchemaJITCompiler"`
-    const late = `export const compiler = () => import("effect/schema/SchemaJITCompiler")`
-    const sentence = "imports effect/schema/SchemaJITCompiler, and effect does not call it stable"
-    assert.deepStrictEqual(faults({ "packages/raft/src/internal/service/codec/compiledParsers.ts": late }), [])
+  it("allows only one file to import Effect's schema compiler, and only with `import()`", () => {
+    const staticImport = `import { enable } from "effect/schema/SchemaJITCompiler"`
+    const dynamicImport = `export const compiler = () => import("effect/schema/SchemaJITCompiler")`
+    const message = "imports effect/schema/SchemaJITCompiler, which is not marked stable"
     assert.deepStrictEqual(
-      faults({ "packages/raft/src/internal/service/codec/codecs.ts": late }),
-      [`packages/raft/src/internal/service/codec/codecs.ts:1: ${sentence}`]
+      violations({ "packages/raft/src/internal/service/codec/compiledParsers.ts": dynamicImport }),
+      []
     )
     assert.deepStrictEqual(
-      faults({ "packages/raft/src/internal/service/codec/compiledParsers.ts": inTime }),
+      violations({ "packages/raft/src/internal/service/codec/codecs.ts": dynamicImport }),
+      [`packages/raft/src/internal/service/codec/codecs.ts:1: ${message}`]
+    )
+    assert.deepStrictEqual(
+      violations({ "packages/raft/src/internal/service/codec/compiledParsers.ts": staticImport }),
       [`packages/raft/src/internal/service/codec/compiledParsers.ts:1: ${
-        sentence.replace("imports", "imports enable of")
+        message.replace("imports", "imports enable from")
       }`]
     )
   })
 
-  it("finds an adapter that imports another one, or the inside of the core", () => {
+  it("rejects an adapter that imports another adapter or the core's internals", () => {
     assert.deepStrictEqual(
-      faults({
+      violations({
         "packages/storage/src/FileStorage.ts": `import "@effect-raft/transport"`,
         "packages/storage/src/SqliteStorage.ts": `import "effect-raft/internal/writer"`,
         "packages/transport/src/TcpTransport.ts": `import "../../raft/src/Raft.ts"`,
         "packages/transport/src/Wire.ts": `import "@effect/platform-node/NodeSocket"`
       }),
       [
-        "packages/storage/src/FileStorage.ts:1: imports @effect-raft/transport, and packages/storage may not",
+        "packages/storage/src/FileStorage.ts:1: imports @effect-raft/transport, which is not allowed in packages/storage",
         "packages/storage/src/SqliteStorage.ts:1: imports effect-raft/internal/writer, which is not public",
-        "packages/transport/src/TcpTransport.ts:1: imports ../../raft/src/Raft.ts, outside of packages/transport/src",
+        "packages/transport/src/TcpTransport.ts:1: imports ../../raft/src/Raft.ts, which is outside packages/transport/src",
         "packages/transport/src/Wire.ts:1: imports @effect/platform-node, which packages/transport/package.json does not"
-        + " name as a dependency"
+        + " list as a dependency"
       ]
     )
   })
 
-  it("finds files that import each other, even for types", () => {
+  it("rejects import cycles, including type imports", () => {
     assert.deepStrictEqual(
-      faults({
+      violations({
         "packages/storage/src/A.ts": `import type { B } from "./B.ts"`,
         "packages/storage/src/B.ts": `import { a } from "./A.ts"`
       }),
       [
-        "packages/storage/src/B.ts:1: closes a circle: packages/storage/src/A.ts → packages/storage/src/B.ts"
+        "packages/storage/src/B.ts:1: import cycle: packages/storage/src/A.ts → packages/storage/src/B.ts"
         + " → packages/storage/src/A.ts"
       ]
     )

@@ -1,13 +1,13 @@
 /**
- * Looks at all that can happen to small clusters, for as long as one likes.
+ * Runs the model checker: explores the state space of small clusters up to a bound.
  *
- *   pnpm model                              every configuration, 100,000 states each
- *   pnpm model --states 1000000 election    one of them, further
- *   pnpm model --json results/model.json    and writes down what came of it
- *   pnpm model --list                       names them
+ *     pnpm model                              every configuration, 100,000 states each
+ *     pnpm model --states 1000000 election    one configuration, with a higher bound
+ *     pnpm model --json results/model.json    also writes the results to a file
+ *     pnpm model --list                       lists the configurations
  *
- * Ends with 1, and a script that tells the story, when something is found that must not be. A million states need some
- * gigabytes: `NODE_OPTIONS=--max-old-space-size=8192`.
+ * On a violation, prints a counterexample as a script and exits with 1. A million states need several gigabytes:
+ * `NODE_OPTIONS=--max-old-space-size=8192`.
  */
 import * as ModelCheck from "@effect-raft/testing/ModelCheck"
 import * as ModelConfigurations from "@effect-raft/testing/ModelConfigurations"
@@ -34,7 +34,7 @@ const print = (name: string, ...cells: ReadonlyArray<string | number>): void =>
 const chosen = (names: ReadonlyArray<string>): ReadonlyArray<ModelCheck.Configuration> => {
   const { all } = ModelConfigurations
   const unknown = names.find((name) => !all.some((each) => each.name === name))
-  if (unknown !== undefined) throw new Error(`there is no configuration ${unknown}: see --list`)
+  if (unknown !== undefined) throw new Error(`unknown configuration ${unknown}: see --list`)
   return names.length === 0 ? all : all.filter(({ name }) => names.includes(name))
 }
 
@@ -59,7 +59,7 @@ const explore = (configuration: ModelCheck.Configuration, states: number): Line 
 const main = (): number => {
   const { positionals, values: { json, list, states } } = parseArgs({ options, allowPositionals: true })
   const bound = Number(states)
-  if (!Number.isSafeInteger(bound) || bound < 1) throw new Error(`"${states}" is no number of states`)
+  if (!Number.isSafeInteger(bound) || bound < 1) throw new Error(`--states must be a positive integer, got "${states}"`)
   if (list) {
     for (const { about, name } of ModelConfigurations.all) console.log(name.padEnd(22), about)
     return 0

@@ -1,3 +1,4 @@
+/** Tests how named mutants are run, and which tests are selected for them. */
 import { assert, it } from "@effect/vitest"
 import { globSync, readFileSync } from "node:fs"
 import { join } from "node:path"
@@ -9,23 +10,23 @@ import { examine, layersFor } from "./mutate.ts"
 
 const root = join(import.meta.dirname, "..")
 
-/** A mutant of the engine and one of the storage, with the fastest layer that notices it. */
+/** An engine mutant and a storage mutant, each with the fastest layer that kills it. */
 const sample = [
   ["older-term-commits-by-counting", "scripts"],
   ["block-checksum-is-not-compared", "damage"]
 ] as const
 
-it("a missing rule is noticed, and the file is restored afterwards", async () => {
+it("a mutant is killed, and its file is restored afterwards", async () => {
   const bench = makeBench(root)
-  // Other runs check that these pass without a mutant.
-  for (const file of globSync("packages/*/test/**/*.test.ts", { cwd: bench.root })) bench.sound.add(file)
+  // The rest of the suite checks that these pass unmutated.
+  for (const file of globSync("packages/*/test/**/*.test.ts", { cwd: bench.root })) bench.passing.add(file)
   for (const [name, layer] of sample) {
     const mutant = mutants.find((each) => each.name === name) ?? assert.fail(name)
     const before = readFileSync(join(bench.root, mutant.file), "utf8")
 
     const row = await examine(bench, mutant, layersFor(mutant, [layer]), false)
 
-    assert.deepStrictEqual(Findings.caughtBy(row).map(([by]) => by), [layer], name)
+    assert.deepStrictEqual(Findings.killedBy(row).map(([by]) => by), [layer], name)
     assert.strictEqual(readFileSync(join(bench.root, mutant.file), "utf8"), before)
   }
 })
@@ -33,7 +34,7 @@ it("a missing rule is noticed, and the file is restored afterwards", async () =>
 const filesOf = (name: string, file: string): ReadonlyArray<string> =>
   Evidence.filesOf(root, Evidence.layers.find((layer) => layer.name === name) ?? assert.fail(name), { file })
 
-it("a test that is named after a module of the engine does not count for it", () => {
+it("a test named after an engine module is excluded for that module's mutants", () => {
   const rules = "packages/raft/src/engine/rules"
   assert.include(
     filesOf("rules", `${rules}/reads/ReadIndex.ts`),
@@ -45,7 +46,7 @@ it("a test that is named after a module of the engine does not count for it", ()
   )
 })
 
-it("tests that import a module or are named after it count first", () => {
+it("tests that import a module or are named after it run first", () => {
   const module = "packages/raft/src/internal/commands/forwarding/forwardReceiver.ts"
   assert.includeMembers(
     [...filesOf("near", module)],
@@ -58,7 +59,7 @@ it("tests that import a module or are named after it count first", () => {
   )
 })
 
-it("the tests of the stores, the database and the command count for all their sources", () => {
+it("the tests of the stores, SQL and CLI packages apply to all of their sources", () => {
   const [mutant = assert.fail()] = mutants
   const layersOf = (file: string) => layersFor({ ...mutant, file }).map(({ name }) => name)
   assert.include(layersOf("packages/stores/src/internal/cluster/service/writeHandlers.ts"), "stores")

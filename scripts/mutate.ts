@@ -1,18 +1,18 @@
 /**
- * Removes one rule from the program at a time, and looks for a test that fails.
+ * Mutation testing: applies one mutant at a time, and checks that a test fails.
  *
- *     pnpm mutate FILE…            every piece of these sources that a program can remove, one at a time
- *     pnpm mutate --changed [BASE] the pieces that differ from a commit, or from where this branch began
- *     pnpm mutate [name…]          the mutants that are written by hand, or those with these names
- *       --all                      runs the other layers of tests too after one has failed
+ *     pnpm mutate FILE…            generates and runs all removal mutants of these files
+ *     pnpm mutate --changed [BASE] the same for the lines changed since a commit (default: the merge base with main)
+ *     pnpm mutate [name…]          runs the named mutants in scripts/mutants, or only those given
+ *       --all                      runs the remaining test layers after one has failed
  *       --layers walks,model       runs only these layers
- *       --new                      runs only mutants that have not been run, or have changed since
- *       --minutes 10               begins no further mutant after this time
- *       --json file                keeps the results here. The default is docs/internals/scoreboard/mutants.json,
- *                                  from which docs/internals/mutants.md is printed
- *       --print                    runs nothing, and also prints the page to standard output
+ *       --new                      runs only mutants that are new or changed
+ *       --minutes 10               starts no further mutant after this time
+ *       --json file                stores the results here. The default is docs/internals/scoreboard/mutants.json,
+ *                                  from which docs/internals/mutants.md is generated
+ *       --print                    runs nothing, and also writes the page to standard output
  *
- * Everything happens in copies of the project. The result of a mutant stays until it is run again.
+ * Mutants are applied in copies of the project. A result is kept until its mutant is run again.
  */
 import { existsSync, writeFileSync } from "node:fs"
 import { join, relative, resolve, sep } from "node:path"
@@ -28,8 +28,8 @@ import type { Removal } from "./mutants/removals.ts"
 import { search } from "./mutants/search.ts"
 
 const root = fileURLToPath(new URL("../", import.meta.url))
-const kept = join(root, "docs/internals/scoreboard/mutants.json")
-const printed = join(root, "docs/internals/mutants.md")
+const resultsPath = join(root, "docs/internals/scoreboard/mutants.json")
+const pagePath = join(root, "docs/internals/mutants.md")
 
 const timed = async <A>(run: () => Promise<A>): Promise<readonly [A, seconds: number]> => {
   const start = performance.now()
@@ -37,7 +37,7 @@ const timed = async <A>(run: () => Promise<A>): Promise<readonly [A, seconds: nu
   return [result, Math.ceil((performance.now() - start) / 1000)]
 }
 
-/** Runs the layers on a copy with one mutant. */
+/** Runs the test layers against one mutant. */
 export const examine = async (
   bench: Bench,
   mutant: Mutant,
@@ -57,7 +57,7 @@ export const examine = async (
   return { name: mutant.name, digest: Findings.digestOf(mutant), findings }
 }
 
-/** The layers for the part of the program that the mutant changes. `wanted` names some of them. */
+/** The layers for the mutant's area, optionally restricted to those named in `wanted`. */
 export const layersFor = ({ file }: Mutant, wanted?: ReadonlyArray<string>): ReadonlyArray<Evidence.Layer> =>
   Evidence.layers.filter(({ areas, name }) => areas.includes(areaOf(file)) && (wanted?.includes(name) ?? true))
 
@@ -68,7 +68,7 @@ interface Choice {
 
 const chosen = (known: Findings.Findings, { names, new: onlyNew }: Choice): ReadonlyArray<Mutant> => {
   const unknown = names.find((name) => !mutants.some((mutant) => mutant.name === name))
-  if (unknown !== undefined) throw new Error(`there is no mutant ${unknown}`)
+  if (unknown !== undefined) throw new Error(`unknown mutant ${unknown}`)
   return mutants.filter(({ name }) => {
     const row = known.mutants.find((each) => each.name === name)
     if (onlyNew && row !== undefined) return false
@@ -76,7 +76,7 @@ const chosen = (known: Findings.Findings, { names, new: onlyNew }: Choice): Read
   })
 }
 
-/** Runs one mutant and says what came of it. Its result is undefined if the tests fail without it too. */
+/** Runs one mutant and prints the result. Returns undefined if the tests also fail without it. */
 const report = async (
   bench: Bench,
   mutant: Mutant,
@@ -85,7 +85,7 @@ const report = async (
 ): Promise<Findings.Row | undefined> => {
   try {
     const row = await examine(bench, mutant, layers, isThorough)
-    const caught = Findings.caughtBy(row)
+    const caught = Findings.killedBy(row)
     const by = caught.map(([layer, { test }]) => `${layer} (${test})`).join(", ")
     console.log(`${caught.length > 0 ? "✓" : "✗"} ${mutant.name}: ${by || `survives ${Object.keys(row.findings)}`}`)
     return row
@@ -96,15 +96,15 @@ const report = async (
   }
 }
 
-/** Prints each piece of some sources without which no test fails. */
-const removePieces = async (
+/** Runs the removal mutants of these files, and prints the survivors. */
+const runRemovals = async (
   files: ReadonlyArray<string>,
   minutes: number,
   isWanted: (removal: Removal) => boolean
 ): Promise<void> => {
-  const { noticed, survivors, unasked } = await search(root, files, { isWanted, minutes, tell: console.error })
+  const { killed, survivors, untested } = await search(root, files, { isWanted, minutes, onProgress: console.error })
   for (const survivor of survivors) console.log(survivor)
-  console.log(`${noticed} noticed, ${survivors.length} not${unasked > 0 ? `, ${unasked} left for lack of time` : ""}`)
+  console.log(`${killed} killed, ${survivors.length} survived${untested > 0 ? `, ${untested} not run in time` : ""}`)
 }
 
 const main = async (): Promise<void> => {
@@ -123,7 +123,7 @@ const main = async (): Promise<void> => {
   const minutes = Number(values.minutes)
   if (values.changed) {
     const changed = changedLines(root, positionals[0])
-    return removePieces(
+    return runRemovals(
       [...changed.keys()],
       minutes,
       ({ file, first, last }) => changed.get(file)?.(first, last) === true
@@ -131,7 +131,7 @@ const main = async (): Promise<void> => {
   }
   const files = positionals.filter((name) => name.endsWith(".ts") && existsSync(name))
   if (files.length > 0) {
-    return removePieces(files.map((file) => relative(root, resolve(file)).split(sep).join("/")), minutes, () => true)
+    return runRemovals(files.map((file) => relative(root, resolve(file)).split(sep).join("/")), minutes, () => true)
   }
   return runMutants(positionals, values)
 }
@@ -144,26 +144,26 @@ interface Values extends Omit<Choice, "names"> {
   readonly print: boolean
 }
 
-/** Runs the mutants that are written by hand, and prints their page. */
+/** Runs the named mutants, and regenerates their page. */
 const runMutants = async (names: ReadonlyArray<string>, values: Values): Promise<void> => {
-  const path = values.json ?? kept
+  const path = values.json ?? resultsPath
   let findings = Findings.merge(Findings.read(path), [], mutants)
-  const asked = values.print ? [] : chosen(findings, { names, new: values.new })
+  const tested = values.print ? [] : chosen(findings, { names, new: values.new })
   const end = performance.now() + Number(values.minutes) * 60_000
-  const bench = asked.length === 0 ? undefined : makeBench(root)
-  for (const mutant of asked) {
+  const bench = tested.length === 0 ? undefined : makeBench(root)
+  for (const mutant of tested) {
     if (bench === undefined || performance.now() >= end) break
     const row = await report(bench, mutant, layersFor(mutant, values.layers?.split(",")), values.all)
     if (row === undefined) continue
     findings = Findings.merge(findings, [row], mutants)
-    // After each mutant, so that an interrupted run keeps its results.
+    // Save after each mutant, so that an interrupted run keeps its results.
     Findings.write(path, findings)
   }
   const page = Findings.page(findings, mutants)
-  if (values.json === undefined) writeFileSync(printed, page)
+  if (values.json === undefined) writeFileSync(pagePath, page)
   if (values.print) return void process.stdout.write(page)
-  const survivors = findings.mutants.filter((row) => Findings.caughtBy(row).length === 0)
-  console.log(`${findings.mutants.length - survivors.length} noticed, ${survivors.length} not`)
+  const survivors = findings.mutants.filter((row) => Findings.killedBy(row).length === 0)
+  console.log(`${findings.mutants.length - survivors.length} killed, ${survivors.length} survived`)
 }
 
 if (import.meta.main) {

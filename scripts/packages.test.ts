@@ -1,4 +1,4 @@
-/** Tests what is in the packages that people build from git. */
+/** Tests the contents of packages built from git. */
 import { assert, it } from "@effect/vitest"
 import { execFileSync } from "node:child_process"
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
@@ -6,7 +6,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { copyPackage } from "./packages.ts"
 
-it("nodes of a package from git tell its commit, because all such packages have the same version", () => {
+it("a package built from git has its commit in the version that nodes report", () => {
   const directory = mkdtempSync(join(tmpdir(), "packages-"))
   try {
     const [source, target] = [join(directory, "raft"), join(directory, "copy")]

@@ -1,9 +1,8 @@
 /**
- * Runs after each installation of the workspace.
+ * The `prepare` script, which runs after each install of the workspace.
  *
- * pnpm installs it for those who work on it: their type checker gets Effect's own diagnostics. npm installs it for
- * those who want the packages from this git repository: it builds them in `dist`, where the dependencies in the
- * manifest of the workspace lead.
+ * Under pnpm, for contributors, it patches the type checker with Effect's diagnostics. Under npm, for installs from
+ * git, it builds the packages into `dist`, which the root manifest's dependencies point to.
  */
 import { execFileSync } from "node:child_process"
 import { rmSync, symlinkSync } from "node:fs"

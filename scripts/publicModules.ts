@@ -1,29 +1,31 @@
 /**
- * Checks that users can import each module that a package offers: those at the root of its sources by their names, and
- * those in `deprecated` by the names that earlier releases gave them.
+ * Checks that each public module is in its package's exports map: root modules under their own names, and those in
+ * `deprecated` under the names that they had in older versions.
  */
-import type { Fault, Sources } from "./sources.ts"
+import type { Sources, Violation } from "./sources.ts"
 
 type Exports = Readonly<Record<string, string | null>>
 
 interface Manifest {
   readonly exports?: Exports
-  /** What replaces `exports` for those who install the package. */
+  /** Replaces `exports` in the published package. */
   readonly publishConfig?: { readonly exports?: Exports }
 }
 
-/** The file to which `exports` leads. A name of its own goes before the pattern for all names. */
+/** The file that `exports` maps a name to. An exact entry takes precedence over the wildcard. */
 const targetOf = (exports: Exports, name: string): string | undefined =>
   exports[`./${name}`] ?? exports["./*"]?.replace("*", name)
 
-export const publicModules = (sources: Sources): ReadonlyArray<Fault> =>
+export const publicModules = (sources: Sources): ReadonlyArray<Violation> =>
   [...sources.keys()].flatMap((file) => {
-    const [, home, path = "", name = ""] = /^(packages\/[^/]+)\/src\/((?:deprecated\/)?(\w+))\.ts$/.exec(file) ?? []
-    const { exports, publishConfig }: Manifest = JSON.parse(sources.get(`${home}/package.json`) ?? "{}")
-    // Without a pattern for names, a package offers its index alone.
+    const [, packageDir, path = "", name = ""] = /^(packages\/[^/]+)\/src\/((?:deprecated\/)?(\w+))\.ts$/.exec(file) ??
+      []
+    const { exports, publishConfig }: Manifest = JSON.parse(sources.get(`${packageDir}/package.json`) ?? "{}")
+    // A package without a wildcard exports only its index.
     if (exports?.["./*"] === undefined || name === "index" || name === "main") return []
-    const leads = targetOf(exports, name) === `./src/${path}.ts` &&
+    const isMapped = targetOf(exports, name) === `./src/${path}.ts` &&
       targetOf(publishConfig?.exports ?? {}, name) === `./dist/${path}.js`
-    const sentence = `exports and publishConfig.exports in ${home}/package.json do not both lead from ./${name} to it`
-    return leads ? [] : [{ file, line: 1, sentence }]
+    const message =
+      `exports and publishConfig.exports in ${packageDir}/package.json must both map ./${name} to this file`
+    return isMapped ? [] : [{ file, line: 1, message }]
   })

@@ -1,3 +1,4 @@
+/** Tests the generation and execution of removal mutants. */
 import { assert, describe, it } from "@effect/vitest"
 import { join } from "node:path"
 import { readDiff } from "./mutants/changed.ts"
@@ -8,8 +9,8 @@ import { parse } from "./syntax.ts"
 
 const whatFails = (text: string): ReadonlyArray<string> => removalsOf(parse("a.ts", text)).map(({ what }) => what)
 
-describe("the pieces of a source that can be removed", () => {
-  it("are statements, guards and loops", () => {
+describe("removal mutants", () => {
+  it("cover statements, guards and loops", () => {
     const text = `const run = (all: Array<number>) => {
       if (all.length === 0) return
       for (const each of all) use(each)
@@ -22,7 +23,7 @@ describe("the pieces of a source that can be removed", () => {
     ])
   })
 
-  it("are the parts of a condition, and what decides between two values", () => {
+  it("cover the operands of conditions, and ternaries", () => {
     assert.deepStrictEqual(whatFails("const f = () => (a || b) && c"), [
       "without the condition `(a || b)`",
       "without the condition `c`",
@@ -35,7 +36,7 @@ describe("the pieces of a source that can be removed", () => {
     ])
   })
 
-  it("are bounds, filters, what overrides a field, and what Effect adds", () => {
+  it("cover bounds, filters, overriding fields and Effect combinators", () => {
     assert.deepStrictEqual(whatFails("const f = () => Math.min(wait, longest)"), [
       "without the bound `longest`",
       "without the bound `wait`"
@@ -51,7 +52,7 @@ describe("the pieces of a source that can be removed", () => {
     ])
   })
 
-  it("are none that only the type checker needs, that write a log, or that run when the file is loaded", () => {
+  it("skip type guards, logging and top-level code", () => {
     assert.deepStrictEqual(whatFails("const f = (a?: A) => a !== undefined && a.isOpen"), [
       "without the condition `a.isOpen`"
     ])
@@ -62,12 +63,12 @@ describe("the pieces of a source that can be removed", () => {
     assert.deepStrictEqual(whatFails("const size = Math.max(1, 2)"), [])
   })
 
-  it("are none that a comment excuses with a reason", () => {
+  it("skip lines that a comment exempts", () => {
     const text = `const f = () => {
-      // Untested: nobody sees the difference,
-      // because nobody looks.
+      // Untested: it has no observable effect,
+      // because the result is unused.
       first()
-      second() // Quicker: it is known already.
+      second() // Quicker: it is cached.
       third()
     }`
     assert.deepStrictEqual(whatFails(text), ["without `third()`"])
@@ -75,7 +76,7 @@ describe("the pieces of a source that can be removed", () => {
 })
 
 describe("a source with switches", () => {
-  it("lacks the piece whose switch is on, and notes those that it comes to", async () => {
+  it("applies the active removal, and records the switches that are reached", async () => {
     const text = "export const f = (a, b) => { if (a > 9) return 9; return Math.max(a, b + 1) }"
     const module = parse("a.ts", text)
     const removals = removalsOf(module).map((removal, number) => ({ ...removal, number }))
@@ -95,14 +96,14 @@ describe("a source with switches", () => {
       assert.strictEqual(without("without `if (a > 9) return 9;`", 10, 1), 10)
       assert.strictEqual(without("without the bound `a`", 5, 1), 2)
       assert.strictEqual(without("without the bound `b + 1`", 1, 1), 1)
-      assert.strictEqual(without("without `+ 1` behind `b`", 1, 1), 1)
+      assert.strictEqual(without("without `+ 1` after `b`", 1, 1), 1)
     } finally {
       Reflect.deleteProperty(globalThis, "removalSwitches")
     }
   })
 })
 
-it("a change touches the new lines of a diff", () => {
+it("only the added lines of a diff count as changed", () => {
   const changed = readDiff(`diff --git a/x.ts b/x.ts
 --- a/x.ts
 +++ b/x.ts
@@ -119,15 +120,15 @@ it("a change touches the new lines of a diff", () => {
   assert.deepStrictEqual([touches(1, 2), touches(1, 3), touches(4, 9), touches(5, 11)], [false, true, true, false])
 })
 
-it("the search finds a piece without which no test fails, and none that a test notices", async () => {
+it("the search reports a mutant as killed if a test fails", async () => {
   const file = "packages/raft/src/internal/observability/warnings/unreachableMembers.ts"
   const wanted = ["when `!isLeader(state)` is always true"]
 
   const outcome = await search(join(import.meta.dirname, ".."), [file], {
     isWanted: ({ what }) => wanted.includes(what),
     minutes: 5,
-    tell: () => {}
+    onProgress: () => {}
   })
 
-  assert.deepStrictEqual(outcome, { noticed: 1, unasked: 0, survivors: [] })
+  assert.deepStrictEqual(outcome, { killed: 1, untested: 0, survivors: [] })
 })

@@ -1,28 +1,26 @@
-/**
- * Runs Node as a child process. The child and its own children end with this process, or when their time is over.
- */
+/** Runs Node.js as a child process. Its process group is killed on timeout, or when this process exits. */
 import { spawn, type SpawnOptions } from "node:child_process"
 
 /**
- * The exit code, or "late" if the process had not ended after this many milliseconds. With `progress` it has that time
- * again whenever the number has changed.
+ * Returns the exit code, or "timeout" after `milliseconds`. The timeout is extended whenever the value of `progress`
+ * has changed.
  */
 export const runNode = async (
   args: ReadonlyArray<string>,
   options: Pick<SpawnOptions, "cwd" | "env" | "stdio">,
   milliseconds: number,
   progress: () => number = () => 0
-): Promise<number | "late"> => {
+): Promise<number | "timeout"> => {
   const child = spawn(process.execPath, args, { ...options, detached: true })
   const kill = () => void (child.pid !== undefined && child.exitCode === null && process.kill(-child.pid, "SIGKILL"))
   process.once("exit", kill)
-  const end = await new Promise<number | "late">((resolve) => {
+  const end = await new Promise<number | "timeout">((resolve) => {
     let before = progress()
     const timer = setInterval(() => {
       const now = progress()
       if (now !== before) return void (before = now)
       clearInterval(timer)
-      resolve("late")
+      resolve("timeout")
       kill()
     }, milliseconds)
     child.once("exit", (code) => {

@@ -1,3 +1,4 @@
+/** Tests the generated evidence and mutants pages. */
 import { assert, describe, it } from "@effect/vitest"
 import { readFileSync } from "node:fs"
 import * as Findings from "./findings.ts"
@@ -7,7 +8,7 @@ import * as Scoreboard from "./scoreboard.ts"
 const root = new URL("../", import.meta.url)
 const findings = Findings.read(new URL("docs/internals/scoreboard/mutants.json", root).pathname)
 
-describe("the page of evidence", () => {
+describe("the evidence page", () => {
   it("contains the recorded figures", () => {
     assert.strictEqual(readFileSync(Scoreboard.path, "utf8"), Scoreboard.current())
   })
@@ -25,8 +26,8 @@ describe("the page of evidence", () => {
     assert.notInclude(nothing, "##")
   })
 
-  it("prints all figures of the model checker and the simulation", () => {
-    const told = Scoreboard.page({
+  it("includes all figures of the model checker and the simulation", () => {
+    const reported = Scoreboard.page({
       tests: {
         command: "pnpm scoreboard --measure",
         scripts: { reads: 3, elections: 4 },
@@ -48,17 +49,17 @@ describe("the page of evidence", () => {
       torture: { hours: 6.04, failed: 0, runs: { walks: 1200, damage: 30 } }
     })
 
-    assert.include(told, "| three nodes | 1,234,567 | yes |")
-    assert.include(told, "| disk failures | 41,000 |\n| fault: kill | 17 |")
-    assert.include(told, "| golden scripts | 3 reads, 4 elections |\n| `a.test.ts` | 2 walks |")
-    assert.include(told, "0 steps of 5 clusters")
-    assert.include(told, "17 faults; 1 failed, 2 undecided |")
-    assert.include(told, "1,230 runs in 6 hours; 0 failed")
-    assert.include(told, "| walks | 1,200 |\n| damage | 30 |")
+    assert.include(reported, "| `three nodes` | 1,234,567 | yes |")
+    assert.include(reported, "| disk failures | 41,000 |\n| fault: kill | 17 |")
+    assert.include(reported, "| golden scripts | 3 reads, 4 elections |\n| `a.test.ts` | 2 walks |")
+    assert.include(reported, "0 steps of 5 clusters")
+    assert.include(reported, "17 faults; 1 failed, 2 undecided |")
+    assert.include(reported, "1,230 runs in 6 hours; 0 failed")
+    assert.include(reported, "| walks | 1,200 |\n| damage | 30 |")
   })
 })
 
-describe("the page of mutants", () => {
+describe("the mutants page", () => {
   it("contains the results of the last run", () => {
     assert.strictEqual(
       readFileSync(new URL("docs/internals/mutants.md", root), "utf8"),
@@ -66,19 +67,19 @@ describe("the page of mutants", () => {
     )
   })
 
-  it("ignores the result of a mutant that has changed since", () => {
+  it("ignores the result of a mutant that has changed since its run", () => {
     const changed = mutants.map((mutant) => ({ ...mutant, replace: `${mutant.replace} ` }))
 
     assert.include(
       Findings.page(findings, changed),
-      `**0 of 0** mutants that were run are noticed. There are ${mutants.length};`
+      `**0 of 0** mutants that were run were killed. There are ${mutants.length};`
     )
   })
 
-  it("gives no reason for the survival of a mutant that was noticed", () => {
+  it("has no survival reason for a killed mutant", () => {
     const excused = new Set(mutants.filter(({ survives }) => survives !== undefined).map(({ name }) => name))
-    const noticed = findings.mutants.filter((row) => Findings.caughtBy(row).length > 0).map(({ name }) => name)
+    const killed = findings.mutants.filter((row) => Findings.killedBy(row).length > 0).map(({ name }) => name)
 
-    assert.deepStrictEqual(noticed.filter((name) => excused.has(name)), [])
+    assert.deepStrictEqual(killed.filter((name) => excused.has(name)), [])
   })
 })

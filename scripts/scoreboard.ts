@@ -1,10 +1,10 @@
 /**
- * Prints `docs/evidence.md`, what has been tried to break the project, from the figures in `docs/internals/scoreboard`.
+ * Generates `docs/evidence.md`, the summary of test results, from the figures in `docs/internals/scoreboard`.
  *
- *     pnpm scoreboard              prints the page anew from the figures as they are
- *     pnpm scoreboard --measure    first runs the tests that count what they try, and counts the scripts
+ *     pnpm scoreboard              regenerates the page from the recorded figures
+ *     pnpm scoreboard --measure    first runs the tests that report counters, and counts the golden scripts
  *
- * Each file of figures names the command that writes it.
+ * Each file of figures is written by one command:
  *
  *     tests.json       `task.meta.counts` of the tests          pnpm scoreboard --measure
  *     mutants.json     the results of mutants                  pnpm mutate
@@ -26,13 +26,13 @@ const figuresFolder = join(root, "docs/internals/scoreboard")
 
 interface Tests {
   readonly command: string
-  /** How many golden scripts there are, by folder. */
+  /** The number of golden scripts by folder. */
   readonly scripts: Counts
-  /** What the tests of each file counted together. */
+  /** The summed counters of each test file. */
   readonly files: Readonly<Record<string, Counts>>
 }
 
-/** The page prints every number in it. */
+/** The model checker's results. The page shows every field except timings. */
 interface Model {
   /** The maximum number of states for each configuration. */
   readonly bound: number
@@ -66,9 +66,9 @@ export const figuresIn = (folder: string): Figures => ({
   torture: load(folder, "torture")
 })
 
-// ---- the page ----
+// ---- page generation ----
 
-const written = (value: unknown): string => {
+const format = (value: unknown): string => {
   if (typeof value === "number") return value.toLocaleString("en-US", { maximumFractionDigits: 1 })
   return typeof value === "boolean" ? (value ? "yes" : "no") : String(value ?? "")
 }
@@ -79,86 +79,87 @@ const inWords = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => 
 const total = (counts: Counts): number => Object.values(counts).reduce((sum, count) => sum + count, 0)
 
 const list = (counts: Counts): string =>
-  Object.entries(counts).map(([what, count]) => `${written(count)} ${what}`).join(", ")
+  Object.entries(counts).map(([what, count]) => `${format(count)} ${what}`).join(", ")
 
 const row = (cells: ReadonlyArray<string>): string => `| ${cells.join(" | ")} |`
 
 const table = (head: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<string>>): string =>
   [row(head), row(head.map(() => "---")), ...rows.map(row)].join("\n")
 
-/** The sum of one count over all tests. */
+/** The sum of one counter over all tests. */
 const counted = ({ files }: Tests, what: string): string =>
-  written(Object.values(files).reduce((sum, counts) => sum + (counts[what] ?? 0), 0))
+  format(Object.values(files).reduce((sum, counts) => sum + (counts[what] ?? 0), 0))
 
 const missing = "not measured"
 
 const ofMutants = (mutants: Findings.Findings): string => {
-  const noticed = mutants.mutants.filter((each) => Findings.caughtBy(each).length > 0).length
-  return `${noticed} of ${mutants.mutants.length} noticed: [each of them](./internals/mutants.md)`
+  const killed = mutants.mutants.filter((each) => Findings.killedBy(each).length > 0).length
+  return `${killed} of ${mutants.mutants.length} killed: [details](./internals/mutants.md)`
 }
 
 const ofModel = ({ configurations }: Model): string => {
   const states = configurations.reduce((sum, { states }) => sum + Number(states), 0)
-  return `${written(states)} states of ${configurations.length} clusters`
+  return `${format(states)} states of ${configurations.length} clusters`
 }
 
 const ofSimulation = ({ failed, faults = {}, operations, seeds, undecided = 0 }: Simulated): string =>
-  `${written(seeds)} clusters, ${written(operations)} operations, ${written(total(faults))} faults; ${
-    written(failed)
-  } failed${undecided === 0 ? "" : `, ${written(undecided)} undecided`}`
+  `${format(seeds)} clusters, ${format(operations)} operations, ${format(total(faults))} faults; ${
+    format(failed)
+  } failed${undecided === 0 ? "" : `, ${format(undecided)} undecided`}`
 
 const ofTorture = ({ failed, hours, runs }: Tally): string =>
-  `${written(total(runs))} runs in ${written(hours)} hours; ${written(failed)} failed`
+  `${format(total(runs))} runs in ${format(hours)} hours; ${format(failed)} failed`
 
-/** The table at the top: what was tried, how much, and the command to repeat it. */
+/** The summary table: each method, its extent, and the command to repeat it. */
 const summary = ({ model, mutants, simulate, tests, torture }: Figures): string =>
   table(
-    ["what is tried", "how much", "command"],
+    ["method", "result", "command"],
     [[
-      "**Mutants**: one rule is removed from the program, and a test must fail",
+      "**Mutation testing**: one rule is removed from the code, and a test must fail",
       mutants === undefined ? missing : ofMutants(mutants),
       "`pnpm mutate`"
     ], [
-      "**Model checker**: every order of events in a small cluster, within bounds",
+      "**Model checking**: every order of events in a small cluster, within bounds",
       model === undefined ? missing : ofModel(model),
       "`pnpm model`"
     ], [
-      "**Simulation**: whole nodes with their storage on machines that fail; histories must be linearizable",
+      "**Deterministic simulation**: whole nodes and their storage under injected faults; histories must be linearizable",
       simulate === undefined ? missing : ofSimulation(simulate),
       "`pnpm simulate`"
     ], [
-      "**Disks**: a power cut after each call of the disk, and an error at each",
+      "**Disk fault injection**: a power loss after each disk call, and an error in each",
       tests === undefined
         ? missing
-        : `${counted(tests, "crash states")} states after a crash, ${counted(tests, "failed calls")} failed calls`,
+        : `${counted(tests, "crash states")} crash states, ${counted(tests, "failed calls")} failed calls`,
       "`pnpm test packages/storage`"
     ], [
       "**Random walks**: the engine under random inputs, with all invariants checked",
       tests === undefined ? missing : `${counted(tests, "steps")} steps of ${counted(tests, "walks")} clusters`,
       "`pnpm test walk`"
     ], [
-      "**Golden scripts**: one rule, or one bug of another implementation, told as a story",
+      "**Golden scripts**: a scenario for one rule, or for one bug found in another implementation",
       tests === undefined ? missing : `${total(tests.scripts)}: [the list](../packages/raft/test/scripts/README.md)`,
       "`pnpm test scripts`"
     ], [
-      "**Torture**: all of these from random seeds, and real processes that are killed, stopped, cut off and damaged",
+      "**Torture**: randomized tests with new seeds, and real processes that are killed, paused, partitioned and corrupted",
       torture === undefined ? missing : ofTorture(torture),
       "`pnpm torture`"
     ]]
   )
 
-/** Figures about the speed of the machine. The page leaves them out. */
-const ofTheMachine = ["seconds", "statesPerSecond"]
+/** Figures that depend on the machine's speed, which the page omits. */
+const timings = ["seconds", "statesPerSecond"]
 
 const aboutModel = (model: Model | undefined): ReadonlyArray<string> => {
   if (model === undefined) return []
   const found = new Set(["name", ...model.configurations.flatMap((each) => Object.keys(each))])
-  const columns = [...found].filter((name) => !ofTheMachine.includes(name))
+  const columns = [...found].filter((name) => !timings.includes(name))
+  const cell = (column: string, value: unknown) => column === "name" ? `\`${format(value)}\`` : format(value)
   return [
-    "## The model checker",
-    `\`pnpm model --states ${model.bound} --json docs/internals/scoreboard/model.json\`. A search is exhausted when it has seen every state `
+    "## Model checking",
+    `\`pnpm model --states ${model.bound} --json docs/internals/scoreboard/model.json\`. A search is exhausted when it has visited every state `
     + "that its configuration allows.",
-    table(columns.map(inWords), model.configurations.map((each) => columns.map((column) => written(each[column]))))
+    table(columns.map(inWords), model.configurations.map((each) => columns.map((column) => cell(column, each[column]))))
   ]
 }
 
@@ -166,13 +167,13 @@ const aboutSimulation = (simulate: Simulated | undefined): ReadonlyArray<string>
   if (simulate === undefined) return []
   const { command, faults = {}, ...figures } = simulate
   return [
-    "## The simulation",
+    "## Deterministic simulation",
     `\`${command}\``,
     table(
-      ["what", "how much"],
+      ["metric", "count"],
       [
-        ...Object.entries(figures).map(([what, value]) => [inWords(what), written(value)]),
-        ...Object.entries(faults).map(([kind, count]) => [`fault: ${kind}`, written(count)])
+        ...Object.entries(figures).map(([what, value]) => [inWords(what), format(value)]),
+        ...Object.entries(faults).map(([kind, count]) => [`fault: ${kind}`, format(count)])
       ]
     )
   ]
@@ -180,10 +181,10 @@ const aboutSimulation = (simulate: Simulated | undefined): ReadonlyArray<string>
 
 const aboutTests = (tests: Tests | undefined): ReadonlyArray<string> =>
   tests === undefined ? [] : [
-    "## Tests that count what they try",
+    "## Test counters",
     `\`${tests.command}\``,
     table(
-      ["what", "how much"],
+      ["metric", "count"],
       [
         ["golden scripts", list(tests.scripts)],
         ...Object.entries(tests.files).map(([file, counts]) => [`\`${file}\``, list(counts)])
@@ -194,24 +195,24 @@ const aboutTests = (tests: Tests | undefined): ReadonlyArray<string> =>
 const aboutTorture = (torture: Tally | undefined): ReadonlyArray<string> =>
   torture === undefined ? [] : [
     "## Torture",
-    "`pnpm torture --minutes 60 --json docs/internals/scoreboard/torture.json`, again and again: each time adds to these figures.",
-    table(["what", "runs"], Object.entries(torture.runs).map(([name, count]) => [name, written(count)])),
+    "`pnpm torture --minutes 60 --json docs/internals/scoreboard/torture.json`. Each invocation adds to these figures.",
+    table(["suite", "runs"], Object.entries(torture.runs).map(([name, count]) => [name, format(count)])),
     ...Object.entries(torture.counts ?? {}).flatMap(([name, counts]) => [
-      `What the runs of ${name} have tried, as far as they count it:`,
-      table(["what", "how much"], Object.entries(counts).map(([what, count]) => [what, written(count)]))
+      `Counters reported by the \`${name}\` runs:`,
+      table(["metric", "count"], Object.entries(counts).map(([what, count]) => [what, format(count)]))
     ])
   ]
 
 export const page = (figures: Figures): string =>
   `${
     [
-      "<!-- Printed by scripts/scoreboard.ts from docs/internals/scoreboard. Do not edit. -->",
+      "<!-- Generated by scripts/scoreboard.ts from docs/internals/scoreboard. Do not edit. -->",
       "# Evidence",
-      "What has been tried to break it, by the last recorded runs.",
+      "The results of the latest recorded test runs.",
       summary(figures),
       "The [invariants](./internals/invariants.md) are checked after every step, in all of these and in production.",
-      "No test proves the absence of bugs. The model checker sees small clusters and few events. The simulation draws its faults "
-      + "by chance. Mutants that no test notices are listed with the reason.",
+      "No test proves the absence of bugs. The model checker covers only small clusters and short histories. The simulation "
+      + "samples its faults randomly. Surviving mutants are listed with a reason.",
       ...aboutModel(figures.model),
       ...aboutSimulation(figures.simulate),
       ...aboutTests(figures.tests),
@@ -221,7 +222,7 @@ export const page = (figures: Figures): string =>
 
 // ---- measuring ----
 
-/** The tests that count what they try. */
+/** The tests that report counters. */
 const counting = [
   "packages/raft/test/engine/walk.test.ts",
   "packages/storage/test/Crash.test.ts",
@@ -250,7 +251,7 @@ const runCounting = (): Report => {
     spawnSync(
       process.execPath,
       [vitest, "run", "--reporter=json", `--outputFile.json=${results}`, ...counting],
-      // With a seed, tests try as much as in `pnpm torture`.
+      // With a seed, the tests run at the same scale as in `pnpm torture`.
       { cwd: root, stdio: "inherit", env: { ...process.env, SEED: "1" } }
     )
     return JSON.parse(readFileSync(results, "utf8"))
@@ -261,7 +262,7 @@ const runCounting = (): Report => {
 
 const measure = (): void => {
   const { success, testResults } = runCounting()
-  if (!success) throw new Error("tests have failed: they have counted nothing")
+  if (!success) throw new Error("tests failed, so no counters were recorded")
   const files = testResults.map(({ assertionResults, name }) => {
     const counts = assertionResults.reduce<Counts>((sum, { meta }) => add(sum, meta.counts ?? {}), {})
     return [relative(root, name).split(sep).join("/"), counts] as const

@@ -1,7 +1,7 @@
 /**
- * Makes a temporary copy of the project, in which `pnpm mutate` changes sources. Installed packages are linked.
+ * Creates a temporary copy of the project for `pnpm mutate` to modify. Installed dependencies are symlinked.
  *
- * Links between the packages of the workspace are relative, so they lead to the copies.
+ * Links between workspace packages are relative, so they resolve within the copy.
  */
 import {
   chmodSync,
@@ -21,11 +21,11 @@ const copied = ["package.json", "tsconfig.base.json", "tsconfig.json", "vitest.c
 const trees = ["docs", "examples", "packages", "scripts", "test"]
 const leftOut = ["dist", "results", ".data", ".tsbuildinfo"]
 
-/** Copies the project at `root` and returns the folder of the copy. The copy is removed when the process ends. */
+/** Copies the project at `root` and returns the copy's folder, which is removed when the process exits. */
 export const make = (root: string): string => {
   const scratch = mkdtempSync(join(tmpdir(), "effect-raft-"))
   process.once("exit", () => rmSync(scratch, { recursive: true, force: true }))
-  // Some tests start programs as another user, who must be able to read the sources.
+  // Some tests start processes as another user, who must be able to read the sources.
   chmodSync(scratch, statSync(root).mode)
   for (const name of copied) cpSync(join(root, name), join(scratch, name))
   for (const name of trees) {
@@ -39,7 +39,7 @@ export const make = (root: string): string => {
   return scratch
 }
 
-/** Links pnpm's store of packages, and copies the links that lead into it. */
+/** Symlinks pnpm's package store, and copies the links that point into it. */
 const linkInstalled = (from: string, to: string): void => {
   mkdirSync(to)
   symlinkSync(join(from, ".pnpm"), join(to, ".pnpm"))

@@ -1,14 +1,14 @@
 /**
- * Whole nodes in virtual time, seed after seed: how many, what went wrong in them on purpose, and what was looked at.
+ * Runs the deterministic simulation of whole nodes over a range of seeds, and counts the faults and checks.
  *
- *     pnpm simulate                                     a hundred seeds
+ *     pnpm simulate                                     100 seeds
  *     pnpm simulate --seeds 5000 --from 1
  *     pnpm simulate --json docs/internals/scoreboard/simulate.json
- *     pnpm simulate --plan plan.txt                     one run of a written plan, with its trace
- *     pnpm simulate --show 17                           the plan of a seed, and its run
+ *     pnpm simulate --plan plan.txt                     runs a custom plan and prints its trace
+ *     pnpm simulate --show 17                           prints the plan and trace of one seed
  *
- * A seed that fails is made smaller, and printed as a plan. The exit code is 1 if there was one. A run whose history
- * the checker could not judge has not failed: it is counted as undecided, and its seed is printed.
+ * A failing seed is shrunk and printed as a plan, and the exit code is 1. If the linearizability checker reaches no
+ * verdict, the run counts as undecided instead of failed, and its seed is printed.
  */
 import { readFileSync, writeFileSync } from "node:fs"
 import { parseArgs } from "node:util"
@@ -25,25 +25,25 @@ const add = (sums: Record<string, number>, counts: Readonly<Record<string, numbe
   for (const [name, count] of Object.entries(counts)) sums[name] = (sums[name] ?? 0) + count
 }
 
-/** Runs one seed after another and counts what happened. `complain` gets each run that is not good. */
+/** Runs consecutive seeds and sums their counters. Calls `onProblem` for each failed or undecided run. */
 export const tally = (
   { from, seeds }: Seeds,
   runSeed: (seed: number) => Report,
-  complain: (seed: number, report: Report) => void
+  onProblem: (seed: number, report: Report) => void
 ) => {
   const faults: Record<string, number> = {}
   const sums: Record<string, number> = { steps: 0, "virtual seconds": 0, operations: 0 }
   let [failed, undecided] = [0, 0]
   for (let seed = from; seed < from + seeds; seed++) {
     const report = runSeed(seed)
-    const { failed: refused, ok, unknown } = report.operations
+    const { failed: rejected, ok, unknown } = report.operations
     add(faults, report.faults)
-    add(sums, { steps: report.steps, "virtual seconds": report.duration / 1000, operations: ok + refused + unknown })
-    add(sums, { answered: ok, refused, unknown, ...report.looked })
+    add(sums, { steps: report.steps, "virtual seconds": report.duration / 1000, operations: ok + rejected + unknown })
+    add(sums, { succeeded: ok, rejected, unknown, ...report.checked })
     if (report.verdict === "good") continue
     if (isViolation(report)) failed++
     else undecided++
-    complain(seed, report)
+    onProblem(seed, report)
   }
   sums["virtual seconds"] = Math.round(sums["virtual seconds"] ?? 0)
   const command = `pnpm simulate --seeds ${seeds} --from ${from}`
@@ -51,12 +51,17 @@ export const tally = (
   return { command, seeds, failed, undecided, ...sums, faults: sorted }
 }
 
-/** Prints a run, and returns whether it has failed. */
+/** Runs a plan and prints its trace. Returns whether it failed. */
 const show = (plan: Plan.Plan): boolean => {
   const report = run(plan)
   console.log(report.trace.join("\n"))
   console.log(`\n${Plan.print(plan)}\n\n${report.verdict} ${report.why}`)
-  console.log({ steps: report.steps, operations: report.operations, looked: report.looked, print: report.fingerprint })
+  console.log({
+    steps: report.steps,
+    operations: report.operations,
+    checked: report.checked,
+    fingerprint: report.fingerprint
+  })
   return isViolation(report)
 }
 
@@ -71,20 +76,22 @@ const main = (): void => {
       shrink: { type: "string", default: "150" }
     }
   })
-  const whole = (name: "seeds" | "from" | "shrink"): number => {
+  const integer = (name: "seeds" | "from" | "shrink"): number => {
     const value = Number(values[name])
-    if (!Number.isSafeInteger(value) || value < 0) throw new Error(`--${name} is ${values[name]}, and no whole number`)
+    if (!Number.isSafeInteger(value) || value < 0) {
+      throw new Error(`--${name} must be a non-negative integer, got ${values[name]}`)
+    }
     return value
   }
-  /** Says what failed, and the smallest plan that does. */
-  const complain = (seed: number, report: Report): void => {
+  /** Prints the failure and its shrunk plan. */
+  const onProblem = (seed: number, report: Report): void => {
     if (!isViolation(report)) return console.log(`? seed ${seed}: ${report.verdict}, because ${report.why}`)
     console.log(`✗ seed ${seed}: ${report.verdict}\n${report.why}`)
-    const smallest = shrink(report, whole("shrink"))
-    console.log(`\nthe smallest plan that fails so:\n\n${Plan.print(smallest.plan)}\n\n${smallest.why}\n`)
+    const smallest = shrink(report, integer("shrink"))
+    console.log(`\nshrunk plan:\n\n${Plan.print(smallest.plan)}\n\n${smallest.why}\n`)
   }
   const many = (): boolean => {
-    const figures = tally({ from: whole("from"), seeds: whole("seeds") }, (seed) => run(Plan.draw(seed)), complain)
+    const figures = tally({ from: integer("from"), seeds: integer("seeds") }, (seed) => run(Plan.draw(seed)), onProblem)
     console.log(figures)
     if (values.json !== undefined) writeFileSync(values.json, `${JSON.stringify(figures, null, 2)}\n`)
     return figures.failed > 0

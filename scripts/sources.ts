@@ -1,17 +1,15 @@
-/**
- * Reads the project as a map from path to text, so that checks are pure functions.
- */
+/** Reads the project into a map from path to contents, so that checks can be pure functions. */
 import { globSync, readFileSync } from "node:fs"
 import { join, sep } from "node:path"
 
-/** The texts by path. Paths are relative to the root of the project and use `/`. */
+/** File contents by path. Paths are relative to the project root and use `/`. */
 export type Sources = ReadonlyMap<string, string>
 
-/** One fault, described in one sentence. */
-export interface Fault {
+/** A violation of a check, with its location. */
+export interface Violation {
   readonly file: string
   readonly line: number
-  readonly sentence: string
+  readonly message: string
 }
 
 const patterns = [
@@ -34,9 +32,11 @@ export const readSources = (root: string): Sources =>
       .map((file) => [file, readFileSync(join(root, file), "utf8")])
   )
 
-/** Prints the faults so that editors can find their places, and sets the exit code. */
-export const report = (name: string, faults: ReadonlyArray<Fault>): void => {
-  for (const { file, line, sentence } of faults) console.error(`${file}:${line}: ${sentence}`)
-  if (faults.length > 0) console.error(`${name}: ${faults.length} ${faults.length === 1 ? "fault" : "faults"}`)
-  process.exitCode = faults.length === 0 ? 0 : 1
+/** Prints the violations as `file:line: message`, and sets the exit code. */
+export const report = (name: string, violations: ReadonlyArray<Violation>): void => {
+  for (const { file, line, message } of violations) console.error(`${file}:${line}: ${message}`)
+  if (violations.length > 0) {
+    console.error(`${name}: ${violations.length} ${violations.length === 1 ? "violation" : "violations"}`)
+  }
+  process.exitCode = violations.length === 0 ? 0 : 1
 }

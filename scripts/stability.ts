@@ -1,70 +1,70 @@
 /**
- * Tells which parts of Effect are stable.
+ * Finds uses of unstable Effect APIs.
  *
- * Effect marks every module and every export with `@stability stable | unstable | experimental` in its sources, which
- * its package contains. The core uses only stable parts, so that a minor release of Effect cannot break it.
+ * Effect's published sources tag every module and export with `@stability stable | unstable | experimental`. The core
+ * uses only stable APIs, so that a minor release of Effect cannot break it.
  */
 import { type ESTree, Visitor } from "vite"
-import type { Fault } from "./sources.ts"
+import type { Violation } from "./sources.ts"
 import type { Import, Module } from "./syntax.ts"
 
-/** A place where a file uses a part of Effect that is not stable. */
-export type Stability = (module: Module) => ReadonlyArray<Fault>
+/** Returns a file's uses of unstable Effect APIs. */
+export type Stability = (module: Module) => ReadonlyArray<Violation>
 
 /** Reads a file of Effect's sources, such as `Schema.ts` or `encoding/Base64.ts`. */
 export type ReadEffect = (path: string) => string | undefined
 
-/** A module of Effect, or one export of it. */
+/** An Effect module, or one of its exports. */
 interface EffectExport {
   readonly module: string
   readonly member: string | undefined
 }
 
-/** The stability of a module, and of those exports that are less stable. */
-interface Promised {
+/** The stability of a module, and its exports that are not stable. */
+interface ModuleStability {
   readonly level: string
   readonly unstable: ReadonlySet<string>
 }
 
 export const stabilityOf = (read: ReadEffect): Stability => {
-  const cache = new Map<string, Promised | undefined>()
-  const promisedOf = (name: string): Promised | undefined => {
-    if (!cache.has(name)) cache.set(name, readPromised(read(`${name}.ts`)))
+  const cache = new Map<string, ModuleStability | undefined>()
+  const declaredFor = (name: string): ModuleStability | undefined => {
+    if (!cache.has(name)) cache.set(name, parseStability(read(`${name}.ts`)))
     return cache.get(name)
   }
 
-  const importFault = (specifier: string, name: string, place: EffectExport | undefined): string | undefined => {
-    if (place === undefined) return `imports all of ${specifier}; name the modules`
-    const promised = promisedOf(place.module)
-    if (promised === undefined) return `imports ${place.module}, which effect does not have`
-    const stable = promised.level === "stable" && !promised.unstable.has(place.member ?? "")
-    const what = name === "*" ? specifier : `${name} of ${specifier}`
-    return stable ? undefined : `imports ${what}, and effect does not call it stable`
+  const importViolation = (specifier: string, name: string, target: EffectExport | undefined): string | undefined => {
+    if (target === undefined) return `imports everything from ${specifier}: import individual modules`
+    const declared = declaredFor(target.module)
+    if (declared === undefined) return `imports ${target.module}, which does not exist in effect`
+    const stable = declared.level === "stable" && !declared.unstable.has(target.member ?? "")
+    const what = name === "*" ? specifier : `${name} from ${specifier}`
+    return stable ? undefined : `imports ${what}, which is not marked stable`
   }
 
   return (module) => {
-    const faults: Array<Fault> = []
+    const violations: Array<Violation> = []
     const bindings = new Map<string, string>()
     for (const { line, names, specifier } of module.imports.filter(isEffect)) {
       for (const [name, local] of names) {
-        const place = locate(read, specifier, name)
-        const sentence = importFault(specifier, name, place)
-        if (sentence !== undefined) faults.push({ file: module.file, line, sentence })
-        if (place !== undefined && place.member === undefined) bindings.set(local, place.module)
+        const target = locate(read, specifier, name)
+        const message = importViolation(specifier, name, target)
+        if (message !== undefined) violations.push({ file: module.file, line, message })
+        if (target !== undefined && target.member === undefined) bindings.set(local, target.module)
       }
     }
     for (const { line, member, object } of members(module)) {
       const origin = bindings.get(object)
-      if (origin === undefined || promisedOf(origin)?.unstable.has(member) !== true) continue
-      faults.push({ file: module.file, line, sentence: `uses ${object}.${member}, and effect does not call it stable` })
+      if (origin === undefined || declaredFor(origin)?.unstable.has(member) !== true) continue
+      violations.push({ file: module.file, line, message: `uses ${object}.${member}, which is not marked stable` })
     }
-    return faults
+    return violations
   }
 }
 
 const isEffect = ({ specifier }: Import): boolean => specifier === "effect" || specifier.startsWith("effect/")
 
-/** The file of Effect that an import refers to, by the module's path or by its name in a barrel. */
+/** Resolves an import to an Effect module, by its path or by its name in a barrel. */
 const locate = (read: ReadEffect, specifier: string, name: string): EffectExport | undefined => {
   const path = specifier.slice("effect/".length)
   if (path !== "" && read(`${path}.ts`) !== undefined) return { module: path, member: name === "*" ? undefined : name }
@@ -74,7 +74,7 @@ const locate = (read: ReadEffect, specifier: string, name: string): EffectExport
   return { module: path === "" ? name : `${path}/${name}`, member: undefined }
 }
 
-/** Every `Object.member` of a file, among values and types. */
+/** Every `Object.member` access in a file, in both values and types. */
 const members = ({ lineAt, program }: Module) => {
   const found: Array<{ readonly object: string; readonly member: string; readonly line: number }> = []
   new Visitor({
@@ -89,7 +89,7 @@ const members = ({ lineAt, program }: Module) => {
   return found
 }
 
-const readPromised = (text: string | undefined): Promised | undefined => {
+const parseStability = (text: string | undefined): ModuleStability | undefined => {
   if (text === undefined) return undefined
   const unstable = new Set<string>()
   const stable = new Set<string>()
@@ -97,7 +97,7 @@ const readPromised = (text: string | undefined): Promised | undefined => {
     const level = levelIn(comment)
     if (level !== undefined) (level === "stable" ? stable : unstable).add(name)
   }
-  // A name can stand for a type and for a value. The more stable one counts.
+  // A name can be both a type and a value. It is stable if either is.
   return { level: levelIn(text) ?? "unknown", unstable: new Set([...unstable].filter((name) => !stable.has(name))) }
 }
 

@@ -5,7 +5,7 @@
 import { type ESTree, parseSync, Visitor } from "vite"
 import type { Sources } from "./sources.ts"
 
-/** One `from "…"` or `import("…")`. Imports of types count too. */
+/** One `from "…"` or `import("…")`, including type imports. */
 export interface Import {
   readonly specifier: string
   readonly line: number

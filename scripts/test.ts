@@ -1,8 +1,8 @@
 /**
- * Runs all checks that a change must pass: format, lint, imports, sizes and names, types, tests.
+ * Runs all checks that a change must pass: formatting, lint, import rules, tidy, types and tests.
  *
- * `pnpm test` runs everything and ends with one line, `N passed, N failed`. With arguments, it passes them to Vitest
- * and runs no other checks: `pnpm test election`, `UPDATE=1 pnpm test scripts`.
+ * `pnpm test` runs everything and ends with the line `N passed, N failed`. Any arguments are passed to Vitest, and the
+ * other checks are skipped: `pnpm test election`, `UPDATE=1 pnpm test scripts`.
  */
 import { spawn, spawnSync } from "node:child_process"
 import { mkdirSync, readFileSync, rmSync } from "node:fs"
@@ -40,19 +40,19 @@ const succeeds = (command: string, args: ReadonlyArray<string>): boolean => {
   return status === 0
 }
 
-/** Prints what the gate has said once it ends, because others run beside it. */
+/** Runs a check and buffers its output until it exits, because checks run concurrently. */
 const runGate = ([name, command, ...args]: (typeof gates)[number]): Promise<boolean> =>
   new Promise((resolve) => {
     const start = performance.now()
     const colors = process.stdout.isTTY ? { FORCE_COLOR: "1" } : {}
     const child = spawn(command, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, ...colors }, shell })
-    const said: Array<string> = []
+    const chunks: Array<string> = []
     for (const output of [child.stdout, child.stderr]) {
-      output.setEncoding("utf8").on("data", (text: string) => said.push(text))
+      output.setEncoding("utf8").on("data", (text: string) => chunks.push(text))
     }
-    child.on("error", (error) => said.push(`${command} did not start: ${error.message}\n`))
+    child.on("error", (error) => chunks.push(`${command} did not start: ${error.message}\n`))
     child.on("close", (code) => {
-      process.stdout.write(said.join(""))
+      process.stdout.write(chunks.join(""))
       console.log(`${code === 0 ? "✓" : "✗"} ${name} (${((performance.now() - start) / 1000).toFixed(1)} s)`)
       resolve(code === 0)
     })
@@ -68,7 +68,7 @@ const tally = (report: Report): Tally => ({
 })
 
 const runTests = (filters: ReadonlyArray<string>): Tally => {
-  // If Vitest crashes, the report of an earlier run must not be read.
+  // Delete the previous report, so that it is not read if Vitest crashes.
   rmSync(results, { force: true })
   mkdirSync(dirname(results), { recursive: true })
   const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${results}`]
@@ -76,10 +76,10 @@ const runTests = (filters: ReadonlyArray<string>): Tally => {
   try {
     const report: Report = JSON.parse(readFileSync(results, "utf8"))
     const { failed, passed } = tally(report)
-    // Errors outside of tests make the run fail without a failed test.
+    // An error outside a test fails the run without failing any test.
     return { passed, failed: succeeded ? failed : Math.max(failed, 1) }
   } catch (cause) {
-    console.error(`Vitest left no report: ${cause}`)
+    console.error(`Vitest wrote no report: ${cause}`)
     return { passed: 0, failed: 1 }
   }
 }

@@ -1,14 +1,14 @@
 /**
- * Checks what a linter does not know: sizes of files, functions and comments, names, time and randomness without
- * Effect's services, casts that hide type errors, and citations.
+ * Project-specific lint checks: the sizes of files, functions and comments, names, vocabulary, direct use of time and
+ * randomness, casts that suppress type errors, and citations.
  *
- * Each check is a row in `rules`: the files that it applies to, and a function that finds faults in one of them.
+ * Each check is a row in `rules`: the files that it applies to, and a function that finds the violations in one file.
  */
 import { basename, join } from "node:path/posix"
 import { type ESTree, Visitor, type VisitorObject } from "vite"
 import { engine, engineFile } from "./layers.ts"
 import { sections } from "./sections.ts"
-import { type Fault, readSources, report, type Sources } from "./sources.ts"
+import { readSources, report, type Sources, type Violation } from "./sources.ts"
 import { type Module, parseAll } from "./syntax.ts"
 import { findRetiredWords } from "./vocabulary.ts"
 import * as Wrap from "./wrap.ts"
@@ -17,40 +17,40 @@ const maxFileLines = 600
 const maxFunctionLines = 70
 const maxReadmeLines = 150
 
-/** Names that say where a thing was put, and not what it is. */
-const emptyNames = ["utils", "util", "common", "helpers", "helper", "types", "misc"]
+/** File and folder names that do not describe their contents. */
+const genericNames = ["utils", "util", "common", "helpers", "helper", "types", "misc"]
 
-/** Files of the engine that may throw, because an invariant is broken. */
+/** The engine files that may throw, which they do on a violated invariant. */
 const mayThrow = ["Next", "Invariants", "Engine"]
 
-type Line = readonly [line: number, sentence: string]
+type Line = readonly [line: number, message: string]
 
 interface Rule {
-  readonly about: RegExp
+  readonly files: RegExp
   readonly find: (module: Module) => ReadonlyArray<Line>
 }
 
 const engineFiles = /^packages\/raft\/src\/engine\//
 const packageSources = /^packages\/[^/]+\/src\//
-const ours = /^(packages\/[^/]+\/src|examples\/[^/]+\/src|scripts)\/.*(?<!\.test)\.ts$/
+const nonTestSources = /^(packages\/[^/]+\/src|examples\/[^/]+\/src|scripts)\/.*(?<!\.test)\.ts$/
 const tests = /\.test\.ts$/
 const everything = /\.ts$/
 
-/** Finds all faults in `sources`, which is the whole project or a few files of a test. */
-export const tidy = (sources: Sources): ReadonlyArray<Fault> => {
+/** Finds all violations in `sources`, which is the whole project or a test fixture. */
+export const tidy = (sources: Sources): ReadonlyArray<Violation> => {
   const modules = parseAll(sources)
   const counted = [...modules.values()].flatMap((module) =>
     rules
-      .filter(({ about }) => about.test(module.file))
+      .filter(({ files }) => files.test(module.file))
       .flatMap(({ find }) => find(module))
-      .map(([line, sentence]) => ({ file: module.file, line, sentence }))
+      .map(([line, message]) => ({ file: module.file, line, message }))
   )
-  return [...counted, ...unnamedRules(sources), ...longReadmes(sources), ...retiredWordsInMarkdown(sources)]
+  return [...counted, ...unreferencedRules(sources), ...longReadmes(sources), ...retiredWordsInMarkdown(sources)]
 }
 
 const fileLength = ({ text }: Module): ReadonlyArray<Line> => {
   const lines = countLines(text)
-  return lines > maxFileLines ? [[1, `${lines} lines, and a file has at most ${maxFileLines}`]] : []
+  return lines > maxFileLines ? [[1, `the file has ${lines} lines (maximum ${maxFileLines})`]] : []
 }
 
 const functionLengths = (module: Module): ReadonlyArray<Line> => {
@@ -59,42 +59,42 @@ const functionLengths = (module: Module): ReadonlyArray<Line> => {
     const first = module.lineAt(start)
     const lines = module.lineAt(end) - first + 1
     if (lines > maxFunctionLines) {
-      found.push([first, `a function of ${lines} lines, and a function has at most ${maxFunctionLines}`])
+      found.push([first, `the function has ${lines} lines (maximum ${maxFunctionLines})`])
     }
   }
   visit(module, { FunctionDeclaration: measure, FunctionExpression: measure, ArrowFunctionExpression: measure })
   return found
 }
 
-const emptyName = ({ file }: Module): ReadonlyArray<Line> =>
+const genericName = ({ file }: Module): ReadonlyArray<Line> =>
   file
     .split("/")
     .map((part) => part.replace(/\..*$/, ""))
-    .filter((part) => emptyNames.includes(part.toLowerCase()))
-    .map((part) => [1, `a file named ${part} says nothing of what is in it`])
+    .filter((part) => genericNames.includes(part.toLowerCase()))
+    .map((part) => [1, `the name ${part} is too generic: name it after its contents`])
 
-/** Finds casts and comments that switch off the type checker. */
-const hiddenDoubts = (module: Module): ReadonlyArray<Line> => {
+/** Finds casts and comments that suppress type errors. */
+const typeSuppressions = (module: Module): ReadonlyArray<Line> => {
   const found: Array<Line> = []
   const cast = ({ expression, start, typeAnnotation }: ESTree.TSAsExpression | ESTree.TSTypeAssertion) => {
     const line = module.lineAt(start)
-    if (typeAnnotation.type === "TSAnyKeyword") found.push([line, "a cast to any hides a doubt"])
+    if (typeAnnotation.type === "TSAnyKeyword") found.push([line, "a cast to any bypasses the type checker"])
     if (expression.type === "TSAsExpression" && expression.typeAnnotation.type === "TSUnknownKeyword") {
-      found.push([line, "a cast by way of unknown hides a doubt"])
+      found.push([line, "a cast through unknown bypasses the type checker"])
     }
   }
   visit(module, { TSAsExpression: cast, TSTypeAssertion: cast })
   for (const { line, text } of module.comments) {
     const directive = /@ts-(?:ignore|expect-error|nocheck)/.exec(text)?.[0]
-    if (directive !== undefined) found.push([line, `${directive} hides a doubt`])
+    if (directive !== undefined) found.push([line, `${directive} bypasses the type checker`])
   }
   return found
 }
 
-const openWork = ({ comments }: Module): ReadonlyArray<Line> =>
+const todoComments = ({ comments }: Module): ReadonlyArray<Line> =>
   comments.flatMap(({ line, text }) => {
     const word = /\b(?:TODO|FIXME|XXX)\b/.exec(text)?.[0]
-    return word === undefined ? [] : [[line, `${word}: do it, or write it where work is planned`] as const]
+    return word === undefined ? [] : [[line, `${word}: resolve it, or move it to the issue tracker`] as const]
   })
 
 const retiredWords = ({ comments }: Module): ReadonlyArray<Line> =>
@@ -102,22 +102,22 @@ const retiredWords = ({ comments }: Module): ReadonlyArray<Line> =>
     findRetiredWords(text).map(([offset, message]): Line => [line + offset, message])
   )
 
-/** Finds lines in comments that are too long. */
+/** Finds comment lines that are too long. */
 const longComments = (module: Module): ReadonlyArray<Line> =>
   Wrap.longLines(module).map((line) => [
     line,
-    `a comment goes beyond column ${Wrap.maxColumns}: pnpm fix wraps it`
+    `the comment exceeds ${Wrap.maxColumns} columns: run pnpm fix`
   ])
 
-/** Finds tests that are skipped, or that make others be skipped. */
-const switchedOff = (module: Module): ReadonlyArray<Line> => {
+/** Finds skipped and focused tests. */
+const skippedTests = (module: Module): ReadonlyArray<Line> => {
   const found: Array<Line> = []
   visit(module, {
     MemberExpression: ({ computed, object, property, start }: ESTree.MemberExpression) => {
       if (computed || !["only", "skip", "todo"].includes(property.name)) return
       const runner = module.text.slice(object.start, object.end)
       if (/^(?:it|test|describe|layer)\b/.test(runner)) {
-        found.push([module.lineAt(start), `${runner}.${property.name} leaves tests out`])
+        found.push([module.lineAt(start), `${runner}.${property.name} skips tests`])
       }
     }
   })
@@ -125,25 +125,25 @@ const switchedOff = (module: Module): ReadonlyArray<Line> => {
 }
 
 /** Time and random numbers must come from Effect's `Clock` and `Random`, so that a simulation can control them. */
-const wildTime = (module: Module): ReadonlyArray<Line> => {
-  const wild = ["Date.now", "performance.now", "Math.random"]
+const directTimeOrRandom = (module: Module): ReadonlyArray<Line> => {
+  const forbidden = ["Date.now", "performance.now", "Math.random"]
   const timers = ["setTimeout", "setInterval", "setImmediate"]
-  const because = "time and chance are services"
+  const advice = "use Effect's Clock or Random"
   const found: Array<Line> = []
   visit(module, {
     MemberExpression: ({ computed, object, property, start }: ESTree.MemberExpression) => {
       if (computed || object.type !== "Identifier") return
       const name = `${object.name}.${property.name}`
       const timer = object.name === "globalThis" && timers.includes(property.name)
-      if (wild.includes(name) || timer) found.push([module.lineAt(start), `uses ${name}: ${because}`])
+      if (forbidden.includes(name) || timer) found.push([module.lineAt(start), `uses ${name}: ${advice}`])
     },
     CallExpression: ({ callee, start }) => {
       if (callee.type !== "Identifier" || !timers.includes(callee.name)) return
-      found.push([module.lineAt(start), `uses ${callee.name}: ${because}`])
+      found.push([module.lineAt(start), `uses ${callee.name}: ${advice}`])
     },
     NewExpression: ({ arguments: args, callee, start }) => {
       if (callee.type !== "Identifier" || callee.name !== "Date" || args.length > 0) return
-      found.push([module.lineAt(start), `uses new Date(): ${because}`])
+      found.push([module.lineAt(start), `uses new Date(): ${advice}`])
     }
   })
   return found
@@ -152,14 +152,14 @@ const wildTime = (module: Module): ReadonlyArray<Line> => {
 /** The engine must be a pure function. */
 const impure = (module: Module): ReadonlyArray<Line> => {
   const found: Array<Line> = []
-  const fault = (what: string) => ({ start }: ESTree.Span) => {
-    found.push([module.lineAt(start), `${what} in the engine, which is a pure function`])
+  const violation = (what: string) => ({ start }: ESTree.Span) => {
+    found.push([module.lineAt(start), `${what} is not allowed in the engine, which must be pure`])
   }
   const global = (node: ESTree.Expression | ESTree.Super) => {
-    if (node.type === "Identifier" && ["Date", "console"].includes(node.name)) fault(node.name)(node)
+    if (node.type === "Identifier" && ["Date", "console"].includes(node.name)) violation(node.name)(node)
   }
   const asynchronous = (node: ESTree.Function | ESTree.ArrowFunctionExpression) => {
-    if (node.async) fault("async")(node)
+    if (node.async) violation("async")(node)
   }
   visit(module, {
     MemberExpression: ({ object }: ESTree.MemberExpression) => global(object),
@@ -168,10 +168,10 @@ const impure = (module: Module): ReadonlyArray<Line> => {
     FunctionDeclaration: asynchronous,
     FunctionExpression: asynchronous,
     ArrowFunctionExpression: asynchronous,
-    ClassDeclaration: fault("a class"),
-    ClassExpression: fault("a class"),
-    TSAnyKeyword: fault("any"),
-    ...(mayThrow.includes(nameOf(module.file)) ? {} : { ThrowStatement: fault("throw") })
+    ClassDeclaration: violation("a class"),
+    ClassExpression: violation("a class"),
+    TSAnyKeyword: violation("any"),
+    ...(mayThrow.includes(nameOf(module.file)) ? {} : { ThrowStatement: violation("throw") })
   })
   return found
 }
@@ -179,47 +179,45 @@ const impure = (module: Module): ReadonlyArray<Line> => {
 const citations = ({ lineAt, text }: Module): ReadonlyArray<Line> =>
   [...text.matchAll(/§\s?([A-Z]?\d+(?:\.\d+)*)/g)]
     .filter(([, section = ""]) => !Object.hasOwn(sections, section))
-    .map(({ 1: section, index }) => [lineAt(index), `§${section} is no section of the dissertation`])
+    .map(({ 1: section, index }) => [lineAt(index), `§${section} is not a section of the dissertation`])
 
 const rules: ReadonlyArray<Rule> = [
-  { about: ours, find: fileLength },
-  { about: ours, find: functionLengths },
-  { about: everything, find: emptyName },
-  { about: everything, find: hiddenDoubts },
-  { about: everything, find: openWork },
-  { about: everything, find: longComments },
-  { about: everything, find: retiredWords },
-  { about: tests, find: switchedOff },
-  { about: packageSources, find: wildTime },
-  { about: engineFiles, find: impure },
-  { about: /^packages\//, find: citations }
+  { files: nonTestSources, find: fileLength },
+  { files: nonTestSources, find: functionLengths },
+  { files: everything, find: genericName },
+  { files: everything, find: typeSuppressions },
+  { files: everything, find: todoComments },
+  { files: everything, find: longComments },
+  { files: everything, find: retiredWords },
+  { files: tests, find: skippedTests },
+  { files: packageSources, find: directTimeOrRandom },
+  { files: engineFiles, find: impure },
+  { files: /^packages\//, find: citations }
 ]
 
-/** Finds files of rules that `Step` does not name. Such a rule would never run. */
-const unnamedRules = (sources: Sources): ReadonlyArray<Fault> => {
+/** Finds rule files that `Step` does not reference, and that would therefore never run. */
+const unreferencedRules = (sources: Sources): ReadonlyArray<Violation> => {
   const step = sources.get("packages/raft/src/engine/Step.ts")
   if (step === undefined) return []
   return engine["rules/"]
     .map((rule) => [basename(rule), engineFile(basename(rule))] as const)
     .filter(([rule, file]) => sources.has(file) && !new RegExp(`\\b${rule}\\b`).test(step))
-    .map(([rule, file]) => ({ file, line: 1, sentence: `Step.ts does not name ${rule}` }))
+    .map(([rule, file]) => ({ file, line: 1, message: `Step.ts does not reference ${rule}` }))
 }
 
-const longReadmes = (sources: Sources): ReadonlyArray<Fault> =>
+const longReadmes = (sources: Sources): ReadonlyArray<Violation> =>
   [...sources]
     .filter(([file, text]) => basename(file) === "README.md" && countLines(text) > maxReadmeLines)
     .map(([file, text]) => ({
       file,
       line: maxReadmeLines + 1,
-      sentence: `${countLines(text)} lines, and a README has at most ${maxReadmeLines}`
+      message: `the README has ${countLines(text)} lines (maximum ${maxReadmeLines})`
     }))
 
-const retiredWordsInMarkdown = (sources: Sources): ReadonlyArray<Fault> =>
+const retiredWordsInMarkdown = (sources: Sources): ReadonlyArray<Violation> =>
   [...sources]
     .filter(([file]) => file.endsWith(".md"))
-    .flatMap(([file, text]) =>
-      findRetiredWords(text).map(([offset, sentence]) => ({ file, line: offset + 1, sentence }))
-    )
+    .flatMap(([file, text]) => findRetiredWords(text).map(([offset, message]) => ({ file, line: offset + 1, message })))
 
 const visit = ({ program }: Module, visitor: VisitorObject): void => new Visitor(visitor).visit(program)
 

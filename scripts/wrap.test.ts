@@ -1,3 +1,4 @@
+/** Tests comment wrapping. */
 import { assert, describe, it } from "@effect/vitest"
 import { parse } from "./syntax.ts"
 import * as Wrap from "./wrap.ts"
@@ -6,7 +7,7 @@ const wrapped = (text: string): string => Wrap.wrap(parse("a.ts", text))
 const words = (count: number): string => Array.from({ length: count }, () => "word").join(" ")
 
 describe("wrapped comments", () => {
-  it("continue in the next line of the paragraph after column 120", () => {
+  it("flow into the paragraph's next line after column 120", () => {
     const text = `/**\n * ${words(24)}\n * and more.\n *\n * Another paragraph.\n */\n`
 
     assert.deepStrictEqual(Wrap.longLines(parse("a.ts", text)), [2])
@@ -14,7 +15,7 @@ describe("wrapped comments", () => {
     assert.strictEqual(wrapped(`  // ${words(24)}\n  // more\n`), `  // ${words(23)}\n  // word more\n`)
   })
 
-  it("get lines of their own if they were on one line", () => {
+  it("become multi-line if they were single-line", () => {
     assert.strictEqual(wrapped(`  /** ${words(24)} */\n`), `  /**\n   * ${words(23)}\n   * word\n   */\n`)
   })
 

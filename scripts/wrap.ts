@@ -1,8 +1,7 @@
 /**
  * Wraps comments at 120 columns, because `dprint` does not. `pnpm fix` runs this on all sources.
  *
- * A line that is too long is wrapped together with the rest of its paragraph. Code, tables and comments behind code
- * stay as they are.
+ * An overlong line is reflowed with the rest of its paragraph. Code, tables and trailing comments are left unchanged.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -11,22 +10,22 @@ import { type Module, parseAll } from "./syntax.ts"
 
 export const maxColumns = 120
 
-/** The numbers of the lines in comments that are too long. */
+/** The line numbers of comment lines that are too long. */
 export const longLines = ({ comments, text }: Module): ReadonlyArray<number> => {
   const lines = text.split("\n")
   return comments.flatMap((comment) =>
-    comment.text.split("\n").map((_, place) => comment.line + place)
+    comment.text.split("\n").map((_, index) => comment.line + index)
       .filter((line) => (lines[line - 1]?.length ?? 0) > maxColumns)
   )
 }
 
-/** Matches the beginning of a comment's line, and its text. */
+/** Captures the prefix and the content of a comment line. */
 const line = /^(\s*(?:\/\/|\*) ?)(.*)$/
 
-/** Whether a line begins a new paragraph, item, tag, table, heading or code, or ends the comment. */
-const isBeginning = (text: string): boolean => /^\s*(?:$|[-*] |\d+\. |@|\||#|```|\/$)/.test(text)
+/** Whether a line starts a new paragraph, item, tag, table, heading or code block, or ends the comment. */
+const startsBlock = (text: string): boolean => /^\s*(?:$|[-*] |\d+\. |@|\||#|```|\/$)/.test(text)
 
-/** The words of a text. Inline code is one word. */
+/** Splits a string into words. Inline code is one word. */
 const wordsOf = (text: string): ReadonlyArray<string> => text.match(/(?:`[^`]*`|\S)+/g) ?? []
 
 const fill = (words: ReadonlyArray<string>, first: string, others: string): ReadonlyArray<string> => {
@@ -45,31 +44,31 @@ const fill = (words: ReadonlyArray<string>, first: string, others: string): Read
   return [...lines, current]
 }
 
-/** Wraps the rest of the paragraph, beginning with the line at `place`. */
-const wrapAt = (lines: Array<string>, place: number): void => {
-  const [, before = "", text = ""] = line.exec(lines[place] ?? "") ?? []
+/** Reflows the paragraph from the line at `index` onward. */
+const wrapAt = (lines: Array<string>, index: number): void => {
+  const [, before = "", text = ""] = line.exec(lines[index] ?? "") ?? []
   const [start = ""] = /^\s*(?:- |\d+\. )?/.exec(text) ?? []
   if (before === "" || /^\s{4}|^\||^```/.test(text)) return
   const words = [...wordsOf(text.slice(start.length))]
-  let end = place + 1
+  let end = index + 1
   for (; end < lines.length; end++) {
     const [, prefix, next = ""] = line.exec(lines[end] ?? "") ?? []
     const indentation = /^\s*/.exec(next)?.[0].length
-    if (prefix !== before || isBeginning(next) || indentation !== start.length) break
+    if (prefix !== before || startsBlock(next) || indentation !== start.length) break
     words.push(...wordsOf(next))
   }
-  lines.splice(place, end - place, ...fill(words, before + start, before + " ".repeat(start.length)))
+  lines.splice(index, end - index, ...fill(words, before + start, before + " ".repeat(start.length)))
 }
 
-/** Returns the text of the file with its comments wrapped. */
+/** Returns the file's contents with its comments wrapped. */
 export const wrap = (module: Module): string => {
   const lines = module.text.split("\n")
-  for (const place of longLines(module).toReversed()) {
-    const [, indentation, opening, text] = /^(\s*)(\/\*\*?) (.*) \*\/$/.exec(lines[place - 1] ?? "") ?? []
-    if (opening === undefined) wrapAt(lines, place - 1)
+  for (const index of longLines(module).toReversed()) {
+    const [, indentation, opening, text] = /^(\s*)(\/\*\*?) (.*) \*\/$/.exec(lines[index - 1] ?? "") ?? []
+    if (opening === undefined) wrapAt(lines, index - 1)
     else {
-      lines.splice(place - 1, 1, `${indentation}${opening}`, `${indentation} * ${text}`, `${indentation} */`)
-      wrapAt(lines, place)
+      lines.splice(index - 1, 1, `${indentation}${opening}`, `${indentation} * ${text}`, `${indentation} */`)
+      wrapAt(lines, index)
     }
   }
   return lines.join("\n")

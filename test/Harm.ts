@@ -1,13 +1,11 @@
-/**
- * Damages the newest file of a node's log while the node is down.
- */
+/** Corrupts the newest WAL segment of a stopped node. */
 import { Effect, Random } from "effect"
 import { readdir } from "node:fs/promises"
 import { join } from "node:path"
 
-export type Harm = "cut near the end" | "cut anywhere" | "zeroes" | "garbage" | "a wrong byte"
+export type Corruption = "truncate tail" | "truncate anywhere" | "zeroes" | "garbage" | "bit flip"
 
-export const newest = (directory: string) =>
+export const newestSegment = (directory: string) =>
   Effect.promise(async () => {
     const files = (await readdir(directory)).filter((file) => file.endsWith(".wal")).sort()
     return join(directory, files.at(-1) ?? "")
@@ -15,26 +13,26 @@ export const newest = (directory: string) =>
 
 const garbage = Effect.fnUntraced(function*(count: number) {
   const bytes = new Uint8Array(count)
-  for (let place = 0; place < count; place++) bytes[place] = yield* Random.nextIntBetween(0, 255)
+  for (let offset = 0; offset < count; offset++) bytes[offset] = yield* Random.nextIntBetween(0, 255)
   return bytes
 })
 
-/** The size to which the file is cut. */
-export const harmed = Effect.fnUntraced(function*(harm: Harm, bytes: Buffer) {
-  switch (harm) {
-    case "cut near the end":
-      // More than what was under way when the node was killed.
+/** Returns the segment's bytes with the given corruption applied. */
+export const corrupt = Effect.fnUntraced(function*(corruption: Corruption, bytes: Buffer) {
+  switch (corruption) {
+    case "truncate tail":
+      // Removes more than the writes that were in flight when the node was killed.
       return bytes.subarray(0, bytes.length - (yield* Random.nextIntBetween(1000, 2000)))
-    case "cut anywhere":
+    case "truncate anywhere":
       return bytes.subarray(0, yield* Random.nextIntBetween(0, bytes.length - 1))
     case "zeroes":
       return Buffer.concat([bytes, new Uint8Array(yield* Random.nextIntBetween(1, 9000))])
     case "garbage":
       return Buffer.concat([bytes, yield* garbage(yield* Random.nextIntBetween(1, 9000))])
-    case "a wrong byte": {
-      const place = yield* Random.nextIntBetween(0, Math.floor(bytes.length / 2))
+    case "bit flip": {
+      const offset = yield* Random.nextIntBetween(0, Math.floor(bytes.length / 2))
       const copy = Buffer.from(bytes)
-      copy.writeUInt8(copy.readUInt8(place) ^ 0x10, place)
+      copy.writeUInt8(copy.readUInt8(offset) ^ 0x10, offset)
       return copy
     }
   }

@@ -1,7 +1,7 @@
 /**
- * Runs key-value nodes as processes, on real disks and sockets, with a client that uses HTTP.
+ * Runs the key-value example as a cluster of processes with real disks and sockets, and provides an HTTP client.
  *
- * The client knows only what HTTP answers say. Without an answer it does not know what happened.
+ * The client sees only HTTP responses. Without a response, the outcome of a request is unknown.
  */
 import { Duration, Effect, Schedule, Schema } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
@@ -14,18 +14,16 @@ import { programOf } from "./programs.ts"
 
 const main = programOf("kv")
 
-/**
- * How long a test waits for nodes to do something. Torture runs beside other work, and a busy machine is no failure.
- */
-export const longestWait = Duration.seconds(Seeds.amount(120, 300))
+/** The timeout for waiting on nodes. It is longer under `pnpm torture`, which shares the machine with other work. */
+export const waitTimeout = Duration.seconds(Seeds.amount(120, 300))
 
-/** It certainly did not happen. */
-export class Refused extends Schema.TaggedError<Refused>()("Refused", {
+/** The request was rejected and did not happen. */
+export class Rejected extends Schema.TaggedError<Rejected>()("Rejected", {
   leader: Schema.NullOr(Schema.Struct({ id: Schema.String, http: Schema.String }))
 }) {}
 
-/** It may have happened. */
-export class NoAnswer extends Schema.TaggedError<NoAnswer>()("NoAnswer", { detail: Schema.String }) {}
+/** The request may have happened. */
+export class NoResponse extends Schema.TaggedError<NoResponse>()("NoResponse", { detail: Schema.String }) {}
 
 const Status = Schema.Struct({
   id: Schema.String,
@@ -44,106 +42,103 @@ const Explanation = Schema.fromJsonString(Schema.Struct({
 interface NodeAddress {
   readonly id: string
   readonly http: string
-  /** The address under which other nodes find it. */
+  /** The address that other nodes connect to. */
   readonly raft: string
-  /** The address on which it listens. */
+  /** The address that the node listens on. */
   readonly listen: string
 }
 
 interface Options {
-  /**
-   * Lets nodes listen at other addresses than those under which they are found, so that a test can put a proxy in
-   * between.
-   */
-  readonly isApart?: boolean
-  /** How long to wait for an answer, in milliseconds. */
-  readonly patience?: number
-  /** The name of the cluster, if a test needs a certain one. */
+  /** Makes nodes listen on a different address than they advertise, so that a test can put a proxy in between. */
+  readonly isProxied?: boolean
+  /** The request timeout in milliseconds. Default: 7000. */
+  readonly timeout?: number
+  /** The cluster name. Default: `kv`. */
   readonly name?: string
 }
 
-/** Other ways to start a node. */
+/** Options for starting a node's process. */
 interface Launch {
-  /** Arguments of Node itself. */
+  /** Arguments for the Node.js runtime. */
   readonly node?: ReadonlyArray<string>
-  /** The program, if it is another one than today's. */
+  /** The script to run. Default: the current key-value example. */
   readonly program?: string
-  /** A command for the shell that starts the node. */
+  /** A shell command to run before the node, in the same shell. */
   readonly shell?: string
-  /** Flags in addition to those of every node. */
+  /** Additional flags for the node. */
   readonly flags?: ReadonlyArray<string>
 }
 
-const request = (url: string, init: RequestInit = {}, patience = 7000) =>
+const request = (url: string, init: RequestInit = {}, timeout = 7000) =>
   Effect.tryPromise({
     try: async (signal) => {
-      const response = await fetch(url, { ...init, signal: AbortSignal.any([signal, AbortSignal.timeout(patience)]) })
+      const response = await fetch(url, { ...init, signal: AbortSignal.any([signal, AbortSignal.timeout(timeout)]) })
       return { status: response.status, body: await response.text() }
     },
-    catch: (cause) => new NoAnswer({ detail: String(cause) })
+    catch: (cause) => new NoResponse({ detail: String(cause) })
   })
 
-const Refusal = Schema.fromJsonString(Schema.Struct({
+const Rejection = Schema.fromJsonString(Schema.Struct({
   _tag: Schema.String,
   leader: Schema.optionalKey(Schema.NullOr(Schema.Struct({ id: Schema.String, http: Schema.String })))
 }))
 
-/** After 421 and 503 the request certainly did not happen. After 504, 500 or no answer it may have happened. */
-const outcome = Effect.fnUntraced(function*(answer: { readonly status: number; readonly body: string }) {
-  if (answer.status === 200 || answer.status === 404 || answer.status === 409) return answer
-  if (answer.status !== 421 && answer.status !== 503) return yield* new NoAnswer({ detail: answer.body })
-  const refusal = yield* Effect.orDie(Schema.decodeUnknownEffect(Refusal)(answer.body))
-  return yield* new Refused({ leader: refusal.leader ?? null })
+/** Classifies a response. After 421 or 503 the request did not happen. After 500 or 504 it may have. */
+const outcome = Effect.fnUntraced(function*(response: { readonly status: number; readonly body: string }) {
+  if (response.status === 200 || response.status === 404 || response.status === 409) return response
+  if (response.status !== 421 && response.status !== 503) return yield* new NoResponse({ detail: response.body })
+  const rejection = yield* Effect.orDie(Schema.decodeUnknownEffect(Rejection)(response.body))
+  return yield* new Rejected({ leader: rejection.leader ?? null })
 })
 
 export class KvCluster {
   /** The addresses of all nodes, running or not. */
-  readonly places: ReadonlyArray<NodeAddress>
-  private readonly founders: ReadonlyArray<string>
+  readonly nodes: ReadonlyArray<NodeAddress>
+  private readonly initialMembers: ReadonlyArray<string>
   private readonly directory: string
   private readonly children = new Map<string, ChildProcess>()
-  /** What the nodes wrote to stderr, to explain failures. */
-  readonly complaints: Array<string> = []
-  private readonly patience: number | undefined
+  /** The stderr output of all nodes, with each chunk prefixed by the node ID. */
+  readonly stderr: Array<string> = []
+  private readonly timeout: number | undefined
   private readonly name: string
 
   private constructor(
     directory: string,
-    places: ReadonlyArray<NodeAddress>,
-    founders: ReadonlyArray<string>,
-    { name = "kv", patience }: Options
+    nodes: ReadonlyArray<NodeAddress>,
+    initialMembers: ReadonlyArray<string>,
+    { name = "kv", timeout }: Options
   ) {
     this.directory = directory
-    this.places = places
-    this.founders = founders
-    this.patience = patience
+    this.nodes = nodes
+    this.initialMembers = initialMembers
+    this.timeout = timeout
     this.name = name
   }
 
   /**
-   * A cluster in a directory of its own, which is removed when the scope closes. Nodes that are no founders wait until
-   * they are added.
+   * Creates a cluster in a temporary directory that is removed when the scope closes. Nodes that are not initial
+   * members wait to be added.
    */
   static readonly of = (
     ids: ReadonlyArray<string>,
-    founders: ReadonlyArray<string>,
+    initialMembers: ReadonlyArray<string>,
     options: Options = {}
   ) =>
     Effect.acquireRelease(
       Effect.gen(function*() {
         const directory = yield* Effect.promise(() => mkdtemp(join(tmpdir(), "kv-")))
         const ports = yield* freePorts(3 * ids.length)
-        const addressOf = (place: number) => `127.0.0.1:${ports[place] ?? 0}`
-        const places = ids.map((id, place) => {
-          const raft = addressOf(place + ids.length)
+        const addressOf = (index: number) => `127.0.0.1:${ports[index] ?? 0}`
+        const nodes = ids.map((id, index) => {
+          const raft = addressOf(index + ids.length)
           return {
             id,
-            http: addressOf(place),
+            http: addressOf(index),
             raft,
-            listen: options.isApart === true ? addressOf(place + 2 * ids.length) : raft
+            listen: options.isProxied === true ? addressOf(index + 2 * ids.length) : raft
           }
         })
-        return new KvCluster(directory, places, founders, options)
+        return new KvCluster(directory, nodes, initialMembers, options)
       }),
       (cluster) =>
         Effect.promise(async () => {
@@ -152,33 +147,35 @@ export class KvCluster {
         })
     )
 
-  /** Three nodes that found it together. */
+  /** A cluster of three initial members. */
   static readonly make = KvCluster.of(["n1", "n2", "n3"], ["n1", "n2", "n3"])
 
-  /** The same with other options. */
+  /** Like `make`, with options. */
   static readonly three = (options: Options) => KvCluster.of(["n1", "n2", "n3"], ["n1", "n2", "n3"], options)
 
-  /** The nodes whose processes run and are not stopped by a signal. */
+  /** The nodes that have been started and not stopped. */
   get running(): ReadonlyArray<NodeAddress> {
-    return this.places.filter(({ id }) => this.children.has(id))
+    return this.nodes.filter(({ id }) => this.children.has(id))
   }
 
-  /** Starts a node on its directory, with the data that is there. */
+  /** Starts a node on its data directory, keeping existing data. */
   start(id: string, { flags = [], node = [], program: source = main, shell }: Launch = {}): Effect.Effect<void> {
     return Effect.sync(() => {
-      const place = this.placeOf(id)
-      const isFounder = this.founders.includes(id)
-      const known = this.places.filter((each) => each.id === id || (isFounder && this.founders.includes(each.id)))
-      const members = known.map((each) => `${each.id}=${each.raft}`).join(",")
-      const joining = isFounder ? [] : ["--join"]
-      const own = ["--id", id, "--data", this.dataOf(id), "--http", place.http, "--listen", place.listen]
+      const self = this.nodeOf(id)
+      const isInitialMember = this.initialMembers.includes(id)
+      const peers = this.nodes.filter((each) =>
+        each.id === id || (isInitialMember && this.initialMembers.includes(each.id))
+      )
+      const members = peers.map((each) => `${each.id}=${each.raft}`).join(",")
+      const joinFlags = isInitialMember ? [] : ["--join"]
+      const nodeFlags = ["--id", id, "--data", this.dataOf(id), "--http", self.http, "--listen", self.listen]
       const command = [
         process.execPath,
         ...node,
         source,
         "serve",
-        ...joining,
-        ...own,
+        ...joinFlags,
+        ...nodeFlags,
         "--name",
         this.name,
         ...flags,
@@ -189,107 +186,108 @@ export class KvCluster {
         ? command
         : ["sh", "-c", `${shell}; exec "$@"`, "sh", ...command]
       const child = spawn(program, rest, { stdio: ["ignore", "ignore", "pipe"] })
-      child.stderr.setEncoding("utf8").on("data", (text: string) => void this.complaints.push(`${id}: ${text}`))
+      child.stderr.setEncoding("utf8").on("data", (text: string) => void this.stderr.push(`${id}: ${text}`))
       this.children.set(id, child)
     })
   }
 
   startAll(launch?: Launch): Effect.Effect<void> {
-    return Effect.forEach(this.places, ({ id }) => this.start(id, launch), { discard: true })
+    return Effect.forEach(this.nodes, ({ id }) => this.start(id, launch), { discard: true })
   }
 
-  /** Sends a signal that does not end the process. */
+  /** Sends a signal that does not terminate the process. */
   send(id: string, signal: "SIGSTOP" | "SIGCONT" | "SIGUSR2"): Effect.Effect<void> {
     return Effect.sync(() => void this.children.get(id)?.kill(signal))
   }
 
-  /** Waits until the process ends by itself. Returns its exit code, or null if a signal ended it. */
-  ended(id: string): Effect.Effect<number | null> {
+  /** Waits for the process to exit. Returns its exit code, or null if a signal terminated it. */
+  awaitExit(id: string): Effect.Effect<number | null> {
     return Effect.callback((resume) => {
       const child = this.children.get(id)
       if (child === undefined) throw new Error(`${id} was not started`)
-      const leave = () => {
+      const onExit = () => {
         this.children.delete(id)
         resume(Effect.succeed(child.exitCode))
       }
-      if (child.exitCode !== null || child.signalCode !== null) return leave()
-      // Its output has been read by then.
-      child.once("close", leave)
+      if (child.exitCode !== null || child.signalCode !== null) return onExit()
+      // Unlike `exit`, `close` fires after all output has been read.
+      child.once("close", onExit)
     })
   }
 
-  /** The directory of a node. */
+  /** The data directory of a node. */
   dataOf(id: string): string {
     return join(this.directory, id)
   }
 
-  /** Sends a signal and waits until the process is gone. */
+  /** Sends a signal and waits for the process to exit. */
   stop(id: string, signal: "SIGKILL" | "SIGTERM"): Effect.Effect<number | null> {
     return Effect.promise(() => this.signal(id, signal))
   }
 
-  /** The status that a node reports. */
-  status(id: string): Effect.Effect<typeof Status.Type, NoAnswer> {
-    return request(`http://${this.placeOf(id).http}/status`, {}, this.patience).pipe(
+  /** Fetches a node's status. */
+  status(id: string): Effect.Effect<typeof Status.Type, NoResponse> {
+    return request(`http://${this.nodeOf(id).http}/status`, {}, this.timeout).pipe(
       Effect.flatMap(({ body }) =>
         Effect.mapError(
           Schema.decodeUnknownEffect(Schema.fromJsonString(Status))(body),
-          (error) => new NoAnswer({ detail: error.message })
+          (error) => new NoResponse({ detail: error.message })
         )
       )
     )
   }
 
-  /** The positions of a node's log. */
+  /** Fetches a node's log indexes. */
   log(id: string) {
     return Effect.flatMap(
-      this.ask(this.placeOf(id).http, "/admin/explain"),
+      this.request(this.nodeOf(id).http, "/admin/explain"),
       ({ body }) => Effect.orDie(Effect.map(Schema.decodeEffect(Explanation)(body), ({ log }) => log))
     )
   }
 
-  /** Waits for a node that leads. */
+  /** Waits for a leader and returns it. */
   readonly leader: Effect.Effect<NodeAddress> = Effect.suspend(() =>
-    Effect.forEach(this.running, (place) => Effect.option(this.status(place.id)), { concurrency: "unbounded" })
+    Effect.forEach(this.running, (node) => Effect.option(this.status(node.id)), { concurrency: "unbounded" })
   ).pipe(
     Effect.flatMap((all) => {
       const statuses = all.flatMap((each) => each._tag === "Some" ? [each.value] : [])
-      // A former leader may not know that it was deposed. The highest term decides.
+      // A deposed leader may still report itself as leader, so use the highest term.
       const newest = statuses.filter((each) => each.role === "leader").sort((left, right) => right.term - left.term)[0]
-      return newest === undefined ? Effect.fail("none yet") : Effect.succeed(this.placeOf(newest.id))
+      return newest === undefined ? Effect.fail("no leader yet") : Effect.succeed(this.nodeOf(newest.id))
     }),
-    Effect.retry(Schedule.upTo(Schedule.spaced("50 millis"), { duration: longestWait })),
+    Effect.retry(Schedule.upTo(Schedule.spaced("50 millis"), { duration: waitTimeout })),
     Effect.orDie
   )
 
-  /** Sends a request to the leader until it succeeds. The request may be carried out twice. */
+  /** Sends a request to the leader, retrying until it succeeds. The request may be executed more than once. */
   atLeader(path: string, method: string, body?: object) {
     return Effect.flatMap(this.leader, ({ http }) =>
       Effect.flatMap(
         request(`http://${http}${path}`, body === undefined ? { method } : { method, body: JSON.stringify(body) }),
-        (answer) => answer.status === 200 ? Effect.succeed(answer) : Effect.fail(new NoAnswer({ detail: answer.body }))
+        (response) =>
+          response.status === 200 ? Effect.succeed(response) : Effect.fail(new NoResponse({ detail: response.body }))
       )).pipe(
-        Effect.retry(Schedule.upTo(Schedule.spaced("50 millis"), { duration: longestWait })),
+        Effect.retry(Schedule.upTo(Schedule.spaced("50 millis"), { duration: waitTimeout })),
         Effect.orDie
       )
   }
 
-  /** Sends one request to one node. */
-  ask(http: string, path: string, init?: RequestInit) {
-    return Effect.flatMap(request(`http://${http}${path}`, init, this.patience), outcome)
+  /** Sends one request to one node, without retries. */
+  request(http: string, path: string, init?: RequestInit) {
+    return Effect.flatMap(request(`http://${http}${path}`, init, this.timeout), outcome)
   }
 
-  /** A node that is none of these. */
+  /** Returns the first node whose ID is not in `ids`. */
   otherThan(...ids: ReadonlyArray<string>): NodeAddress {
-    const place = this.places.find(({ id }) => !ids.includes(id))
-    if (place === undefined) throw new Error(`there is none but ${ids.join()}`)
-    return place
+    const node = this.nodes.find(({ id }) => !ids.includes(id))
+    if (node === undefined) throw new Error(`the cluster has no node other than ${ids.join()}`)
+    return node
   }
 
-  placeOf(id: string): NodeAddress {
-    const place = this.places.find((each) => each.id === id)
-    if (place === undefined) throw new Error(`there is no ${id}`)
-    return place
+  nodeOf(id: string): NodeAddress {
+    const node = this.nodes.find((each) => each.id === id)
+    if (node === undefined) throw new Error(`unknown node ${id}`)
+    return node
   }
 
   private async signal(id: string, signal: "SIGKILL" | "SIGTERM"): Promise<number | null> {

@@ -1,9 +1,9 @@
 /**
- * Proxies between the nodes of a cluster. Each direction between two nodes is a link that tests can cut or slow down.
- * The first frame of a connection tells who dialled.
+ * TCP proxies between the nodes of a cluster. Each direction between two nodes is a link that tests can cut or
+ * throttle. The first frame of a connection identifies the connecting node.
  *
- * A cut link loses no data. As with TCP, the data waits until the link works again or one side gives up, so it arrives
- * late. That is harder for nodes than loss.
+ * A cut link loses no data. As with TCP, data is buffered until the link heals or one side disconnects, so it arrives
+ * late, which is harder on nodes than loss.
  */
 import { FrameDecoder } from "@effect-raft/transport/Frame"
 import * as Handshake from "@effect-raft/transport/Handshake"
@@ -11,25 +11,25 @@ import { Effect, Result } from "effect"
 import type { Buffer } from "node:buffer"
 import { connect, createServer, type Server, type Socket } from "node:net"
 
-/** The address under which others find a node, and the one on which it listens. */
+/** A node's advertised address (`raft`) and listen address. */
 interface NodeAddress {
   readonly id: string
   readonly raft: string
   readonly listen: string
 }
 
-/** How many bytes each direction of a connection accepts before its sender has to wait. */
+/** The bytes buffered per direction of a connection before backpressure pauses the sender. */
 const window = 256 * 1024
 
 /** One direction between two nodes. */
 class Link {
   isCut = false
-  /** The time that each byte takes, in milliseconds. */
+  /** The one-way delay in milliseconds. */
   latency = 0
   bytesPerSecond = Number.POSITIVE_INFINITY
-  /** How many bytes have passed. */
-  passed = 0
-  /** When the last byte has left. */
+  /** The total number of bytes forwarded. */
+  bytesForwarded = 0
+  /** The time at which the last forwarded byte finishes transmitting. */
   busyUntil = 0
   readonly pipes = new Set<Pipe>()
 
@@ -39,7 +39,7 @@ class Link {
   }
 }
 
-/** The data of one connection that is under way on a link, in order. */
+/** The in-flight data of one connection on one link, in order. */
 class Pipe {
   readonly #source: Socket
   readonly #target: Socket
@@ -69,7 +69,7 @@ class Pipe {
     this.flow()
   }
 
-  /** Passes on the data that is due, and returns later for the rest. */
+  /** Forwards the data that is due, and sets a timer for the remainder. */
   flow(): void {
     clearTimeout(this.#timer)
     const link = this.#link
@@ -85,18 +85,18 @@ class Pipe {
       this.#held.shift()
       this.#size -= first.bytes.length
       link.busyUntil = now + 1000 * first.bytes.length / link.bytesPerSecond
-      link.passed += first.bytes.length
+      link.bytesForwarded += first.bytes.length
       this.#target.write(first.bytes)
       if (this.#size <= window) this.#source.resume()
     }
-    // The end of a connection takes as long as data.
+    // The close is delivered after the data, and not while the link is cut.
     if (this.#hasEnded && this.#held.length === 0 && !link.isCut) this.#target.destroy()
   }
 
   #close(): void {
     clearTimeout(this.#timer)
     this.#link.pipes.delete(this)
-    // The receiver is gone. The sender learns it when word can get there.
+    // The receiver has closed. The sender sees that once the reverse link delivers the close.
     this.#source.resume()
     this.#held.length = 0
     this.#hasEnded = true
@@ -109,17 +109,17 @@ export class Links {
   readonly #sockets = new Set<Socket>()
   readonly #servers: Array<Server> = []
 
-  private constructor(places: ReadonlyArray<NodeAddress>) {
-    this.#ids = places.map(({ id }) => id)
+  private constructor(nodes: ReadonlyArray<NodeAddress>) {
+    this.#ids = nodes.map(({ id }) => id)
     for (const from of this.#ids) for (const to of this.#ids) this.#links.set(`${from} ${to}`, new Link())
   }
 
-  /** Links between all nodes. They work at full speed at first, and end with the scope. */
-  static readonly between = (places: ReadonlyArray<NodeAddress>) =>
+  /** Creates links between all nodes, initially unthrottled. They close with the scope. */
+  static readonly between = (nodes: ReadonlyArray<NodeAddress>) =>
     Effect.acquireRelease(
       Effect.promise(async () => {
-        const links = new Links(places)
-        for (const place of places) await links.#listen(place)
+        const links = new Links(nodes)
+        for (const address of nodes) await links.#listen(address)
         return links
       }),
       (links) =>
@@ -129,21 +129,21 @@ export class Links {
         })
     )
 
-  /** The link from one node to another. The way back is another link. */
+  /** The link from one node to another. The reverse direction is a separate link. */
   of(from: string, to: string): Link {
     const link = this.#links.get(`${from} ${to}`)
     if (link === undefined) throw new Error(`there is no link from ${from} to ${to}`)
     return link
   }
 
-  /** Cuts the links from any of these nodes to any of those. */
+  /** Cuts every link from a node in `from` to a node in `to`. */
   cut(from: ReadonlyArray<string>, to: ReadonlyArray<string>): Effect.Effect<void> {
     return Effect.sync(() => {
       for (const one of from) for (const other of to) if (one !== other) this.of(one, other).cut(true)
     })
   }
 
-  /** Cuts the node off, in both directions. */
+  /** Partitions a node from all others, in both directions. */
   isolate(id: string): Effect.Effect<void> {
     return Effect.andThen(this.cut([id], this.#ids), this.cut(this.#ids, [id]))
   }
@@ -152,45 +152,45 @@ export class Links {
     for (const link of this.#links.values()) link.cut(false)
   })
 
-  /** Sets the speed of every link. */
+  /** Sets the latency and bandwidth of every link. */
   slow(latency: number, bytesPerSecond: number): Effect.Effect<void> {
     return Effect.sync(() => {
       for (const link of this.#links.values()) Object.assign(link, { latency, bytesPerSecond })
     })
   }
 
-  #listen(place: NodeAddress): Promise<void> {
-    const server = createServer((socket) => this.#meet(place, socket))
+  #listen(address: NodeAddress): Promise<void> {
+    const server = createServer((socket) => this.#accept(address, socket))
     this.#servers.push(server)
-    return new Promise((resolve) => server.listen(portOf(place.raft), "127.0.0.1", resolve))
+    return new Promise((resolve) => server.listen(portOf(address.raft), "127.0.0.1", resolve))
   }
 
-  /** Waits until it is known who dials, and then connects both sides. */
-  #meet(place: NodeAddress, socket: Socket): void {
-    this.#keep(socket)
+  /** Reads the handshake to identify the connecting node, then connects it to the target. */
+  #accept(address: NodeAddress, socket: Socket): void {
+    this.#track(socket)
     const decoder = new FrameDecoder(Handshake.maxHandshakeBytes)
-    const heard: Array<Buffer> = []
+    const buffered: Array<Buffer> = []
     const listen = (bytes: Buffer) => {
-      heard.push(bytes)
-      let dialler: string | undefined
+      buffered.push(bytes)
+      let caller: string | undefined
       decoder.push(bytes, (_, payload) => {
         const hello = Handshake.decodeHello(payload)
-        if (Result.isSuccess(hello)) dialler ??= hello.success.node
+        if (Result.isSuccess(hello)) caller ??= hello.success.node
         return undefined
       })
-      if (dialler === undefined) return
+      if (caller === undefined) return
       socket.off("data", listen)
-      const node = connect(portOf(place.listen), "127.0.0.1")
-      this.#keep(node)
-      const there = new Pipe(socket, node, this.of(dialler, place.id))
-      const back = new Pipe(node, socket, this.of(place.id, dialler))
-      for (const bytes of heard) there.take(bytes)
-      back.flow()
+      const node = connect(portOf(address.listen), "127.0.0.1")
+      this.#track(node)
+      const outbound = new Pipe(socket, node, this.of(caller, address.id))
+      const inbound = new Pipe(node, socket, this.of(address.id, caller))
+      for (const bytes of buffered) outbound.take(bytes)
+      inbound.flow()
     }
     socket.on("data", listen)
   }
 
-  #keep(socket: Socket): void {
+  #track(socket: Socket): void {
     this.#sockets.add(socket)
     socket.setNoDelay(true)
     // Any error closes the connection.

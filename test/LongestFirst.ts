@@ -1,6 +1,7 @@
+/** Orders test files by their expected duration. */
 import { BaseSequencer, type TestSpecification } from "vitest/node"
 
-/** They take half a minute and more, the longest first. */
+/** Test files that take 30 seconds or more, longest first. */
 const long = [
   "test/install/install",
   "scripts/guide",
@@ -22,14 +23,14 @@ const long = [
 ]
 
 /**
- * Starts the tests that take longest first, so that no core is idle while another one ends them. In a new clone Vitest
- * knows only the sizes of the files, and begins with the largest.
+ * A Vitest sequencer that starts the longest test files first, so that no core is idle at the end of a run. In a fresh
+ * clone Vitest has no timings and would order by file size.
  */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: Array<TestSpecification>): Promise<Array<TestSpecification>> {
     const rank = ({ moduleId }: TestSpecification): number => {
-      const place = long.findIndex((name) => moduleId.endsWith(`/${name}.test.ts`))
-      return place < 0 ? long.length : place
+      const index = long.findIndex((name) => moduleId.endsWith(`/${name}.test.ts`))
+      return index < 0 ? long.length : index
     }
     return (await super.sort(files)).sort((one, other) => rank(one) - rank(other))
   }

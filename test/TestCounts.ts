@@ -1,8 +1,7 @@
 /**
- * Lets tests report how much they have tried, in `task.meta.counts`. `pnpm scoreboard --measure` and `pnpm torture` add
- * the figures up.
+ * Coverage counters that tests report in `task.meta.counts`. `pnpm scoreboard --measure` and `pnpm torture` sum them.
  *
- * A figure is a sum over the whole test, and is the same for the same seeds.
+ * Each counter is a total for the test, and is deterministic for given seeds.
  */
 import type { TaskMeta } from "vitest"
 
@@ -14,7 +13,7 @@ declare module "vitest" {
 
 export type Counts = NonNullable<TaskMeta["counts"]>
 
-/** The sum of two counts, figure by figure. */
+/** Adds two sets of counters by key. */
 export const add = (left: Counts, right: Counts): Counts => {
   const sum: Record<string, number> = { ...left }
   for (const [what, count] of Object.entries(right)) sum[what] = (sum[what] ?? 0) + count

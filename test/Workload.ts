@@ -1,116 +1,117 @@
 /**
- * Clients of a cluster of processes, and checks of the answers that they got.
+ * A client workload for a cluster of processes, and consistency checks of its history.
  *
- * Each client writes keys of its own, each once, and also writes and reads keys that all clients share. Writes go to
- * the leader, reads to any node. Clients know only what HTTP answers say.
+ * Each client writes its own keys once each, and also writes and reads keys that all clients share. Writes go to the
+ * leader, reads to any node. Clients see only HTTP responses.
  */
 import * as History from "@effect-raft/testing/History"
 import * as Linearizability from "@effect-raft/testing/Linearizability"
 import * as Models from "@effect-raft/testing/Models"
 import { assert } from "@effect/vitest"
 import { Effect, Fiber, Schema } from "effect"
-import { type KvCluster, type NoAnswer, Refused } from "./KvCluster.ts"
+import { type KvCluster, type NoResponse, Rejected } from "./KvCluster.ts"
 
 type Action = Models.KeyValueAction<string>
 type Result = Models.RegisterResult<string>
 
-/** Shared by all clients: once one of them finds the leader, the others know it too. */
+/** State shared by all clients, including the last known leader. */
 export interface Clients {
   readonly cluster: KvCluster
   readonly history: History.Recorder<Action, Result>
   leader: string
   /** The acknowledged keys and their values. Each key is written once. */
-  readonly kept: Map<string, string>
+  readonly acknowledged: Map<string, string>
 }
 
 const Found = Schema.fromJsonString(Schema.Struct({ value: Schema.String }))
 const Listed = Schema.fromJsonString(Schema.Struct({ entries: Schema.Record(Schema.String, Schema.String) }))
 
 /**
- * How long a client rests after each turn, and after a refusal, in milliseconds. Without it, six clients keep a machine
- * busy.
+ * The delay after each iteration and each failed request, in milliseconds. Without it, six clients saturate a machine.
  */
-const pause = 25
+const delay = 25
 
-/** Tries another node after a refusal or without an answer. */
-const follow = (clients: Clients) => (error: Refused | NoAnswer) =>
+/** After a failed request, switches to the hinted leader or else to the next node. */
+const failOver = (clients: Clients) => (error: Rejected | NoResponse) =>
   Effect.suspend(() => {
     const { leader, cluster } = clients
-    const place = cluster.places.findIndex((each) => each.http === leader)
-    const next = cluster.places[(place + 1) % cluster.places.length]?.http ?? leader
-    clients.leader = error instanceof Refused && error.leader !== null ? error.leader.http : next
-    return Effect.andThen(Effect.sleep(pause), Effect.fail(error))
+    const index = cluster.nodes.findIndex((each) => each.http === leader)
+    const next = cluster.nodes[(index + 1) % cluster.nodes.length]?.http ?? leader
+    clients.leader = error instanceof Rejected && error.leader !== null ? error.leader.http : next
+    return Effect.andThen(Effect.sleep(delay), Effect.fail(error))
   })
 
-const classify = History.classify<string | true, Refused | NoAnswer, Result>({
+const classify = History.classify<string | true, Rejected | NoResponse, Result>({
   result: (value) => value,
-  didNotHappen: (error) => error instanceof Refused
+  didNotHappen: (error) => error instanceof Rejected
 })
 
 const write = (clients: Clients, key: string, value: string) =>
-  Effect.suspend(() => clients.cluster.ask(clients.leader, `/kv/${key}`, { method: "PUT", body: value })).pipe(
+  Effect.suspend(() => clients.cluster.request(clients.leader, `/kv/${key}`, { method: "PUT", body: value })).pipe(
     Effect.as(true as const),
-    Effect.catch(follow(clients))
+    Effect.catch(failOver(clients))
   )
 
 const consistencies = ["linearizable", "lease"] as const
 
-/** Reads from any running node, linearizably or by lease. */
-const read = (clients: Clients, key: string, turn: number) =>
+/** Reads from any running node, alternating between linearizable and lease reads. */
+const read = (clients: Clients, key: string, iteration: number) =>
   Effect.suspend(() => {
     const { running } = clients.cluster
-    const http = running[turn % Math.max(1, running.length)]?.http ?? clients.leader
-    return clients.cluster.ask(http, `/kv/${key}?consistency=${consistencies[turn % 2]}`)
+    const http = running[iteration % Math.max(1, running.length)]?.http ?? clients.leader
+    return clients.cluster.request(http, `/kv/${key}?consistency=${consistencies[iteration % 2]}`)
   }).pipe(
     Effect.flatMap(({ body, status }) =>
       status === 404 ? Effect.succeed("") : Effect.orDie(Effect.map(Schema.decodeEffect(Found)(body), (it) => it.value))
     )
   )
 
-/** Writes keys of its own, and writes and reads shared keys. */
+/** Runs one client: writes its own keys, and writes and reads shared keys. */
 const client = Effect.fnUntraced(function*(clients: Clients, name: string) {
-  for (let turn = 0;; turn++) {
-    const own = `own-${name}-${turn}`
-    const kept = yield* Effect.option(write(clients, own, `${turn}`))
-    if (kept._tag === "Some") clients.kept.set(own, `${turn}`)
-    const key = `shared-${turn % 5}`
-    const value = `${name}-${turn}`
-    const wrote: Action = { _tag: "Write", key, value }
-    yield* Effect.ignore(clients.history.record(name, wrote, write(clients, key, value), classify))
-    const looked: Action = { _tag: "Read", key: `shared-${(turn + 2) % 5}` }
-    yield* Effect.ignore(clients.history.record(name, looked, read(clients, looked.key, turn), classify))
-    yield* Effect.sleep(pause)
+  for (let iteration = 0;; iteration++) {
+    const ownKey = `own-${name}-${iteration}`
+    const acknowledged = yield* Effect.option(write(clients, ownKey, `${iteration}`))
+    if (acknowledged._tag === "Some") clients.acknowledged.set(ownKey, `${iteration}`)
+    const key = `shared-${iteration % 5}`
+    const value = `${name}-${iteration}`
+    const writeAction: Action = { _tag: "Write", key, value }
+    yield* Effect.ignore(clients.history.record(name, writeAction, write(clients, key, value), classify))
+    const readAction: Action = { _tag: "Read", key: `shared-${(iteration + 2) % 5}` }
+    yield* Effect.ignore(clients.history.record(name, readAction, read(clients, readAction.key, iteration), classify))
+    yield* Effect.sleep(delay)
   }
 })
 
 /** Waits until `count` more writes are acknowledged. */
-export const progress = Effect.fnUntraced(function*({ kept, cluster }: Clients, count: number) {
-  const goal = kept.size + count
-  for (let turn = 0; kept.size < goal; turn++) {
-    if (turn > 12_000) return yield* Effect.die(new Error(`no progress in two minutes\n${cluster.complaints.join("")}`))
+export const progress = Effect.fnUntraced(function*({ acknowledged, cluster }: Clients, count: number) {
+  const goal = acknowledged.size + count
+  for (let iteration = 0; acknowledged.size < goal; iteration++) {
+    if (iteration > 12_000) {
+      return yield* Effect.die(new Error(`no progress in two minutes\n${cluster.stderr.join("")}`))
+    }
     yield* Effect.sleep(10)
   }
 })
 
 /** Returns the acknowledged writes that the leader does not have. */
-export const missing = Effect.fnUntraced(function*({ cluster, kept }: Clients) {
+export const missing = Effect.fnUntraced(function*({ cluster, acknowledged }: Clients) {
   const { http } = yield* cluster.leader
-  const { body } = yield* Effect.retry(cluster.ask(http, "/kv?prefix=own-"), { times: 20 })
+  const { body } = yield* Effect.retry(cluster.request(http, "/kv?prefix=own-"), { times: 20 })
   const { entries } = yield* Schema.decodeEffect(Listed)(body)
-  return [...kept].filter(([key, value]) => entries[key] !== value)
+  return [...acknowledged].filter(([key, value]) => entries[key] !== value)
 })
 
-/** Starts the clients. They run until `rest`. */
-export const begin = Effect.fnUntraced(function*(cluster: KvCluster, names: ReadonlyArray<string>) {
+/** Starts the clients. They run until `stopClients`. */
+export const start = Effect.fnUntraced(function*(cluster: KvCluster, names: ReadonlyArray<string>) {
   const { http } = yield* cluster.leader
   const history = yield* History.make<Action, Result>()
-  const clients: Clients = { cluster, history, leader: http, kept: new Map() }
+  const clients: Clients = { cluster, history, leader: http, acknowledged: new Map() }
   const running = yield* Effect.forEach(names, (name) => Effect.forkChild(client(clients, name)))
-  return { clients, rest: Fiber.interruptAll(running) }
+  return { clients, stopClients: Fiber.interruptAll(running) }
 })
 
-/** Checks that no acknowledged write is missing, and that the history is linearizable. */
-export const holdsUp = Effect.fnUntraced(function*(clients: Clients) {
+/** Asserts that no acknowledged write is missing and that the history is linearizable. */
+export const assertConsistent = Effect.fnUntraced(function*(clients: Clients) {
   assert.deepStrictEqual(yield* missing(clients), [])
   const verdict = Linearizability.check(yield* clients.history.operations, Models.keyValue<string>(""))
   assert.strictEqual(verdict._tag, "Linearizable", verdict._tag === "NotLinearizable" ? verdict.picture : "")

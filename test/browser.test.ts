@@ -1,3 +1,4 @@
+/** Tests browser bundles of the engine and the client, and a bundle that runs a node. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { mkdtemp, rm } from "node:fs/promises"
@@ -11,22 +12,22 @@ const bundle = (options: BuildOptions) => Effect.promise(() => Bundle.bundle({ b
 
 const entry = fileURLToPath(import.meta.resolve("effect-raft/engine"))
 
-/** The engine for browsers, as a script that sets `engine`. */
+/** The browser bundle of the engine, as a script that defines the global `engine`. */
 const engine = bundle({ minify: true, lib: { entry, formats: ["iife"], name: "engine" } })
 
-it.live("the engine runs in a browser: its bundle imports nothing and needs only the language", () =>
+it.live("the engine's bundle has no imports and runs without Node.js globals", () =>
   Effect.gen(function*() {
     const [chunk, ...others] = yield* engine
 
     assert.deepStrictEqual(others, [])
     assert.deepStrictEqual(chunk?.imports, [])
     const modules = chunk?.moduleIds.filter((id) => !id.startsWith("\0rolldown/")) ?? []
-    // Beside the engine and its old names there are only Effect's schemas and what they consist of.
-    const strange = modules.filter((id) => !/\/(?:raft\/src\/(?:deprecated\/)?engine|effect\/dist)\//.test(id))
+    // The bundle may contain only the engine, its deprecated aliases, and Effect's Schema with its dependencies.
+    const unexpected = modules.filter((id) => !/\/(?:raft\/src\/(?:deprecated\/)?engine|effect\/dist)\//.test(id))
     assert.isAbove(modules.length, 10)
-    assert.deepStrictEqual(strange, [])
-    // This context has the language and nothing of Node: no process, no require, no Buffer, no timers.
-    const leads = runInContext(
+    assert.deepStrictEqual(unexpected, [])
+    // This context has only ECMAScript built-ins: no process, require, Buffer or timers.
+    const result = runInContext(
       `${chunk?.code}
       const members = engine.Membership.make([{ id: "n1", address: "" }])
       let [state] = engine.Engine.start({ id: "n1", settings: engine.Settings.defaults, seed: 1, now: 0, bootstrap: members })
@@ -37,10 +38,10 @@ it.live("the engine runs in a browser: its bundle imports nothing and needs only
       typeof process + " " + engine.Describe.state(state)`,
       createContext({})
     )
-    assert.strictEqual(leads, "undefined n1@1 leader last=1@1 commit=1 applied=0 vote=n1")
+    assert.strictEqual(result, "undefined n1@1 leader last=1@1 commit=1 applied=0 vote=n1")
   }))
 
-it.live("a page that uses a service loads nothing of a node", () =>
+it.live("a browser client's entry chunk contains no node code", () =>
   Effect.gen(function*() {
     const input = join(import.meta.dirname, "bench/nodes/page.ts")
     const chunks = yield* bundle({ rolldownOptions: { input } })
@@ -52,9 +53,9 @@ it.live("a page that uses a service loads nothing of a node", () =>
     assert.notInclude(modules, "engine/Step.ts")
   }))
 
-it.live("a program that was bundled can run a node", () =>
+it.live("a bundled application can run a node", () =>
   Effect.gen(function*() {
-    // The bundle finds the packages that it does not contain from here.
+    // External imports of the bundle resolve from this directory.
     const outDir = yield* Effect.acquireRelease(
       Effect.promise(() => mkdtemp(join(import.meta.dirname, "../node_modules/.cache/bundle-"))),
       (directory) => Effect.promise(() => rm(directory, { recursive: true }))
@@ -62,6 +63,6 @@ it.live("a program that was bundled can run a node", () =>
     const lib = { entry: join(import.meta.dirname, "bundled/node.ts"), formats: ["es" as const], fileName: "node" }
     yield* bundle({ write: true, outDir, emptyOutDir: false, lib })
 
-    const program = yield* Effect.promise(() => import(pathToFileURL(join(outDir, "node.js")).href))
-    assert.strictEqual(yield* Effect.promise(() => program.run()), 3)
+    const application = yield* Effect.promise(() => import(pathToFileURL(join(outDir, "node.js")).href))
+    assert.strictEqual(yield* Effect.promise(() => application.run()), 3)
   }))

@@ -1,9 +1,10 @@
+/** Bundles sources with Vite for tests. */
 import { mkdirSync, renameSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { build, type InlineConfig, type Plugin } from "vite"
 
-/** Bundles programs or modules, and returns the files of the result. It writes them only if the options say so. */
+/** Bundles with Vite and returns the output chunks. Writes files only if the options enable it. */
 export const bundle = async (options: InlineConfig) => {
   const built = await build({
     configFile: false,
@@ -15,9 +16,11 @@ export const bundle = async (options: InlineConfig) => {
   return outputs.flatMap((each) => each.type === "chunk" ? [each] : [])
 }
 
-/** Lets a bundle find pages and other files where its sources find them. */
-const places: Plugin = {
-  name: "places",
+/**
+ * Replaces `import.meta.url` and `import.meta.dirname` with the source's location, so that bundles find their assets.
+ */
+const sourceLocations: Plugin = {
+  name: "source-locations",
   enforce: "pre",
   transform: {
     filter: { id: /\.[jt]s$/, code: /import\.meta\.(?:url|dirname)/ },
@@ -27,29 +30,29 @@ const places: Plugin = {
   }
 }
 
-/** Keeps what bundlers leave out. Without it, a node waits until its driver is loaded: in virtual time for ever. */
+/**
+ * Keeps `eagerLoad` from being tree-shaken. Without it a node waits for its driver to load, which never happens in
+ * virtual time.
+ */
 const driver: Plugin = {
   name: "driver",
   transform: { filter: { id: /eagerLoad\.[jt]s$/ }, handler: () => ({ moduleSideEffects: true }) }
 }
 
-/**
- * Bundles programs for Node into a folder, each as `NAME.mjs`. Such a program starts in a third of the time that its
- * sources need.
- */
+/** Bundles Node.js scripts into a folder, each as `NAME.mjs`. A bundle starts in a third of the time of its sources. */
 export const bundlePrograms = async (sources: Readonly<Record<string, string>>, folder: string): Promise<void> => {
   const output = { entryFileNames: "[name].mjs", chunkFileNames: "[name].mjs" }
   const files = await bundle({
-    plugins: [places, driver],
+    plugins: [sourceLocations, driver],
     build: { ssr: true, rolldownOptions: { input: { ...sources }, output } },
     ssr: { noExternal: true, external: ["vitest", "@effect/vitest"] }
   })
   mkdirSync(folder, { recursive: true })
-  // The programs come last, so that one that is there finds what it imports.
+  // Write the entry points last, so that their imports already exist.
   for (const { code, fileName } of files.sort((one, other) => Number(one.isEntry) - Number(other.isEntry))) {
-    // A program may start from the file meanwhile. It finds the earlier text or the new one, and never a part.
-    const draft = join(folder, `${fileName}.${process.pid}`)
-    writeFileSync(draft, code)
-    renameSync(draft, join(folder, fileName))
+    // Replace the file atomically, because another test may be starting it.
+    const temporary = join(folder, `${fileName}.${process.pid}`)
+    writeFileSync(temporary, code)
+    renameSync(temporary, join(folder, fileName))
   }
 }

@@ -1,4 +1,4 @@
-/** Bundles the programs that tests start. */
+/** Bundles the scripts that tests run as child processes. */
 import { bundlePrograms } from "./bundle.ts"
 import { bundles, sources } from "./programs.ts"
 

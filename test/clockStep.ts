@@ -1,6 +1,6 @@
 /**
- * Is loaded into a process before its program. With each SIGUSR2 the wall clock steps an hour: forward, back, back, and
- * forward. The monotonic clock does not, as when somebody sets the time of a machine.
+ * Preloaded into a process to simulate wall clock changes. Each SIGUSR2 steps the wall clock by an hour: forward, back,
+ * back, forward. The monotonic clock is unaffected.
  */
 import { writeSync } from "node:fs"
 
@@ -16,5 +16,5 @@ Date.now = () => now() + offset
 process.on("SIGUSR2", () => {
   offset = offsets[steps % offsets.length] ?? 0
   steps++
-  writeSync(2, `the clock is set for the ${steps}. time, by ${offset} ms\n`)
+  writeSync(2, `clock step ${steps}: the offset is ${offset} ms\n`)
 })

@@ -1,87 +1,84 @@
 /**
- * Tests what a crash of the machine or a faulty disk leaves of a log.
+ * Tests recovery from WAL corruption caused by a machine crash or a failing disk.
  *
- * Tests do not know which bytes were synced, so a cut may remove promised entries. That is damage. It happens to one
- * node at a time, after the other two have all entries.
+ * The test cannot see which bytes were fsynced, so a truncation may remove acknowledged entries. It therefore corrupts
+ * one node at a time, after the other two have all entries.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import { copyFile, readFile, writeFile } from "node:fs/promises"
-import { type Harm, harmed, newest } from "./Harm.ts"
+import { corrupt, type Corruption, newestSegment } from "./Harm.ts"
 import { KvCluster } from "./KvCluster.ts"
 import * as Leadership from "./Leadership.ts"
 import * as Workload from "./Workload.ts"
 
 /**
- * The node must accept what a crash can leave. It repairs a wrong byte from the other nodes, or refuses the log if it
- * cannot.
+ * The allowed outcomes. A node must recover from anything that a crash can leave. It repairs other corruption from its
+ * peers, or rejects the log if it cannot.
  */
-const expected: Readonly<Record<Harm, ReadonlyArray<"back" | "refused">>> = {
-  "cut near the end": ["back"],
-  "cut anywhere": ["back", "refused"],
-  zeroes: ["back"],
-  garbage: ["back"],
-  "a wrong byte": ["back", "refused"]
+const expected: Readonly<Record<Corruption, ReadonlyArray<"recovered" | "rejected">>> = {
+  "truncate tail": ["recovered"],
+  "truncate anywhere": ["recovered", "rejected"],
+  zeroes: ["recovered"],
+  garbage: ["recovered"],
+  "bit flip": ["recovered", "rejected"]
 }
 
-/**
- * Every second time it happens to the leader, and another one leads when it returns. A cut near the end happens to a
- * follower.
- */
-const harms: ReadonlyArray<Harm> = ["garbage", "cut near the end", "a wrong byte", "zeroes", "cut anywhere"]
+/** Even indexes hit the leader, which has been replaced when it restarts. The tail truncation must hit a follower. */
+const corruptions: ReadonlyArray<Corruption> = ["garbage", "truncate tail", "bit flip", "zeroes", "truncate anywhere"]
 
 it.live(
-  "a node with a cut or damaged log comes back with all committed data, or names the damage",
+  "a node with a truncated or corrupt log recovers all committed data or reports the corruption",
   () =>
     Effect.gen(function*() {
-      const cluster = yield* KvCluster.three({ patience: 3000 })
+      const cluster = yield* KvCluster.three({ timeout: 3000 })
       yield* cluster.startAll()
-      const { clients, rest } = yield* Workload.begin(cluster, ["a", "b", "c"])
+      const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c"])
 
-      for (const [turn, harm] of harms.entries()) {
+      for (const [round, corruption] of corruptions.entries()) {
         yield* Workload.progress(clients, 10)
         const leader = yield* cluster.leader
-        const { id } = turn % 2 === 0 ? leader : cluster.otherThan(leader.id)
+        const { id } = round % 2 === 0 ? leader : cluster.otherThan(leader.id)
         yield* cluster.stop(id, "SIGKILL")
-        // The other two can only go on together, so both have all acknowledged writes.
+        // Progress now needs both other nodes, so both have all acknowledged writes.
         yield* Workload.progress(clients, 10)
-        const file = yield* newest(cluster.dataOf(id))
-        // Behind the records there are zeros, which are not needed.
-        const there = yield* Effect.promise(() => readFile(file))
-        const bytes = there.subarray(0, there.findLastIndex((byte) => byte !== 0) + 1)
-        const left = yield* harmed(harm, bytes)
+        const file = yield* newestSegment(cluster.dataOf(id))
+        // Drop the zero padding after the last record.
+        const padded = yield* Effect.promise(() => readFile(file))
+        const bytes = padded.subarray(0, padded.findLastIndex((byte) => byte !== 0) + 1)
+        const corrupted = yield* corrupt(corruption, bytes)
         yield* Effect.promise(() => copyFile(file, `${file}.kept`))
-        yield* Effect.promise(() => writeFile(file, left))
+        yield* Effect.promise(() => writeFile(file, corrupted))
 
         yield* cluster.start(id)
-        const back = Effect.as(Leadership.caughtUp(cluster, id), "back" as const)
-        const refused = Effect.map(cluster.ended(id), (code) => {
+        const recovered = Effect.as(Leadership.caughtUp(cluster, id), "recovered" as const)
+        const rejected = Effect.map(cluster.awaitExit(id), (code) => {
           assert.strictEqual(code, 1)
-          return "refused" as const
+          return "rejected" as const
         })
-        const outcome = yield* Effect.raceFirst(back, refused)
-        const what = `${harm}: ${bytes.length} bytes, ${left.length} of them left`
-        assert.include(expected[harm], outcome, `${what}\n${cluster.complaints.join("")}`)
-        // Another leader relied on the lost entries, unless the node itself led.
-        if (harm === "cut near the end") {
+        const outcome = yield* Effect.raceFirst(recovered, rejected)
+        const what = `${corruption}: ${bytes.length} bytes, ${corrupted.length} of them left`
+        assert.include(expected[corruption], outcome, `${what}\n${cluster.stderr.join("")}`)
+        // The node was a follower, so the leader detects that acknowledged entries are missing.
+        if (corruption === "truncate tail") {
           assert.match(
-            cluster.complaints.join(""),
+            cluster.stderr.join(""),
             new RegExp(`${id} has lost entries up to \\d+ that it had acknowledged`),
             what
           )
         }
-        if (outcome === "refused") {
-          const said = cluster.complaints.filter((line) => line.startsWith(`${id}: `)).join("")
-          assert.match(said, new RegExp(`${file} is damaged at byte \\d+: `), what)
-          // No file was changed, so the log can still be repaired.
-          assert.isTrue(left.equals(yield* Effect.promise(() => readFile(file))), what)
+        if (outcome === "rejected") {
+          const output = cluster.stderr.filter((line) => line.startsWith(`${id}: `)).join("")
+          assert.match(output, new RegExp(`${file} is damaged at byte \\d+: `), what)
+          // The node left the file unchanged, so the log can still be repaired.
+          assert.isTrue(corrupted.equals(yield* Effect.promise(() => readFile(file))), what)
           yield* Effect.promise(() => copyFile(`${file}.kept`, file))
           yield* cluster.start(id)
           yield* Leadership.caughtUp(cluster, id)
         }
       }
-      yield* rest
+      yield* stopClients
 
-      yield* Workload.holdsUp(clients)
+      yield* Workload.assertConsistent(clients)
     }).pipe(Effect.scoped, Random.withSeed(process.env["SEED"] ?? "damage"))
 )

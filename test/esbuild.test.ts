@@ -1,4 +1,4 @@
-/** Runs the lines of the guide that build a page and a node with esbuild. */
+/** Runs the guide's esbuild commands, which bundle a browser client and a node. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFileSync } from "node:child_process"
@@ -8,13 +8,13 @@ import { freePorts } from "./freePorts.ts"
 
 const root = join(import.meta.dirname, "..")
 
-/** A folder from which programs find the packages of the workspace. */
+/** A temporary folder from which the workspace packages resolve. */
 const folder = Effect.acquireRelease(
   Effect.sync(() => mkdtempSync(join(root, "node_modules/.cache/esbuild-"))),
   (directory) => Effect.sync(() => rmSync(directory, { recursive: true }))
 )
 
-/** Runs the line of a page of the guide in the folder, for a program. */
+/** Runs the esbuild command of a guide page on the given source. */
 const build = (page: string, cwd: string, program: string): void => {
   const [, line = ""] = /^npx esbuild (.*)$/m.exec(readFileSync(join(root, "docs/guide", page), "utf8")) ?? []
   const [, ...options] = line.split(" ")
@@ -35,7 +35,7 @@ class Counter extends Replicated.Service<Counter>()("app/Counter", {
 const add = Counter.use((counter) => counter.Add({ amount: 3 }))
 `
 
-it.live("a page that esbuild has made loads nothing of a node", () =>
+it.live("a browser client bundled with esbuild loads no node code", () =>
   Effect.gen(function*() {
     const cwd = yield* folder
     build(
@@ -51,7 +51,7 @@ it.live("a page that esbuild has made loads nothing of a node", () =>
     assert.notInclude([page, ...loaded].join(), "invariant violated")
   }))
 
-it.live("a node that esbuild has made runs, with a disk in a thread of its own", () =>
+it.live("a node bundled with esbuild runs, including its storage worker thread", () =>
   Effect.gen(function*() {
     const cwd = yield* folder
     const [port] = yield* freePorts(1)

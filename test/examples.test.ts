@@ -1,6 +1,4 @@
-/**
- * The programs of the examples as people and supervisors run them.
- */
+/** Runs the examples as processes, as users and supervisors do. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { spawn } from "node:child_process"
@@ -16,7 +14,7 @@ const examples = join(import.meta.dirname, "../examples")
 const until = <E>(condition: Effect.Effect<boolean, E>) =>
   Effect.repeat(condition, { schedule: Schedule.spaced("50 millis"), until: (holds) => holds })
 
-/** Runs a program of the examples. `stop` ends it as a supervisor does, and returns its exit code. */
+/** Starts an example. `stop` sends SIGTERM, as a supervisor does, and returns the exit code. */
 const run = Effect.fnUntraced(function*(
   file: string,
   args: ReadonlyArray<string>,
@@ -35,17 +33,15 @@ const run = Effect.fnUntraced(function*(
   const exit = new Promise<number | string | null>((resolve) => {
     child.once("exit", (code, signal) => resolve(code ?? signal))
   })
-  const ended = Effect.promise(() => exit)
+  const exited = Effect.promise(() => exit)
   return {
-    ended,
+    exited,
     untilPrinted: (text: string) => until(Effect.sync(() => printed.includes(text))),
-    stop: Effect.andThen(Effect.sync(() => child.kill("SIGTERM")), ended)
+    stop: Effect.andThen(Effect.sync(() => child.kill("SIGTERM")), exited)
   }
 })
 
-/**
- * The file of settings that the README shows for a node of the queue, with the addresses of a cluster on this machine.
- */
+/** The environment file from the README of `examples/jobs`, with local addresses. */
 const jobsSettings = Effect.gen(function*() {
   const page = readFileSync(join(examples, "jobs/README.md"), "utf8")
   const [, file = ""] = /^```sh\n(RAFT_id=.*?)^```$/ms.exec(page) ?? []
@@ -54,7 +50,7 @@ const jobsSettings = Effect.gen(function*() {
     Effect.sync(() => mkdtempSync(join(tmpdir(), "jobs-"))),
     (directory) => Effect.sync(() => rmSync(directory, { recursive: true, force: true }))
   )
-  // Docker leaves the quotes around a value when it reads a file of variables.
+  // Docker keeps the quotes around values when it reads an environment file.
   const settings = {
     RAFT_TCP_secret: undefined,
     ...parseEnv(file),
@@ -74,13 +70,13 @@ const scriptsIn = (directory: string) => {
   return scripts
 }
 
-describe("the programs of the examples", () => {
-  it.live("end with 0 when they are told to stop: a node of the queue, and its worker with the same settings", () =>
+describe("the examples", () => {
+  it.live("exit with 0 on SIGTERM: a queue node, and a worker with the same settings", () =>
     Effect.gen(function*() {
       const shown = yield* jobsSettings
       const settings = { ...shown.settings, RAFT_cluster: "jobs", RAFT_TCP_secret: randomBytes(32).toString("base64") }
       const worker = yield* run("jobs/src/work.ts", [], settings)
-      yield* worker.untilPrinted("message=\"n1 cannot be asked")
+      yield* worker.untilPrinted("message=\"request to n1 failed")
       const node = yield* run("jobs/src/node.ts", [], settings)
       const enqueue = () => fetch(shown.url, { method: "PUT", body: "write to Ada" })
       yield* until(Effect.promise(() => enqueue().then(({ ok }) => ok, () => false)))
@@ -89,23 +85,23 @@ describe("the programs of the examples", () => {
       assert.deepStrictEqual([yield* worker.stop, yield* node.stop], [0, 0])
     }))
 
-  it.live("end with 78 as long as the settings of the README have no secret", () =>
+  it.live("exit with 78 if the secret in the README's settings is left empty", () =>
     Effect.gen(function*() {
       const { settings } = yield* jobsSettings
       assert.strictEqual(settings.RAFT_TCP_secret, "")
       const node = yield* run("jobs/src/node.ts", [], settings)
-      assert.strictEqual(yield* node.ended, 78)
+      assert.strictEqual(yield* node.exited, 78)
       yield* node.untilPrinted("RAFT_TCP_secret is empty")
     }))
 
-  it.live("end with 0 when they are told to stop: three nodes in one process", () =>
+  it.live("exit with 0 on SIGTERM: three nodes in one process", () =>
     Effect.gen(function*() {
       const counter = yield* run("counter/src/main.ts", [])
       yield* counter.untilPrinted("adding 1")
       assert.strictEqual(yield* counter.stop, 0)
     }))
 
-  it("are where the pages of the examples start them in a fresh clone, from its root on", () => {
+  it("have the files and scripts that their READMEs run, starting from the root of a fresh clone", () => {
     const failures: Array<string> = []
     for (const example of readdirSync(examples)) {
       const page = join(examples, example, "README.md")
@@ -115,8 +111,8 @@ describe("the programs of the examples", () => {
         directory = join(directory, /^cd (\S+)/.exec(line)?.[1] ?? "")
         const [, file] = /\bnode (\S+\.ts)/.exec(line) ?? []
         const [, script = "install"] = /\bpnpm(?:@12)? (\S+)/.exec(line) ?? []
-        const isThere = file === undefined || existsSync(join(directory, file))
-        if (!isThere || !["install", "exec", ...Object.keys(scriptsIn(directory))].includes(script)) {
+        const exists = file === undefined || existsSync(join(directory, file))
+        if (!exists || !["install", "exec", ...Object.keys(scriptsIn(directory))].includes(script)) {
           failures.push(`${example}: ${line}`)
         }
       }
@@ -124,7 +120,7 @@ describe("the programs of the examples", () => {
     assert.deepStrictEqual(failures, [])
   })
 
-  it("are where the scripts of the packages look for them", () => {
+  it("have the files that their package scripts refer to", () => {
     for (const example of readdirSync(examples)) {
       for (
         const file of Object.values(scriptsIn(join(examples, example))).flatMap((script) =>

@@ -1,8 +1,8 @@
 /**
- * Finds free ports for programs that need to know theirs in advance.
+ * Finds free ports for processes that need to know their port in advance.
  *
- * The ports are below the range that operating systems use for outgoing connections. One of those could take a port
- * while a node is down. Each process begins its search at a random port, so that tests do not meet.
+ * The ports are below the ephemeral range, where an outgoing connection could take a port while its node is down. Each
+ * process starts its search at a random port to avoid collisions between tests.
  */
 import { Effect } from "effect"
 import { randomInt } from "node:crypto"
@@ -20,11 +20,11 @@ const isFree = (port: number): Effect.Effect<boolean> =>
     server.listen(port, "127.0.0.1", () => server.close(() => resume(Effect.succeed(true))))
   })
 
-/** Returns `count` free ports in a row. */
+/** Returns `count` consecutive free ports. */
 export const freePorts = Effect.fnUntraced(function*(count: number) {
   while (true) {
     const first = next + count <= highest ? next : lowest
-    const ports = Array.from({ length: count }, (_, place) => first + place)
+    const ports = Array.from({ length: count }, (_, index) => first + index)
     next = first + count
     const free = yield* Effect.forEach(ports, isFree)
     if (free.every((each) => each)) return ports

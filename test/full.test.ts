@@ -1,6 +1,6 @@
 /**
- * Tests a full disk: a small disk or, where none can be mounted, a limit on the size of files. For a node both are a
- * write that fails after a part of it is done.
+ * Tests a full disk, using a small mount or, where mounting is unavailable, a file size limit. Both make a write fail
+ * partway.
  */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
@@ -11,19 +11,19 @@ import * as Leadership from "./Leadership.ts"
 import * as SmallDisk from "./SmallDisk.ts"
 import * as Workload from "./Workload.ts"
 
-/** Takes the free space from a node, and gives it back. */
-interface Shortage {
+/** Limits and restores a node's free disk space. */
+interface SpaceLimit {
   readonly launch: { readonly shell?: string }
-  /** Leaves so little space that it is soon used up. */
-  readonly begin: (id: string) => Effect.Effect<void>
+  /** Leaves so little space that the disk soon fills. */
+  readonly start: (id: string) => Effect.Effect<void>
   readonly end: (id: string) => Effect.Effect<void>
   readonly error: "ENOSPC" | "EFBIG"
 }
 
-const ofDisks = (cluster: KvCluster, { leave, shell }: SmallDisk.SmallDisk): Shortage => ({
+const bySmallDisk = (cluster: KvCluster, { setFreeSpace, shell }: SmallDisk.SmallDisk): SpaceLimit => ({
   launch: { shell },
-  begin: (id) => leave(cluster.dataOf(id), 512),
-  end: (id) => leave(cluster.dataOf(id), 128 * 1024),
+  start: (id) => setFreeSpace(cluster.dataOf(id), 512),
+  end: (id) => setFreeSpace(cluster.dataOf(id), 128 * 1024),
   error: "ENOSPC"
 })
 
@@ -38,9 +38,9 @@ const largest = (cluster: KvCluster, id: string) =>
     return Math.max(...sizes)
   })
 
-const ofFiles = (cluster: KvCluster): Shortage => ({
+const byFileSize = (cluster: KvCluster): SpaceLimit => ({
   launch: {},
-  begin: Effect.fnUntraced(function*(id) {
+  start: Effect.fnUntraced(function*(id) {
     yield* cluster.stop(id, "SIGTERM")
     const blocks = Math.ceil((yield* largest(cluster, id)) / block) + 128
     yield* cluster.start(id, { shell: `ulimit -f ${blocks}` })
@@ -49,62 +49,62 @@ const ofFiles = (cluster: KvCluster): Shortage => ({
   error: "EFBIG"
 })
 
-const shortageOf = Effect.fnUntraced(function*(cluster: KvCluster) {
-  const disks = yield* SmallDisk.mount(cluster.places.map(({ id }) => cluster.dataOf(id)))
-  if (typeof disks !== "string") return ofDisks(cluster, disks)
-  console.log(`no disk can be mounted, so the size of files is limited instead: ${disks}`)
-  return ofFiles(cluster)
+const spaceLimitOf = Effect.fnUntraced(function*(cluster: KvCluster) {
+  const disks = yield* SmallDisk.mount(cluster.nodes.map(({ id }) => cluster.dataOf(id)))
+  if (typeof disks !== "string") return bySmallDisk(cluster, disks)
+  console.log(`cannot mount a small disk, using a file size limit instead: ${disks}`)
+  return byFileSize(cluster)
 })
 
-/** Writes without pause. */
+/** Writes continuously. */
 const fill = (cluster: KvCluster) =>
   Effect.forever(Leadership.write(cluster, "filler", "x".repeat(8 * 1024)), { disableYield: true })
 
-/** Waits until the node has said that its disk fills. */
-const warned = (cluster: KvCluster, id: string) =>
+/** Waits until the node has logged its low disk space warning. */
+const awaitWarning = (cluster: KvCluster, id: string) =>
   Effect.eventually(
     Effect.suspend(() =>
-      cluster.complaints.some((line) => line.startsWith(`${id}: `) && line.includes("the disk is almost full"))
+      cluster.stderr.some((line) => line.startsWith(`${id}: `) && line.includes("the disk is almost full"))
         ? Effect.void
         : Effect.delay(Effect.fail("not yet"), 100)
     )
   )
 
 it.live(
-  "a node with a full disk stops itself, says why, and comes back when there is room",
+  "a node with a full disk stops, logs the cause, and recovers once space is freed",
   () =>
     Effect.gen(function*() {
-      const cluster = yield* KvCluster.three({ patience: 3000 })
-      const { begin, end, error, launch } = yield* shortageOf(cluster)
+      const cluster = yield* KvCluster.three({ timeout: 3000 })
+      const { start, end, error, launch } = yield* spaceLimitOf(cluster)
       yield* cluster.startAll(launch)
-      const { clients, rest } = yield* Workload.begin(cluster, ["a", "b", "c"])
+      const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c"])
 
       for (const role of ["follower", "leader"] as const) {
         yield* Workload.progress(clients, 10)
         const { id } = yield* cluster.leader
         const full = role === "leader" ? id : cluster.otherThan(id).id
-        yield* begin(full)
+        yield* start(full)
         yield* Leadership.caughtUp(cluster, full)
-        // A limit on the size of files says nothing of the disk.
-        if (error === "ENOSPC") yield* warned(cluster, full)
+        // A file size limit does not reduce the reported free space, so it causes no warning.
+        if (error === "ENOSPC") yield* awaitWarning(cluster, full)
         if (role === "leader") yield* cluster.atLeader("/admin/transfer", "POST", { to: full })
         const filling = yield* Effect.forkChild(fill(cluster))
-        const code = yield* Effect.orDie(Effect.timeout(cluster.ended(full), "2 minutes"))
+        const code = yield* Effect.orDie(Effect.timeout(cluster.awaitExit(full), "2 minutes"))
         yield* Fiber.interrupt(filling)
 
         assert.strictEqual(code, 1)
-        const said = cluster.complaints.filter((line) => line.startsWith(`${full}: `)).join("")
-        assert.match(said, new RegExp(`the node has stopped \\(Storage\\): .*\\.wal.*${error}`))
+        const output = cluster.stderr.filter((line) => line.startsWith(`${full}: `)).join("")
+        assert.match(output, new RegExp(`the node has stopped \\(Storage\\): .*\\.wal.*${error}`))
         yield* Workload.progress(clients, 10)
         yield* end(full)
         yield* cluster.start(full, launch)
         yield* Leadership.caughtUp(cluster, full)
       }
       yield* Workload.progress(clients, 10)
-      yield* rest
+      yield* stopClients
 
-      yield* Workload.holdsUp(clients)
-      yield* Effect.forEach(cluster.places, ({ id }) => cluster.stop(id, "SIGKILL"))
+      yield* Workload.assertConsistent(clients)
+      yield* Effect.forEach(cluster.nodes, ({ id }) => cluster.stop(id, "SIGKILL"))
       yield* cluster.startAll(launch)
       assert.deepStrictEqual(yield* Workload.missing(clients), [])
     }).pipe(Effect.scoped)

@@ -1,6 +1,6 @@
 /**
- * Causes the incidents of the guide's page on troubleshooting, and compares what nodes log with what the page says.
- * Most of them happen in memory and in virtual time.
+ * Reproduces each incident in the troubleshooting guide and compares the logs with the guide's excerpts. Most run in
+ * memory and in virtual time.
  */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
@@ -19,7 +19,7 @@ const { bytes, result, seeded } = TestNodes
 
 const page = readFileSync(new URL("../docs/guide/troubleshooting.md", import.meta.url), "utf8")
 
-/** The lines of each incident on the page, by its title. */
+/** The guide's log lines for each incident, by title. */
 const incidents = new Map(
   [...page.matchAll(/^### ([^\n]*)\n\n```\n(.*?)^```$/gms)].map(([, title = "", lines = ""]) => [
     title,
@@ -27,13 +27,13 @@ const incidents = new Map(
   ])
 )
 
-/** Names, numbers and times differ, and `…` stands for more. */
+/** Converts a line to a pattern in which node IDs and numbers may differ, and `…` matches anything. */
 const patternOf = (line: string): RegExp => {
   const literal = line.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&")
   return new RegExp(`^${literal.replaceAll(/\bn\d\b/g, "n\\d").replaceAll(/\d+/g, "\\d+").replaceAll("…", ".*")}$`)
 }
 
-/** Nodes whose disks are slow or full, by their names. */
+/** A cluster whose disks can be made slow or full, by node ID. */
 const onDisks = Effect.gen(function*() {
   const [slow, full] = [new Set<string>(), new Set<string>()]
   const cause = new Error("ENOSPC: no space left on device, write")
@@ -49,13 +49,13 @@ const onDisks = Effect.gen(function*() {
   return { nodes, slow, full, leader: yield* nodes.awaitLeader }
 })
 
-/** Nodes of which one can be stopped and continued, as by SIGSTOP and SIGCONT. It leads. */
-const withFreezer = Effect.gen(function*() {
+/** A cluster whose leader can be paused and resumed, as with SIGSTOP and SIGCONT. */
+const withPausableLeader = Effect.gen(function*() {
   const system = yield* Clock.Clock
-  const runs = Latch.makeUnsafe(true)
+  const running = Latch.makeUnsafe(true)
   const clock: Clock.Clock = Object.create(system, {
     sleep: {
-      value: (duration: Parameters<Clock.Clock["sleep"]>[0]) => Effect.andThen(system.sleep(duration), runs.await)
+      value: (duration: Parameters<Clock.Clock["sleep"]>[0]) => Effect.andThen(system.sleep(duration), running.await)
     }
   })
   let unread: Array<() => void> = []
@@ -63,7 +63,7 @@ const withFreezer = Effect.gen(function*() {
     transport: (id, _, transport) => ({
       join: (self, receive) =>
         transport.join(self, (...message) => {
-          if (id !== "n1" || runs.isOpen()) receive(...message)
+          if (id !== "n1" || running.isOpen()) receive(...message)
           else unread.push(() => receive(...message))
         })
     })
@@ -74,88 +74,88 @@ const withFreezer = Effect.gen(function*() {
   yield* Effect.provideService(nodes.start("n1"), Clock.Clock, clock)
   yield* TestClock.adjust(1000)
   yield* result((yield* nodes.awaitLeader).raft.transfer("n1"))
-  const thaw = Effect.sync(() => {
-    runs.openUnsafe()
+  const resume = Effect.sync(() => {
+    running.openUnsafe()
     for (const read of unread) read()
     unread = []
   })
-  return { freeze: Effect.sync(() => runs.closeUnsafe()), thaw }
+  return { pause: Effect.sync(() => running.closeUnsafe()), resume }
 })
 
 const Place = Replicated.command({ payload: {}, success: Schema.Int })
 
-/** Two releases of a service. */
-class Early extends Replicated.Service<Early>()("shop/Orders", {
+/** Two versions of a service. */
+class OldOrders extends Replicated.Service<OldOrders>()("shop/Orders", {
   state: Schema.Int,
   commands: { Place },
   queries: {}
 }) {
-  static readonly layer = Early.toLayer(0, { Place: (count) => [count + 1, count + 1] })
+  static readonly layer = OldOrders.toLayer(0, { Place: (count) => [count + 1, count + 1] })
 }
 
-class Late extends Replicated.Service<Late>()("shop/Orders", {
+class NewOrders extends Replicated.Service<NewOrders>()("shop/Orders", {
   state: Schema.Int,
   commands: { Place, Cancel: Place },
   queries: {}
 }) {
-  static readonly layer = Late.toLayer(0, {
+  static readonly layer = NewOrders.toLayer(0, {
     Place: (count) => [count + 1, count + 1],
     Cancel: (count) => [count - 1, count - 1]
   })
 }
 
-/** What happens. The log counts from `begin` on. */
-type Story = (begin: () => void) => Effect.Effect<unknown, unknown, Scope.Scope>
+/** Reproduces an incident. Only lines logged after `startCapture` are compared. */
+type Scenario = (startCapture: () => void) => Effect.Effect<unknown, unknown, Scope.Scope>
 
-const stories: Readonly<Record<string, Story>> = {
-  "Node crash": (begin) =>
+const scenarios: Readonly<Record<string, Scenario>> = {
+  "Node crash": (startCapture) =>
     Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id } = yield* nodes.awaitLeader
-      begin()
+      startCapture()
       yield* nodes.stop(id)
       yield* TestClock.adjust(3000)
       yield* nodes.start(id)
       yield* TestClock.adjust(2000)
     }),
-  "Paused leader or blocked event loop": (begin) =>
+  "Paused leader or blocked event loop": (startCapture) =>
     Effect.gen(function*() {
-      const { freeze, thaw } = yield* withFreezer
-      begin()
-      yield* freeze
+      const { pause, resume } = yield* withPausableLeader
+      startCapture()
+      yield* pause
       yield* TestClock.adjust(5000)
-      yield* thaw
+      yield* resume
       yield* TestClock.adjust(2000)
     }),
-  "Network partition": (begin) =>
+  "Network partition": (startCapture) =>
     Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id } = yield* nodes.awaitLeader
-      begin()
+      startCapture()
       yield* nodes.network.isolate(id)
       yield* TestClock.adjust(8000)
       yield* nodes.network.heal
       yield* TestClock.adjust(2000)
     }),
-  "Slow or stalled disk": (begin) =>
+  "Slow or stalled disk": (startCapture) =>
     Effect.gen(function*() {
       const { leader, slow } = yield* onDisks
-      begin()
+      startCapture()
       slow.add(leader.id)
       yield* Effect.forkChild(leader.raft.propose(bytes("a")), { startImmediately: true })
       yield* TestClock.adjust(3000)
       slow.clear()
       yield* TestClock.adjust(10_000)
     }),
-  "Disk full": (begin) =>
+  "Disk full": (startCapture) =>
     Effect.gen(function*() {
       const { full, leader } = yield* onDisks
-      begin()
+      startCapture()
       full.add(leader.id)
       yield* result(leader.raft.propose(bytes("a")))
       yield* TestClock.adjust(3000)
     }),
-  "Lost log entries": (begin) =>
+  "Lost log entries": (startCapture) =>
     Effect.gen(function*() {
       const nodes = yield* TestNodes.make()
       const { id, raft } = yield* nodes.awaitLeader
@@ -164,56 +164,58 @@ const stories: Readonly<Record<string, Story>> = {
       const damaged = nodes.get(id === "n1" ? "n2" : "n1")
       yield* nodes.stop(damaged.id)
       MemoryStorage.damage(damaged.disk, damaged.disk.recovered.log.last - 1)
-      begin()
+      startCapture()
       yield* nodes.start(damaged.id)
       yield* TestClock.adjust(3000)
     }),
-  "Certificate expiry": (begin) =>
+  "Certificate expiry": (startCapture) =>
     Effect.gen(function*() {
       const authority = new Authority("test")
-      // Virtual time begins in 1970.
+      // Virtual time starts in 1970.
       const { certificate, key } = authority.issue({ name: "m", until: "19700102000000Z" })
-      begin()
-      yield* startNodeM({ tls: { certificate, key: Redacted.make(key), authority: authority.certificate, isMutual: true } })
+      startCapture()
+      yield* startNodeM({
+        tls: { certificate, key: Redacted.make(key), authority: authority.certificate, isMutual: true }
+      })
       yield* TestClock.adjust("2 days")
     }),
-  "Version mismatch": (begin) =>
+  "Version mismatch": (startCapture) =>
     Effect.gen(function*() {
       const cluster = yield* TypedCluster.make()
-      const first = yield* cluster.start("n1", Late.layer)
-      yield* cluster.start("n2", Late.layer)
-      yield* cluster.start("n3", Early.layer)
+      const first = yield* cluster.start("n1", NewOrders.layer)
+      yield* cluster.start("n2", NewOrders.layer)
+      yield* cluster.start("n3", OldOrders.layer)
       yield* cluster.lead("n1")
       yield* Effect.sleep("1 second")
-      begin()
-      yield* Effect.flip(Context.get(first, Late).Cancel())
+      startCapture()
+      yield* Effect.flip(Context.get(first, NewOrders).Cancel())
     }).pipe(Effect.provide(RunningClock.layer))
 }
 
-describe("an incident has the lines in the log that the guide shows", () => {
-  it("for each incident of the page", () => {
-    assert.deepStrictEqual([...incidents.keys()], Object.keys(stories))
+describe("the logs match the troubleshooting guide", () => {
+  it("every incident in the guide has a scenario", () => {
+    assert.deepStrictEqual([...incidents.keys()], Object.keys(scenarios))
   })
 
-  for (const [title, story] of Object.entries(stories)) {
+  for (const [title, scenario] of Object.entries(scenarios)) {
     it.effect(title, () => {
       const lines: Array<{ readonly level: string; readonly text: string }> = []
       const logger = Logger.make(({ logLevel, message }) => {
         const [text] = Array.isArray(message) ? message : [message]
         if (logLevel !== "Debug") lines.push({ level: logLevel, text: String(text) })
       })
-      const begin = () => void lines.splice(0)
+      const startCapture = () => void lines.splice(0)
       return Effect.gen(function*() {
-        yield* seeded(story(begin))
+        yield* seeded(scenario(startCapture))
         const logged = lines.map(({ text }) => text).join("\n")
         const patterns = (incidents.get(title) ?? []).map(patternOf)
-        let place = 0
+        let position = 0
         for (const pattern of patterns) {
-          const found = lines.slice(place).findIndex(({ text }) => pattern.test(text))
-          assert.isAtLeast(found, 0, `${pattern} is not in its place in this log:\n${logged}`)
-          place += found + 1
+          const found = lines.slice(position).findIndex(({ text }) => pattern.test(text))
+          assert.isAtLeast(found, 0, `${pattern} is missing or out of order in this log:\n${logged}`)
+          position += found + 1
         }
-        // What calls for somebody must be on the page.
+        // The guide must show every warning and error.
         const others = lines.filter(({ level, text }) =>
           level !== "Info" && !patterns.some((pattern) => pattern.test(text))
         )

@@ -1,6 +1,4 @@
-/**
- * Schemas are compiled where that is possible. Everything works without that, too.
- */
+/** Tests that services also work where schemas cannot be JIT-compiled. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { execFile } from "node:child_process"
@@ -8,7 +6,7 @@ import { fileURLToPath } from "node:url"
 
 const counter = fileURLToPath(import.meta.resolve("../examples/counter/src/main.ts"))
 
-/** Runs the counter in a process with these options, and returns its output without the log. */
+/** Runs the counter example with these Node.js options, and returns its output without log lines. */
 const printed = (...options: ReadonlyArray<string>) =>
   Effect.callback<string>((resume) => {
     execFile(process.execPath, [...options, counter], { timeout: 240_000 }, (error, stdout) => {
@@ -16,7 +14,7 @@ const printed = (...options: ReadonlyArray<string>) =>
     })
   })
 
-/** A version of Effect without the compiler of schemas. */
+/** A module hook that simulates a version of Effect without the schema compiler. */
 const withoutCompiler = `
 import { registerHooks } from "node:module"
 registerHooks({
@@ -26,15 +24,15 @@ registerHooks({
   }
 })`
 
-const sums = "adding 1 makes 1\nadding 2 makes 3\nadding 3 makes 6\nadding 4 makes 10\nn1, n2, n3 say: 10, 10, 10\n"
+const sums = "adding 1 makes 1\nadding 2 makes 3\nadding 3 makes 6\nadding 4 makes 10\nn1, n2, n3 report: 10, 10, 10\n"
 
 describe("a service works", () => {
-  it.live("where code may not be made from text", () =>
+  it.live("when code generation from strings is disallowed", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* printed("--disallow-code-generation-from-strings"), sums)
     }))
 
-  it.live("with an Effect that has no compiler of schemas", () =>
+  it.live("when Effect has no schema compiler", () =>
     Effect.gen(function*() {
       assert.strictEqual(
         yield* printed("--import", `data:text/javascript,${encodeURIComponent(withoutCompiler)}`),

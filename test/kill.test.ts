@@ -1,3 +1,4 @@
+/** Tests durability when nodes are killed, with real processes. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { KvCluster } from "./KvCluster.ts"
@@ -7,22 +8,22 @@ it.live("a cluster whose leader is killed five times loses no acknowledged write
   Effect.gen(function*() {
     const cluster = yield* KvCluster.make
     yield* cluster.startAll()
-    const { clients, rest } = yield* Workload.begin(cluster, ["a", "b", "c", "d", "e", "f"])
+    const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c", "d", "e", "f"])
 
     for (let kill = 0; kill < 5; kill++) {
       yield* Workload.progress(clients, 50)
       const leader = yield* cluster.leader
       yield* cluster.stop(leader.id, "SIGKILL")
-      yield* Workload.progress(clients, 20) // The other two go on without help.
+      yield* Workload.progress(clients, 20) // The other two still form a quorum.
       yield* cluster.start(leader.id)
     }
     yield* Workload.progress(clients, 50)
-    yield* rest
+    yield* stopClients
 
-    yield* Workload.holdsUp(clients)
+    yield* Workload.assertConsistent(clients)
 
-    // Now all at once.
-    yield* Effect.forEach(cluster.places, ({ id }) => cluster.stop(id, "SIGKILL"), { concurrency: "unbounded" })
+    // Kill all nodes concurrently.
+    yield* Effect.forEach(cluster.nodes, ({ id }) => cluster.stop(id, "SIGKILL"), { concurrency: "unbounded" })
     yield* cluster.startAll()
     assert.deepStrictEqual(yield* Workload.missing(clients), [])
   }).pipe(Effect.scoped))

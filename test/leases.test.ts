@@ -1,4 +1,4 @@
-/** Locks that expire, on a cluster with faults, whose machines have clocks of their own. */
+/** Tests expiring locks on a simulated cluster with injected faults and a separate skewed clock per machine. */
 import * as Nemesis from "@effect-raft/testing/Nemesis"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
@@ -7,7 +7,7 @@ import { Locks } from "../packages/raft/test/Locks.ts"
 import * as Seeds from "../packages/raft/test/Seeds.ts"
 import { SkewedClock } from "../packages/testing/src/internal/simulation/skewedClock.ts"
 
-/** A lock that a client was granted. Both times are true ones, which no machine of the cluster knows. */
+/** A lock granted to a client. Both timestamps are in true time, which no node can observe. */
 interface Lease {
   readonly name: string
   readonly millis: number
@@ -16,13 +16,13 @@ interface Lease {
   readonly grantedAt: number
 }
 
-/** Somebody may set the clocks of the clients. Their monotonic time is true, in milliseconds. */
+/** True time in milliseconds. Uses the monotonic clock, because faults may step the clients' wall clocks. */
 const trueTime = Effect.map(Clock.Clock, (clock) => Number(clock.monotonicTimeNanosUnsafe()) / 1_000_000)
 
-/** How much faster or slower than true time a machine's clock runs at most. */
+/** The maximum rate error of a machine's clock, as a fraction. */
 const maxDrift = 0.001
 
-/** Sets the clock of a machine, and changes its rate, again and again. */
+/** After a random delay, steps a machine's clock and changes its rate. */
 const disturb = (clock: SkewedClock) =>
   Effect.gen(function*() {
     yield* Effect.sleep(yield* Random.nextIntBetween(100, 3000))
@@ -30,7 +30,7 @@ const disturb = (clock: SkewedClock) =>
     clock.setRate(1 + maxDrift * (yield* Random.nextIntBetween(-100, 100)) / 100)
   })
 
-/** Suspends a machine. Its monotonic clock stands still meanwhile. */
+/** Suspends a machine, which also stops its monotonic clock. */
 const suspend = (clocks: ReadonlyMap<string, SkewedClock>): Nemesis.Fault => ({
   name: "suspend",
   happen: Effect.fnUntraced(function*(hands) {
@@ -45,7 +45,7 @@ const suspend = (clocks: ReadonlyMap<string, SkewedClock>): Nemesis.Fault => ({
   })
 })
 
-/** Runs a cluster whose clients want the same eight locks. Returns the leases that they got. */
+/** Runs a cluster whose clients compete for eight locks. Returns the granted leases. */
 const run = (seed: number) => {
   const clocks = new Map<string, SkewedClock>()
   const leases: Array<Lease> = []
@@ -68,8 +68,8 @@ const run = (seed: number) => {
   const report = TestCluster.run({
     service: Locks,
     layer: node,
-    // Whether a lock is free depends on the time, so the leases are checked below and not by a model.
-    model: { initial: undefined, apply: () => [undefined, "asked"] as const },
+    // Whether a lock is free depends on time, so the leases are checked below instead of by a model.
+    model: { initial: undefined, apply: () => [undefined, "done"] as const },
     action: Effect.all({ name: Random.nextIntBetween(1, 8), millis: Random.nextIntBetween(100, 1500) }),
     perform: Effect.fnUntraced(function*(locks, { millis, name }) {
       const calledAt = yield* trueTime
@@ -79,28 +79,28 @@ const run = (seed: number) => {
       if (Option.isSome(token) && token.value > 0) {
         leases.push({ name: payload.name, millis, token: token.value, calledAt, grantedAt })
       }
-      return "asked"
+      return "done"
     })
   }, {
     seed,
     clients: 3,
     outside: 2,
     faults: 15,
-    // The clocks of this test go by the wall clock of the machine, and set themselves.
+    // The skewed clocks derive from the machine's wall clock and inject their own steps.
     kinds: [...Nemesis.all.filter(({ name }) => name !== "wrong-clock"), suspend(clocks)]
   })
   return { leases, report }
 }
 
-describe("a lock that expires", () => {
-  it("never ends early, whatever happens to nodes, network and clocks", () => {
+describe("an expiring lock", () => {
+  it("never expires early under node, network and clock faults", () => {
     let count = 0
     for (let seed = Seeds.first; seed < Seeds.first + Seeds.amount(1, 30); seed++) {
       const { leases, report } = run(seed)
       assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}`)
       const byToken = leases.toSorted((left, right) => left.token - right.token)
-      for (const [place, lease] of byToken.entries()) {
-        const next = byToken.slice(place + 1).find(({ name }) => name === lease.name)
+      for (const [index, lease] of byToken.entries()) {
+        const next = byToken.slice(index + 1).find(({ name }) => name === lease.name)
         if (next === undefined) continue
         const lasted = next.grantedAt - lease.calledAt
         const least = lease.millis * (1 - maxDrift) - 1

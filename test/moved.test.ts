@@ -1,3 +1,4 @@
+/** Tests a cluster that restarts with new addresses for all nodes. */
 import { TcpTransport } from "@effect-raft/transport"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Logger, Schedule, Scope } from "effect"
@@ -17,11 +18,11 @@ const counter = Layer.sync(StateMachine.StateMachine, () => {
 })
 
 const membersOn = (ports: ReadonlyArray<number>) =>
-  ids.map((id, place) => ({ id, address: `127.0.0.1:${ports[place]}` }))
+  ids.map((id, index) => ({ id, address: `127.0.0.1:${ports[index]}` }))
 
 type Members = ReturnType<typeof membersOn>
 
-/** Starts all nodes on their disks, and stops them afterwards. */
+/** Starts all nodes on their disks, runs `use`, and stops them. */
 const whileRunning = <A, E>(
   disks: ReadonlyArray<MemoryStorage.MemoryDisk>,
   listeners: Members,
@@ -30,11 +31,11 @@ const whileRunning = <A, E>(
 ) =>
   Effect.gen(function*() {
     const scope = yield* Scope.fork(yield* Effect.scope)
-    const rafts = yield* Effect.forEach(listeners, ({ address: listen, id }, place) =>
+    const rafts = yield* Effect.forEach(listeners, ({ address: listen, id }, index) =>
       Layer.buildWithScope(
         Layer.fresh(Raft.layer({ id, bootstrap })).pipe(
           Layer.provide(Layer.fresh(counter)),
-          Layer.provide(MemoryStorage.layerDisk(disks[place] ?? MemoryStorage.makeDisk())),
+          Layer.provide(MemoryStorage.layerDisk(disks[index] ?? MemoryStorage.makeDisk())),
           Layer.provide(TcpTransport.layer({ listen }))
         ),
         scope
@@ -44,15 +45,18 @@ const whileRunning = <A, E>(
     return result
   })
 
-/** Sends a request to one node after the other until one answers. */
+/** Sends a request to each node in turn until one succeeds. */
 const atAny = <A, E>(
   rafts: ReadonlyArray<Raft.Raft["Service"]>,
-  ask: (raft: Raft.Raft["Service"]) => Effect.Effect<A, E>
+  request: (raft: Raft.Raft["Service"]) => Effect.Effect<A, E>
 ) =>
-  Effect.firstSuccessOf(rafts.map(ask)).pipe(Effect.retry(Schedule.spaced("20 millis")), Effect.timeout("20 seconds"))
+  Effect.firstSuccessOf(rafts.map(request)).pipe(
+    Effect.retry(Schedule.spaced("20 millis")),
+    Effect.timeout("20 seconds")
+  )
 
 it.live(
-  "a cluster whose nodes have all moved finds its members by the addresses in bootstrap, and stores them",
+  "after all nodes change address, the cluster connects using the bootstrap addresses and can store them",
   () =>
     Effect.gen(function*() {
       const ports = yield* freePorts(6)

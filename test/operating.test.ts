@@ -1,4 +1,4 @@
-/** Runs each command of the guide's page on operating a cluster, in order, against real processes. */
+/** Runs each command of the operations guide, in order, against real processes. */
 import { Program } from "@effect-raft/cli"
 import { NodeServices } from "@effect/platform-node"
 import { assert, it } from "@effect/vitest"
@@ -10,7 +10,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs"
 import { connect, createServer } from "node:net"
 import { dirname, join } from "node:path"
 import { freePorts } from "./freePorts.ts"
-import { KvCluster, type NoAnswer } from "./KvCluster.ts"
+import { KvCluster, type NoResponse } from "./KvCluster.ts"
 import { programOf } from "./programs.ts"
 
 const page = readFileSync(new URL("../docs/guide/operating.md", import.meta.url), "utf8")
@@ -18,20 +18,20 @@ const main = programOf("effect-raft")
 
 const blocks = [...page.matchAll(/^```(?:sh)?\n(.*?)^```$/gms)].map(([, block = ""]) => block)
 
-/** The commands of the page. */
+/** The commands in the guide. */
 const commands = blocks.join("").split("\n").filter((line) => line.startsWith("effect-raft "))
   .map((line) => line.replace(/\s+#.*$/, ""))
 
 const secret = randomBytes(32).toString("base64")
 
-/** The settings that the page puts into a file. It leaves the secret to the reader. */
+/** The guide's settings file, with its blank secret filled in. */
 const settings = (blocks.find((block) => block.includes("RAFT_TCP_secret=")) ?? "")
   .replace(/(?<=RAFT_TCP_secret=)$/m, secret)
 
-/** The columns of the status, as the page shows them. */
+/** The status columns that the guide shows. */
 const columns = blocks.join("").split("\n").find((line) => line.startsWith("  id  address"))?.trim().split(/ +/) ?? []
 
-/** A port that leads to another one, for a node that others find elsewhere. */
+/** Forwards one port to another, to simulate a node whose address has changed. */
 const forward = (from: string, to: string) =>
   Effect.acquireRelease(
     Effect.callback<ReturnType<typeof createServer>>((resume) => {
@@ -50,29 +50,29 @@ const start = Effect.gen(function*() {
   const cluster = yield* KvCluster.of(["n1", "n2", "n3", "n4", "n5", "n6"], ["n1", "n2", "n3"])
   const folder = dirname(cluster.dataOf("n1"))
   const [moved = 0] = yield* freePorts(1)
-  const places = new Map(cluster.places.map(({ id, raft }) => [`10.0.0.${id.slice(1)}:7101`, raft]))
-  places.set("10.0.0.12:7101", `127.0.0.1:${moved}`)
-  /** The page has addresses and directories of several machines. The test connects to none of those. */
-  const here = (text: string) =>
-    text.replaceAll(/10\.0\.0\.\d+:7101/g, (there) => places.get(there) ?? "")
+  const addresses = new Map(cluster.nodes.map(({ id, raft }) => [`10.0.0.${id.slice(1)}:7101`, raft]))
+  addresses.set("10.0.0.12:7101", `127.0.0.1:${moved}`)
+  /** Replaces the guide's addresses and paths with local ones. The test never connects to the guide's addresses. */
+  const localize = (text: string) =>
+    text.replaceAll(/10\.0\.0\.\d+:7101/g, (address) => addresses.get(address) ?? "")
       .replace("/var/lib/kv", cluster.dataOf("n1"))
       .replaceAll(/monday\.backup|(?<= )restored/g, (name) => join(folder, name))
-  writeFileSync(join(folder, "kv.env"), here(settings))
+  writeFileSync(join(folder, "kv.env"), localize(settings))
   writeFileSync(join(folder, "secret"), secret)
   const flags = ["--secret-file", join(folder, "secret")]
-  return { cluster, folder, here, flags, moved: `127.0.0.1:${moved}` }
+  return { cluster, folder, localize, flags, moved: `127.0.0.1:${moved}` }
 })
 
-type Story = Effect.Success<typeof start>
+type Fixture = Effect.Success<typeof start>
 
-/** A command as the page has it, with the arguments of this machine. */
-const argumentsOf = ({ folder, here }: Story, command: string): ReadonlyArray<string> => {
-  const args = here(command).split(" ").slice(1)
+/** Converts a command from the guide to arguments for the local cluster. */
+const argumentsOf = ({ folder, localize }: Fixture, command: string): ReadonlyArray<string> => {
+  const args = localize(command).split(" ").slice(1)
   const isRunning = !/^(?:doctor|restore)$/.test(args[0] ?? "")
   return isRunning ? [...args, "--settings", join(folder, "kv.env")] : args
 }
 
-/** Runs the command until it has printed something, then stops it as Ctrl-C does. */
+/** Runs a command until it prints something, then sends SIGINT. */
 const watch = (args: ReadonlyArray<string>) =>
   Effect.callback<{ readonly code: number; readonly out: string }>((resume) => {
     const child = execFile(process.execPath, [main, ...args], (error, out) => {
@@ -81,83 +81,85 @@ const watch = (args: ReadonlyArray<string>) =>
     child.stdout?.once("data", () => child.kill("SIGINT"))
   })
 
-/** What happens before a command, and what it prints. */
+/** The setup for a command, and its expected output and exit code. */
 interface Step {
-  readonly before?: (story: Story) => Effect.Effect<unknown, NoAnswer>
-  readonly says: RegExp
+  readonly before?: (fixture: Fixture) => Effect.Effect<unknown, NoResponse>
+  readonly output: RegExp
   readonly code?: number
 }
 
-const run = (id: string) => ({ cluster, flags }: Story) => cluster.start(id, { flags })
-const kill = (...ids: ReadonlyArray<string>) => ({ cluster }: Story) =>
+const run = (id: string) => ({ cluster, flags }: Fixture) => cluster.start(id, { flags })
+const kill = (...ids: ReadonlyArray<string>) => ({ cluster }: Fixture) =>
   Effect.forEach(ids, (id) => cluster.stop(id, "SIGKILL"))
 
-/** Ends when n1 has noticed that it is alone. */
-const loseMajority = (story: Story) =>
+/** Kills the other members and waits until n1 has no leader. */
+const loseQuorum = (fixture: Fixture) =>
   Effect.andThen(
-    kill("n2", "n4", "n6")(story),
-    Effect.repeat(story.cluster.status("n1"), {
+    kill("n2", "n4", "n6")(fixture),
+    Effect.repeat(fixture.cluster.status("n1"), {
       until: ({ leader }) => leader === null,
       schedule: Schedule.spaced("50 millis")
     })
   )
 
 const steps: ReadonlyArray<readonly [command: string, step: Step]> = [
-  ["effect-raft status", { says: new RegExp(`Cluster kv: leader n\\d, term \\d+.*\\n\\n +${columns.join(" +")}\\n`) }],
-  ["effect-raft status --watch", { says: /Cluster kv: leader n\d, term/, code: 130 }],
-  ["effect-raft members", { says: /n3 +127\.0\.0\.1:\d+ +yes/ }],
-  ["effect-raft explain", { says: /is the leader of term/ }],
-  ["effect-raft history", { says: / \d+ +n\d +no leader was known\n/ }],
-  ["effect-raft alarms", { says: /^No alarms\.$/ }],
-  ["effect-raft alarms clear n3 --kind disk", { says: /^No alarms to clear\.$/ }],
-  ["effect-raft alarms clear", { says: /^No alarms to clear\.$/ }],
-  ["effect-raft add n4 10.0.0.4:7101", { before: run("n4"), says: /Member n4 added as a voter/ }],
+  ["effect-raft status", {
+    output: new RegExp(`Cluster kv: leader n\\d, term \\d+.*\\n\\n +${columns.join(" +")}\\n`)
+  }],
+  ["effect-raft status --watch", { output: /Cluster kv: leader n\d, term/, code: 130 }],
+  ["effect-raft members", { output: /n3 +127\.0\.0\.1:\d+ +yes/ }],
+  ["effect-raft explain", { output: /is the leader of term/ }],
+  ["effect-raft history", { output: / \d+ +n\d +no leader was known\n/ }],
+  ["effect-raft alarms", { output: /^No alarms\.$/ }],
+  ["effect-raft alarms clear n3 --kind disk", { output: /^No alarms to clear\.$/ }],
+  ["effect-raft alarms clear", { output: /^No alarms to clear\.$/ }],
+  ["effect-raft add n4 10.0.0.4:7101", { before: run("n4"), output: /Member n4 added as a voter/ }],
   [
     "effect-raft add n5 10.0.0.5:7101 --learner --metadata zone=b",
-    { before: run("n5"), says: /Member n5 added as a learner/ }
+    { before: run("n5"), output: /Member n5 added as a learner/ }
   ],
-  ["effect-raft promote n5", { says: /Member n5 promoted to voter/ }],
-  ["effect-raft remove n5", { says: /Member n5 removed/ }],
+  ["effect-raft promote n5", { output: /Member n5 promoted to voter/ }],
+  ["effect-raft remove n5", { output: /Member n5 removed/ }],
   [
     "effect-raft replace n3 n6 10.0.0.6:7101",
     {
-      before: (story) => Effect.andThen(kill("n3", "n5")(story), run("n6")(story)),
-      says: /Member n3 replaced by n6/
+      before: (fixture) => Effect.andThen(kill("n3", "n5")(fixture), run("n6")(fixture)),
+      output: /Member n3 replaced by n6/
     }
   ],
-  ["effect-raft move n2 10.0.0.12:7101", { says: /Address of member n2 updated to 127\.0\.0\.1/ }],
-  ["effect-raft transfer n1", { says: /n1 is the leader/ }],
-  ["effect-raft backup monday.backup", { says: /Backup of cluster kv saved to .* \(entry \d+/ }],
-  ["effect-raft doctor /var/lib/kv", { says: /OK: all checksums are valid/ }],
+  ["effect-raft move n2 10.0.0.12:7101", { output: /Address of member n2 updated to 127\.0\.0\.1/ }],
+  ["effect-raft transfer n1", { output: /n1 is the leader/ }],
+  ["effect-raft backup monday.backup", { output: /Backup of cluster kv saved to .* \(entry \d+/ }],
+  ["effect-raft doctor /var/lib/kv", { output: /OK: all checksums are valid/ }],
   [
     "effect-raft restore monday.backup restored --cluster kv-2 --members n1=10.0.0.1:7101,n2=10.0.0.2:7101,n3=10.0.0.3:7101",
-    { says: /Restored cluster kv-2 from kv/ }
+    { output: /Restored cluster kv-2 from kv/ }
   ],
-  ["effect-raft recover --dry-run", { before: loseMajority, says: /Members to remove permanently: n2, n4, n6/ }],
-  ["effect-raft recover --yes", { says: /n1 is the leader/ }]
+  ["effect-raft recover --dry-run", { before: loseQuorum, output: /Members to remove permanently: n2, n4, n6/ }],
+  ["effect-raft recover --yes", { output: /n1 is the leader/ }]
 ]
 
 it.live(
-  "every command of the page on operating a cluster does what the page says",
+  "every command in the operations guide works as documented",
   () =>
     Effect.gen(function*() {
       assert.deepStrictEqual(commands, steps.map(([command]) => command))
-      const story = yield* start
-      const { cluster, flags, folder, moved } = story
+      const fixture = yield* start
+      const { cluster, flags, folder, moved } = fixture
       for (const id of ["n1", "n2", "n3"]) yield* cluster.start(id, { flags })
-      yield* forward(moved, cluster.placeOf("n2").raft)
-      // On a busy machine the first leader may lose its place before it has committed anything.
-      assert.strictEqual(yield* Program.run(argumentsOf(story, "effect-raft wait --all")), 0)
-      for (const [command, { before, code = 0, says }] of steps) {
-        yield* before?.(story) ?? Effect.void
-        const args = argumentsOf(story, command)
+      yield* forward(moved, cluster.nodeOf("n2").raft)
+      // On a busy machine the first leader may be deposed before it commits anything.
+      assert.strictEqual(yield* Program.run(argumentsOf(fixture, "effect-raft wait --all")), 0)
+      for (const [command, { before, code = 0, output }] of steps) {
+        yield* before?.(fixture) ?? Effect.void
+        const args = argumentsOf(fixture, command)
         const [lines, errors] = [yield* TestConsole.logLines, yield* TestConsole.errorLines]
         const done = args.includes("--watch")
           ? yield* watch(args)
           : { code: yield* Program.run(args), out: (yield* TestConsole.logLines).slice(lines.length).join("\n") }
         const err = (yield* TestConsole.errorLines).slice(errors.length).join("\n")
         assert.deepStrictEqual([command, done.code], [command, code], `${done.out}${err}`)
-        assert.match(done.out, says)
+        assert.match(done.out, output)
       }
       assert.isTrue(existsSync(join(folder, "restored", "n2")))
     }).pipe(Effect.scoped, Effect.provide([NodeServices.layer, TestConsole.layer]))

@@ -1,3 +1,4 @@
+/** Tests full, one-way and partial network partitions, with real processes. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { KvCluster } from "./KvCluster.ts"
@@ -5,80 +6,83 @@ import * as Leadership from "./Leadership.ts"
 import { Links } from "./Links.ts"
 import * as Workload from "./Workload.ts"
 
-interface Stage {
+interface Fixture {
   readonly cluster: KvCluster
   readonly links: Links
   readonly clients: Workload.Clients
 }
 
-const others = ({ cluster }: Stage, than: string) => cluster.places.flatMap(({ id }) => id === than ? [] : [id])
+const others = ({ cluster }: Fixture, excluded: string) =>
+  cluster.nodes.flatMap(({ id }) => id === excluded ? [] : [id])
 
-/** All nodes hear each other, and follow one leader. */
-const heal = Effect.fnUntraced(function*({ clients, cluster, links }: Stage, id: string) {
+/** Heals all links and waits until the node has caught up. */
+const heal = Effect.fnUntraced(function*({ clients, cluster, links }: Fixture, id: string) {
   yield* links.heal
   yield* Leadership.caughtUp(cluster, id)
   yield* Workload.progress(clients, 10)
 })
 
-/** Cuts the leader off. It acknowledges nothing alone, and answers no stale read. */
-const deposed = Effect.fnUntraced(function*(stage: Stage, how: string, cut: (leader: string) => Effect.Effect<void>) {
-  const { clients, cluster } = stage
-  const old = yield* cluster.leader
-  const before = yield* Leadership.statusOf(cluster, old.id)
-  yield* Leadership.write(cluster, "probe", `before ${how}`)
-  yield* cut(old.id)
-  const lonely = yield* Effect.exit(cluster.ask(old.http, "/kv/lonely", { method: "PUT", body: how }))
-  assert.strictEqual(lonely._tag, "Failure", `acknowledged by a leader that was cut off: ${how}`)
-  yield* Leadership.another(cluster, old.id)
-  yield* Leadership.write(cluster, "probe", `after ${how}`)
-  yield* Leadership.assertFresh(cluster, old.id, "probe", `after ${how}`)
-  yield* Workload.progress(clients, 10)
-  yield* heal(stage, old.id)
-  assert.isAbove((yield* Leadership.statusOf(cluster, old.id)).term, before.term)
-})
+/** Partitions the leader, and asserts that it acknowledges no write and serves no stale lease read. */
+const partitionLeader = Effect.fnUntraced(
+  function*(fixture: Fixture, how: string, cut: (leader: string) => Effect.Effect<void>) {
+    const { clients, cluster } = fixture
+    const old = yield* cluster.leader
+    const before = yield* Leadership.statusOf(cluster, old.id)
+    yield* Leadership.write(cluster, "probe", `before ${how}`)
+    yield* cut(old.id)
+    const write = yield* Effect.exit(cluster.request(old.http, "/kv/lonely", { method: "PUT", body: how }))
+    assert.strictEqual(write._tag, "Failure", `a partitioned leader acknowledged a write: ${how}`)
+    yield* Leadership.otherLeader(cluster, old.id)
+    yield* Leadership.write(cluster, "probe", `after ${how}`)
+    yield* Leadership.assertFresh(cluster, old.id, "probe", `after ${how}`)
+    yield* Workload.progress(clients, 10)
+    yield* heal(fixture, old.id)
+    assert.isAbove((yield* Leadership.statusOf(cluster, old.id)).term, before.term)
+  }
+)
 
 /**
- * Cuts two nodes off from each other. Both see the third, which hears the leader and votes for no one else. While
- * nothing is written, only that keeps the other node from leading, because its log is complete.
+ * Partitions the leader from one follower, while both still reach the third node. That node rejects votes because it
+ * has a leader. Without writes the follower's log is up to date, so nothing else prevents its election.
  */
-const partial = Effect.fnUntraced(function*(cluster: KvCluster, links: Links, meanwhile: Effect.Effect<void>) {
-  // By then the leader has no further entries to write.
-  yield* Leadership.write(cluster, "probe", "before two are cut off from each other")
+const partialPartition = Effect.fnUntraced(function*(cluster: KvCluster, links: Links, meanwhile: Effect.Effect<void>) {
+  // Wait until the leader has no more entries to append.
+  yield* Leadership.write(cluster, "probe", "before the partial partition")
   yield* Effect.sleep("500 millis")
   const leader = yield* cluster.leader
-  const blind = cluster.otherThan(leader.id).id
-  yield* Leadership.caughtUp(cluster, blind)
+  const follower = cluster.otherThan(leader.id).id
+  yield* Leadership.caughtUp(cluster, follower)
   const before = yield* Leadership.term(cluster)
-  const { passed } = links.of(leader.id, blind)
-  yield* links.cut([leader.id, blind], [leader.id, blind])
+  const { bytesForwarded } = links.of(leader.id, follower)
+  yield* links.cut([leader.id, follower], [leader.id, follower])
   yield* Effect.sleep("3 seconds") // Six election timeouts.
   yield* meanwhile
-  assert.strictEqual(links.of(leader.id, blind).passed, passed)
-  assert.notStrictEqual((yield* cluster.leader).id, blind)
+  assert.strictEqual(links.of(leader.id, follower).bytesForwarded, bytesForwarded)
+  assert.notStrictEqual((yield* cluster.leader).id, follower)
   assert.isAtMost((yield* Leadership.term(cluster)) - before, 1)
   yield* links.heal
-  yield* Leadership.caughtUp(cluster, blind)
+  yield* Leadership.caughtUp(cluster, follower)
 })
 
 it.live(
-  "partitions lose no acknowledged write, and at most one side goes on",
+  "a partition loses no acknowledged write, and at most one side makes progress",
   () =>
     Effect.gen(function*() {
-      const cluster = yield* KvCluster.three({ patience: 700, isApart: true })
-      const links = yield* Links.between(cluster.places)
+      const cluster = yield* KvCluster.three({ timeout: 700, isProxied: true })
+      const links = yield* Links.between(cluster.nodes)
       yield* cluster.startAll()
-      yield* partial(cluster, links, Effect.void)
-      const { clients, rest } = yield* Workload.begin(cluster, ["a", "b", "c", "d"])
+      yield* partialPartition(cluster, links, Effect.void)
+      const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c", "d"])
       yield* Workload.progress(clients, 10)
-      const stage = { cluster, links, clients }
+      const fixture = { cluster, links, clients }
 
-      yield* deposed(stage, "on both ways", (leader) => links.isolate(leader))
-      yield* deposed(stage, "not heard", (leader) => links.cut([leader], others(stage, leader)))
-      yield* deposed(stage, "hearing nobody", (leader) => links.cut(others(stage, leader), [leader]))
-      yield* partial(cluster, links, Workload.progress(clients, 20))
+      yield* partitionLeader(fixture, "two-way cut", (leader) => links.isolate(leader))
+      yield* partitionLeader(fixture, "outbound cut", (leader) => links.cut([leader], others(fixture, leader)))
+      yield* partitionLeader(fixture, "inbound cut", (leader) => links.cut(others(fixture, leader), [leader]))
+      yield* partialPartition(cluster, links, Workload.progress(clients, 20))
       yield* Workload.progress(clients, 10)
-      yield* rest
+      yield* stopClients
 
-      yield* Workload.holdsUp(clients)
+      yield* Workload.assertConsistent(clients)
     }).pipe(Effect.scoped)
 )

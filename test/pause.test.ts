@@ -1,3 +1,4 @@
+/** Tests lease reads on nodes that were paused with SIGSTOP. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { KvCluster } from "./KvCluster.ts"
@@ -5,8 +6,8 @@ import * as Leadership from "./Leadership.ts"
 import { Links } from "./Links.ts"
 import * as Workload from "./Workload.ts"
 
-/** Reads that arrive while the node is stopped, and others as soon as it runs again. */
-const wake = Effect.fnUntraced(function*(cluster: KvCluster, id: string, value: string) {
+/** Resumes a paused node, and checks lease reads sent just before and just after. */
+const resume = Effect.fnUntraced(function*(cluster: KvCluster, id: string, value: string) {
   const waiting = yield* Effect.forkChild(Leadership.assertFresh(cluster, id, "probe", value))
   yield* Effect.sleep(50)
   yield* cluster.send(id, "SIGCONT")
@@ -15,60 +16,60 @@ const wake = Effect.fnUntraced(function*(cluster: KvCluster, id: string, value: 
 })
 
 /**
- * Stops the leader until another node leads. When it runs again it does not know its successor: what it knows of the
- * others is from before.
+ * Pauses the leader until another node is elected. It stays partitioned when it resumes, so it has not learned of the
+ * new leader.
  */
-const stopLeader = Effect.fnUntraced(function*(
+const pauseLeader = Effect.fnUntraced(function*(
   cluster: KvCluster,
   links: Links,
   clients: Workload.Clients,
-  turn: number
+  round: number
 ) {
-  const asleep = yield* cluster.leader
-  const before = yield* Leadership.statusOf(cluster, asleep.id)
-  yield* Leadership.write(cluster, "probe", `before ${turn}`)
-  // The connections stay open, so reads are waiting when the node runs again.
-  yield* Leadership.assertFresh(cluster, asleep.id, "probe", `before ${turn}`)
-  yield* links.isolate(asleep.id)
-  yield* cluster.send(asleep.id, "SIGSTOP")
-  yield* Leadership.another(cluster, asleep.id)
-  yield* Leadership.write(cluster, "probe", `after ${turn}`)
+  const paused = yield* cluster.leader
+  const before = yield* Leadership.statusOf(cluster, paused.id)
+  yield* Leadership.write(cluster, "probe", `before ${round}`)
+  // Open the HTTP connections now, so that reads can queue up while the node is paused.
+  yield* Leadership.assertFresh(cluster, paused.id, "probe", `before ${round}`)
+  yield* links.isolate(paused.id)
+  yield* cluster.send(paused.id, "SIGSTOP")
+  yield* Leadership.otherLeader(cluster, paused.id)
+  yield* Leadership.write(cluster, "probe", `after ${round}`)
   yield* Workload.progress(clients, 10)
-  yield* wake(cluster, asleep.id, `after ${turn}`)
+  yield* resume(cluster, paused.id, `after ${round}`)
   yield* links.heal
-  yield* Leadership.caughtUp(cluster, asleep.id)
-  assert.isAbove((yield* Leadership.statusOf(cluster, asleep.id)).term, before.term)
+  yield* Leadership.caughtUp(cluster, paused.id)
+  assert.isAbove((yield* Leadership.statusOf(cluster, paused.id)).term, before.term)
 })
 
-/** Stops a follower for longer than an election timeout. */
-const stopFollower = Effect.fnUntraced(function*(cluster: KvCluster, clients: Workload.Clients, turn: number) {
+/** Pauses a follower for longer than an election timeout. */
+const pauseFollower = Effect.fnUntraced(function*(cluster: KvCluster, clients: Workload.Clients, round: number) {
   const leader = yield* cluster.leader
-  const asleep = cluster.places.filter(({ id }) => id !== leader.id)[turn % 2] ?? leader
-  yield* Leadership.write(cluster, "probe", `before ${turn}`)
-  yield* Leadership.caughtUp(cluster, asleep.id)
-  yield* cluster.send(asleep.id, "SIGSTOP")
-  yield* Leadership.write(cluster, "probe", `after ${turn}`)
+  const paused = cluster.nodes.filter(({ id }) => id !== leader.id)[round % 2] ?? leader
+  yield* Leadership.write(cluster, "probe", `before ${round}`)
+  yield* Leadership.caughtUp(cluster, paused.id)
+  yield* cluster.send(paused.id, "SIGSTOP")
+  yield* Leadership.write(cluster, "probe", `after ${round}`)
   yield* Effect.sleep("1500 millis") // Three election timeouts.
   yield* Workload.progress(clients, 10)
-  yield* wake(cluster, asleep.id, `after ${turn}`)
-  yield* Leadership.caughtUp(cluster, asleep.id)
-  assert.isAbove(yield* Leadership.assertFresh(cluster, asleep.id, "probe", `after ${turn}`), 0)
+  yield* resume(cluster, paused.id, `after ${round}`)
+  yield* Leadership.caughtUp(cluster, paused.id)
+  assert.isAbove(yield* Leadership.assertFresh(cluster, paused.id, "probe", `after ${round}`), 0)
 })
 
-it.live("nodes that were stopped answer no stale read by lease when they run again", () =>
+it.live("paused nodes serve no stale lease reads after they resume", () =>
   Effect.gen(function*() {
-    const cluster = yield* KvCluster.three({ patience: 700, isApart: true })
-    const links = yield* Links.between(cluster.places)
+    const cluster = yield* KvCluster.three({ timeout: 700, isProxied: true })
+    const links = yield* Links.between(cluster.nodes)
     yield* cluster.startAll()
-    const { clients, rest } = yield* Workload.begin(cluster, ["a", "b", "c", "d"])
+    const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c", "d"])
     yield* Workload.progress(clients, 10)
 
-    for (let turn = 0; turn < 3; turn++) yield* stopLeader(cluster, links, clients, turn)
+    for (let round = 0; round < 3; round++) yield* pauseLeader(cluster, links, clients, round)
     const before = yield* Leadership.term(cluster)
-    for (let turn = 3; turn < 5; turn++) yield* stopFollower(cluster, clients, turn)
-    // A follower that was stopped for longer than an election timeout asks for pre-votes, and does not get them.
+    for (let round = 3; round < 5; round++) yield* pauseFollower(cluster, clients, round)
+    // A follower that was paused for longer than an election timeout starts a pre-vote and loses it.
     assert.isAtMost((yield* Leadership.term(cluster)) - before, 1)
-    yield* rest
+    yield* stopClients
 
-    yield* Workload.holdsUp(clients)
+    yield* Workload.assertConsistent(clients)
   }).pipe(Effect.scoped))

@@ -1,22 +1,22 @@
-/** What a program with real nodes prints, without the lines that differ from run to run. */
+/** Filters nondeterministic log lines from the output of a process that runs real nodes. */
 
-/** What a node rightly says when its machine or its disk is busy. */
-const ofBusyMachine = [
+/** Warnings that are expected when the machine or its disk is busy. */
+const busyWarnings = [
   / took \d+ ms/,
   / did not run for \d+ ms/,
-  / disk (of \S+ )?does not respond/,
-  / has known no leader for \d+ ms/,
-  / knows (no leader|a leader again): /,
-  / (does not answer \w+|answers again)\./
+  / disk (of \S+ )?(does not respond|is not responding)/,
+  / has had no leader for \d+ ms/,
+  / has (no leader|a leader again): /,
+  / (is not responding to \w+|is responding again)\./
 ]
 
-const isOfBusyMachine = (line: string): boolean =>
-  line.includes("WARN") && ofBusyMachine.some((warning) => warning.test(line))
+const isBusyWarning = (line: string): boolean =>
+  line.includes("WARN") && busyWarnings.some((warning) => warning.test(line))
 
-/** Leaves out the warnings that a busy machine causes. */
+/** Removes the warnings that a busy machine causes. */
 export const withoutBusyWarnings = (printed: string): string =>
-  printed.replace(/^.*\n/gm, (line) => isOfBusyMachine(line) ? "" : line)
+  printed.replace(/^.*\n/gm, (line) => isBusyWarning(line) ? "" : line)
 
-/** Also leaves out the log's lines of the level `INFO`. */
+/** Like `withoutBusyWarnings`, and also removes `INFO` lines. */
 export const withoutRoutine = (printed: string): string =>
   withoutBusyWarnings(printed).replace(/^\[[\d:.]+\] INFO .*\n/gm, "")

@@ -1,4 +1,6 @@
-/** The programs that many tests start, as bundles. A bundle starts three times as fast as its sources. */
+/**
+ * Bundles of the scripts that many tests run as child processes. A bundle starts three times as fast as its sources.
+ */
 import { execFileSync } from "node:child_process"
 import { statSync } from "node:fs"
 import { join } from "node:path"
@@ -17,12 +19,14 @@ export const sources = {
 
 export const bundles = join(root, "node_modules/.cache/programs")
 
-/** The file to run. The first test of a run that asks for one bundles all. Outside of Vitest this is the source. */
+/**
+ * Returns the file to run. The first call in a Vitest run bundles all scripts. Outside Vitest it returns the source.
+ */
 export const programOf = (name: keyof typeof sources): string => {
-  const begin = process.env["RUN_BEGAN"]
-  if (begin === undefined) return sources[name]
+  const runStartedAt = process.env["RUN_BEGAN"]
+  if (runStartedAt === undefined) return sources[name]
   const file = join(bundles, `${name}.mjs`)
-  const made = statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0
-  if (made < Number(begin)) execFileSync(process.execPath, [join(import.meta.dirname, "bundling.ts")])
+  const bundledAt = statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0
+  if (bundledAt < Number(runStartedAt)) execFileSync(process.execPath, [join(import.meta.dirname, "bundling.ts")])
   return file
 }

@@ -1,4 +1,4 @@
-/** The address of a member was given out again, to a node of another cluster. */
+/** Tests what happens when a member's address is reassigned to a node of another cluster. */
 import { TcpTransport } from "@effect-raft/transport"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Logger, Schedule, Scope } from "effect"
@@ -25,9 +25,9 @@ const words = () => {
 
 /** Starts a node on a new disk. */
 const start = Effect.fnUntraced(
-  function*({ address: listen, id }: Member, founders: ReadonlyArray<Member> | undefined) {
+  function*({ address: listen, id }: Member, initialMembers: ReadonlyArray<Member> | undefined) {
     const scope = yield* Scope.fork(yield* Effect.scope)
-    const layer = Raft.layer({ id, bootstrap: founders && { members: founders } }).pipe(
+    const layer = Raft.layer({ id, bootstrap: initialMembers && { members: initialMembers } }).pipe(
       Layer.provide(Layer.sync(StateMachine.StateMachine, words)),
       Layer.provide(MemoryStorage.layer),
       Layer.provide(TcpTransport.layer({ listen }))
@@ -39,65 +39,65 @@ const start = Effect.fnUntraced(
 
 type Node = Effect.Success<ReturnType<typeof start>>
 
-/** Writes a word on the first node that takes it. */
+/** Proposes a word on the first node that accepts it. */
 const write = (nodes: ReadonlyArray<Node>, word: string) =>
   Effect.firstSuccessOf(nodes.map(({ propose }) => propose(word))).pipe(
     Effect.retry(Schedule.spaced("20 millis")),
     Effect.timeout("20 seconds")
   )
 
-const both = Effect.gen(function*() {
+const setUp = Effect.gen(function*() {
   const ports = yield* freePorts(4)
-  const [n1, n2, n3, elsewhere] = ports.map((port, place) => ({ id: `n${place + 1}`, address: `127.0.0.1:${port}` }))
+  const [n1, n2, n3, elsewhere] = ports.map((port, index) => ({ id: `n${index + 1}`, address: `127.0.0.1:${port}` }))
   if (n1 === undefined || n2 === undefined || n3 === undefined || elsewhere === undefined) {
     return assert.fail("no ports")
   }
-  const founders = [n1, n2, n3]
-  const nodes = yield* Effect.forEach(founders, (member) => start(member, founders))
+  const initialMembers = [n1, n2, n3]
+  const nodes = yield* Effect.forEach(initialMembers, (member) => start(member, initialMembers))
   yield* write(nodes, "ours")
-  // All three have taken part, so the others know the disk of n3.
+  // Wait until all three have participated, so that the others have recorded n3's disk ID.
   yield* Effect.sleep("500 millis")
   yield* nodes[2]?.stop ?? Effect.void
   return { n3, elsewhere, others: nodes.slice(0, 2) }
 })
 
-/** Neither cluster has got anything of the other, and both go on. */
-const assertApart = Effect.fnUntraced(function*(others: ReadonlyArray<Node>, theirs: ReadonlyArray<Node>) {
+/** Asserts that neither cluster has received the other's data, and that both make progress. */
+const assertIsolated = Effect.fnUntraced(function*(others: ReadonlyArray<Node>, foreignNodes: ReadonlyArray<Node>) {
   yield* write(others, "ours again")
-  const before = yield* Effect.forEach([...others, ...theirs], ({ status }) => status)
+  const before = yield* Effect.forEach([...others, ...foreignNodes], ({ status }) => status)
   yield* Effect.sleep("2 seconds")
-  const after = yield* Effect.forEach([...others, ...theirs], ({ status }) => status)
+  const after = yield* Effect.forEach([...others, ...foreignNodes], ({ status }) => status)
   assert.deepStrictEqual(after.map(({ stopped, term }) => [term, stopped]), before.map(({ term }) => [term, undefined]))
   assert.deepStrictEqual(yield* write(others, "x"), ["ours", "ours again", "x"])
-  assert.deepStrictEqual(yield* write(theirs, "y"), ["theirs", "y"])
+  assert.deepStrictEqual(yield* write(foreignNodes, "y"), ["theirs", "y"])
 })
 
 const silently = <A, E>(test: Effect.Effect<A, E, Scope.Scope>) =>
   test.pipe(Effect.scoped, Effect.provide(Logger.layer([])))
 
-describe.concurrent("an address that was given out again", () => {
-  it.live("to a node with the data of another cluster harms neither cluster", () =>
+describe.concurrent("reassigning a member's address", () => {
+  it.live("to a node with another cluster's data affects neither cluster", () =>
     silently(Effect.gen(function*() {
-      const { n3, others } = yield* both
-      const stranger = yield* start(n3, [n3])
-      yield* write([stranger], "theirs")
+      const { n3, others } = yield* setUp
+      const foreignNode = yield* start(n3, [n3])
+      yield* write([foreignNode], "theirs")
 
-      yield* assertApart(others, [stranger])
-      const { reasons } = yield* stranger.explain()
-      assert.match(reasons.join("\n"), /n\d holds the data of another cluster than n3/)
+      yield* assertIsolated(others, [foreignNode])
+      const { reasons } = yield* foreignNode.explain()
+      assert.match(reasons.join("\n"), /n\d has data from a different cluster than n3/)
     })))
 
-  it.live("to a new node that waits for another cluster leaves it to that one", () =>
+  it.live("to an empty node still lets that node join another cluster", () =>
     silently(Effect.gen(function*() {
-      const { elsewhere, n3, others } = yield* both
-      const newcomer = yield* start(n3, undefined)
+      const { elsewhere, n3, others } = yield* setUp
+      const emptyNode = yield* start(n3, undefined)
       yield* Effect.sleep("2 seconds")
-      assert.deepStrictEqual((yield* newcomer.status).members, [])
+      assert.deepStrictEqual((yield* emptyNode.status).members, [])
 
-      const founder = yield* start(elsewhere, [elsewhere])
-      yield* write([founder], "theirs")
-      yield* founder.addVoter(n3)
+      const foreignLeader = yield* start(elsewhere, [elsewhere])
+      yield* write([foreignLeader], "theirs")
+      yield* foreignLeader.addVoter(n3)
 
-      yield* assertApart(others, [founder, newcomer])
+      yield* assertIsolated(others, [foreignLeader, emptyNode])
     })))
 })

@@ -1,4 +1,4 @@
-/** Nodes on Bun and Deno, beside one on Node in the same cluster. npm fetches both, where it can. */
+/** Tests a cluster with one node each on Node.js, Bun and Deno. Skipped if npm cannot install Bun and Deno. */
 import { describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { execFileSync } from "node:child_process"
@@ -10,12 +10,12 @@ import { KvCluster } from "./KvCluster.ts"
 import * as Leadership from "./Leadership.ts"
 import * as Mixed from "./upgrade/MixedClients.ts"
 
-/** Asks a runtime for the path of its program; what npm puts in its place would not pass on all signals. */
-const pathOf = (runtime: string, ...ask: ReadonlyArray<string>): string | undefined => {
+/** Returns the path of a runtime's executable. The npx wrapper does not forward all signals. */
+const pathOf = (runtime: string, ...args: ReadonlyArray<string>): string | undefined => {
   try {
-    return execFileSync("npx", ["-y", runtime, ...ask], { encoding: "utf8", timeout: 120_000 }).trim()
+    return execFileSync("npx", ["-y", runtime, ...args], { encoding: "utf8", timeout: 120_000 }).trim()
   } catch (error) {
-    console.log(`${runtime} cannot be had here: ${String(error).slice(0, 300)}`)
+    console.log(`${runtime} is unavailable: ${String(error).slice(0, 300)}`)
     return undefined
   }
 }
@@ -23,19 +23,19 @@ const pathOf = (runtime: string, ...ask: ReadonlyArray<string>): string | undefi
 const bun = pathOf("bun@1.5.0", "-e", "console.log(process.execPath)")
 const deno = pathOf("deno@2.9.6", "eval", "console.log(Deno.execPath())")
 
-/** Starts the program by another runtime than the one of this process. */
-const launchBy = (runtime: string) => ({ ...Mixed.today.launch, shell: `shift; set -- ${runtime} "$@"` })
+/** Launch options that start the node with another runtime. */
+const launchBy = (runtime: string) => ({ ...Mixed.current.launch, shell: `shift; set -- ${runtime} "$@"` })
 
 type Launches = Readonly<Record<string, Omit<ReturnType<typeof launchBy>, "shell"> & { readonly shell?: string }>>
 
-/** Those that do not run on Node are stopped, and are killed, and come back on their directories. */
+/** The Bun and Deno nodes are each stopped and then killed, and restart on their data directories. */
 const steps = [["n2", "SIGTERM"], ["n3", "SIGTERM"], ["n2", "SIGKILL"], ["n3", "SIGKILL"]] as const
 
-const together = (launches: Launches) =>
+const formCluster = (launches: Launches) =>
   Effect.gen(function*() {
     const cluster = yield* KvCluster.three({ name: "counts" })
     for (const [id, launch] of Object.entries(launches)) yield* cluster.start(id, launch)
-    const { clients, rest } = yield* Mixed.begin(cluster, { today: Mixed.today.service })
+    const { clients, stopClients } = yield* Mixed.start(cluster, { current: Mixed.current.service })
     yield* Mixed.progress(clients)
     for (const [id, signal] of steps) {
       yield* cluster.stop(id, signal)
@@ -43,8 +43,8 @@ const together = (launches: Launches) =>
       yield* cluster.start(id, launches[id])
       yield* Leadership.caughtUp(cluster, id)
     }
-    yield* rest
-    Mixed.holdsUp(clients, yield* Mixed.agreed(cluster))
+    yield* stopClients
+    Mixed.assertConsistent(clients, yield* Mixed.convergedState(cluster))
   }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
 
 /** A directory with a certificate for each node. */
@@ -63,29 +63,34 @@ const certificates = Effect.acquireRelease(
   (directory) => Effect.sync(() => rmSync(directory, { recursive: true }))
 )
 
-const { clients, Counts } = Mixed.today.service
+const { clients, Counts } = Mixed.current.service
 
-/** Starts all nodes with certificates, and sends a command to each. */
-const guarded = (launches: Launches) =>
+/** Starts all nodes with TLS, and sends a command to each. */
+const connectWithTls = (launches: Launches) =>
   Effect.gen(function*() {
     const flags = ["--tls", yield* certificates]
     const cluster = yield* KvCluster.three({ name: "counts" })
     for (const [id, launch] of Object.entries(launches)) yield* cluster.start(id, { ...launch, flags })
-    for (const place of cluster.places) {
-      const count = Effect.flatMap(Counts, (counts) => counts.Add({ client: place.id, number: 1 }))
-      yield* Effect.provide(count, clients.clientHttp([Counts], [place])).pipe(
-        Effect.retry(Leadership.patiently),
-        Effect.tapError(() => Effect.sync(() => console.error(cluster.complaints.join(""))))
+    for (const node of cluster.nodes) {
+      const count = Effect.flatMap(Counts, (counts) => counts.Add({ client: node.id, number: 1 }))
+      yield* Effect.provide(count, clients.clientHttp([Counts], [node])).pipe(
+        Effect.retry(Leadership.retrySchedule),
+        Effect.tapError(() => Effect.sync(() => console.error(cluster.stderr.join(""))))
       )
     }
-    yield* Mixed.agreed(cluster)
+    yield* Mixed.convergedState(cluster)
   }).pipe(Effect.scoped, Effect.provide(Logger.layer([])))
 
 describe("nodes on Node, Bun and Deno", () => {
-  for (const [what, run] of [["make one cluster", together], ["accept each other's certificates", guarded]] as const) {
+  for (
+    const [what, run] of [
+      ["form one cluster", formCluster],
+      ["accept each other's certificates", connectWithTls]
+    ] as const
+  ) {
     it.live(what, ({ skip }) =>
       bun === undefined || deno === undefined
-        ? Effect.sync(() => skip("npm fetches no other runtime here"))
-        : run({ n1: Mixed.today.launch, n2: launchBy(bun), n3: launchBy(`${deno} run -A`) }))
+        ? Effect.sync(() => skip("npm cannot install Bun or Deno"))
+        : run({ n1: Mixed.current.launch, n2: launchBy(bun), n3: launchBy(`${deno} run -A`) }))
   }
 })

@@ -1,8 +1,8 @@
 /**
- * Gives each test the same chance in each run. Vitest loads this file before each test file.
+ * Seeds `Math.random` for each test from its name. Vitest loads this file before each test file.
  *
- * Effect's default `Random` draws from `Math.random`, and the product takes its pauses and election timeouts from it.
- * Without a seed, a test in virtual time could fail in one run of a hundred. `SEED=7 pnpm test` draws other numbers.
+ * Effect's default `Random` uses `Math.random`, and supplies jitter and election timeouts. Without a seed, a test in
+ * virtual time could fail one run in a hundred. `SEED=7 pnpm test` uses different numbers.
  */
 import { createHash } from "node:crypto"
 import { beforeEach } from "vitest"

@@ -1,6 +1,6 @@
 /**
- * Tries the service file and the container file of `examples/jobs`, as far as the tools are there: what they start is
- * process 1, and ends with the codes by which systemd decides whether to start it again.
+ * Tests the systemd unit, Dockerfile and Kubernetes manifest of `examples/jobs`, where the tools are available. The
+ * node must work as PID 1, and exit with the codes that control systemd's restarts.
  */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -20,7 +20,7 @@ const pods = readFileSync(join(example, "kubernetes.yaml"), "utf8")
 
 const settingOf = (name: string): string => new RegExp(`^${name}=(.*)$`, "m").exec(unit)?.[1] ?? ""
 
-/** What the service starts, without the path of Node. */
+/** The unit's command, without the path of Node.js. */
 const [, ...command] = settingOf("ExecStart").split(" ")
 
 const temporary = Effect.acquireRelease(
@@ -28,15 +28,15 @@ const temporary = Effect.acquireRelease(
   (directory) => Effect.sync(() => rmSync(directory, { recursive: true }))
 )
 
-/** Why a tool cannot be used here; undefined if it can. */
+/** Returns why a tool is unavailable, or undefined if it works. */
 const missing = (tool: string, ...args: ReadonlyArray<string>): string | undefined => {
   const { error, status, stderr } = spawnSync(tool, args, { encoding: "utf8" })
-  return status === 0 ? undefined : `${tool} cannot be used here: ${error?.message ?? stderr}`
+  return status === 0 ? undefined : `${tool} is unavailable: ${error?.message ?? stderr}`
 }
 
 const namespace = ["--map-root-user", "--pid", "--fork", "--mount-proc"]
 
-/** The settings of a cluster with one node. */
+/** The settings of a single-node cluster. */
 const settings = Effect.gen(function*() {
   const [raft, http] = yield* freePorts(2)
   return {
@@ -51,29 +51,29 @@ const settings = Effect.gen(function*() {
 
 type Settings = Effect.Success<typeof settings>
 
-/** The same program as that of the service, from a bundle. */
+/** A bundle of the script that the unit runs. */
 const program = programOf("jobs")
 
-/** Starts the node as process 1. `limit` is the size of its largest file, in blocks of 512 bytes. */
+/** Starts the node as PID 1. `limit` is the maximum file size, in blocks of 512 bytes. */
 const start = (env: Settings, limit = "unlimited") =>
   Effect.acquireRelease(
     Effect.sync(() => {
       const limited = ["sh", "-c", `ulimit -f ${limit} && exec "$@"`, "sh", process.execPath, program]
       const child = spawn("unshare", [...namespace, ...limited], { cwd: example, env: { ...process.env, ...env } })
-      let said = ""
-      for (const output of [child.stdout, child.stderr]) output.on("data", (text: Buffer) => void (said += `${text}`))
-      const ended = new Promise<number | null>((resolve) => void child.once("close", resolve))
-      /** Signals the node, and not `unshare`, whose only child it is. */
+      let log = ""
+      for (const output of [child.stdout, child.stderr]) output.on("data", (text: Buffer) => void (log += `${text}`))
+      const exited = new Promise<number | null>((resolve) => void child.once("close", resolve))
+      /** Signals the node, which is the only child of `unshare`. */
       const signal = (name: NodeJS.Signals) => {
         const children = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8")
         for (const id of children.trim().split(" ")) if (id !== "") process.kill(Number(id), name)
       }
-      return { child, ended, signal, said: () => said }
+      return { child, exited, signal, log: () => log }
     }),
-    ({ child, ended, signal }) =>
+    ({ child, exited, signal }) =>
       Effect.promise(() => {
         if (child.exitCode === null) signal("SIGKILL")
-        return ended
+        return exited
       })
   )
 
@@ -87,7 +87,7 @@ const untilReady = ({ JOBS_PORT }: Settings) =>
 
 let jobs = 0
 
-/** The connection is lost when the node ends. */
+/** Enqueues a job. Ignores connection errors, because the node may exit. */
 const enqueue = ({ JOBS_PORT }: Settings) =>
   Effect.promise(async () => {
     jobs++
@@ -96,29 +96,29 @@ const enqueue = ({ JOBS_PORT }: Settings) =>
     assert.notStrictEqual(response?.status, 400)
   })
 
-/** The settings that Kubernetes gives the nodes, with their addresses on this machine. */
+/** The settings that Kubernetes gives the nodes, with local addresses. */
 const onKubernetes = Effect.gen(function*() {
   const [, name = "", names = ""] =
     /kind: StatefulSet\nmetadata: \{ name: (\w+) \}[^]*RAFT_members, value: "(.*?)"/.exec(pods) ?? []
   const members = names.split(",").map((member) => member.split("="))
   const ports = yield* freePorts(2 * members.length)
-  const here = members.map(([id], place) => `${id}=127.0.0.1:${ports[place]}`).join()
-  return yield* Effect.forEach(members, ([id, address], place) =>
+  const here = members.map(([id], index) => `${id}=127.0.0.1:${ports[index]}`).join()
+  return yield* Effect.forEach(members, ([id, address], index) =>
     Effect.gen(function*() {
-      assert.deepStrictEqual([id, address], [`${name}-${place}`, `${name}-${place}.${name}:7101`])
+      assert.deepStrictEqual([id, address], [`${name}-${index}`, `${name}-${index}.${name}:7101`])
       return {
         RAFT_id: id ?? "",
         RAFT_members: here,
-        RAFT_TCP_listen: `127.0.0.1:${ports[place]}`,
+        RAFT_TCP_listen: `127.0.0.1:${ports[index]}`,
         JOBS_DATA: yield* temporary,
         JOBS_HOST: "127.0.0.1",
-        JOBS_PORT: `${ports[members.length + place]}`
+        JOBS_PORT: `${ports[members.length + index]}`
       }
     }))
 })
 
-describe("the files that run a node as a service", () => {
-  it.live("the pods of Kubernetes found a cluster, and are ready once all have started", ({ skip }) =>
+describe("the deployment files", () => {
+  it.live("the Kubernetes pods bootstrap a cluster and are ready once all have started", ({ skip }) =>
     Effect.gen(function*() {
       const reason = missing("unshare", ...namespace, "true")
       if (reason !== undefined) return skip(reason)
@@ -126,24 +126,23 @@ describe("the files that run a node as a service", () => {
       assert.include(pods, `replicas: ${settings.length}\n`)
       assert.include(container, "EXPOSE 7101 8080")
       assert.include(pods, "path: /ready, port: 8080")
-      // Without a tag Kubernetes would ask the registry at each start, and not find an image that is on the machine
-      // alone.
+      // Without a tag, Kubernetes pulls from the registry at each start and would not find a local image.
       assert.match(pods, /image: \S+:\S+/)
       const nodes = yield* Effect.forEach(settings, (env) => start(env))
       yield* Effect.forEach(settings, untilReady)
-      for (const { ended, said, signal } of nodes.slice(0, 1)) {
+      for (const { exited, log, signal } of nodes.slice(0, 1)) {
         signal("SIGTERM")
-        assert.strictEqual(yield* Effect.promise(() => ended), 0, said())
+        assert.strictEqual(yield* Effect.promise(() => exited), 0, log())
       }
     }).pipe(Effect.scoped))
 
-  it("systemd understands the service", ({ skip }) => {
+  it("systemd accepts the unit", ({ skip }) => {
     const reason = missing("systemd-analyze", "--version")
     if (reason !== undefined) return skip(reason)
     const directory = mkdtempSync(join(tmpdir(), "service-"))
     try {
       const file = join(directory, "jobs.service")
-      // Node may be elsewhere on this machine.
+      // Node.js may be installed at a different path.
       writeFileSync(file, unit.replace("/usr/bin/node", process.execPath))
       const { status, stderr } = spawnSync("systemd-analyze", ["verify", "--man=no", file], { encoding: "utf8" })
       assert.deepStrictEqual([status, stderr], [0, ""])
@@ -152,12 +151,12 @@ describe("the files that run a node as a service", () => {
     }
   })
 
-  it("the container starts the same program, without a shell between", () => {
+  it("the container runs the same script as the unit, without a shell", () => {
     assert.deepStrictEqual(command.map((path) => join(example, path)), [sources.jobs])
     assert.include(container, `\nCMD ${JSON.stringify(["node", ...command]).replaceAll(",", ", ")}\n`)
   })
 
-  it("the container has the versions of Effect with which the example was tested", () => {
+  it("the container pins the Effect versions that the example was tested with", () => {
     const { dependencies }: { readonly dependencies: Readonly<Record<string, string>> } = JSON.parse(
       readFileSync(join(example, "package.json"), "utf8")
     )
@@ -166,7 +165,7 @@ describe("the files that run a node as a service", () => {
     }
   })
 
-  it.live("the node ends with the code that the service manager expects", ({ skip }) =>
+  it.live("the node exits with the codes that the service manager expects", ({ skip }) =>
     Effect.gen(function*() {
       const reason = missing("unshare", ...namespace, "true")
       if (reason !== undefined) return skip(reason)
@@ -175,20 +174,20 @@ describe("the files that run a node as a service", () => {
       const node = yield* start(env)
       yield* untilReady(env)
       node.signal("SIGTERM")
-      assert.strictEqual(yield* Effect.promise(() => node.ended), 0, node.said())
+      assert.strictEqual(yield* Effect.promise(() => node.exited), 0, node.log())
 
       const other = { ...env, RAFT_id: "n2", RAFT_members: env.RAFT_members.replace("n1", "n2"), LOG_FORMAT: "json" }
       const foreign = yield* start(other)
-      const code = yield* Effect.promise(() => foreign.ended)
-      assert.strictEqual(`${code}`, settingOf("RestartPreventExitStatus"), foreign.said())
-      // Programs that collect logs read line by line, also the last one.
-      const last = foreign.said().trim().split("\n").map((line) => JSON.parse(line)).at(-1)
+      const code = yield* Effect.promise(() => foreign.exited)
+      assert.strictEqual(`${code}`, settingOf("RestartPreventExitStatus"), foreign.log())
+      // Log collectors parse each line as JSON, including the last one.
+      const last = foreign.log().trim().split("\n").map((line) => JSON.parse(line)).at(-1)
       assert.match(last.message, /belongs to/)
 
       const full = yield* start(env, "1200")
       yield* untilReady(env)
-      yield* Effect.raceFirst(Effect.promise(() => full.ended), Effect.forever(enqueue(env)))
-      assert.strictEqual(yield* Effect.promise(() => full.ended), 1, full.said())
-      assert.match(full.said(), /the node has stopped \(Storage\)/)
+      yield* Effect.raceFirst(Effect.promise(() => full.exited), Effect.forever(enqueue(env)))
+      assert.strictEqual(yield* Effect.promise(() => full.exited), 1, full.log())
+      assert.match(full.log(), /the node has stopped \(Storage\)/)
     }).pipe(Effect.scoped))
 })

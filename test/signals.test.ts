@@ -1,4 +1,4 @@
-/** Tests that a process with a node ends in good order, whatever tells it to. */
+/** Tests how a process with a node shuts down on signals and fatal errors. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { spawn } from "node:child_process"
@@ -7,83 +7,83 @@ import { programOf } from "./programs.ts"
 
 const program = programOf("server")
 
-const start = (special = "") =>
+const start = (mode = "") =>
   Effect.acquireRelease(
     Effect.sync(() => {
-      const child = spawn(process.execPath, [program, special])
-      let said = ""
-      for (const output of [child.stdout, child.stderr]) output.on("data", (text: Buffer) => void (said += `${text}`))
-      const ended = new Promise<number | string | null>((resolve) =>
+      const child = spawn(process.execPath, [program, mode])
+      let log = ""
+      for (const output of [child.stdout, child.stderr]) output.on("data", (text: Buffer) => void (log += `${text}`))
+      const exited = new Promise<number | string | null>((resolve) =>
         child.once("close", (code, signal) => resolve(code ?? signal))
       )
-      const has = (text: RegExp) =>
+      const awaitOutput = (text: RegExp) =>
         Effect.promise(async () => {
-          while (!text.test(said)) await new Promise((resolve) => setTimeout(resolve, 20))
-          return text.exec(said)?.[1] ?? ""
+          while (!text.test(log)) await new Promise((resolve) => setTimeout(resolve, 20))
+          return text.exec(log)?.[1] ?? ""
         })
-      return { child, ended: Effect.promise(() => ended), has, said: () => said }
+      return { child, exited: Effect.promise(() => exited), awaitOutput, log: () => log }
     }),
-    ({ child, ended }) => Effect.andThen(Effect.sync(() => void child.kill("SIGKILL")), ended)
+    ({ child, exited }) => Effect.andThen(Effect.sync(() => void child.kill("SIGKILL")), exited)
   )
 
-/** Clients that keep their connections, and ask again as soon as they have an answer. */
-const keepAsking = (port: string, isBusy: boolean) => {
+/** Starts ten keep-alive clients. If `isBusy`, each sends its next request as soon as it has a response. */
+const startClients = (port: string, isBusy: boolean) => {
   const agent = new Agent({ keepAlive: true })
-  const answers = { whole: 0, cut: 0 }
-  const ask = () =>
+  const responses = { complete: 0, truncated: 0 }
+  const send = () =>
     get({ port, host: "127.0.0.1", agent }, (response) => {
       let size = 0
       response.on("data", (chunk: Buffer) => void (size += chunk.length)).on("close", () => {
-        if (size === 100_000) answers.whole++
-        else answers.cut++
-        if (isBusy) ask()
+        if (size === 100_000) responses.complete++
+        else responses.truncated++
+        if (isBusy) send()
       })
     }).on("error", () => {})
-  for (let client = 0; client < 10; client++) ask()
-  return answers
+  for (let client = 0; client < 10; client++) send()
+  return responses
 }
 
 describe("a process with a node", () => {
   for (const isBusy of [true, false]) {
-    it.live(`ends soon after SIGTERM while clients ${isBusy ? "go on asking" : "keep their connections"}`, () =>
+    it.live(`exits promptly on SIGTERM while clients ${isBusy ? "keep sending requests" : "keep their connections open"}`, () =>
       Effect.gen(function*() {
-        const { child, ended, has, said } = yield* start()
-        const answers = keepAsking(yield* has(/port (\d+)/), isBusy)
+        const { child, exited, awaitOutput, log } = yield* start()
+        const responses = startClients(yield* awaitOutput(/port (\d+)/), isBusy)
         yield* Effect.sleep(isBusy ? 500 : 20)
-        const begin = performance.now()
+        const startedAt = performance.now()
         child.kill("SIGTERM")
-        assert.strictEqual(yield* ended, 0, said())
-        // Otherwise it takes 20 seconds, or six if nobody asks any more.
-        assert.isBelow(performance.now() - begin, 4000)
-        assert.include(said(), "closed in good order")
-        if (isBusy) assert.isAtLeast(answers.whole, 10)
-        assert.strictEqual(answers.cut, 0)
+        assert.strictEqual(yield* exited, 0, log())
+        // Waiting for the connections would take 20 seconds, or 6 if they are idle.
+        assert.isBelow(performance.now() - startedAt, 4000)
+        assert.include(log(), "shut down gracefully")
+        if (isBusy) assert.isAtLeast(responses.complete, 10)
+        assert.strictEqual(responses.truncated, 0)
       }))
   }
 
-  it.live("ends in good order after SIGHUP, and is to be started again", () =>
+  it.live("shuts down gracefully on SIGHUP, with an exit code that requests a restart", () =>
     Effect.gen(function*() {
-      const { child, ended, has, said } = yield* start()
-      yield* has(/port (\d+)/)
+      const { child, exited, awaitOutput, log } = yield* start()
+      yield* awaitOutput(/port (\d+)/)
       child.kill("SIGHUP")
-      assert.strictEqual(yield* ended, 129, said())
-      assert.include(said(), "closed in good order")
+      assert.strictEqual(yield* exited, 129, log())
+      assert.include(log(), "shut down gracefully")
     }))
 
-  it.live("leaves SIGHUP to the program if that listens for it", () =>
+  it.live("keeps running on SIGHUP if the application has its own listener", () =>
     Effect.gen(function*() {
-      const { child, ended, has, said } = yield* start("own-hangup")
-      yield* has(/port (\d+)/)
+      const { child, exited, awaitOutput, log } = yield* start("own-hangup")
+      yield* awaitOutput(/port (\d+)/)
       child.kill("SIGHUP")
-      yield* has(/reads its settings again/)
+      yield* awaitOutput(/reloading settings/)
       child.kill("SIGTERM")
-      assert.strictEqual(yield* ended, 0, said())
+      assert.strictEqual(yield* exited, 0, log())
     }))
 
-  it.live("ends with a node that stops itself in a worker thread, after the reason", () =>
+  it.live("logs the cause and terminates if the node hits a fatal error in a worker thread", () =>
     Effect.gen(function*() {
-      const { ended, said } = yield* start("thread")
-      assert.strictEqual(yield* ended, "SIGKILL", said())
-      assert.include(said(), "no space left on device")
+      const { exited, log } = yield* start("thread")
+      assert.strictEqual(yield* exited, "SIGKILL", log())
+      assert.include(log(), "no space left on device")
     }))
 })

@@ -1,6 +1,6 @@
 /**
- * Sends a state that does not fit into memory between two nodes with real disks and sockets in one process. The memory
- * of the process is that of both sides. `SNAPSHOT_MIB=1024` makes the state a gigabyte.
+ * Tests that a snapshot transfer uses bounded memory. Both nodes run in one process with real disks and sockets, so its
+ * memory covers both sides. `SNAPSHOT_MIB=1024` makes the state 1 GiB.
  */
 import { FileStorage } from "@effect-raft/storage"
 import { TcpTransport } from "@effect-raft/transport"
@@ -17,36 +17,36 @@ import { freePorts } from "./freePorts.ts"
 
 const mebibyte = 1024 * 1024
 const size = Number(process.env["SNAPSHOT_MIB"] ?? 192) * mebibyte
-/** A few chunks for each side, and much less than the state. */
-const allowance = 160 * mebibyte
+/** The allowed memory growth: a few chunks per side, and less than the state. */
+const memoryLimit = 160 * mebibyte
 
-/** A piece of the state. Its contents depend on its place alone, on every node. */
-const pieceAt = (place: number): Uint8Array => {
-  const piece = new Uint32Array(mebibyte / 4)
-  let value = place + 1
-  for (let at = 0; at < piece.length; at++) {
+/** One MiB of the state, generated deterministically from its index. */
+const chunkAt = (index: number): Uint8Array => {
+  const chunk = new Uint32Array(mebibyte / 4)
+  let value = index + 1
+  for (let at = 0; at < chunk.length; at++) {
     value = (Math.imul(value, 1_664_525) + 1_013_904_223) | 0
-    piece[at] = value
+    chunk[at] = value
   }
-  return new Uint8Array(piece.buffer)
+  return new Uint8Array(chunk.buffer)
 }
 
-/** A state machine whose state is never complete in memory. A checksum shows what it was restored from. */
+/** A state machine that never holds its whole state in memory. It records the size and checksum of what it restores. */
 const machine = () => {
   const restored = { size: 0, checksum: 0 }
   const service = StateMachine.of({
     apply: (commands) => Effect.succeed(commands.map(() => "done")),
     read: () => Effect.succeed(restored),
     snapshot: Effect.succeed(
-      Stream.range(0, size / mebibyte - 1).pipe(Stream.rechunk(1), Stream.map(pieceAt))
+      Stream.range(0, size / mebibyte - 1).pipe(Stream.rechunk(1), Stream.map(chunkAt))
     ),
     restore: (bytes) =>
       Effect.andThen(
         Effect.sync(() => Object.assign(restored, { size: 0, checksum: 0 })),
-        Stream.runForEach(bytes, (piece) =>
+        Stream.runForEach(bytes, (chunk) =>
           Effect.sync(() => {
-            restored.size += piece.length
-            restored.checksum = crc32(piece, restored.checksum)
+            restored.size += chunk.length
+            restored.checksum = crc32(chunk, restored.checksum)
           }))
       )
   })
@@ -55,21 +55,21 @@ const machine = () => {
 
 const expected = () => {
   let checksum = 0
-  for (let place = 0; place < size / mebibyte; place++) checksum = crc32(pieceAt(place), checksum)
+  for (let index = 0; index < size / mebibyte; index++) checksum = crc32(chunkAt(index), checksum)
   return { size, checksum }
 }
 
-it.live("a snapshot much larger than the allowed memory is taken, sent and restored", () =>
+it.live("a snapshot larger than the memory limit is taken, sent and restored", () =>
   Effect.gen(function*() {
     const directory = yield* Effect.acquireRelease(
       Effect.promise(() => mkdtemp(join(tmpdir(), "snapshot-"))),
       (made) => Effect.promise(() => rm(made, { recursive: true, force: true }))
     )
     const ports = yield* freePorts(2)
-    const member = (place: number) => ({ id: `n${place + 1}`, address: `127.0.0.1:${ports[place] ?? 0}` })
-    const start = Effect.fnUntraced(function*(place: number, state: StateMachine["Service"]) {
-      const { address, id } = member(place)
-      const layer = Raft.layer({ id, bootstrap: place === 0 ? { members: [member(0)] } : undefined }).pipe(
+    const member = (index: number) => ({ id: `n${index + 1}`, address: `127.0.0.1:${ports[index] ?? 0}` })
+    const start = Effect.fnUntraced(function*(index: number, state: StateMachine["Service"]) {
+      const { address, id } = member(index)
+      const layer = Raft.layer({ id, bootstrap: index === 0 ? { members: [member(0)] } : undefined }).pipe(
         Layer.provide(Layer.succeed(StateMachine, state)),
         Layer.provide(FileStorage.layer({ directory: join(directory, id) })),
         Layer.provide(TcpTransport.layer({ listen: address })),
@@ -95,7 +95,11 @@ it.live("a snapshot much larger than the allowed memory is taken, sent and resto
 
     assert.deepStrictEqual(second.restored, expected())
     assert.strictEqual(yield* joined.read("which"), second.restored)
-    // A node's own snapshot has the same bytes.
-    assert.isBelow(peak - before, allowance, `${Math.round((peak - before) / mebibyte)} MiB for ${size / mebibyte} MiB`)
+    // The peak covers taking, sending and restoring the snapshot.
+    assert.isBelow(
+      peak - before,
+      memoryLimit,
+      `${Math.round((peak - before) / mebibyte)} MiB for ${size / mebibyte} MiB`
+    )
     yield* Effect.logInfo(`${Math.round((peak - before) / mebibyte)} MiB more for a snapshot of ${size / mebibyte} MiB`)
   }).pipe(Effect.scoped, Random.withSeed("snapshot")))

@@ -1,10 +1,11 @@
+/** Tests durability with SQLite storage when nodes are killed, with real processes. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { readdir } from "node:fs/promises"
 import { KvCluster } from "./KvCluster.ts"
 import * as Workload from "./Workload.ts"
 
-/** The flag that selects SQLite, in addition to the usual ones. */
+/** Appends the flag that selects SQLite storage. */
 const onSqlite = { shell: "set -- \"$@\" --storage sqlite" }
 
 it.live(
@@ -13,7 +14,7 @@ it.live(
     Effect.gen(function*() {
       const cluster = yield* KvCluster.make
       yield* cluster.startAll(onSqlite)
-      const { clients, rest } = yield* Workload.begin(cluster, ["a", "b", "c"])
+      const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c"])
 
       for (let kill = 0; kill < 3; kill++) {
         yield* Workload.progress(clients, 30)
@@ -23,11 +24,11 @@ it.live(
         yield* cluster.start(leader.id, onSqlite)
       }
       yield* Workload.progress(clients, 30)
-      yield* rest
-      yield* Workload.holdsUp(clients)
+      yield* stopClients
+      yield* Workload.assertConsistent(clients)
 
-      // Now all at once.
-      yield* Effect.forEach(cluster.places, ({ id }) => cluster.stop(id, "SIGKILL"), { concurrency: "unbounded" })
+      // Kill all nodes concurrently.
+      yield* Effect.forEach(cluster.nodes, ({ id }) => cluster.stop(id, "SIGKILL"), { concurrency: "unbounded" })
       const files = yield* Effect.promise(() => readdir(cluster.dataOf("n1")))
       assert.deepStrictEqual(files.sort(), ["node.db", "node.db-lock", "node.db-shm", "node.db-wal"])
       yield* cluster.startAll(onSqlite)

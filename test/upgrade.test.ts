@@ -1,4 +1,4 @@
-/** A cluster whose nodes change to another protocol one by one, and back, while it is written to. */
+/** Tests a rolling upgrade and rollback of the wire protocol under load. */
 import { FrameDecoder } from "@effect-raft/transport/Frame"
 import * as Handshake from "@effect-raft/transport/Handshake"
 import { assert, it } from "@effect/vitest"
@@ -8,10 +8,10 @@ import { KvCluster } from "./KvCluster.ts"
 import * as Leadership from "./Leadership.ts"
 import * as Workload from "./Workload.ts"
 
-/** What a node says that it speaks, when somebody says hello. */
+/** Returns the protocol versions that a node offers in its handshake. */
 const protocolsOf = (cluster: KvCluster, id: string) =>
   Effect.callback<Handshake.Protocols, Error>((resume) => {
-    const [host = "", port] = cluster.placeOf(id).listen.split(":")
+    const [host = "", port] = cluster.nodeOf(id).listen.split(":")
     const decoder = new FrameDecoder(Handshake.maxHandshakeBytes)
     const socket = connect(Number(port), host)
     socket.on("error", (error) => resume(Effect.fail(error)))
@@ -38,34 +38,34 @@ const protocolsOf = (cluster: KvCluster, id: string) =>
     return Effect.sync(() => void socket.destroy())
   }).pipe(Effect.retry(Schedule.upTo(Schedule.spaced("50 millis"), { duration: "30 seconds" })), Effect.orDie)
 
-/** Long enough to come in parts where both sides know them. */
+/** Large enough to be fragmented if both sides support that. */
 const large = "x".repeat(200_000)
 
 it.live(
-  "nodes change to a new protocol one by one, and back, and nothing acknowledged is lost",
+  "a rolling protocol upgrade and rollback lose no acknowledged write",
   () =>
     Effect.gen(function*() {
       const flagsFor = (protocol: number) => ({ flags: ["--max-protocol", `${protocol}`] })
       const { newest, oldest } = Handshake.protocols
       assert.isAbove(newest, oldest)
-      // A command may have no answer for long if it was forwarded, and the next leader speaks the old protocol.
-      const cluster = yield* KvCluster.three({ patience: 1500 })
+      // A forwarded command may get no response for a long time if the next leader uses the old protocol.
+      const cluster = yield* KvCluster.three({ timeout: 1500 })
       yield* cluster.startAll(flagsFor(oldest))
-      const { clients, rest } = yield* Workload.begin(cluster, ["a", "b", "c", "d"])
+      const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c", "d"])
 
       for (const protocol of [newest, oldest]) {
-        for (const { id } of cluster.places) {
+        for (const { id } of cluster.nodes) {
           yield* Workload.progress(clients, 20)
           yield* cluster.stop(id, "SIGTERM")
           yield* cluster.start(id, flagsFor(protocol))
           assert.deepStrictEqual(yield* protocolsOf(cluster, id), { oldest, newest: protocol })
-          // Old and new nodes speak with each other here, and what is large has to get through between all.
+          // The cluster has mixed protocol versions here, and large entries must replicate between all of them.
           yield* Leadership.write(cluster, `large-${protocol}-${id}`, large)
           yield* Workload.progress(clients, 20)
         }
       }
-      yield* rest
+      yield* stopClients
 
-      yield* Workload.holdsUp(clients)
+      yield* Workload.assertConsistent(clients)
     }).pipe(Effect.scoped)
 )

@@ -1,33 +1,31 @@
-/**
- * Describes a mutant: the program without one rule.
- */
+/** Defines a named mutant: a source edit that removes one rule. */
 
 import { globSync, readFileSync } from "node:fs"
 import { join, sep } from "node:path"
 
-/** The part of the program. It decides which layers of tests run: see `layers` in `evidence.ts`. */
+/** The component that a mutant changes. It selects the test layers: see `layers` in `evidence.ts`. */
 export type Area = "engine" | "driver" | "storage" | "sqlite" | "transport" | "stores" | "sql" | "cli"
 
-/** The program without one rule. */
+/** A mutant with its file resolved. */
 export interface Mutant extends Row {
-  /** The path of the file, from the root of the project. */
+  /** The path of the file, relative to the project root. */
   readonly file: string
 }
 
-/** A mutant as it is written. */
+/** A mutant as it is declared. */
 export interface Row {
-  /** The name says what the program does without the rule, in a few words with hyphens. */
+  /** A short, hyphenated description of the behavior without the rule. */
   readonly name: string
-  /** The package and the name of the file, such as `raft/Election.ts`. Files move between folders. */
+  /** The package and file name, such as `raft/Election.ts`. Folders are omitted, so that files can move. */
   readonly file: string
-  /** The text that is replaced. It occurs exactly once in the file. */
+  /** The source code to replace. It must occur exactly once in the file. */
   readonly find: string
   readonly replace: string
-  /** The missing rule, as the end of a sentence that begins "the program no longer". */
+  /** The removed behavior, as a verb phrase such as "votes only once per term". */
   readonly removes: string
-  /** The test file that is run first, if it neither imports the module nor is named after it. */
+  /** An additional test file to run first, if it neither imports the module nor is named after it. */
   readonly test?: string
-  /** Why no test can notice the mutant, if that is so. */
+  /** Why no test can kill the mutant, if none can. */
   readonly survives?: string
 }
 
@@ -41,7 +39,7 @@ export const areaOf = (file: string): Area => {
   return own ?? "driver"
 }
 
-/** Finds the files of the rows. Of two files with one name, a row means the one that contains what it replaces. */
+/** Resolves the file of each row. If several files have the same name, picks the one that contains `find`. */
 export const locate = (root: string, rows: ReadonlyArray<Row>): ReadonlyArray<Mutant> => {
   const sources = globSync("packages/*/src/**/*.ts", { cwd: root }).map((path) => path.split(sep).join("/"))
   return rows.map((row) => {
@@ -52,9 +50,9 @@ export const locate = (root: string, rows: ReadonlyArray<Row>): ReadonlyArray<Mu
   })
 }
 
-/** The text of the file with the mutant. */
+/** Applies the mutant to the contents of its file. */
 export const applyTo = (text: string, { file, find, name, replace }: Mutant): string => {
   const found = text.split(find).length - 1
-  if (found !== 1) throw new Error(`${name}: what it replaces occurs ${found} times in ${file}, not once`)
+  if (found !== 1) throw new Error(`${name}: \`find\` must occur once in ${file}, but occurs ${found} times`)
   return text.replace(find, () => replace)
 }

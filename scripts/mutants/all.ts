@@ -1,4 +1,4 @@
-/** Every mutant that is written by hand, in the order of the report. */
+/** All named mutants, in the order of the report. */
 import { join } from "node:path"
 import { counting } from "./counting.ts"
 import { durability } from "./durability.ts"

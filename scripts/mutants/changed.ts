@@ -1,4 +1,4 @@
-/** The lines of sources that a change touches, as git sees them. */
+/** Finds the changed source lines with `git diff`. */
 import { execFileSync } from "node:child_process"
 
 /** Whether the change touches any of the lines from `first` to `last`. */
@@ -6,7 +6,7 @@ export type Touches = (first: number, last: number) => boolean
 
 const sources = ["packages/*/src/*.ts", "packages/*/src/**/*.ts"]
 
-/** Reads the output of `git diff -U0`: the new lines of each file. */
+/** Parses the output of `git diff -U0` into the added lines of each file. */
 export const readDiff = (diff: string): ReadonlyMap<string, Touches> => {
   const spans = new Map<string, Array<readonly [first: number, last: number]>>()
   let file = ""
@@ -24,7 +24,7 @@ export const readDiff = (diff: string): ReadonlyMap<string, Touches> => {
   )
 }
 
-/** What differs from `base`, or from where this branch began: by file, whether a line is new. */
+/** The lines changed since `base`, by file. The default base is the merge base with `main`. */
 export const changedLines = (root: string, base?: string): ReadonlyMap<string, Touches> => {
   const git = (...args: ReadonlyArray<string>) =>
     execFileSync("git", args, { cwd: root, encoding: "utf8", maxBuffer: 1 << 28 }).trim()

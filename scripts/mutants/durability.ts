@@ -1,4 +1,4 @@
-/** What was acknowledged is on the disk, and comes back from it. */
+/** Mutants of durability: acknowledged data is on disk, and is recovered intact. */
 import type { Row } from "./Mutant.ts"
 
 export const durability: ReadonlyArray<Row> = [
@@ -7,7 +7,7 @@ export const durability: ReadonlyArray<Row> = [
     file: "raft/messageSender.ts",
     find: "<= persisted",
     replace: ">= 0",
-    removes: "holds a message until the write it promises is durable"
+    removes: "holds a message until the write it depends on is durable"
   },
   {
     name: "told-before-it-is-written",
@@ -15,63 +15,63 @@ export const durability: ReadonlyArray<Row> = [
     find: "return Eager.map((store.now ?? store)(",
     replace: `onPersisted(write)
     return Eager.map((store.now ?? store)(`,
-    removes: "says that a write is durable when the disk has said so"
+    removes: "reports a write as durable only after storage confirms it"
   },
   {
     name: "written-again-after-a-failure",
     file: "raft/logWriter.ts",
     find: "0 || busySince !== undefined",
     replace: "0",
-    removes: "never writes again after a write has failed"
+    removes: "stops writing after a failed write"
   },
   {
     name: "write-is-not-synced",
     file: "storage/fsyncPolicy.ts",
     find: "const error = blocking()",
     replace: "const error: StorageError | undefined = undefined",
-    removes: "syncs a write before it says that it is durable"
+    removes: "fsyncs a write before reporting it as durable"
   },
   {
     name: "snapshot-is-not-synced",
     file: "storage/snapshotFile.ts",
     find: "      Effect.andThen(this.#file.sync),\n",
     replace: "",
-    removes: "syncs a snapshot before it gets its name"
+    removes: "fsyncs a snapshot before renaming it"
   },
   {
     name: "new-file-is-not-in-its-directory",
     file: "storage/segment.ts",
     find: "  yield* disk.syncDirectory(directory)\n",
     replace: "",
-    removes: "syncs the directory after a new file has its name"
+    removes: "fsyncs the directory after renaming a new segment"
   },
   {
     name: "new-file-has-its-name-at-once",
     file: "storage/segment.ts",
     find: "const tempPath = `${path}.draft`",
     replace: "const tempPath = path",
-    removes: "gives a file its name when it is whole"
+    removes: "creates a segment under a temporary name"
   },
   {
     name: "record-checksum-is-not-compared",
     file: "storage/walRecord.ts",
     find: "size && crc32(body, seed) === header.checksum",
     replace: "size",
-    removes: "compares the checksum of a record"
+    removes: "verifies the checksum of a WAL record"
   },
   {
     name: "block-checksum-is-not-compared",
     file: "storage/snapshotFile.ts",
     find: "blockChecksum(seed, blockIndex, bytes) !==",
     replace: "block.readUInt32LE(filled) !==",
-    removes: "compares the checksums of a snapshot's blocks"
+    removes: "verifies the checksums of snapshot blocks"
   },
   {
     name: "damage-is-taken-for-a-crash",
     file: "storage/logScan.ts",
     find: "  if (successor !== undefined) {\n",
     replace: "  if (successor === null) {\n",
-    removes: "refuses a log that is damaged before its end",
+    removes: "rejects a log with corruption before its tail",
     test: "packages/storage/test/Damage.test.ts"
   },
   {
@@ -79,14 +79,14 @@ export const durability: ReadonlyArray<Row> = [
     file: "storage/logScan.ts",
     find: "return completeReach === undefined ? undefined : damage(",
     replace: "return offset >= 0 ? undefined : damage(",
-    removes: "tells from the last seal that a batch was written to its end"
+    removes: "uses the last seal to distinguish a corrupt batch from a torn write"
   },
   {
     name: "torn-tail-stays",
     file: "storage/segment.ts",
     find: "  if (scanned.torn) yield* file.truncate(scanned.end)\n",
     replace: "",
-    removes: "cuts off what a crash left behind"
+    removes: "truncates a torn write"
   },
   {
     name: "what-was-read-is-not-made-durable",
@@ -95,28 +95,28 @@ export const durability: ReadonlyArray<Row> = [
   }
   yield* file.sync`,
     replace: "}",
-    removes: "makes durable what it read back"
+    removes: "makes recovered data durable"
   },
   {
     name: "foreign-log-is-opened",
     file: "storage/segment.ts",
     find: "!== expected.cluster || found.node !== expected.node",
     replace: `=== ""`,
-    removes: "refuses the log of another node"
+    removes: "rejects the log of another node"
   },
   {
     name: "directory-is-shared",
     file: "storage/lockFile.ts",
     find: "BEGIN EXCLUSIVE",
     replace: "BEGIN",
-    removes: "keeps others out of its directory"
+    removes: "locks its data directory"
   },
   {
     name: "used-after-a-failed-write",
     file: "storage/lifecycle.ts",
     find: "disable(\"an earlier write failed\")",
     replace: "undefined",
-    removes: "refuses everything after a write has failed",
+    removes: "rejects all operations after a failed write",
     test: "packages/storage/test/Disk.test.ts"
   },
   {
@@ -124,21 +124,21 @@ export const durability: ReadonlyArray<Row> = [
     file: "storage/fsyncPolicy.ts",
     find: "    if (error !== undefined) return Effect.fail(error)\n    this.#syncs",
     replace: "    this.#syncs",
-    removes: "fails a write that could not be synced"
+    removes: "fails a write if fsync fails"
   },
   {
     name: "files-go-in-any-order",
     file: "storage/segment.ts",
     find: "    yield* disk.syncDirectory(dirname(path))\n",
     replace: "",
-    removes: "makes sure that a file is gone before the next one goes"
+    removes: "makes each segment deletion durable before the next"
   },
   {
     name: "state-that-no-snapshot-holds",
     file: "raft/stripUnknownFields.ts",
     find: "this.error = this.#checks.checkState(",
     replace: "this.#checks.checkState(",
-    removes: "refuses a state that would not come back from a snapshot",
+    removes: "rejects a state that does not round-trip through a snapshot",
     test: "packages/raft/test/roundTripCheck.test.ts"
   },
   {
@@ -146,14 +146,14 @@ export const durability: ReadonlyArray<Row> = [
     file: "storage/connection.ts",
     find: "PRAGMA synchronous = FULL",
     replace: "PRAGMA synchronous = NORMAL",
-    removes: "syncs a transaction before it says that it is durable"
+    removes: "fsyncs a transaction before reporting it as durable"
   },
   {
     name: "sqlite-file-is-shared",
     file: "storage/connection.ts",
     find: "acquireLock(path, lockOf(file))",
     replace: `new DatabaseSync(":memory:")`,
-    removes: "keeps others from writing to its file",
+    removes: "locks its database file against other writers",
     test: "packages/storage/test/SqliteCrash.test.ts"
   },
   {
@@ -161,14 +161,14 @@ export const durability: ReadonlyArray<Row> = [
     file: "storage/tables.ts",
     find: "if (sum !== checksum(`entries ${first}`, bytes))",
     replace: "if (false)",
-    removes: "compares the checksum of entries"
+    removes: "verifies the checksum of entries"
   },
   {
     name: "damage-is-taken-for-the-end-of-the-journal",
     file: "storage/connection.ts",
     find: "if (corruption !== undefined) throw new FailureError",
     replace: "if (false) throw new FailureError",
-    removes: "refuses a journal that SQLite would read only in part"
+    removes: "rejects a corrupt journal that SQLite would replay only in part"
   },
   {
     name: "backup-is-not-synced",
@@ -176,14 +176,14 @@ export const durability: ReadonlyArray<Row> = [
     find: `    yield* file.sync
   }))`,
     replace: "  }))",
-    removes: "syncs a backup before it gets its name"
+    removes: "fsyncs a backup before renaming it"
   },
   {
     name: "backup-is-not-read-again",
     file: "storage/Backup.ts",
     find: "Effect.andThen(verify), ",
     replace: "",
-    removes: "reads a backup again before it gets its name",
+    removes: "verifies a backup before renaming it",
     test: "packages/storage/test/BackupAndRestore.test.ts"
   },
   {
@@ -191,7 +191,7 @@ export const durability: ReadonlyArray<Row> = [
     file: "raft/snapshotExport.ts",
     find: "if (!isExporting) return undefined",
     replace: "if (isExporting || !isExporting) return undefined",
-    removes: "keeps a snapshot as long as an operator copies it",
+    removes: "retains a snapshot while an operator downloads it",
     test: "packages/raft/test/snapshotDownload.test.ts"
   },
   {
@@ -199,21 +199,21 @@ export const durability: ReadonlyArray<Row> = [
     file: "storage/Backup.ts",
     find: "if (checksum !== description.checksum) return",
     replace: "if (checksum < 0) return",
-    removes: "compares the checksum of a backup"
+    removes: "verifies the checksum of a backup"
   },
   {
     name: "frame-checksum-is-not-compared",
     file: "transport/Frame.ts",
     find: "checksumOf(bytes, start, end) !== u32At(bytes, offset + 8)",
     replace: "end < start",
-    removes: "compares the checksum of a frame"
+    removes: "verifies the checksum of a frame"
   },
   {
     name: "record-that-is-being-written-is-damage",
     file: "storage/logScan.ts",
     find: "damage !== undefined && (yield* isWrittenSince(options, end))",
     replace: "damage === null",
-    removes: "reads a record again that an inspection has seen before its node had written it",
+    removes: "rereads a record that the node was still writing during an inspection",
     test: "packages/storage/test/Inspection.test.ts"
   }
 ]

@@ -1,4 +1,4 @@
-/** Who may lead: votes, terms and elections. */
+/** Mutants of leader election: votes, terms and leadership transfer. */
 import type { Row } from "./Mutant.ts"
 
 export const elections: ReadonlyArray<Row> = [
@@ -7,49 +7,49 @@ export const elections: ReadonlyArray<Row> = [
     file: "raft/LogPosition.ts",
     find: "term !== own.term ? candidate.term > own.term : candidate.",
     replace: "",
-    removes: "compares last terms before lengths"
+    removes: "compares last terms before log lengths"
   },
   {
     name: "vote-twice",
     file: "raft/Election.ts",
     find: "const free = ",
     replace: "const free = true || ",
-    removes: "votes only once in a term"
+    removes: "votes only once per term"
   },
   {
     name: "vote-for-any-log",
     file: "raft/Election.ts",
     find: "const granted = free && ",
     replace: "const granted = free && state.leader === undefined || free && ",
-    removes: "looks at the candidate's log"
+    removes: "votes only for a candidate whose log is up to date"
   },
   {
     name: "vote-beside-the-leader",
     file: "raft/Election.ts",
     find: "state.leader === undefined && !",
     replace: "!",
-    removes: "refuses its vote in a term whose leader it knows"
+    removes: "rejects votes in a term that has a known leader"
   },
   {
     name: "vote-is-said-before-it-is-written",
     file: "raft/Next.ts",
     find: "Math.max(after, state.durability.hardStateWrite)",
     replace: "after",
-    removes: "holds messages back until the term and the vote are on the disk"
+    removes: "holds messages until the term and vote are durable"
   },
   {
     name: "own-vote-counts-before-it-is-written",
     file: "raft/Election.ts",
     find: "const isDurable = ",
     replace: "const isDurable = true || ",
-    removes: "waits for its own vote to be on the disk"
+    removes: "counts its own vote only once it is durable"
   },
   {
     name: "vote-is-not-written",
     file: "raft/Election.ts",
     find: "voter, { hardState: true }",
     replace: "voter, {}",
-    removes: "writes down its vote"
+    removes: "persists its vote"
   },
   {
     name: "step-down-forgets-the-vote",
@@ -63,63 +63,63 @@ export const elections: ReadonlyArray<Row> = [
     file: "raft/Roles.ts",
     find: ", votedFor: undefined",
     replace: "",
-    removes: "is free to vote in a new term"
+    removes: "resets its vote in a new term"
   },
   {
     name: "older-terms-are-heard",
     file: "raft/Step.ts",
     find: "const isCurrent = ",
     replace: "const isCurrent = true || ",
-    removes: "ignores messages of older terms"
+    removes: "ignores messages from older terms"
   },
   {
     name: "candidate-disturbs-the-leader",
     file: "raft/Step.ts",
     find: "const isDisruptive = ",
     replace: "const isDisruptive = false && ",
-    removes: "ignores candidates while it hears the leader"
+    removes: "ignores candidates while it has an active leader"
   },
   {
     name: "no-check-quorum",
     file: "raft/Heartbeat.ts",
     find: "if (state.now >= quorumDeadline(state))",
     replace: "if (false)",
-    removes: "steps down when no majority was heard for an election timeout"
+    removes: "steps down after an election timeout without contact with a quorum"
   },
   {
     name: "who-may-not-vote-stands",
     file: "raft/Roles.ts",
     find: "isVoter(Log.membership(log), id)",
     replace: "find(Log.membership(log), id) !== undefined",
-    removes: "keeps learners out of elections"
+    removes: "prevents learners from starting elections"
   },
   {
     name: "stands-without-what-is-committed",
     file: "raft/Roles.ts",
     find: "lacks !== undefined || ",
     replace: "",
-    removes: "stays out of elections while it lacks what it knows to be committed"
+    removes: "starts no election while it is missing committed entries"
   },
   {
     name: "hands-over-to-any-member",
     file: "raft/Successor.ts",
     find: "\n      && FollowerStatus.obstacleOf(readiness) === undefined",
     replace: "",
-    removes: "hands over only to a member that could answer"
+    removes: "transfers leadership only to a member that is ready to serve"
   },
   {
     name: "stands-before-better-nodes",
     file: "raft/Successor.ts",
     find: "|| obstacleOf(state) === undefined",
     replace: "|| true",
-    removes: "lets others stand first while it has its log to apply"
+    removes: "delays its election while it has a backlog to apply"
   },
   {
     name: "asks-a-silent-member-for-ever",
     file: "raft/Successor.ts",
     find: "target === undefined || isOnCooldown(state, target)",
     replace: "target === undefined",
-    removes: "leaves a member in peace that has ignored its request to take over",
+    removes: "applies a cooldown to a member that ignored a transfer",
     test: "packages/raft/test/engine/successor.test.ts"
   },
   {
@@ -127,20 +127,20 @@ export const elections: ReadonlyArray<Row> = [
     file: "raft/Proposing.ts",
     find: "state.applied >= state.role.since && ",
     replace: "",
-    removes: "keeps commands until it knows what time it is in the cluster"
+    removes: "holds commands until a new leader has the current cluster time"
   },
   {
     name: "waits-for-a-successor-for-ever",
     file: "raft/Proposing.ts",
     find: "now < (transfer.waitsUntil ?? Number.POSITIVE_INFINITY) && ",
     replace: "",
-    removes: "takes commands again when its successor does not catch up"
+    removes: "accepts commands again if the transfer target does not catch up"
   },
   {
     name: "short-cut-past-the-term-rule",
     file: "raft/FastPath.ts",
     find: "isNext || term !== draft.term || from !== draft.leader",
     replace: "isNext",
-    removes: "leaves entries of another leader to the rules"
+    removes: "leaves the fast path for entries from another leader"
   }
 ]

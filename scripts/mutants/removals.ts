@@ -1,59 +1,58 @@
 /**
- * Finds in a source file the pieces that a program can do without and still run: a statement, a guard, a half of a
- * condition, a bound. A test should fail without each of them.
+ * Generates removal mutants for a source file. Each removes a statement, a guard, an operand of a condition or a bound,
+ * and should make a test fail.
  *
- * Pieces are left out that only the type checker needs, and those without which nothing works. They would cost time
- * and find nothing.
+ * Code that only the type checker needs, or without which nothing runs, is skipped: those mutants would cost time and
+ * find nothing.
  */
 import { type ESTree, Visitor } from "vite"
 import type { Module } from "../syntax.ts"
 
-/** A piece that can be removed. */
+/** One removal mutant. */
 export interface Removal {
   readonly file: string
-  /** The lines on which it begins and ends. */
+  /** The first and last line of the removed code. */
   readonly first: number
   readonly last: number
-  /** The statement or expression that takes another form without the piece. */
+  /** The enclosing statement or expression that is rewritten. */
   readonly around: ESTree.Span
   readonly isStatement: boolean
-  /** What it is without the piece. */
+  /** The source of `around` after the removal. */
   readonly without: string
-  /** What the program lacks, as the end of a sentence that begins "no test fails". */
+  /** A description that completes the sentence "no test fails …". */
   readonly what: string
 }
 
-/** The piece at `cut` within `around` becomes `replace`. */
+/** Records a removal that replaces the span `cut` within `around` with `replace`. */
 type Add = (around: ESTree.Node, cut: ESTree.Span, replace: string, what: string) => void
 type Source = (span: ESTree.Span) => string
 
-/** Functions of `Effect` that add something to their first argument, or to the effect that is piped into them. */
-const additions = new Set(
+/** `Effect` combinators that wrap their first argument or the piped effect, and can be removed. */
+const combinators = new Set(
   "ensuring tap tapError tapCause tapDefect catch catchTag catchCause catchDefect onExit onError onInterrupt retry delay"
     .concat(" timeout timeoutOption timeoutOrElse uninterruptible interruptible ignore repeat forever")
     .split(" ")
 )
 
-/** Additions without arguments of their own. */
+/** Combinators that take no other arguments. */
 const wrappers = /^(un)?interruptible|ignore|forever$/
 
-/** Methods that leave out or reorder members of a collection. */
+/** Methods that drop or reorder the elements of a collection. */
 const selections = new Set(["filter", "slice", "sort", "toSorted", "reverse", "toReversed", "trim"])
 
 /**
- * All removals of a file that no comment excuses, each before those within it. A comment `Untested: reason`, or
- * `Quicker: reason` for what only saves time, excuses its line and the next one. What runs when the file is loaded is
- * left out.
+ * Returns all removals of a file, outer ones before those nested in them. Top-level code is skipped. A comment
+ * `Untested: reason`, or `Quicker: reason` for an optimization, exempts its own line and the next one.
  */
 export const removalsOf = (module: Module): ReadonlyArray<Removal> => {
-  const excused = excusedLines(module)
+  const exempt = exemptLines(module)
   const functions = bodiesOf(module)
   const found = new Map<string, Removal>()
   const source: Source = ({ end, start }) => module.text.slice(start, end)
   const add: Add = (around, cut, replace, what) => {
     const [first, last] = [module.lineAt(cut.start), module.lineAt(cut.end)]
     const isInside = functions.some(({ end, start }) => start <= around.start && around.end <= end)
-    if (excused.has(first) || !isInside) return
+    if (exempt.has(first) || !isInside) return
     const without = source({ start: around.start, end: cut.start }) + replace +
       source({ start: cut.end, end: around.end })
     const isStatement = around.type.endsWith("Statement")
@@ -74,22 +73,22 @@ const bodiesOf = ({ program }: Module): ReadonlyArray<ESTree.Span> => {
   return bodies
 }
 
-const excusedLines = ({ comments, text }: Module): ReadonlySet<number> => {
+const exemptLines = ({ comments, text }: Module): ReadonlySet<number> => {
   const lines = text.split("\n")
   const isComment = (line: number) => lines[line - 1]?.trimStart().startsWith("//") === true
-  const excused = new Set<number>()
+  const exempt = new Set<number>()
   for (const comment of comments) {
     if (!/^\s*(Untested|Quicker): /.test(comment.text)) continue
     let { line } = comment
-    excused.add(line)
+    exempt.add(line)
     if (!isComment(line)) continue
     while (isComment(line)) line++
-    excused.add(line)
+    exempt.add(line)
   }
-  return excused
+  return exempt
 }
 
-/** A piece of the source on one line, so short that it fits into a sentence. */
+/** Abbreviates source code to one short line for messages. */
 const brief = (text: string): string => {
   const line = text.replaceAll(/\s+/g, " ")
   return `\`${line.length > 90 ? `${line.slice(0, 70)} … ${line.slice(-18)}` : line}\``
@@ -100,8 +99,8 @@ const statements = (source: Source, add: Add) => {
     for (const statement of body) {
       const isGuard = statement.type === "IfStatement" && statement.alternate === null
       const isLoop = /^(For|While)/.test(statement.type)
-      const isAct = statement.type === "ExpressionStatement" && !isFormal(source(statement))
-      if (isGuard || isLoop || isAct) add(statement, statement, "", `without ${brief(source(statement))}`)
+      const isAction = statement.type === "ExpressionStatement" && !isBoilerplate(source(statement))
+      if (isGuard || isLoop || isAction) add(statement, statement, "", `without ${brief(source(statement))}`)
     }
   }
   return {
@@ -110,26 +109,28 @@ const statements = (source: Source, add: Add) => {
   }
 }
 
-/** Directives, calls of a parent's constructor, fields that a constructor sets, and what is only logged. */
-const isFormal = (statement: string): boolean =>
+/** Matches directives, `super` calls, simple field assignments and logging. */
+const isBoilerplate = (statement: string): boolean =>
   /^(super\(|"|this\.#?\w+ = \w+$|(yield\* )?(Effect\.log|console\.))/.test(statement)
 
 const conditions = (source: Source, add: Add) => {
   const inner = new Set<ESTree.Node>()
   const decide = (test: ESTree.Node) => {
-    // The halves of a condition are removed one at a time.
+    // The operands of a logical expression are removed individually.
     if (test.type === "LogicalExpression" || needsTypes(source(test))) return
-    for (const answer of ["true", "false"]) add(test, test, answer, `when ${brief(source(test))} is always ${answer}`)
+    for (const constant of ["true", "false"]) {
+      add(test, test, constant, `when ${brief(source(test))} is always ${constant}`)
+    }
   }
   return {
     LogicalExpression: (node: ESTree.LogicalExpression) => {
       if (inner.has(node) || node.operator === "??") return
       const parts = partsOf(node, inner)
-      for (const [place, part] of parts.entries()) {
-        const [before, after] = [parts[place - 1], parts[place + 1]]
-        // `x !== undefined && x.y` does not run without its first half, and `"y" in x && x.y` is the same.
+      for (const [index, part] of parts.entries()) {
+        const [before, after] = [parts[index - 1], parts[index + 1]]
+        // Keep guards such as `x !== undefined && x.y` and `"y" in x && x.y`, which the next operand needs.
         if (after !== undefined && (needsTypes(source(part)) || isLookedUp(source(part), source(after)))) continue
-        // Parentheses belong to no part. Each part has a value that changes nothing.
+        // Substitute the neutral value instead of deleting, because operand spans exclude parentheses.
         if (before !== undefined || after !== undefined) {
           add(node, part, node.operator === "&&" ? "true" : "false", `without the condition ${brief(source(part))}`)
         }
@@ -153,11 +154,11 @@ const partsOf = (node: ESTree.LogicalExpression, inner: Set<ESTree.Node>): Reado
   return [...partsOf(left, inner), right]
 }
 
-/** Whether the type checker learns something from a condition that the code behind it relies on. */
+/** Whether a condition narrows a type that the following code relies on. */
 const needsTypes = (condition: string): boolean =>
   /([!=]== (undefined|null)$|^typeof | instanceof |_tag [!=]== )/.test(condition)
 
-/** Whether a condition only looks for a field that the next one reads. */
+/** Whether a condition only tests for a field that the next one reads. */
 const isLookedUp = (condition: string, next: string): boolean => {
   const [, field, object] = /^"(\w+)" in (\S+)$/.exec(condition) ?? []
   return field !== undefined && next.includes(`${object}.${field}`)
@@ -174,7 +175,7 @@ const expressions = (source: Source, add: Add) => ({
       add(call, call, source(first), `without the bound ${brief(source(second))}`)
       add(call, call, source(second), `without the bound ${brief(source(first))}`)
     }
-    if (source(object) === "Effect" && additions.has(name) && first !== undefined) {
+    if (source(object) === "Effect" && combinators.has(name) && first !== undefined) {
       const isWhole = args.length > 1 || wrappers.test(name)
       if (isWhole) add(call, call, source(first), `without \`Effect.${name}\` in ${brief(source(call))}`)
     }
@@ -183,12 +184,12 @@ const expressions = (source: Source, add: Add) => ({
     }
     if (name === "pipe") stages(call, source, add)
   },
-  /** What overrides a part of an object: `{ ...state, leader: undefined }`. */
+  /** Removes properties that override a spread: `{ ...state, leader: undefined }`. */
   ObjectExpression: (node: ESTree.ObjectExpression) => {
     const spread = node.properties.findIndex(({ type }) => type === "SpreadElement")
-    for (const [place, property] of node.properties.entries()) {
-      const before = node.properties[place - 1]
-      if (spread < 0 || place <= spread || before === undefined) continue
+    for (const [index, property] of node.properties.entries()) {
+      const before = node.properties[index - 1]
+      if (spread < 0 || index <= spread || before === undefined) continue
       add(node, { start: before.end, end: property.end }, "", `without ${brief(source(property))}`)
     }
   },
@@ -198,15 +199,15 @@ const expressions = (source: Source, add: Add) => ({
       node,
       { start: node.left.end, end: node.end },
       "",
-      `without \`${node.operator} 1\` behind ${brief(source(node.left))}`
+      `without \`${node.operator} 1\` after ${brief(source(node.left))}`
     )
   }
 })
 
-/** Stages of a pipe that only add something to it. */
+/** Removes combinators from a pipe. */
 const stages = (call: ESTree.CallExpression, source: Source, add: Add): void => {
   for (const stage of call.arguments) {
     const name = /^Effect\.(\w+)/.exec(source(stage))?.[1] ?? ""
-    if (additions.has(name)) add(call, stage, "(same) => same", `without ${brief(source(stage))}`)
+    if (combinators.has(name)) add(call, stage, "(same) => same", `without ${brief(source(stage))}`)
   }
 }

@@ -1,4 +1,4 @@
-/** What is committed, and what a follower takes. */
+/** Mutants of log replication, commitment and snapshots. */
 import type { Row } from "./Mutant.ts"
 
 export const replication: ReadonlyArray<Row> = [
@@ -7,98 +7,98 @@ export const replication: ReadonlyArray<Row> = [
     file: "raft/Commit.ts",
     find: "held > commit && held >= since",
     replace: "held > commit",
-    removes: "commits by counting in its own term only"
+    removes: "commits by counting replicas only for entries from its own term"
   },
   {
     name: "leader-counts-what-is-not-written",
     file: "raft/Commit.ts",
     find: "Quorum.reachedByOthers(state, durable,",
     replace: "Quorum.reachedByOthers(state, state.log.last,",
-    removes: "counts itself by what is on its disk"
+    removes: "counts itself towards a quorum only for durable entries"
   },
   {
     name: "commit-beyond-what-agrees",
     file: "raft/Commit.ts",
     find: "Math.max(state.commit, Math.min(commit, agreed))",
     replace: "Math.max(state.commit, Math.min(commit, state.log.last))",
-    removes: "believes a commit index as far as the logs agree"
+    removes: "accepts a commit index only as far as the logs match"
   },
   {
     name: "commit-falls",
     file: "raft/Commit.ts",
     find: "Math.max(state.commit, Math.min(commit, agreed))",
     replace: "Math.min(commit, agreed)",
-    removes: "keeps a commit index that is higher than what it is told"
+    removes: "never decreases its commit index"
   },
   {
     name: "append-aba",
     file: "raft/Durability.ts",
     find: "return Math.min(last, kept)",
     replace: "return last",
-    removes: "counts as durable only what no truncation on its way can take"
+    removes: "does not count entries as durable if an in-flight truncation removes them"
   },
   {
     name: "truncated-entries-stay-durable",
     file: "raft/Durability.ts",
     find: "durable: Math.min(durability.durable, write.keeps)",
     replace: "durable: durability.durable",
-    removes: "takes back what was durable when it is truncated"
+    removes: "lowers the durable index on truncation"
   },
   {
     name: "acknowledged-before-it-is-written",
     file: "raft/FollowerAppend.ts",
     find: ", Durability.writeCovering(state.durability, match)",
     replace: "",
-    removes: "acknowledges entries once they are on the disk"
+    removes: "acknowledges entries only once they are durable"
   },
   {
     name: "entries-stand-on-nothing",
     file: "raft/FollowerAppend.ts",
     find: "Log.holds(following.log, message.previous)",
     replace: "message.previous.index <= following.log.last",
-    removes: "compares the term of the entry before"
+    removes: "checks the term of the previous entry"
   },
   {
     name: "committed-entries-are-replaced",
     file: "raft/FollowerAppend.ts",
     find: "if (first <= state.commit)",
     replace: "if (false)",
-    removes: "stops when a leader contradicts what is committed"
+    removes: "stops if a leader conflicts with a committed entry"
   },
   {
     name: "truncates-where-nothing-differs",
     file: "raft/FollowerAppend.ts",
     find: "Log.divergence(following.log, boundary.index, message.last, message.runs)",
     replace: "Math.max(message.previous.index, boundary.index) + 1",
-    removes: "keeps entries that an overtaken message repeats"
+    removes: "does not truncate on a reordered message with matching entries"
   },
   {
     name: "half-is-a-majority",
     file: "raft/Quorum.ts",
     find: "if (2 * reached > voters.length) highest = value",
     replace: "if (2 * reached >= voters.length) highest = value",
-    removes: "needs more than half of an even number"
+    removes: "requires more than half of an even number of voters"
   },
   {
     name: "quorum-in-any-order",
     file: "raft/Quorum.ts",
     find: "    if (value <= highest) continue\n",
     replace: "",
-    removes: "takes the highest value that a majority has reached, in whatever order the voters stand"
+    removes: "finds the highest value that a quorum has reached, in any order of voters"
   },
   {
     name: "loss-is-taken-for-an-old-refusal",
     file: "raft/Replication.ts",
     find: "reply.accepted ? state : recordLostEntries(state, reply)",
     replace: "state",
-    removes: "notices that a follower has lost what it had acknowledged"
+    removes: "detects that a follower has lost acknowledged entries"
   },
   {
     name: "short-cut-onto-another-term",
     file: "raft/FastPath.ts",
     find: "last && previous.term === Log.lastTerm(draft.log)",
     replace: "last",
-    removes: "looks at the term of its last entry before it takes what comes right after it",
+    removes: "checks the term of its last entry before appending on the fast path",
     test: "packages/raft/test/engine/fastPath.test.ts"
   },
   {
@@ -106,34 +106,34 @@ export const replication: ReadonlyArray<Row> = [
     file: "raft/SnapshotReceiving.ts",
     find: "Log.truncateAfter(state.log, truncateAfter)",
     replace: "state.log",
-    removes: "drops the log that a snapshot takes the place of"
+    removes: "discards log entries that conflict with an installed snapshot"
   },
   {
     name: "chunk-of-another-snapshot",
     file: "raft/SnapshotReceiving.ts",
     find: "Log.isSameSnapshot(receiving.snapshot, snapshot)",
     replace: "true",
-    removes: "tells the chunks of one snapshot from those of another"
+    removes: "does not mix chunks of different snapshots"
   },
   {
     name: "snapshot-restored-before-it-is-written",
     file: "raft/SnapshotReceiving.ts",
     find: "written.write }",
     replace: "0 }",
-    removes: "restores a snapshot once it is on the disk"
+    removes: "restores a snapshot only once it is durable"
   },
   {
     name: "membership-of-a-later-index",
     file: "raft/Log.ts",
     find: "membershipAt(log, index)",
     replace: "membership(log)",
-    removes: "keeps with a snapshot the membership of its own entry"
+    removes: "stores the membership as of the snapshot's index"
   },
   {
     name: "snapshot-of-a-later-state",
     file: "raft/applier.ts",
     find: "Math.min(this.applyLimit, stop ?? this.applyLimit, this",
     replace: "Math.min(this.applyLimit, this",
-    removes: "takes a snapshot right after its entry"
+    removes: "takes a snapshot at exactly the requested index"
   }
 ]

@@ -1,10 +1,10 @@
-/** Runs test files in a copy of the project, each as often as pieces of the program are to be removed. */
+/** Runs rounds of test files in a copy of the project, with one removal per round. */
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { outerEnvironment } from "../evidence.ts"
 import { runNode } from "../runNode.ts"
 
-/** One run of a test file, with a piece removed or as the program is. */
+/** One run of a test file, with one removal or none. */
 export interface Round {
   readonly test: string
   readonly removed?: number | undefined
@@ -16,26 +16,26 @@ export interface Plan {
   readonly results: string
 }
 
-/** `repeat.ts` writes one when a round begins, and one when it has ended. */
-export type Result = { readonly place: number } | Ended & { readonly place: number }
+/** `repeat.ts` writes one result when a round starts, and one when it ends. */
+export type Result = { readonly index: number } | Ended & { readonly index: number }
 
 export interface Ended {
   readonly passed: number
   /** The first test that failed. */
   readonly failed?: string | undefined
   readonly seconds: number
-  /** The switches that the test has come to. */
+  /** The switches that the test reached. */
   readonly reached: ReadonlyArray<number>
 }
 
-/** How long Vitest may take until the first round begins, in seconds. */
-const start = 60
+/** The time allowed for Vitest to start the first round, in seconds. */
+const startupSeconds = 60
 
-const lastPlace = (results: ReadonlyArray<Result>): number => results.at(-1)?.place ?? -1
+const lastIndex = (results: ReadonlyArray<Result>): number => results.at(-1)?.index ?? -1
 
 /**
- * Runs the rounds in the copy of the project at `root`, several in one process. A round that takes longer than
- * `seconds`, or that ends the process, has failed. Then another process goes on behind it.
+ * Runs the rounds in the project copy at `root`, several per process. A round that exceeds `seconds` or exits the
+ * process counts as failed, and a new process runs the remaining rounds.
  */
 export const run = async (
   root: string,
@@ -52,18 +52,18 @@ export const run = async (
   const args = [join(root, "node_modules/vitest/vitest.mjs"), "run", script, limit, "--maxWorkers=1"]
   const env = { ...outerEnvironment(), REPEAT: path }
   const progress = () => statSync(plan.results).size
-  const end = await runNode(args, { cwd: root, env, stdio: "ignore" }, (start + seconds) * 1000, progress)
+  const end = await runNode(args, { cwd: root, env, stdio: "ignore" }, (startupSeconds + seconds) * 1000, progress)
   const results = readFileSync(plan.results, "utf8").split("\n").filter((line) => line !== "")
     .map((line): Result => JSON.parse(line))
   rmSync(folder, { recursive: true })
   const ended = results.filter((result) => "seconds" in result)
-  const next = lastPlace(results) + 1
-  if (next === 0) throw new Error(`${rounds[0]?.test} does not run`)
+  const next = lastIndex(results) + 1
+  if (next === 0) throw new Error(`${rounds[0]?.test} did not start`)
   if (ended.length < next) {
     ended.push({
-      place: next - 1,
+      index: next - 1,
       passed: 0,
-      failed: end === "late" ? "no end" : "the process ended",
+      failed: end === "timeout" ? "timed out" : "the process exited",
       seconds,
       reached: []
     })

@@ -1,9 +1,9 @@
 /**
- * Looks for pieces of the program without which no test fails.
+ * Searches for removal mutants that survive the tests.
  *
- * A copy of the project gets a switch for each piece. First the tests run with all pieces, to find out which of them
- * come to which switches. Then each test file runs once for each piece that it comes to, until a test fails. The tests
- * near to a source have the first turn, and quick ones come before slow ones.
+ * A copy of the project gets a runtime switch for each removal. The tests first run unmutated, to record which switches
+ * each one reaches. Then each test file runs once per removal that it reaches, until a test fails. The tests closest to
+ * a source file run first, and fast ones before slow ones.
  */
 import { copyFileSync, readFileSync, writeFileSync } from "node:fs"
 import { availableParallelism } from "node:os"
@@ -16,47 +16,47 @@ import { type Removal, removalsOf } from "./removals.ts"
 import { type Ended, type Round, run } from "./rounds.ts"
 import { type Numbered, withSwitches } from "./switches.ts"
 
-/** How long a test file may take with all pieces, in seconds. */
-const longest = 30
+/** The timeout for an unmutated test file, in seconds. */
+const baselineTimeout = 30
 
-/** The test files that run for one piece take no more seconds than this together. */
-const patience = 10
+/** The total test time allowed per removal, in seconds. */
+const secondsPerMutant = 10
 
-/** So many rounds share a process. */
-const roundsOfProcess = 40
+/** The number of rounds that share a process. */
+const roundsPerProcess = 40
 
-/** Layers of tests that take long, or start processes, in which no piece is removed. */
+/** Test layers that are skipped: they are slow, or start child processes, where switches have no effect. */
 const slowLayers = ["crashes", "walks", "model", "wholenode", "simulation", "processes"]
 
-/** A piece, and what the tests have said about it. */
-interface Piece extends Numbered {
-  isNoticed: boolean
-  /** Whether the time was over before all its tests were asked. */
-  isLeft: boolean
+/** A removal and its test results. */
+interface Candidate extends Numbered {
+  isKilled: boolean
+  /** Whether time ran out before all of its tests had run. */
+  isUnfinished: boolean
   isReached: boolean
-  /** The seconds that test files took which did not notice it. */
+  /** The seconds spent on test files that did not kill it. */
   spent: number
 }
 
-/** A test file that passes with all pieces. */
+/** A test file that passes unmutated. */
 interface Test extends Ended {
   readonly test: string
 }
 
-/** Whether a test fails without a piece. */
-interface Question {
-  readonly piece: Piece
+/** A test file to run against a removal. */
+interface Job {
+  readonly candidate: Candidate
   readonly test: Test
 }
 
-/** The tests near to a source, or all other quick ones. */
+/** The tests closest to a source file, or all other fast ones. */
 const testsOf = (root: string, file: string, isNear: boolean): ReadonlyArray<string> =>
   Evidence.layers
     .filter(({ areas, name }) => areas.includes(areaOf(file)) && !slowLayers.includes(name))
     .filter((layer) => isNear === (layer.isNear === true))
     .flatMap((layer) => Evidence.filesOf(root, layer, { file }))
 
-/** Takes tasks from the list in as many places as there are processors. */
+/** Runs the tasks with one worker per CPU. */
 const inParallel = async <A>(tasks: Iterable<A>, work: (task: A) => Promise<void>): Promise<void> => {
   const left = tasks[Symbol.iterator]()
   const worker = async () => {
@@ -67,140 +67,142 @@ const inParallel = async <A>(tasks: Iterable<A>, work: (task: A) => Promise<void
 
 class Search {
   private readonly root: string
-  private readonly pieces: ReadonlyArray<Piece>
+  private readonly candidates: ReadonlyArray<Candidate>
   private readonly end: number
-  private readonly tell: (sentence: string) => void
+  private readonly onProgress: (message: string) => void
 
-  constructor(root: string, pieces: ReadonlyArray<Piece>, end: number, tell: (sentence: string) => void) {
+  constructor(root: string, candidates: ReadonlyArray<Candidate>, end: number, onProgress: (message: string) => void) {
     this.root = root
-    this.pieces = pieces
+    this.candidates = candidates
     this.end = end
-    this.tell = tell
+    this.onProgress = onProgress
   }
 
-  get isOver(): boolean {
+  get isPastDeadline(): boolean {
     return performance.now() >= this.end
   }
 
-  /** Asks the tests of each source that `testsFor` names. */
-  async ask(testsFor: (file: string) => ReadonlyArray<string>): Promise<void> {
-    if (this.isOver) return leave(this.pieces)
-    const open = new Set(this.pieces.filter(({ isNoticed }) => !isNoticed).map(({ file }) => file))
+  /** Runs the tests that `testsFor` returns for each source file against its remaining removals. */
+  async runTests(testsFor: (file: string) => ReadonlyArray<string>): Promise<void> {
+    if (this.isPastDeadline) return markUnfinished(this.candidates)
+    const open = new Set(this.candidates.filter(({ isKilled }) => !isKilled).map(({ file }) => file))
     const tests = new Map([...open].map((file) => [file, new Set(testsFor(file))]))
-    const sound = await this.withAllPieces([...new Set([...tests.values()].flatMap((names) => [...names]))])
-    const left = this.pieces.filter(({ isNoticed }) => !isNoticed).length
-    this.tell(`${left} of ${this.pieces.length} pieces are left. ${sound.length} test files look for them`)
-    const questions = sound.flatMap((test) => {
+    const passing = await this.runBaseline([...new Set([...tests.values()].flatMap((names) => [...names]))])
+    const left = this.candidates.filter(({ isKilled }) => !isKilled).length
+    this.onProgress(`${left} of ${this.candidates.length} mutants remain. Running ${passing.length} test files`)
+    const jobs = passing.flatMap((test) => {
       const reached = new Set(test.reached)
-      const asked = this.pieces.filter(({ file, number }) => reached.has(number) && tests.get(file)?.has(test.test))
-      return asked.map((piece) => ({ piece, test }))
+      const covered = this.candidates.filter(({ file, number }) =>
+        reached.has(number) && tests.get(file)?.has(test.test)
+      )
+      return covered.map((candidate) => ({ candidate, test }))
     })
-    await inParallel(chunksOf(questions, roundsOfProcess), (chunk) => this.answer(chunk))
+    await inParallel(chunksOf(jobs, roundsPerProcess), (chunk) => this.runJobs(chunk))
   }
 
-  /** Runs tests as they are. Returns those that pass, from quick to slow. */
-  private async withAllPieces(tests: ReadonlyArray<string>): Promise<ReadonlyArray<Test>> {
-    const sound: Array<Test> = []
-    await inParallel(chunksOf(tests, roundsOfProcess), async (chunk) => {
-      const ended = await run(this.root, chunk.map((test) => ({ test: join(this.root, test) })), longest)
-      for (const [place, test] of chunk.entries()) {
-        const result = ended[place]
-        if (result !== undefined && result.failed === undefined && result.passed > 0) sound.push({ ...result, test })
+  /** Runs tests unmutated. Returns those that pass, fastest first. */
+  private async runBaseline(tests: ReadonlyArray<string>): Promise<ReadonlyArray<Test>> {
+    const passing: Array<Test> = []
+    await inParallel(chunksOf(tests, roundsPerProcess), async (chunk) => {
+      const ended = await run(this.root, chunk.map((test) => ({ test: join(this.root, test) })), baselineTimeout)
+      for (const [index, test] of chunk.entries()) {
+        const result = ended[index]
+        if (result !== undefined && result.failed === undefined && result.passed > 0) passing.push({ ...result, test })
       }
     })
-    return sound.toSorted((left, right) => left.seconds - right.seconds)
+    return passing.toSorted((left, right) => left.seconds - right.seconds)
   }
 
-  /** Runs each test without its piece. */
-  private async answer(questions: ReadonlyArray<Question>): Promise<void> {
-    const open = questions.filter(({ piece }) => !piece.isNoticed && piece.spent < patience)
+  /** Runs each test with its removal enabled. */
+  private async runJobs(jobs: ReadonlyArray<Job>): Promise<void> {
+    const open = jobs.filter(({ candidate }) => !candidate.isKilled && candidate.spent < secondsPerMutant)
     const last = open.at(-1)
     if (last === undefined) return
-    if (this.isOver) return leave(open.map(({ piece }) => piece))
+    if (this.isPastDeadline) return markUnfinished(open.map(({ candidate }) => candidate))
     const roundOf = (test: Test, removed?: number): Round => ({ test: join(this.root, test.test), removed })
-    const rounds = [...open.map(({ piece, test }) => roundOf(test, piece.number)), roundOf(last.test)]
+    const rounds = [...open.map(({ candidate, test }) => roundOf(test, candidate.number)), roundOf(last.test)]
     const seconds = Math.max(...open.map(({ test }) => test.seconds))
     const ended = await run(this.root, rounds, Math.ceil(10 + 5 * seconds))
-    // What ran without a piece may have spoilt the process for the rounds behind it.
+    // If the final unmutated round fails, a mutant has corrupted the process's state, so bisect.
     if (ended.at(-1)?.failed !== undefined && open.length > 1) {
-      await this.answer(open.slice(0, open.length >> 1))
-      return this.answer(open.slice(open.length >> 1))
+      await this.runJobs(open.slice(0, open.length >> 1))
+      return this.runJobs(open.slice(open.length >> 1))
     }
-    for (const [place, { piece, test }] of open.entries()) {
-      const result = ended[place]
-      piece.isNoticed ||= result !== undefined && (result.failed !== undefined || result.passed < test.passed)
-      piece.isReached = true
-      piece.spent += test.seconds
+    for (const [index, { candidate, test }] of open.entries()) {
+      const result = ended[index]
+      candidate.isKilled ||= result !== undefined && (result.failed !== undefined || result.passed < test.passed)
+      candidate.isReached = true
+      candidate.spent += test.seconds
     }
   }
 }
 
 const chunksOf = <A>(all: ReadonlyArray<A>, size: number): ReadonlyArray<ReadonlyArray<A>> =>
-  Array.from({ length: Math.ceil(all.length / size) }, (_, place) => all.slice(place * size, (place + 1) * size))
+  Array.from({ length: Math.ceil(all.length / size) }, (_, index) => all.slice(index * size, (index + 1) * size))
 
-const leave = (pieces: ReadonlyArray<Piece>): void => {
-  for (const piece of pieces) piece.isLeft = true
+const markUnfinished = (candidates: ReadonlyArray<Candidate>): void => {
+  for (const candidate of candidates) candidate.isUnfinished = true
 }
 
-const contains = (outer: Piece, inner: Piece): boolean =>
+const contains = (outer: Candidate, inner: Candidate): boolean =>
   outer !== inner && outer.file === inner.file && outer.isStatement
   && outer.around.start <= inner.around.start && inner.around.end <= outer.around.end
 
-const sentenceOf = ({ file, first, isReached, what }: Piece): string =>
+const messageOf = ({ file, first, isReached, what }: Candidate): string =>
   isReached
     ? `${file}:${first}: no test fails ${what}`
-    : `${file}:${first}: no quick test comes here, and fails ${what}`
+    : `${file}:${first}: not covered by fast tests, so none fails ${what}`
 
-/** What came of the pieces of some files. */
+/** The results of a search. */
 export interface Outcome {
-  readonly noticed: number
-  /** Pieces about which not all tests were asked, because the time was over. */
-  readonly unasked: number
-  /** A sentence for each piece that no test has noticed. */
+  readonly killed: number
+  /** The number of mutants whose tests did not all run before time ran out. */
+  readonly untested: number
+  /** One message per surviving mutant. */
   readonly survivors: ReadonlyArray<string>
 }
 
 export interface Options {
   readonly isWanted: (removal: Removal) => boolean
-  /** Begins no further tests after so many minutes. */
+  /** No further tests start after this many minutes. */
   readonly minutes: number
-  /** Gets sentences about the progress. */
-  readonly tell: (sentence: string) => void
+  /** Receives progress messages. */
+  readonly onProgress: (message: string) => void
 }
 
 /** Searches the given sources at `root`. */
 export const search = async (
   root: string,
   files: ReadonlyArray<string>,
-  { isWanted, minutes, tell }: Options
+  { isWanted, minutes, onProgress }: Options
 ): Promise<Outcome> => {
   const copy = Scratch.make(root)
   copyFileSync(join(copy, "scripts/mutants/repeat.ts"), join(copy, "scripts/mutants/repeat.test.ts"))
-  const pieces: Array<Piece> = []
+  const candidates: Array<Candidate> = []
   for (const file of files) {
     const module = parse(file, readFileSync(join(root, file), "utf8"))
     const own = removalsOf(module).filter(isWanted)
-      .map((removal, place) => ({
+      .map((removal, index) => ({
         ...removal,
-        number: pieces.length + place,
-        isNoticed: false,
-        isLeft: false,
+        number: candidates.length + index,
+        isKilled: false,
+        isUnfinished: false,
         isReached: false,
         spent: 0
       }))
-    pieces.push(...own)
+    candidates.push(...own)
     writeFileSync(join(copy, file), withSwitches(module, own))
   }
-  const asked = new Search(copy, pieces, performance.now() + minutes * 60_000, tell)
-  await asked.ask((file) => testsOf(root, file, true))
-  await asked.ask((file) => testsOf(root, file, false))
-  const open = pieces.filter(({ isNoticed }) => !isNoticed)
-  const survivors = open.filter(({ isLeft }) => !isLeft)
-  // Without a whole statement its parts are gone as well.
-  const outermost = survivors.filter((piece) => !survivors.some((other) => contains(other, piece)))
+  const searcher = new Search(copy, candidates, performance.now() + minutes * 60_000, onProgress)
+  await searcher.runTests((file) => testsOf(root, file, true))
+  await searcher.runTests((file) => testsOf(root, file, false))
+  const open = candidates.filter(({ isKilled }) => !isKilled)
+  const survivors = open.filter(({ isUnfinished }) => !isUnfinished)
+  // Omit survivors that are nested in a surviving statement.
+  const outermost = survivors.filter((candidate) => !survivors.some((other) => contains(other, candidate)))
   return {
-    noticed: pieces.length - open.length,
-    unasked: open.length - survivors.length,
-    survivors: outermost.map(sentenceOf)
+    killed: candidates.length - open.length,
+    untested: open.length - survivors.length,
+    survivors: outermost.map(messageOf)
   }
 }

@@ -1,4 +1,4 @@
-/** What a SQL database on every node promises. */
+/** Mutants of the replicated SQL database. */
 import type { Row } from "./Mutant.ts"
 
 export const sql: ReadonlyArray<Row> = [
@@ -7,7 +7,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/executor.ts",
     find: "return isUnchanged || digest(outcome) === step.resultDigest",
     replace: "return isUnchanged || step.resultDigest !== undefined",
-    removes: "compares what a transaction saw with what it would see at its place in the log",
+    removes: "validates a transaction's reads at its position in the log",
     test: "packages/sql/test/engines.test.ts"
   },
   {
@@ -15,7 +15,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/executor.ts",
     find: "if (this.#isTransaction && !this.#connection.hasChangedPlans) continue",
     replace: "if (!this.#connection.hasChangedPlans) continue",
-    removes: "applies the other commands of a batch again after one of them has rolled back all of it",
+    removes: "reapplies the other commands of a batch after one command rolls back the whole batch",
     test: "packages/sql/test/engines.test.ts"
   },
   {
@@ -23,7 +23,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/executor.ts",
     find: "this.#defersWork || all",
     replace: "all",
-    removes: "ends the transaction of SQLite after each command if a foreign key is checked only then",
+    removes: "commits the SQLite transaction after each command if foreign keys are deferred",
     test: "packages/sql/test/engines.test.ts"
   },
   {
@@ -31,7 +31,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/openTransaction.ts",
     find: "one.sql === other.sql && ",
     replace: "",
-    removes: "compares a command with what was tried, also if a program outside sends one seed twice",
+    removes: "compares a command with its optimistic execution, even if a remote client reuses a seed",
     test: "packages/sql/test/engine.test.ts"
   },
   {
@@ -39,7 +39,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/speculativeExecution.ts",
     find: "&& speculation.base === this.#after",
     replace: "",
-    removes: "waits for the answer of the log if another command came first",
+    removes: "discards a speculative result if another command was committed first",
     test: "packages/sql/test/localBackend.test.ts"
   },
   {
@@ -47,7 +47,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/speculativeExecution.ts",
     find: "pending.after === this.#indexes[offset - 1]",
     replace: "pending.after !== undefined",
-    removes: "waits for the answer of the log if another command stands between those of a group",
+    removes: "discards a speculative result if another command was committed inside the batch",
     test: "packages/sql/test/localBackend.test.ts"
   },
   {
@@ -55,7 +55,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/executor.ts",
     find: "commands.every(isNext)",
     replace: "commands.some(isNext)",
-    removes: "commits what was rehearsed only if the log has all of these commands next",
+    removes: "commits a speculative batch only if all of its commands are next in the log",
     test: "packages/sql/test/engine.test.ts"
   },
   {
@@ -63,7 +63,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/openReplica.ts",
     find: "Effect.andThen(pipeline.drained, pool.read(request))",
     replace: "pool.read(request)",
-    removes: "lets a query see the commands that the thread of the database still has to carry out",
+    removes: "makes a query wait for the commands queued in the database thread",
     test: "packages/sql/test/file.test.ts"
   },
   {
@@ -79,7 +79,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/sqliteConnection.ts",
     find: "isSchema && dependsOnTime(sql)",
     replace: "false",
-    removes: "refuses an index that depends on the time of a statement",
+    removes: "rejects an index that depends on the time of a statement",
     test: "packages/sql/test/commands.test.ts"
   },
   {
@@ -87,7 +87,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/sqliteConnection.ts",
     find: "this.database.exec(\"PRAGMA writable_schema = RESET\")",
     replace: "",
-    removes: "plans by what the database contains, as a node does that has just started",
+    removes: "plans queries from the current database contents, as a restarted node would",
     test: "packages/sql/test/engines.test.ts"
   },
   {
@@ -95,7 +95,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/failover.ts",
     find: "head.error._tag === \"NotLeader\" || !isCommand ? 0 : undefined",
     replace: "0",
-    removes: "leaves it to the program to repeat a write that may have happened",
+    removes: "does not retry a write that may have happened",
     test: "packages/sql/test/oneFault.test.ts"
   },
   {
@@ -103,7 +103,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/readConnections.ts",
     find: "if (number > stream.number) {",
     replace: "{",
-    removes: "gives the same rows again to a program that has not got them",
+    removes: "resends rows whose response was lost",
     test: "packages/sql/test/readerPool.test.ts"
   },
   {
@@ -111,7 +111,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/route.ts",
     find: "request.headers[\"origin\"] !== undefined",
     replace: "false",
-    removes: "refuses the pages of browsers",
+    removes: "rejects requests from browsers",
     test: "packages/sql/test/outside.test.ts"
   },
   {
@@ -119,7 +119,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/discardDiverged.ts",
     find: "return differing.includes(id) && ",
     replace: "return ",
-    removes: "keeps its database if another member is the one that differs",
+    removes: "keeps its database if another member has diverged",
     test: "packages/sql/test/discardDiverged.test.ts"
   },
   {
@@ -127,7 +127,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/index.ts",
     find: "if (hadContent) yield* Effect.forkScoped(StartupSample.request(raft))",
     replace: "",
-    removes: "has its database compared after a start, also if nobody writes",
+    removes: "checks its database for divergence after a restart, even without writes",
     test: "packages/sql/test/different.test.ts"
   },
   {
@@ -135,7 +135,7 @@ export const sql: ReadonlyArray<Row> = [
     file: "sql/speculativeExecution.ts",
     find: " && first.isFinal",
     replace: "",
-    removes: "waits for the database if SQLite checks foreign keys at the end of a transaction",
+    removes: "does not return a speculative result before deferred foreign keys are checked",
     test: "packages/sql/test/localBackend.test.ts"
   }
 ]

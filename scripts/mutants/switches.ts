@@ -1,4 +1,4 @@
-/** Puts all removals of a file into its source at once. A switch chooses the one that is in force. */
+/** Compiles all removals of a file into one source, with runtime switches that select the active one. */
 import type { Module } from "../syntax.ts"
 import type { Removal } from "./removals.ts"
 
@@ -7,11 +7,11 @@ export interface Numbered extends Removal {
   readonly number: number
 }
 
-/** What the switches ask. Without it, as in another process, nothing is removed. */
+/** The global state of the switches. If it is absent, as in a child process, no removal is active. */
 export interface Switches {
-  /** The number of the removal that is in force. */
+  /** The number of the active removal. */
   removed: number | undefined
-  /** The numbers of the switches that the program has come to. */
+  /** The numbers of the switches that execution has reached. */
   readonly reached: Set<number>
 }
 
@@ -24,10 +24,10 @@ function isRemoved(number) {
 }
 `
 
-/** The source with a switch for each removal. `removals` has each of them before those within it. */
+/** Returns the source with a switch for each removal. `removals` must list outer ones before those nested in them. */
 export const withSwitches = ({ text }: Module, removals: ReadonlyArray<Numbered>): string => {
   const left = [...removals]
-  /** The source from `start` to `end`. What is switched off in it stands there as it was. */
+  /** Renders the source from `start` to `end`. The mutated branch of a switch has no nested switches. */
   const render = (start: number, end: number): string => {
     let [rendered, at] = ["", start]
     for (let next = left[0]; next !== undefined && next.around.end <= end; next = left[0]) {

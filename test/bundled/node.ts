@@ -1,4 +1,4 @@
-/** A program with a node, to be bundled. */
+/** A single-node application that `browser.test.ts` bundles. */
 import { Effect, Layer, Schema } from "effect"
 import { MemoryNetwork, MemoryStorage, Replicated } from "effect-raft"
 
@@ -16,6 +16,6 @@ const node = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", addres
   Layer.provide(MemoryNetwork.layer())
 )
 
-/** Starts the node and changes the state once. */
+/** Starts the node and runs one command. */
 export const run = (): Promise<number> =>
   Effect.runPromise(Effect.provide(Effect.flatMap(Counter, (counter) => counter.Add({ by: 3 })), node))

@@ -1,21 +1,21 @@
-/** The names that a package exports, read from its declaration files. */
+/** Reads the names that a package exports from its declaration files. */
 import { globSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { type ESTree, parseSync } from "vite"
 
-/** One exported name. A class is a value and a type. */
+/** One exported name. A class is both a value and a type. */
 export interface Exported {
-  /** With its namespaces, such as `Engine.step`. */
+  /** The qualified name, such as `Engine.step`. */
   readonly name: string
   readonly isValue: boolean
   readonly isType: boolean
-  /** The parameters of a generic type, unless each has a default. */
+  /** The type parameters. Empty if all of them have defaults. */
   readonly parameters: ReadonlyArray<Parameter>
 }
 
 export interface Parameter {
   readonly name: string
-  /** What follows `extends`. */
+  /** The type after `extends`. */
   readonly constraint: string | undefined
 }
 
@@ -24,7 +24,7 @@ interface Manifest {
   readonly exports: Readonly<Record<string, string | null>>
 }
 
-/** The public modules of the package in `directory`: the names for `import`, and their declaration files. */
+/** Maps the import specifier of each public module of the package in `directory` to its declaration file. */
 export const modulesOf = (directory: string): ReadonlyMap<string, string> => {
   const { exports, name }: Manifest = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"))
   const hidden = Object.keys(exports).filter((path) => exports[path] === null)
@@ -72,7 +72,7 @@ const declared = (declaration: ESTree.Declaration, text: string): ReadonlyArray<
   }]
 }
 
-/** Everything that a declaration file exports, including exports from other files. */
+/** All exports of a declaration file, including re-exports. */
 export const exportsOf = (file: string): ReadonlyArray<Exported> => {
   const text = readFileSync(file, "utf8")
   const from = ({ value }: ESTree.StringLiteral) => exportsOf(join(dirname(file), value.replace(/\.ts$/, ".d.ts")))

@@ -1,12 +1,12 @@
-/** Draws schemas of states, and values that fit them more or less. */
+/** Generates random state schemas, and values that mostly conform to them. */
 import { HashMap, Option, Schema, type SchemaAST } from "effect"
 
 type Any = Schema.Codec<unknown, unknown>
 
-/** Draws a number below `bound`. */
+/** Returns a random integer below `bound`. */
 export type Random = (bound: number) => number
 
-/** Returns a random number generator that follows from a seed. */
+/** Creates a seeded random number generator. */
 export const randomOf = (seed: number): Random => {
   let state = seed
   return (bound) => {
@@ -63,8 +63,8 @@ export const schemaOf = (random: Random, depth = 3): Any => {
   return pick(kinds, random)()
 }
 
-/** Some of them fit few schemas, and some fit none. */
-const odd = [
+/** Edge-case values that conform to few schemas or to none. */
+const edgeCases = [
   "a",
   "b",
   "",
@@ -86,18 +86,18 @@ const odd = [
   Symbol.for("x")
 ]
 
-const several = (random: Random, most: number) => Array.from({ length: random(most) }, (_, place) => place)
+const several = (random: Random, max: number) => Array.from({ length: random(max) }, (_, index) => index)
 
 export const valueOf = (ast: SchemaAST.AST, random: Random, depth = 0): unknown => {
-  if (random(12) === 0 || depth > 6) return pick(odd, random)
+  if (random(12) === 0 || depth > 6) return pick(edgeCases, random)
   const part = (type: SchemaAST.AST) => valueOf(type, random, depth + 1)
   switch (ast._tag) {
     case "Objects": {
       const fields = ast.propertySignatures.filter(() => random(8) > 0).map(({ name, type }) => [name, part(type)])
       const others = ast.indexSignatures.flatMap(({ type }) =>
-        several(random, 3).map((place) => [`k${place}`, part(type)])
+        several(random, 3).map((index) => [`k${index}`, part(type)])
       )
-      return Object.fromEntries([...fields, ...others, ...random(10) === 0 ? [["more", pick(odd, random)]] : []])
+      return Object.fromEntries([...fields, ...others, ...random(10) === 0 ? [["more", pick(edgeCases, random)]] : []])
     }
     case "Arrays":
       return [
@@ -112,15 +112,15 @@ export const valueOf = (ast: SchemaAST.AST, random: Random, depth = 0): unknown 
       const [first, second] = ast.typeParameters
       const id = (ast.annotations?.["representation"] as { readonly id?: string } | undefined)?.id
       if (id === "effect/schema/HashMap" && second !== undefined) {
-        return HashMap.make(...several(random, 3).map((place) => [`k${place}`, part(second)] as const))
+        return HashMap.make(...several(random, 3).map((index) => [`k${index}`, part(second)] as const))
       }
       if (id === "effect/schema/Option" && first !== undefined) {
         return random(3) === 0 ? Option.none() : Option.some(part(first))
       }
-      return pick(odd, random)
+      return pick(edgeCases, random)
     }
     case "Literal":
-      return random(5) === 0 ? pick(odd, random) : ast.literal
+      return random(5) === 0 ? pick(edgeCases, random) : ast.literal
     case "String":
       return pick(["a", "b", "NaN", "x"], random)
     case "Number":
@@ -134,6 +134,6 @@ export const valueOf = (ast: SchemaAST.AST, random: Random, depth = 0): unknown 
     case "BigInt":
       return 1n
     default:
-      return pick(odd, random)
+      return pick(edgeCases, random)
   }
 }

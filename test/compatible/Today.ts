@@ -1,9 +1,9 @@
-/** Installs today's packages as users have them. */
+/** Installs the current packages as they would be published. */
 import { folders } from "../../scripts/packages.ts"
 import { install } from "../released/Packages.ts"
 import { root, tsc } from "../released/Release.ts"
 
-/** The options of a strict project. */
+/** The compiler options of a strict project. */
 export const compilerOptions = {
   strict: true,
   exactOptionalPropertyTypes: true,
@@ -17,8 +17,8 @@ export const compilerOptions = {
   pretty: false
 }
 
-/** Builds the packages whose sources have changed, and installs them in a folder. */
-export const installToday = (directory: string): void => {
+/** Builds the packages incrementally and installs them in `directory`. */
+export const installCurrent = (directory: string): void => {
   tsc(["-b", ...folders.map((folder) => `packages/${folder}`)], root)
   install(root, directory)
 }

@@ -1,4 +1,4 @@
-/** A new state is tested only where it has changed. The verdict is that on the whole state. */
+/** Tests that the incremental state check, which inspects only what changed, agrees with a check of the whole state. */
 import { assert, it } from "@effect/vitest"
 import { HashMap, Option, type SchemaAST } from "effect"
 import { inspect } from "node:util"
@@ -10,7 +10,7 @@ import { type Random, randomOf, schemaOf, valueOf } from "./RandomStates.ts"
 const isObject = (value: unknown): value is object =>
   typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
 
-/** Returns a copy in which one part is another one, or the last member is missing. All else is the same. */
+/** Returns a copy with one part replaced, added or removed. Everything else is shared with the original. */
 const changed = (ast: SchemaAST.AST, value: unknown, random: Random): unknown => {
   const other = (type: SchemaAST.AST | undefined, part: unknown) =>
     type === undefined ? part : random(2) === 0 ? valueOf(type, random) : changed(type, part, random)
@@ -20,11 +20,11 @@ const changed = (ast: SchemaAST.AST, value: unknown, random: Random): unknown =>
     return { ...value, [name]: other(type, Reflect.get(value, name)) }
   }
   if (ast._tag === "Arrays" && Array.isArray(value)) {
-    const place = random(value.length + 1)
+    const index = random(value.length + 1)
     return value.toSpliced(
-      place,
+      index,
       random(2),
-      ...random(4) === 0 ? [] : [other(ast.elements[place] ?? ast.rest[0], value[place])]
+      ...random(4) === 0 ? [] : [other(ast.elements[index] ?? ast.rest[0], value[index])]
     )
   }
   const [first, second] = ast._tag === "Declaration" ? ast.typeParameters : []
@@ -34,33 +34,36 @@ const changed = (ast: SchemaAST.AST, value: unknown, random: Random): unknown =>
 }
 
 const verdict = (check: Check, before: unknown, after: unknown) => {
-  const said = new Set<string>()
-  const fault = check(before, after, (why) => said.add(why))
-  return { fault, said: [...said].sort() }
+  const warnings = new Set<string>()
+  const error = check(before, after, (why) => warnings.add(why))
+  return { error, warnings: [...warnings].sort() }
 }
 
-it.each(Seeds.several(1, 20))("a change is judged as the whole state would be, seed %i", (seed) => {
-  const random = randomOf(seed)
-  const counts = { kept: 0, refused: 0 }
-  for (let round = 0; round < 100; round++) {
-    const { ast } = schemaOf(random)
-    const check = make(ast)
-    let before = valueOf(ast, random)
-    for (let step = 0; step < 20; step++) {
-      const whole = verdict(check, noState, before)
-      if (whole.fault !== undefined || whole.said.length > 0) {
-        before = valueOf(ast, random)
-        continue
+it.each(Seeds.several(1, 20))(
+  "checking a change gives the same result as checking the whole state, seed %i",
+  (seed) => {
+    const random = randomOf(seed)
+    const counts = { accepted: 0, rejected: 0 }
+    for (let round = 0; round < 100; round++) {
+      const { ast } = schemaOf(random)
+      const check = make(ast)
+      let before = valueOf(ast, random)
+      for (let step = 0; step < 20; step++) {
+        const whole = verdict(check, noState, before)
+        if (whole.error !== undefined || whole.warnings.length > 0) {
+          before = valueOf(ast, random)
+          continue
+        }
+        const after = changed(ast, before, random)
+        // Like released versions, the check treats a field that is undefined as previously absent.
+        if (inspect([before, after], { depth: 12 }).includes("undefined")) break
+        const found = verdict(check, before, after)
+        assert.deepStrictEqual(found, verdict(check, noState, after), `round ${round}: ${inspect([before, after])}`)
+        if (found.error === undefined && before !== after) counts.accepted++
+        else if (found.error !== undefined) counts.rejected++
+        before = after
       }
-      const after = changed(ast, before, random)
-      // A field that is undefined counts as one that was not there before. The releases judge it so.
-      if (inspect([before, after], { depth: 12 }).includes("undefined")) break
-      const found = verdict(check, before, after)
-      assert.deepStrictEqual(found, verdict(check, noState, after), `round ${round}: ${inspect([before, after])}`)
-      if (found.fault === undefined && before !== after) counts.kept++
-      else if (found.fault !== undefined) counts.refused++
-      before = after
     }
+    assert.isAbove(Math.min(counts.accepted, counts.rejected), 60, JSON.stringify(counts))
   }
-  assert.isAbove(Math.min(counts.kept, counts.refused), 60, JSON.stringify(counts))
-})
+)

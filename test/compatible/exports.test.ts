@@ -1,16 +1,16 @@
-/** Programs that were written against a release find all that they import, with types that fit. */
+/** Tests that every export of each released version still exists with a compatible type. */
 import { assert, describe, it } from "@effect/vitest"
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { releases, results, unpack } from "../released/Release.ts"
 import { compare } from "./Surface.ts"
-import { installToday } from "./Today.ts"
+import { installCurrent } from "./Today.ts"
 
-/** New values of a field. Older programs must cope with them. */
+/** New members of literal unions, which older applications must tolerate. */
 const added = [
-  // Why a node was refused. Older programs show the sentence that comes with it.
+  // A new reason for rejecting a peer. Older applications display the accompanying message.
   "\"Origin\"",
-  // A new setting.
+  // New settings.
   "\"maxLogFormat\"",
   "\"quietHeartbeatInterval\"",
   "\"shutdownTimeout\"",
@@ -18,30 +18,30 @@ const added = [
   "\"maxClients\""
 ]
 
-/** Differences that are allowed, and why. */
+/** Allowed differences, each with its reason. */
 const accepted = [
-  // Only `Replicated.Service` makes such a class. Its functions get more arguments than before, and may return more.
-  /Replicated(?::|\.)? ?ServiceClass cannot be made as before\. Type 'Functions<D>'/,
-  // Only the package makes the services behind the stores, which get more commands. Programs pass them on to a node.
-  /@effect-raft\/stores: [Ss]ervices cannot be (?:made|used) as before\. Type 'Client<.*is missing/,
-  // Programs make the options of clients, and do not read them.
+  // Only `Replicated.Service` creates these classes. Their functions have gained arguments, and may return more.
+  /Replicated(?::|\.)? ?ServiceClass cannot be constructed as before\. Type 'Functions<D>'/,
+  // Only the package creates the stores' services, which have gained commands. Applications just pass them to a node.
+  /@effect-raft\/stores: [Ss]ervices cannot be (?:constructed|used) as before\. Type 'Client<.*is missing/,
+  // Applications construct client options, and do not read them.
   /HttpClientOptions cannot be read as before/,
-  // They list all settings, of which there may be more.
+  // These list all settings, so they grow with new ones.
   /(?:ConfigError|TcpOptionsError|limits) cannot be used as before\. Target requires/,
-  // A new flag. Programs run this command, and do not call it with flags of their own.
+  // A new flag. Applications run this command, and do not construct its flags.
   /LastResort(?:\.|: )command cannot be used as before\. Property 'dryRun' is missing/,
-  // It lists all commands for a running cluster, of which there may be more.
+  // This lists all commands for a running cluster, so it grows with new ones.
   /Running(?:\.|: )commands cannot be used as before\. Source has \d+ element/,
-  // Every program that runs a command provides these services: they are part of `Command.Environment`.
+  // These services are part of `Command.Environment`, so every application that runs a command provides them.
   /command cannot be used as before\. Type '(?:Stdio|FileSystem)' is (?:not assignable to type 'never'|missing)/,
-  // Their commands have new errors. Programs pass the services on, and do not call them.
+  // The commands have new errors. Applications pass these services on, and do not call them.
   /@effect-raft\/stores: (?:Services cannot be read|layerStores cannot be used) as before\. .*'IdTaken'/
 ]
 
 const work = join(results, "compatible", "exports")
 
-/** The declarations of the packages in a folder, with their files. */
-const textsIn = (folder: string): ReadonlyArray<readonly [file: string, text: string]> =>
+/** The path and contents of each declaration file of the packages in a folder. */
+const declarationsIn = (folder: string): ReadonlyArray<readonly [file: string, text: string]> =>
   globSync("node_modules/{effect-raft,@effect-raft}/**/*.d.ts", { cwd: folder })
     .map((name) => join(folder, name))
     .map((file) => [file, readFileSync(file, "utf8")])
@@ -60,13 +60,13 @@ const sample = (folder: string, files: Readonly<Record<string, string>>): string
 }
 
 describe("exports", () => {
-  it.each(releases)("are all that %s exported", (release) => {
+  it.each(releases)("are compatible with %s", (release) => {
     const old = unpack(release)
-    const today = join(work, release, "today")
-    installToday(today)
-    const known = textsIn(old).map(([, text]) => text).join("")
+    const current = join(work, release, "current")
+    installCurrent(current)
+    const known = declarationsIn(old).map(([, text]) => text).join("")
     const unknown = added.filter((value) => !known.includes(value))
-    for (const [file, text] of textsIn(today)) {
+    for (const [file, text] of declarationsIn(current)) {
       writeFileSync(
         file,
         unknown.reduce((rest, value) => rest.replace(new RegExp(` \\| ${value}|, ${value}`, "g"), ""), text)
@@ -74,11 +74,11 @@ describe("exports", () => {
     }
     const packages = globSync("{effect-raft,@effect-raft/*}", { cwd: join(old, "node_modules") })
     assert.isAtLeast(packages.length, 5)
-    const faults = compare(packages, old, today, join(work, release, "packages"))
-    assert.strictEqual(faults.filter((fault) => !accepted.some((each) => each.test(fault))).join("\n"), "")
+    const problems = compare(packages, old, current, join(work, release, "packages"))
+    assert.strictEqual(problems.filter((problem) => !accepted.some((each) => each.test(problem))).join("\n"), "")
   })
 
-  it("are missed only when they are gone", () => {
+  it("are reported only if they were removed or changed incompatibly", () => {
     const old = sample("old", {
       "internal/Hidden.d.ts": "export declare const hidden: number",
       "Moved.d.ts": "export {}",
@@ -99,7 +99,7 @@ describe("exports", () => {
     const price = "Property 'price' is missing in type 'Shop.Options' but required in type 'Shop.Options'."
     assert.deepStrictEqual(compare(["sample"], old, now, join(work, "sample")), [
       "sample/Moved can no longer be imported",
-      `sample/Shop: Options cannot be made as before. ${price}`,
+      `sample/Shop: Options cannot be constructed as before. ${price}`,
       `sample/Shop: sell cannot be used as before. ${price}`,
       "sample/Shop no longer exports Customer"
     ])

@@ -1,6 +1,6 @@
 /**
- * Compiles the examples of each release and the programs of its guide with today's packages, and runs the programs.
- * Those that today's guide still has are run by `scripts/guide.test.ts`.
+ * Compiles the examples and guide snippets of each released version against the current packages, and runs the
+ * snippets. Those still in the current guide are run by `scripts/guide.test.ts` instead.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -12,15 +12,15 @@ import { bundlePrograms } from "../bundle.ts"
 import { freePorts } from "../freePorts.ts"
 import { withoutRoutine } from "../printed.ts"
 import { releases, results, root, tsc, unpack } from "../released/Release.ts"
-import { compilerOptions, installToday } from "./Today.ts"
+import { compilerOptions, installCurrent } from "./Today.ts"
 
 const work = join(results, "compatible", "programs")
 
-/** These did not compile with the packages of their own release either. They do run. */
+/** These snippets run, but failed to type-check even against their own version. */
 const neverCompiled = ["backups-1.ts", "membership-1.ts", "snapshots-1.ts", "sqlite-1.ts"]
   .map((name) => `8e6ccef/guide/${name}`)
 
-/** The environment without what the test runner adds. */
+/** The environment without the test runner's variables. */
 const env = Object.fromEntries(
   Object.entries({ ...process.env, NO_COLOR: "1" }).filter(([name]) =>
     !/^(VITEST|NODE_ENV|NODE_OPTIONS|FORCE_COLOR)/.test(name)
@@ -30,22 +30,22 @@ const env = Object.fromEntries(
 const node = async (cwd: string, ...args: ReadonlyArray<string>): Promise<string> =>
   (await promisify(execFile)(process.execPath, args, { cwd, env, timeout: 240_000 })).stdout
 
-/**
- * Nodes log more events than those of the release did, and on a busy machine the first election may need more terms.
- */
+/** Normalizes output: current nodes log more events, and on a busy machine the first election may take more terms. */
 const comparable = (text: string): string => withoutRoutine(text).replace(/\bterm \d+/g, "term 1")
 
 const printed = (program: string): string =>
   [...program.matchAll(/^\/\/ prints: (.*)$/gm)].map((match) => `${match[1]}\n`).join("")
 
-const today = globSync("docs/guide/*.md", { cwd: root }).map((page) => readFileSync(join(root, page), "utf8")).join("")
+const current = globSync("docs/guide/*.md", { cwd: root }).map((page) => readFileSync(join(root, page), "utf8")).join(
+  ""
+)
 
 const isSuite = (program: string): boolean => /^(?:\w+Test\.suite|it\.\w+)\(/m.test(program)
 
-/** Whether the program runs until it is stopped. */
+/** Whether the snippet runs until it is stopped. */
 const isServer = (program: string): boolean => program.includes("NodeRuntime.runMain")
 
-installToday(work)
+installCurrent(work)
 for (const release of releases) {
   rmSync(join(work, release), { recursive: true, force: true })
   for (const folder of ["examples", "guide"]) {
@@ -53,28 +53,28 @@ for (const release of releases) {
   }
 }
 
-/** The programs of the guides that differ from today's, each once. */
+/** The snippets that are not in the current guide, deduplicated. */
 const programs = releases.flatMap((release) =>
   readdirSync(join(work, release, "guide"))
     .map((name) => ({ name: `${release}-${basename(name, ".ts")}`, file: join(work, release, "guide", name) }))
     .map((program) => ({ ...program, text: readFileSync(program.file, "utf8") }))
-    .filter(({ text }) => !today.includes(text) && !isServer(text))
-).filter(({ text }, place, all) => all.findIndex((other) => other.text === text) === place)
+    .filter(({ text }) => !current.includes(text) && !isServer(text))
+).filter(({ text }, index, all) => all.findIndex((other) => other.text === text) === index)
 
-it("the programs of all releases compile", () => {
-  // Some run in a browser.
+it("the examples and snippets of all released versions compile", () => {
+  // Some snippets run in a browser.
   const options = { ...compilerOptions, lib: [...compilerOptions.lib, "DOM", "DOM.Iterable"] }
   const configuration = { compilerOptions: options, include: releases, exclude: neverCompiled }
   writeFileSync(join(work, "tsconfig.json"), JSON.stringify(configuration))
   assert.strictEqual(tsc(["-p", "."], work), "")
 })
 
-describe("programs of all releases", () => {
+describe("the snippets of all released versions", () => {
   const scripts = programs.filter(({ text }) => !isSuite(text))
   const bundles = join(work, "bundles")
 
   beforeAll(async () => {
-    // Another test may run the same program, or use its ports.
+    // Assign free ports, because another test may run the same snippet or use the same ports.
     const addressesOf = (text: string) => [...new Set(text.match(/127\.0\.0\.1:\d+/g))]
     const ports = [...await Effect.runPromise(freePorts(scripts.flatMap(({ text }) => addressesOf(text)).length))]
     for (const { file, text } of scripts) {
@@ -84,8 +84,8 @@ describe("programs of all releases", () => {
     await bundlePrograms(Object.fromEntries(scripts.map(({ file, name }) => [name, file])), bundles)
   })
 
-  it.each(scripts)("print the same: $name", async ({ name, text }) => {
-    // Some keep their data where they run.
+  it.each(scripts)("print the documented output: $name", async ({ name, text }) => {
+    // Some snippets store data in their working directory.
     const folder = join(work, "runs", name)
     rmSync(folder, { recursive: true, force: true })
     mkdirSync(folder, { recursive: true })
@@ -98,7 +98,7 @@ describe("programs of all releases", () => {
     rmSync(folder, { recursive: true, force: true })
     mkdirSync(folder)
     for (const { name, text } of suites) writeFileSync(join(folder, `${name}.test.ts`), text)
-    // What a busy machine needs is no failure.
+    // The timeout allows for a busy machine.
     const options = ["--root", folder, "--no-isolate", "--maxWorkers=1", "--testTimeout=120000"]
     const output = await node(root, join(root, "node_modules/vitest/vitest.mjs"), "run", ...options)
     assert.match(output, new RegExp(`Test Files.* ${suites.length} passed`))

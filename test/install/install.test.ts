@@ -1,8 +1,8 @@
 /**
- * Installs the packages in an empty project, as users do: from tarballs with npm and pnpm, and from git with npm.
+ * Installs the packages in an empty project as users do: from tarballs with npm and pnpm, and from git with npm.
  *
- * The packages are built from this checkout. The programs of the READMEs compile there with `strict`, and print what
- * the pages say.
+ * The packages are built from this checkout. The README examples must compile there with `strict`, and print their
+ * documented output.
  */
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -37,29 +37,29 @@ const project = Effect.acquireRelease(
   (directory) => Effect.sync(() => rmSync(directory, { recursive: true, force: true }))
 )
 
-/** The registry can be slow, and so can npm on a busy machine. */
-const patience = 1_200_000
+/** The test timeout, which allows for a slow registry and a busy machine. */
+const timeout = 1_200_000
 
-/** What users install next, in one command. */
+/** The tools that users typically install next, in one command. */
 const tools = ["typescript", "@effect/platform-node", "vitest", "@effect/vitest", "@types/node@24"]
 
-/** Runs a version of npm. Fails if it finds something wrong. */
+/** Runs the given major version of npm. Fails if npm does. */
 const npm = (version: number, directory: string, command: string, ...args: ReadonlyArray<string>) =>
   run(directory, "npx", "-y", `npm@${version}`, command, "--no-audit", "--no-fund", ...args)
 
-/** Builds the packages and packs them. */
+/** Builds and packs the packages. */
 const build = run(root, "node", "scripts/pack.ts")
 
-/** The packages of Effect as a project has them that was begun with version 4.1.0. */
+/** The Effect packages of a project that was created with version 4.1.0. */
 const oldest = ["effect@4.1.0", "@effect/platform-node@4.1.0", "@effect/vitest@4.1.2"]
 
-/** The package that works with newer versions of Effect only. It is installed beside the oldest one all the same. */
+/** The package that requires a newer Effect. It must still install alongside the oldest version. */
 const newer = "stores"
 
-/** The programs of the other packages' READMEs run beside the oldest version of Effect. */
+/** The packages whose README examples run with the oldest version of Effect. */
 const older = folders.filter((folder) => folder !== newer)
 
-/** The first program of the README and of those of these packages, each with its own port. */
+/** Writes the first example of the root README and of each package's README, each with a free port. */
 const writePrograms = Effect.fnUntraced(function*(directory: string, packages: ReadonlyArray<string>) {
   const readmes = ["README.md", ...packages.map((folder) => `packages/${folder}/README.md`)]
   const programs = new Map<string, string>()
@@ -111,10 +111,10 @@ describe("an empty project", () => {
       yield* npm(12, directory, "install", "--allow-git=root", `git+file://${repository}`, ...tools)
       yield* npm(12, directory, "ls")
       yield* work(directory, [newer])
-    }), patience)
+    }), timeout)
 
   it.live(
-    "installs them from tarballs with npm, and then the usual development tools",
+    "installs the tarballs with npm, followed by the usual development tools",
     () =>
       Effect.gen(function*() {
         const directory = yield* project
@@ -123,11 +123,11 @@ describe("an empty project", () => {
         yield* npm(11, directory, "ls")
         yield* work(directory, [])
       }),
-    patience
+    timeout
   )
 
   it.live(
-    "installs them from tarballs with pnpm, beside the oldest version of Effect that they allow",
+    "installs the tarballs with pnpm, alongside the oldest supported version of Effect",
     () =>
       Effect.gen(function*() {
         const directory = yield* project
@@ -136,6 +136,6 @@ describe("an empty project", () => {
         const load = `import("@effect-raft/${newer}").catch(({ message }) => console.log(message))`
         assert.match(yield* run(directory, "node", "-e", load), /needs `effect` 4\.2 or later/)
       }),
-    patience
+    timeout
   )
 })

@@ -1,6 +1,6 @@
 /**
- * Tests the alerts and the dashboard of docs/monitoring: against the metrics that nodes print, and with Prometheus
- * itself if it is installed. Debian has it in the package `prometheus`.
+ * Tests the alerts and dashboard in docs/monitoring against the metrics that nodes export, and with Prometheus if it is
+ * installed (Debian package `prometheus`).
  */
 import * as MetricsRoute from "@effect-raft/transport/MetricsRoute"
 import { assert, describe, it } from "@effect/vitest"
@@ -19,7 +19,7 @@ const alerts = readFileSync(join(docs, "monitoring/alerts.yml"), "utf8")
 const dashboard = readFileSync(join(docs, "monitoring/dashboard.json"), "utf8")
 const page = readFileSync(join(docs, "guide/monitoring.md"), "utf8")
 
-/** What the nodes of a cluster print that has everything a node can tell of. */
+/** The metrics output of a cluster that is set up to export every metric. */
 const printed = Effect.gen(function*() {
   const nodes = yield* TestNodes.make({
     storage: (_, storage) => ({ ...storage, size: () => 1 }),
@@ -36,8 +36,8 @@ const printed = Effect.gen(function*() {
 const namesIn = (text: string, pattern: RegExp): ReadonlyArray<string> =>
   [...new Set([...text.matchAll(pattern)].flatMap(([, name = ""]) => name))].sort()
 
-describe("the metrics that nodes print", () => {
-  it.effect("are all that the alerts and the dashboard name", () =>
+describe("the exported metrics", () => {
+  it.effect("include all that the alerts and the dashboard use", () =>
     Effect.gen(function*() {
       const series = namesIn(yield* printed, /^(effect_raft_\w+)/gm)
       for (const text of [alerts, dashboard]) {
@@ -47,7 +47,7 @@ describe("the metrics that nodes print", () => {
       }
     }))
 
-  it.effect("are counters where the alerts and the dashboard take a rate", () =>
+  it.effect("are counters or histograms wherever a query takes their rate", () =>
     Effect.gen(function*() {
       const counters = namesIn(yield* printed, /^# TYPE (effect_raft_\w+) (?:counter|histogram)$/gm)
       const rated = namesIn(
@@ -58,22 +58,22 @@ describe("the metrics that nodes print", () => {
       assert.deepStrictEqual(rated.filter((name) => !counters.includes(name)), [])
     }))
 
-  it.effect("are those of the guide, beside the names of earlier releases", () =>
+  it.effect("match the guide, apart from deprecated names", () =>
     Effect.gen(function*() {
-      const told = namesIn(yield* printed, /^# HELP effect_raft_(\w+) (?!.* Use \w+$)/gm)
+      const exported = namesIn(yield* printed, /^# HELP effect_raft_(\w+) (?!.* Use \w+$)/gm)
       const tables = page.slice(page.indexOf("## Metrics"), page.indexOf("## Traces"))
       const rows = namesIn(tables, /^\| (`.*?) (?:with .*?)?\|/gm)
-      assert.deepStrictEqual(namesIn(rows.join(), /`(\w+)`/g), told)
+      assert.deepStrictEqual(namesIn(rows.join(), /`(\w+)`/g), exported)
     }))
 })
 
 const run = (program: string, args: ReadonlyArray<string>, input = "") => {
   const { error, status, stderr, stdout } = spawnSync(program, args, { encoding: "utf8", input })
-  return { isThere: error === undefined, status, said: `${stdout}${stderr}` }
+  return { exists: error === undefined, status, output: `${stdout}${stderr}` }
 }
 
-/** Prometheus and its tool are installed together. */
-const isInstalled = run("promtool", ["--version"]).isThere && run("prometheus", ["--version"]).isThere
+/** Prometheus and promtool are installed together. */
+const isInstalled = run("promtool", ["--version"]).exists && run("prometheus", ["--version"]).exists
 const unless = isInstalled ? "" : " (skipped: Debian's package `prometheus` is not installed)"
 
 const temporary = Effect.acquireRelease(
@@ -83,11 +83,11 @@ const temporary = Effect.acquireRelease(
 
 describe.runIf(isInstalled)(`promtool${unless}`, () => {
   const accepts = (args: ReadonlyArray<string>, input?: string) => {
-    const { said, status } = run("promtool", args, input)
-    assert.strictEqual(status, 0, said)
+    const { output, status } = run("promtool", args, input)
+    assert.strictEqual(status, 0, output)
   }
 
-  it("accepts the alerts, and sees each of them fire", () => {
+  it("accepts the alert rules, and each alert fires in a unit test", () => {
     const tests = join(import.meta.dirname, "alerts.test.yml")
     accepts(["check", "rules", join(docs, "monitoring/alerts.yml")])
     accepts(["test", "rules", tests])
@@ -97,15 +97,15 @@ describe.runIf(isInstalled)(`promtool${unless}`, () => {
     )
   })
 
-  it.effect("accepts the metrics of nodes", () => Effect.map(printed, (text) => accepts(["check", "metrics"], text)))
+  it.effect("accepts the exported metrics", () => Effect.map(printed, (text) => accepts(["check", "metrics"], text)))
 
-  it.effect("accepts the queries of the dashboard", () =>
+  it.effect("accepts the dashboard's queries", () =>
     Effect.map(temporary, (directory) => {
       const queries = namesIn(dashboard, /"expr": ("(?:[^"\\]|\\.)*")/g)
         .map((query) => query.replaceAll("$__rate_interval", "1m"))
       assert.isAbove(queries.length, 10)
-      // JSON is YAML, too.
-      const rules = queries.map((query, place) => `{ record: query_${place}, expr: ${query} }`)
+      // JSON is valid YAML.
+      const rules = queries.map((query, index) => `{ record: query_${index}, expr: ${query} }`)
       const file = join(directory, "rules.yml")
       writeFileSync(file, `groups: [{ name: dashboard, rules: [${rules.join(", ")}] }]`)
       accepts(["check", "rules", file])
@@ -122,7 +122,7 @@ const Alerts = Schema.Struct({
 })
 
 describe.runIf(isInstalled)(`Prometheus${unless}`, () => {
-  it.live("raises an alarm when a node is killed, and none before", () =>
+  it.live("fires an alert when a node is killed, and none before", () =>
     Effect.gen(function*() {
       const cluster = yield* KvCluster.make
       const directory = yield* temporary
@@ -130,8 +130,8 @@ describe.runIf(isInstalled)(`Prometheus${unless}`, () => {
       yield* cluster.startAll()
       const { id: leader } = yield* cluster.leader
 
-      const targets = JSON.stringify(cluster.places.map(({ http }) => http))
-      // Prometheus looks each second here, so no alert needs to wait for a minute.
+      const targets = JSON.stringify(cluster.nodes.map(({ http }) => http))
+      // Prometheus evaluates every 500 ms here, so shorten the alerts' pending periods.
       writeFileSync(join(directory, "alerts.yml"), alerts.replaceAll(/for: \d+[sm]$/gm, "for: 1s"))
       writeFileSync(
         join(directory, "prometheus.yml"),
@@ -151,25 +151,28 @@ scrape_configs: [{ job_name: raft, static_configs: [{ targets: ${targets} }] }]`
             prometheus.once("exit", () => resume(Effect.void)).kill("SIGKILL")
           })
       )
-      const ask = (path: string) =>
+      const query = (path: string) =>
         Effect.tryPromise(async () => (await fetch(`http://127.0.0.1:${port}/api/v1/${path}`)).json())
-      const patiently = Schedule.upTo(Schedule.spaced("200 millis"), { duration: "60 seconds" })
-      const firing = Effect.flatMap(ask("alerts"), Schema.decodeUnknownEffect(Alerts)).pipe(
+      const retrySchedule = Schedule.upTo(Schedule.spaced("200 millis"), { duration: "60 seconds" })
+      const firing = Effect.flatMap(query("alerts"), Schema.decodeUnknownEffect(Alerts)).pipe(
         Effect.map(({ data }) => data.alerts.filter(({ state }) => state === "firing").map(({ labels }) => labels))
       )
-      const scraped = Effect.map(ask("query?query=count(effect_raft_has_leader==1)"), (found) => JSON.stringify(found))
-      yield* Effect.repeat(Effect.retry(scraped, patiently), {
+      const scraped = Effect.map(
+        query("query?query=count(effect_raft_has_leader==1)"),
+        (found) => JSON.stringify(found)
+      )
+      yield* Effect.repeat(Effect.retry(scraped, retrySchedule), {
         until: (found) => found.includes("\"3\""),
-        schedule: patiently
+        schedule: retrySchedule
       })
       assert.deepStrictEqual(yield* firing, [])
 
       yield* cluster.stop(cluster.otherThan(leader).id, "SIGKILL")
-      const [alarm] = yield* Effect.repeat(firing, { until: (all) => all.length > 0, schedule: patiently })
+      const [alarm] = yield* Effect.repeat(firing, { until: (all) => all.length > 0, schedule: retrySchedule })
       assert.deepStrictEqual(alarm, {
         alertname: "RaftMemberIsLost",
         cluster: "kv",
-        instance: cluster.placeOf(leader).http,
+        instance: cluster.nodeOf(leader).http,
         job: "raft",
         node: leader,
         severity: "warning"

@@ -1,7 +1,7 @@
 /**
- * Packs a release for the tests that compare with it: `node test/released/keep.ts COMMIT`.
+ * Archives a version for the compatibility tests: `node test/released/keep.ts COMMIT`.
  *
- * The archive holds what users have of that commit, so the tests need neither its history nor a build.
+ * The archive contains the built packages of that commit, so the tests need neither git history nor a build.
  */
 import { execFileSync } from "node:child_process"
 import { cpSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
@@ -43,8 +43,8 @@ try {
   mkdirSync(join(release, "guide"))
   for (const page of globSync("docs/guide/*.md", { cwd: checkout })) {
     const programs = readFileSync(join(checkout, page), "utf8").matchAll(/^```ts\n(.*?)^```$/gms)
-    for (const [place, [, program = ""]] of [...programs].entries()) {
-      writeFileSync(join(release, "guide", `${basename(page, ".md")}-${place + 1}.ts`), program)
+    for (const [index, [, program = ""]] of [...programs].entries()) {
+      writeFileSync(join(release, "guide", `${basename(page, ".md")}-${index + 1}.ts`), program)
     }
   }
   pack(name, release)

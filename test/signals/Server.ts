@@ -1,7 +1,7 @@
 /**
- * A node behind an HTTP server, for `signals.test.ts`. The argument says what is special:
+ * A node behind an HTTP server, for `signals.test.ts`. The optional argument selects a mode:
  *
- * - `own-hangup`: the program has its own listener for SIGHUP
+ * - `own-hangup`: the application has its own SIGHUP listener
  * - `thread`: the node runs in a worker thread, and its disk is full
  */
 import { NodeHttpServer, NodeRuntime } from "@effect/platform-node"
@@ -44,8 +44,8 @@ const route = HttpRouter.add(
   })
 )
 
-const said = Layer.effectDiscard(
-  Effect.addFinalizer(() => Effect.sync(() => void process.stdout.write("closed in good order\n")))
+const logShutdown = Layer.effectDiscard(
+  Effect.addFinalizer(() => Effect.sync(() => void process.stdout.write("shut down gracefully\n")))
 )
 
 const http = createServer()
@@ -54,16 +54,16 @@ http.on("listening", () => {
   process.stdout.write(`port ${typeof address === "object" ? address?.port : address}\n`)
 })
 
-const server = HttpRouter.serve(Layer.merge(route, said), { disableLogger: true, disableListenLog: true }).pipe(
+const server = HttpRouter.serve(Layer.merge(route, logShutdown), { disableLogger: true, disableListenLog: true }).pipe(
   Layer.provide([
     nodeOn(MemoryStorage.layer),
     NodeHttpServer.layer(() => http, { host: "127.0.0.1", port: 0 })
   ])
 )
 
-const [, , special] = process.argv
-if (special === "own-hangup") process.on("SIGHUP", () => process.stdout.write("reads its settings again\n"))
-if (special !== "thread") Layer.launch(server).pipe(NodeRuntime.runMain({ teardown: Raft.teardown }))
+const [, , mode] = process.argv
+if (mode === "own-hangup") process.on("SIGHUP", () => process.stdout.write("reloading settings\n"))
+if (mode !== "thread") Layer.launch(server).pipe(NodeRuntime.runMain({ teardown: Raft.teardown }))
 else if (isMainThread) {
   new Worker(new URL(import.meta.url), { argv: ["thread"] }).on("error", () => {})
   setInterval(() => {}, 1000)

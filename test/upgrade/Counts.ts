@@ -1,9 +1,9 @@
 /**
- * A service that knows which numbers of each client have counted, and clients of it. The next release of the service
- * has a field and a command that this one does not know.
+ * A service that records the numbers applied for each client, and its client layers. `NextCounts`, the next version of
+ * the service, adds a field and a command.
  *
- * A release of effect-raft runs this file with its own packages: see `mixed.test.ts`. It names single modules, so that
- * processes start in half the time.
+ * This file also runs against released versions of effect-raft: see `mixed.test.ts`. It imports individual modules,
+ * which halves the startup time.
  */
 import * as TcpTransport from "@effect-raft/transport/TcpTransport"
 import * as Replicated from "effect-raft/Replicated"
@@ -18,8 +18,8 @@ const payload = { client: Schema.String, number: Schema.Int }
 const queries = { All: Replicated.query({ success: State }) }
 
 const add = (state: State, client: string, numbers: ReadonlyArray<number>): readonly [State, number] => {
-  const counted = [...state[client] ?? [], ...numbers]
-  return [{ ...state, [client]: counted }, counted.length]
+  const applied = [...state[client] ?? [], ...numbers]
+  return [{ ...state, [client]: applied }, applied.length]
 }
 
 export class Counts extends Replicated.Service<Counts>()("test/Counts", {
@@ -54,8 +54,8 @@ export class NextCounts extends Replicated.Service<NextCounts>()("test/Counts", 
   )
 }
 
-/** A node as its clients find it. */
-interface Place {
+/** The addresses of a node. */
+interface NodeAddress {
   readonly id: string
   readonly http: string
   readonly raft: string
@@ -63,13 +63,13 @@ interface Place {
 
 type Services = ReadonlyArray<Context.Key<unknown, unknown>>
 
-/** The ways in which programs outside of the cluster reach a service. */
+/** The remote client layers, over TCP and over HTTP. */
 export const clients = {
-  client: <const S extends Services>(services: S, places: ReadonlyArray<Place>) =>
+  client: <const S extends Services>(services: S, nodes: ReadonlyArray<NodeAddress>) =>
     Replicated.client(services, {
       cluster: "counts",
-      members: places.map(({ id, raft }) => ({ id, address: raft }))
+      members: nodes.map(({ id, raft }) => ({ id, address: raft }))
     }).pipe(Layer.provide(TcpTransport.layerClient())),
-  clientHttp: <const S extends Services>(services: S, places: ReadonlyArray<Place>) =>
-    Replicated.clientHttp(services, { urls: places.map(({ http }) => `http://${http}/clients`) })
+  clientHttp: <const S extends Services>(services: S, nodes: ReadonlyArray<NodeAddress>) =>
+    Replicated.clientHttp(services, { urls: nodes.map(({ http }) => `http://${http}/clients`) })
 }

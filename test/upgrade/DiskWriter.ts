@@ -1,8 +1,8 @@
 /**
- * Writes what a release keeps on disk into the folder that is its argument. It runs with the packages of that release:
- * see `keepDisks.ts`.
+ * Writes the on-disk fixtures of a released version to the folder given as the argument. It runs against that version's
+ * packages: see `keepDisks.ts`.
  *
- * `KIND` is the directory of a node whose power failed during a write, and `KIND.backup` a backup of it.
+ * `KIND` is the data directory of a node that lost power during a write, and `KIND.backup` is its backup.
  */
 import { Backup } from "@effect-raft/storage"
 import { Effect } from "effect"
@@ -15,12 +15,12 @@ import { type Kind, type kinds, node, notes, put, putNumbered } from "./Notes.ts
 const [target = ""] = process.argv.slice(2)
 const sectorBytes = 512
 
-/** Half of what `after` has and `before` has not: the sectors of a write that had reached the disk. */
+/** Simulates a torn write: copies the first half of the changed sectors from `after` to `before`. */
 const tear = (before: string, after: string): void => {
   for (const name of readdirSync(after)) {
     const now = readFileSync(join(after, name))
     const then = existsSync(join(before, name)) ? readFileSync(join(before, name)) : Buffer.alloc(0)
-    const changed = [...now.keys()].filter((place) => now[place] !== then[place])
+    const changed = [...now.keys()].filter((offset) => now[offset] !== then[offset])
     const [first, last] = [changed[0], changed.at(-1)]
     if (first === undefined || last === undefined) continue
     const middle = Math.floor((first + last) / 2 / sectorBytes) * sectorBytes
@@ -30,7 +30,7 @@ const tear = (before: string, after: string): void => {
 
 const write = Effect.fnUntraced(function*(kind: Kind, directory: string) {
   const raft = yield* Raft.Raft
-  // The first release had no clients outside of the cluster.
+  // The first released version had no remote clients.
   const hasClients = "answer" in Replicated
   yield* Effect.forEach(notes(1, 20), put)
   if (hasClients) yield* putNumbered(1, "first")
@@ -44,7 +44,7 @@ const write = Effect.fnUntraced(function*(kind: Kind, directory: string) {
   yield* put(["torn", "x".repeat(8 * sectorBytes)])
   cpSync(directory, after, { recursive: true })
   tear(before, after)
-  // Memory that processes share. It is not on the disk.
+  // This file is shared memory, and does not survive a power loss.
   rmSync(join(before, "node.db-shm"), { force: true })
   rmSync(after, { recursive: true })
 })

@@ -1,4 +1,4 @@
-/** A service whose state is easy to compare, and its node on files or on SQLite. */
+/** A service whose state is easy to compare, and a node that runs it on file or SQLite storage. */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { Effect, Layer, Schema } from "effect"
@@ -32,10 +32,10 @@ export const node = (kind: Kind, directory: string, cluster: string) =>
     Layer.fresh
   )
 
-/** Notes from `first` to `last`, of many lengths, some of them not in ASCII. */
+/** Generates the notes from `first` to `last`, with varying lengths and non-ASCII characters. */
 export const notes = (first: number, last: number): ReadonlyArray<readonly [key: string, text: string]> =>
-  Array.from({ length: last - first + 1 }, (_, place) => {
-    const number = first + place
+  Array.from({ length: last - first + 1 }, (_, index) => {
+    const number = first + index
     return [`note ${number}`, "“é𝄞” ".repeat(number * number)]
   })
 
@@ -44,7 +44,7 @@ export const put = ([key, text]: readonly [key: string, text: string]) =>
     Effect.retry({ while: (error) => error._tag === "NotLeader", times: 1000 })
   )
 
-/** Puts a note as a client outside of the cluster does. Only the first text with a number counts. */
+/** Puts a note as a remote client would. Only the first command with a given sequence number is applied. */
 export const putNumbered = (number: number, text: string) => {
   const call = [Notes.key, "Put", { key: `numbered ${number}`, text }]
   return Replicated.answer(JSON.stringify({ do: [call], key: "0123456789abcdef", first: number, wait: 5000 }))

@@ -1,4 +1,4 @@
-/** Work of Effect's own modules that is under way when a release ends, and that the next release goes on with. */
+/** A workload for Effect's stores that one version leaves unfinished and a newer version resumes. */
 import { FileStorage } from "@effect-raft/storage"
 import * as Stores from "@effect-raft/stores"
 import { Effect, Layer, Option, Schema } from "effect"
@@ -28,14 +28,14 @@ const Clerk = Entity.make("Clerk", [
   Rpc.make("Sign", { payload: { id: Schema.String }, success: Schema.String, primaryKey: ({ id }) => id })
 ]).annotateRpcs(ClusterSchema.Persisted, true)
 
-/** What was done since the work began or went on, and not read from the disk. */
+/** The side effects executed since the workload started or resumed, as opposed to results read from storage. */
 const done: Array<string> = []
 
 const orders = Order.toLayer(Effect.fnUntraced(function*({ id }) {
   yield* Activity.make({ name: "charge", execute: Effect.sync(() => void done.push(`charge ${id}`)) })
-  const answer = id === "asks" ? yield* DurableDeferred.await(Approval) : "at once"
+  const result = id === "asks" ? yield* DurableDeferred.await(Approval) : "at once"
   yield* Activity.make({ name: "ship", execute: Effect.sync(() => void done.push(`ship ${id}`)) })
-  return `${id}: ${answer}`
+  return `${id}: ${result}`
 }))
 
 const clerks = Clerk.toLayer({
@@ -46,7 +46,7 @@ const clerks = Clerk.toLayer({
     })
 })
 
-/** A node with its runner, alone in the cluster. */
+/** A single-node cluster with its runner. */
 export const node = (directory: string) =>
   Layer.merge(orders, clerks).pipe(
     Layer.provideMerge(ClusterWorkflowEngine.layer),
@@ -71,8 +71,8 @@ const consume = Effect.flatMap(
 )
 const sign = (id: string) => Effect.flatMap(Clerk.client, (clerk) => clerk("ann").Sign({ id }))
 
-/** Begins the work. Half of it is in a snapshot, and the rest in the log. */
-export const begin = Effect.gen(function*() {
+/** Starts the workload. Half of it ends up in a snapshot, and half in the log. */
+export const start = Effect.gen(function*() {
   const keys = yield* KeyValueStore.KeyValueStore
   const queue = yield* jobs
   yield* keys.set("text", "“é𝄞”")
@@ -92,8 +92,8 @@ export const begin = Effect.gen(function*() {
   yield* Effect.sleep(500)
 })
 
-/** Goes on with the work in another process, and tells what came of it. */
-export const goOn = Effect.gen(function*() {
+/** Resumes the workload in another process and returns the results. */
+export const resume = Effect.gen(function*() {
   done.length = 0
   const keys = yield* KeyValueStore.KeyValueStore
   const quick = yield* Order.execute({ id: "quick" })

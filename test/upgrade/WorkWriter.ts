@@ -1,13 +1,13 @@
-/** Leaves work under way in the folder that is its argument, with the packages of a release: see `keepDisks.ts`. */
+/** Writes a released version's unfinished workload to the folder given as the argument: see `keepDisks.ts`. */
 import { Effect } from "effect"
 import { cpSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { begin, node } from "./StoredWork.ts"
+import { node, start } from "./StoredWork.ts"
 
 const [target = ""] = process.argv.slice(2)
 const directory = mkdtempSync(join(tmpdir(), "work-"))
 
 const copy = Effect.sync(() => cpSync(directory, join(target, "stores"), { recursive: true }))
-await Effect.runPromise(Effect.provide(Effect.andThen(begin, copy), node(directory)))
+await Effect.runPromise(Effect.provide(Effect.andThen(start, copy), node(directory)))
 rmSync(directory, { recursive: true })

@@ -1,4 +1,4 @@
-/** Processes of a release, upgraded one by one while clients write and read, and back. */
+/** Tests a rolling upgrade and rollback of processes of a released version under load. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { join } from "node:path"
@@ -12,18 +12,18 @@ const bundles = join(results, "upgrade", "cluster")
 await bundlePrograms({ kv: join(unpack("8e6ccef"), "examples/kv/main.ts") }, bundles)
 
 const released = { program: join(bundles, "kv.mjs") }
-const today = {}
+const current = {}
 
 it.live(
-  "a cluster of 8e6ccef is upgraded under load, and back until the last node is new",
+  "a cluster of 8e6ccef can be upgraded under load, and rolled back until the last node is upgraded",
   () =>
     Effect.gen(function*() {
       const cluster = yield* KvCluster.make
       yield* cluster.startAll(released)
-      const { clients, rest } = yield* Workload.begin(cluster, ["a", "b", "c"])
+      const { clients, stopClients } = yield* Workload.start(cluster, ["a", "b", "c"])
 
-      /** Replaces a node's program. The next one waits until this one has caught up. */
-      const replace = Effect.fnUntraced(function*(id: string, launch: typeof released | typeof today) {
+      /** Restarts a node with another version, and waits until it has caught up. */
+      const replace = Effect.fnUntraced(function*(id: string, launch: typeof released | typeof current) {
         yield* Workload.progress(clients, 10)
         assert.strictEqual(yield* cluster.stop(id, "SIGTERM"), 0)
         yield* cluster.start(id, launch)
@@ -31,24 +31,24 @@ it.live(
         yield* Leadership.caughtUp(cluster, id)
       })
 
-      yield* replace("n1", today)
-      yield* replace("n2", today)
-      // One node is old, so nobody has written anything that the others could not read.
+      yield* replace("n1", current)
+      yield* replace("n2", current)
+      // One node still runs the old version, so the log format has not been upgraded.
       yield* replace("n1", released)
       yield* replace("n2", released)
-      for (const { id } of cluster.places) yield* replace(id, today)
+      for (const { id } of cluster.nodes) yield* replace(id, current)
       yield* Workload.progress(clients, 10)
 
-      // Now the log has an entry that the release cannot read. It says so, and leaves the disk as it is.
+      // The log now has an entry that the old version cannot read. It reports that and leaves the disk unchanged.
       assert.strictEqual(yield* cluster.stop("n1", "SIGTERM"), 0)
       yield* cluster.start("n1", released)
-      assert.strictEqual(yield* cluster.ended("n1"), 1)
-      assert.match(cluster.complaints.join(""), /n1: .*format/)
-      yield* cluster.start("n1", today)
+      assert.strictEqual(yield* cluster.awaitExit("n1"), 1)
+      assert.match(cluster.stderr.join(""), /n1: .*format/)
+      yield* cluster.start("n1", current)
       yield* Workload.progress(clients, 10)
       yield* Leadership.caughtUp(cluster, "n1")
-      yield* rest
+      yield* stopClients
 
-      yield* Workload.holdsUp(clients)
+      yield* Workload.assertConsistent(clients)
     }).pipe(Effect.scoped)
 )

@@ -1,4 +1,4 @@
-/** Opens disks and backups that a release has written with today's packages. */
+/** Tests that the current packages open the disks and backups written by released versions. */
 import { Backup, Inspection, Restoration } from "@effect-raft/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -8,13 +8,13 @@ import { join } from "node:path"
 import { releases, unpack } from "../released/Release.ts"
 import { type Kind, node, Notes, notes, put, putNumbered } from "./Notes.ts"
 
-/** Releases that took commands of clients outside of the cluster, each of which counts once. */
+/** The versions that support remote clients, whose commands are applied exactly once. */
 const withClients = releases.filter((release) => release !== "8e6ccef")
 
-/** What such a client has written, up to its command `last`. */
+/** The notes that the remote client wrote, up to sequence number `last`. */
 const numbered = (release: string, last: number) =>
   withClients.some((each) => each === release)
-    ? Array.from({ length: last }, (_, place) => [`numbered ${place + 1}`, "first"])
+    ? Array.from({ length: last }, (_, index) => [`numbered ${index + 1}`, "first"])
     : []
 
 const directory = Effect.acquireRelease(
@@ -22,7 +22,7 @@ const directory = Effect.acquireRelease(
   (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
 )
 
-/** Starts a node, writes these notes, and reads all of its notes. */
+/** Starts a node, writes these notes, and returns all of its notes. */
 const visit = (kind: Kind, path: string, cluster: string, more: ReturnType<typeof notes> = []) =>
   Effect.andThen(Effect.forEach(more, put), Effect.flatMap(Notes, (service) => service.All())).pipe(
     Effect.provide(node(kind, path, cluster))
@@ -31,8 +31,8 @@ const visit = (kind: Kind, path: string, cluster: string, more: ReturnType<typeo
 for (const release of releases) {
   const disks = unpack(`${release}-disks`)
   for (const kind of ["file", "sqlite"] as const) {
-    describe(`what ${release} wrote with ${kind === "file" ? "FileStorage" : "SqliteStorage"}`, () => {
-      it.live("opens whole after a power cut, and goes on", () =>
+    describe(`data that ${release} wrote with ${kind === "file" ? "FileStorage" : "SqliteStorage"}`, () => {
+      it.live("opens intact after a power loss, and accepts writes", () =>
         Effect.gen(function*() {
           const path = yield* directory
           cpSync(join(disks, kind), path, { recursive: true })
@@ -62,7 +62,7 @@ for (const release of releases) {
 
 for (const release of withClients) {
   for (const kind of ["file", "sqlite"] as const) {
-    it.live(`a command that counted on the disk of ${release} does not count again (${kind})`, () =>
+    it.live(`a command applied by ${release} is deduplicated after an upgrade (${kind})`, () =>
       Effect.gen(function*() {
         const path = yield* directory
         cpSync(join(unpack(`${release}-disks`), kind), path, { recursive: true })

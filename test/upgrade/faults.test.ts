@@ -1,6 +1,6 @@
 /**
- * Nodes of a release and of today are killed, paused, upgraded and set back in an order that follows from a seed, while
- * clients of both go on.
+ * Kills, pauses, upgrades and rolls back the nodes of a mixed-version cluster in a seeded order, under load from
+ * clients of both versions.
  */
 import { it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
@@ -10,72 +10,75 @@ import { releases } from "../released/Release.ts"
 import { Dice } from "../wholenode/Dice.ts"
 import * as Mixed from "./MixedClients.ts"
 
-const given = process.env["SEED"]
-const seed = Number(given ?? 1)
+const seedVariable = process.env["SEED"]
+const seed = Number(seedVariable ?? 1)
 const dice = new Dice(seed)
 
-/** The releases that have clients outside of the cluster. */
+/** One of the versions that support remote clients. */
 const release = dice.pick("651e3a0", ...releases.slice(releases.indexOf("651e3a0") + 1))
 const released = await Mixed.load(release)
-const { today } = Mixed
+const { current } = Mixed
 
-type Version = "released" | "today"
+type Version = "released" | "current"
 
 interface Step {
   readonly kind: "restart" | "kill" | "pause" | "blackout"
   readonly id: string
   /** The version of the node after a restart. */
   readonly version: Version
-  readonly lasts: number
+  readonly duration: number
 }
 
-/** One node stays with the release until the end: once all know what is new, the release could not read their log. */
-const draw = (): Step => {
+/** Generates a step. n3 is never upgraded: once all nodes are, the old version can no longer read the log. */
+const generate = (): Step => {
   const kind = dice.pick<Step["kind"]>("restart", "restart", "kill", "pause", "blackout")
   const id = dice.pick("n1", "n2", "n3")
-  const version = id === "n3" ? "released" : dice.pick<Version>("released", "today")
-  return { kind, id, version, lasts: dice.pick(dice.between(0, 300), dice.between(300, 3000)) }
+  const version = id === "n3" ? "released" : dice.pick<Version>("released", "current")
+  return { kind, id, version, duration: dice.pick(dice.between(0, 300), dice.between(300, 3000)) }
 }
 
-const carryOut = Effect.fnUntraced(function*(
+const execute = Effect.fnUntraced(function*(
   cluster: KvCluster,
   versions: Map<string, Version>,
-  { id, kind, lasts, version }: Step
+  { id, kind, duration, version }: Step
 ) {
-  const start = (id: string) => cluster.start(id, versions.get(id) === "today" ? today.launch : released.launch)
+  const start = (id: string) => cluster.start(id, versions.get(id) === "current" ? current.launch : released.launch)
   if (kind === "pause") {
     yield* cluster.send(id, "SIGSTOP")
-    yield* Effect.sleep(lasts)
+    yield* Effect.sleep(duration)
     yield* cluster.send(id, "SIGCONT")
   } else {
     const ids = kind === "blackout" ? [...versions.keys()] : [id]
     yield* Effect.forEach(ids, (each) => cluster.stop(each, kind === "restart" ? "SIGTERM" : "SIGKILL"))
     versions.set(id, version)
-    yield* Effect.sleep(lasts)
+    yield* Effect.sleep(duration)
     yield* Effect.forEach(ids, start)
   }
   yield* Leadership.caughtUp(cluster, id)
 })
 
-it.live(`clients of ${release} and of today live through faults of nodes of both`, ({ task }) => {
-  const steps = Array.from({ length: given === undefined ? 3 : 12 }, draw)
+it.live(`clients of ${release} and the current version survive faults in a mixed-version cluster`, ({ task }) => {
+  const steps = Array.from({ length: seedVariable === undefined ? 3 : 12 }, generate)
   return Effect.gen(function*() {
     const cluster = yield* KvCluster.three({ name: "counts" })
-    const versions = new Map<string, Version>(cluster.places.map(({ id }) => [id, "released"]))
+    const versions = new Map<string, Version>(cluster.nodes.map(({ id }) => [id, "released"]))
     yield* cluster.startAll(released.launch)
-    const { clients, rest } = yield* Mixed.begin(cluster, { [release]: released.service, today: today.service })
+    const { clients, stopClients } = yield* Mixed.start(cluster, {
+      [release]: released.service,
+      current: current.service
+    })
     yield* Mixed.progress(clients)
     for (const step of steps) {
-      yield* carryOut(cluster, versions, step)
+      yield* execute(cluster, versions, step)
       yield* Mixed.progress(clients)
     }
-    yield* rest
+    yield* stopClients
 
-    Mixed.holdsUp(clients, yield* Mixed.agreed(cluster))
+    Mixed.assertConsistent(clients, yield* Mixed.convergedState(cluster))
     task.meta.counts = {
-      "clusters of two releases": 1,
-      "commands that they answered": clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0),
-      "faults of their nodes": steps.length
+      "mixed-version clusters": 1,
+      "mixed-version commands acknowledged": clients.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0),
+      "mixed-version faults": steps.length
     }
   }).pipe(
     Effect.scoped,

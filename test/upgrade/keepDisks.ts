@@ -1,4 +1,4 @@
-/** Keeps disks that a release has written, for the test that opens them: `node test/upgrade/keepDisks.ts 8e6ccef`. */
+/** Archives the disk fixtures of a released version: `node test/upgrade/keepDisks.ts 8e6ccef`. */
 import { execFileSync } from "node:child_process"
 import { existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
@@ -10,7 +10,7 @@ const sources = ["Notes.ts", "DiskWriter.ts", "StoredWork.ts", "WorkWriter.ts"]
 const programs = copyPrograms(release, sources.map((name) => join(import.meta.dirname, name)))
 const target = mkdtempSync(join(tmpdir(), "disks-"))
 
-// The first releases had no stores.
+// The first versions had no stores.
 const hasStores = existsSync(join(unpack(release), "node_modules/@effect-raft/stores"))
 for (const writer of ["DiskWriter.ts", ...hasStores ? ["WorkWriter.ts"] : []]) {
   execFileSync(process.execPath, [join(programs, writer), target], { stdio: "inherit" })

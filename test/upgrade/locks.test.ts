@@ -1,4 +1,4 @@
-/** Locks while nodes are upgraded and set back, with clients of a release and of today. */
+/** Tests locks during upgrades and rollbacks, with clients of a released version and the current version. */
 import * as Nemesis from "@effect-raft/testing/Nemesis"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
@@ -13,32 +13,32 @@ import { releases, unpack } from "../released/Release.ts"
 
 const kinds = [...Nemesis.all.filter((kind) => kind !== Nemesis.lostDisk && kind !== Nemesis.turnover), Nemesis.upgrade]
 
-/** A client of a release works by the functions of that release. */
-const functionsOf = new WeakMap<object, typeof Locks>()
+/** Maps a client to the `Locks` module of its version. */
+const moduleOf = new WeakMap<object, typeof Locks>()
 
 const load = async (release: string): Promise<TestCluster.Release<Locks.Locks>> => {
   const open = (module: string) =>
     import(/* @vite-ignore */ pathToFileURL(join(unpack(release), `node_modules/effect-raft/dist/${module}.js`)).href)
-  const [{ answer, client, clientHttp }, earlier]: [typeof Replicated, typeof Locks] = [
+  const [{ answer, client, clientHttp }, older]: [typeof Replicated, typeof Locks] = [
     await open("Replicated"),
     await open("Locks")
   ]
-  const noted = Layer.effectDiscard(Effect.map(earlier.Locks, (locks) => functionsOf.set(locks, earlier)))
+  const register = Layer.effectDiscard(Effect.map(older.Locks, (locks) => moduleOf.set(locks, older)))
   return {
-    layer: (options) => Layer.provideMerge(noted, earlier.layer(options)),
+    layer: (options) => Layer.provideMerge(register, older.layer(options)),
     answer,
-    client: (options) => Layer.provideMerge(noted, client([earlier.Locks], options)),
-    clientHttp: (options) => Layer.provideMerge(noted, clientHttp([earlier.Locks], options))
+    client: (options) => Layer.provideMerge(register, client([older.Locks], options)),
+    clientHttp: (options) => Layer.provideMerge(register, clientHttp([older.Locks], options))
   }
 }
 
-/** The releases that have locks. */
+/** The versions that support locks. */
 const released = releases.slice(releases.indexOf("0a2bae3"))
 
-describe.each(released)("locks on nodes of %s and of today", async (release) => {
-  const earlier = await load(release)
+describe.each(released)("locks on nodes of %s and the current version", async (release) => {
+  const older = await load(release)
 
-  it("have one owner at a time, who gets them in the end", async ({ task }) => {
+  it("have one owner at a time, and are eventually granted", async ({ task }) => {
     for (const seed of Seeds.several(1, 5)) {
       const owners = new Map<string, number>()
       const tokens = new Map<string, number>()
@@ -57,13 +57,13 @@ describe.each(released)("locks on nodes of %s and of today", async (release) => 
         {
           service: Locks.Locks,
           layer: Locks.layer,
-          releases: [earlier],
+          releases: [older],
           model: { initial: undefined, apply: () => [undefined, "done"] as const },
           action: Effect.map(Random.nextIntBetween(1, 3), (name) => `lock ${name}`),
           perform: (locks, name: string) =>
-            (functionsOf.get(locks) ?? Locks).withLock(name, work(name)).pipe(
+            (moduleOf.get(locks) ?? Locks).withLock(name, work(name)).pipe(
               Effect.provideService(Locks.Locks, locks),
-              // After a pause of its process it may have lost the lock.
+              // The owner may lose the lock while its process is paused.
               Effect.catchTag("Lost", () => Effect.void),
               Effect.as("done")
             )

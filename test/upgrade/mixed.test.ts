@@ -1,4 +1,4 @@
-/** Nodes of two releases and of today in one cluster, with clients of all three outside of it. */
+/** Tests a cluster that mixes two released versions and the current version, with remote clients of all three. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
 import { KvCluster } from "../KvCluster.ts"
@@ -7,42 +7,49 @@ import * as Mixed from "./MixedClients.ts"
 
 const first = await Mixed.load("651e3a0")
 const second = await Mixed.load("0a2bae3")
-const { today } = Mixed
-const versions = { "651e3a0": first.service, "0a2bae3": second.service, today: today.service }
+const { current } = Mixed
+const versions = { "651e3a0": first.service, "0a2bae3": second.service, current: current.service }
 
-const together = { concurrency: "unbounded" } as const
+const concurrently = { concurrency: "unbounded" } as const
 
-/** Asks for what only the next release of the service has. Returns the errors by the release of the client. */
-const askForNext = Effect.fnUntraced(function*(cluster: KvCluster) {
+/** Sends commands that only the next version of the service supports. Returns the errors for each client version. */
+const sendNextCommands = Effect.fnUntraced(function*(cluster: KvCluster) {
   const errors = yield* Effect.forEach(
     Object.values(versions),
     ({ clients, NextCounts }) =>
-      Effect.forEach(Mixed.ways, (way) =>
+      Effect.forEach(Mixed.transports, (transport) =>
         Effect.gen(function*() {
           const counts = yield* NextCounts
-          const news = [
+          const commands = [
             counts.AddTwice({ client: "next", number: 1 }),
             counts.Add({ client: "next", number: 2, isDouble: true })
           ]
           return yield* Effect.forEach(
-            news,
-            (each) => Effect.match(each, { onSuccess: () => "counted", onFailure: ({ _tag }) => _tag }),
-            together
+            commands,
+            (each) => Effect.match(each, { onSuccess: () => "applied", onFailure: ({ _tag }) => _tag }),
+            concurrently
           )
-        }).pipe(Effect.provide(clients[way]([NextCounts], cluster.places))), together),
-    together
+        }).pipe(Effect.provide(clients[transport]([NextCounts], cluster.nodes))), concurrently),
+    concurrently
   )
   return errors.map((each) => [...new Set(each.flat())])
 })
 
-/** Each node is upgraded, and one of them goes back meanwhile. After the second step, three releases run together. */
-const steps = [["n1", second], ["n2", today], ["n1", first], ["n1", today], ["n3", second], ["n3", today]] as const
+/** Upgrades every node, and rolls one back in between. After the second step, three versions run together. */
+const steps = [
+  ["n1", second],
+  ["n2", current],
+  ["n1", first],
+  ["n1", current],
+  ["n3", second],
+  ["n3", current]
+] as const
 
-it.live("clients and nodes of all releases work together, during an upgrade and a way back", () =>
+it.live("clients and nodes of all versions interoperate during an upgrade and a rollback", () =>
   Effect.gen(function*() {
     const cluster = yield* KvCluster.three({ name: "counts" })
     yield* cluster.startAll(first.launch)
-    const { clients, rest } = yield* Mixed.begin(cluster, versions)
+    const { clients, stopClients } = yield* Mixed.start(cluster, versions)
     yield* Mixed.progress(clients)
 
     for (const [id, { launch }] of steps) {
@@ -51,29 +58,29 @@ it.live("clients and nodes of all releases work together, during an upgrade and 
       yield* Leadership.caughtUp(cluster, id)
       yield* Mixed.progress(clients)
     }
-    yield* rest
+    yield* stopClients
 
-    Mixed.holdsUp(clients, yield* Mixed.agreed(cluster))
+    Mixed.assertConsistent(clients, yield* Mixed.convergedState(cluster))
   }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
 
-it.live("what a member does not know yet is refused to all clients, and stops nobody", () =>
+it.live("a command that some member does not support fails for all clients, and stops no node", () =>
   Effect.gen(function*() {
     const cluster = yield* KvCluster.three({ name: "counts" })
-    yield* cluster.start("n1", today.launch)
-    yield* cluster.start("n3", today.launch)
-    yield* cluster.start("n2", { ...today.launch, flags: ["--next"] })
-    const { clients, rest } = yield* Mixed.begin(cluster, versions)
+    yield* cluster.start("n1", current.launch)
+    yield* cluster.start("n3", current.launch)
+    yield* cluster.start("n2", { ...current.launch, flags: ["--next"] })
+    const { clients, stopClients } = yield* Mixed.start(cluster, versions)
     yield* Mixed.progress(clients)
-    assert.deepStrictEqual(yield* askForNext(cluster), [["Unknown"], ["Busy"], ["Busy"]])
+    assert.deepStrictEqual(yield* sendNextCommands(cluster), [["Unknown"], ["Busy"], ["Busy"]])
 
-    // A node of the release asks nobody whether they know a command. The leader does.
+    // A node of this old version has no admission check, so the leader performs it.
     yield* cluster.stop("n2", "SIGTERM")
     yield* cluster.start("n2", { ...first.launch, flags: ["--next"] })
     yield* Leadership.caughtUp(cluster, "n2")
-    const [, , ofToday = []] = yield* askForNext(cluster)
-    assert.includeMembers(["Busy", "Unknown"], [...ofToday])
+    const [, , ofCurrent = []] = yield* sendNextCommands(cluster)
+    assert.includeMembers(["Busy", "Unknown"], [...ofCurrent])
     yield* Mixed.progress(clients)
-    yield* rest
+    yield* stopClients
 
-    assert.notProperty(yield* Mixed.agreed(cluster), "next")
+    assert.notProperty(yield* Mixed.convergedState(cluster), "next")
   }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))))

@@ -1,30 +1,33 @@
-/** Goes on with work that a release has left in `@effect-raft/stores`. */
+/** Resumes a workload that a released version left unfinished in `@effect-raft/stores`. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { cpSync, existsSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { releases, unpack } from "../released/Release.ts"
-import { goOn, node } from "./StoredWork.ts"
+import { node, resume } from "./StoredWork.ts"
 
-/** The releases that have the package. */
+/** The versions that include the package. */
 const disks = releases.map((release) => [release, join(unpack(`${release}-disks`), "stores")] as const)
   .filter(([, disk]) => existsSync(disk))
 
-it.live.each(disks)("work that %s has begun goes on, and nothing is done twice", ([, disk]) =>
-  Effect.gen(function*() {
-    const directory = yield* Effect.acquireRelease(
-      Effect.sync(() => mkdtempSync(join(tmpdir(), "upgraded-"))),
-      (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
-    )
-    cpSync(disk, directory, { recursive: true })
-    assert.deepStrictEqual(yield* Effect.provide(goOn, node(directory)), {
-      text: "“é𝄞”",
-      bytes: [0, 200, 255],
-      job: "second",
-      tokensLeft: 1,
-      signed: ["a letter is signed", "a bill is signed"],
-      orders: ["quick: at once", "asks: approved"],
-      done: ["ship asks"]
-    })
-  }).pipe(Effect.scoped))
+it.live.each(disks)(
+  "a workload started by %s resumes without repeating any step",
+  ([, disk]) =>
+    Effect.gen(function*() {
+      const directory = yield* Effect.acquireRelease(
+        Effect.sync(() => mkdtempSync(join(tmpdir(), "upgraded-"))),
+        (path) => Effect.sync(() => rmSync(path, { recursive: true, force: true }))
+      )
+      cpSync(disk, directory, { recursive: true })
+      assert.deepStrictEqual(yield* Effect.provide(resume, node(directory)), {
+        text: "“é𝄞”",
+        bytes: [0, 200, 255],
+        job: "second",
+        tokensLeft: 1,
+        signed: ["a letter is signed", "a bill is signed"],
+        orders: ["quick: at once", "asks: approved"],
+        done: ["ship asks"]
+      })
+    }).pipe(Effect.scoped)
+)

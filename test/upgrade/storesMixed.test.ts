@@ -1,4 +1,6 @@
-/** Keys and queues while nodes are upgraded and set back. Each program uses the stores of the release of its node. */
+/**
+ * Tests key-value stores and queues during upgrades and rollbacks. Each client uses the stores of its node's version.
+ */
 import * as Stores from "@effect-raft/stores"
 import * as Nemesis from "@effect-raft/testing/Nemesis"
 import * as TestCluster from "@effect-raft/testing/TestCluster"
@@ -20,31 +22,31 @@ const load = async (release: string): Promise<TestCluster.Release<Service>> => {
   const open = (module: string) =>
     import(/* @vite-ignore */ pathToFileURL(join(unpack(release), `node_modules/${module}.js`)).href)
   const { answer }: typeof Replicated = await open("effect-raft/dist/Replicated")
-  const earlier: typeof Stores = await open("@effect-raft/stores/dist/index")
-  return { layer: earlier.layer, answer }
+  const older: typeof Stores = await open("@effect-raft/stores/dist/index")
+  return { layer: older.layer, answer }
 }
 
-/** Only the nodes' own machine is compared, and these have several services. */
-const layer = Object.assign(Stores.layer, { machine: Effect.die("it is not used") })
+/** `machine` is unused: only the nodes' own state machines are compared, and these host several services. */
+const layer = Object.assign(Stores.layer, { machine: Effect.die("unused") })
 
-/** The errors of the interfaces hide what the caller may conclude. */
+/** Unwraps a store error. Only its cause shows whether the request may have happened. */
 const causeOf = <A>(request: Effect.Effect<A, { readonly cause?: unknown }>) =>
   Effect.mapError(request, ({ cause }) => cause as Replicated.RequestError)
 
-/** The releases that have the package. */
+/** The versions that include the package. */
 const released = releases.slice(releases.indexOf("0a2bae3"))
 
-describe.each(released)("stores on nodes of %s and of today", async (release) => {
-  const earlier = await load(release)
+describe.each(released)("stores on nodes of %s and the current version", async (release) => {
+  const older = await load(release)
   const options = { clients: 4, pages: 0, faults: 6, kinds }
 
-  it("keep what was set", async ({ task }) => {
+  it("keep key-value operations linearizable", async ({ task }) => {
     for (const seed of Seeds.several(1, 5)) {
       const report = await TestCluster.runPromise(
         {
           service: KeyValueStore.KeyValueStore,
           layer,
-          releases: [earlier],
+          releases: [older],
           model: {
             initial: "",
             apply: (value: string, { text }: { readonly key: string; readonly text: string }) =>
@@ -68,7 +70,7 @@ describe.each(released)("stores on nodes of %s and of today", async (release) =>
     }
   })
 
-  it("give each element to a worker", async ({ task }) => {
+  it("deliver each element to a worker", async ({ task }) => {
     for (const seed of Seeds.several(1, 5)) {
       const open = new Set<number>()
       let next = 0
@@ -76,10 +78,10 @@ describe.each(released)("stores on nodes of %s and of today", async (release) =>
         {
           service: PersistedQueue.PersistedQueueStore,
           layer,
-          releases: [earlier],
+          releases: [older],
           model: { initial: undefined, apply: () => [undefined, "done"] as const },
           action: Effect.succeed(undefined),
-          // Each one offers an element, and works on one.
+          // Each operation offers one element and takes one.
           perform: (store) =>
             Effect.gen(function*() {
               const numbers = yield* PersistedQueue.make({ name: "numbers", schema: Schema.Number })
@@ -100,7 +102,7 @@ describe.each(released)("stores on nodes of %s and of today", async (release) =>
       Tried.note(task, report)
       assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}`)
       assert.isAbove(next, 50)
-      // A worker may have died with an element.
+      // A worker may have crashed while holding an element.
       assert.isBelow(open.size, 20)
     }
   })

@@ -1,28 +1,25 @@
-/**
- * Nodes as they should not be, one mistake in each. A simulation that finds nothing wrong with one of them proves
- * nothing about the others.
- */
+/** Node variants with one planted bug each. The simulation must detect all of them, or a passing run proves nothing. */
 import { Effect, Result } from "effect"
 import { NotLeader, Unknown } from "effect-raft/RaftError"
 import { type Envelope, Transport } from "effect-raft/Transport"
 import type { Variant } from "./Variant.ts"
 import * as Wire from "./Wire.ts"
 
-/** A codec from which something is gone on the way. */
-const losing = (lose: (envelope: Envelope) => Envelope): Variant => ({
-  codec: { ...Wire.codec, decode: (kind, payload) => Result.map(Wire.codec.decode(kind, payload), lose) }
+/** A codec that alters messages as it decodes them. */
+const altering = (alter: (envelope: Envelope) => Envelope): Variant => ({
+  codec: { ...Wire.codec, decode: (kind, payload) => Result.map(Wire.codec.decode(kind, payload), alter) }
 })
 
-/** Whoever is sent entries is taken to have them. */
+/** A transport that acknowledges every append as soon as it is sent. */
 const optimistic = (transport: Transport["Service"]): Transport["Service"] =>
   Transport.of({
     join: (self, receive) => {
       const known = new Map<string, number>()
-      const hear = (envelope: Envelope, incarnation: number) => {
+      const onReceive = (envelope: Envelope, incarnation: number) => {
         known.set(envelope.message.from, incarnation)
         receive(envelope, incarnation)
       }
-      return Effect.map(transport.join(self, hear), (connection) => ({
+      return Effect.map(transport.join(self, onReceive), (connection) => ({
         ...connection,
         send: (to, envelope) => {
           const { message } = envelope
@@ -47,17 +44,17 @@ const optimistic = (transport: Transport["Service"]): Transport["Service"] =>
   })
 
 export const broken: Readonly<Record<string, Variant>> = {
-  "a disk that is never synced": { onDisk: (disk) => void (disk.syncs = () => false) },
-  "a snapshot that counts before it is synced": {
+  "fsync is skipped": { onDisk: (disk) => void (disk.syncs = () => false) },
+  "snapshots are not fsynced": {
     onDisk: (disk) => void (disk.syncs = (name) => !/^(taken|received)\.draft$/.test(name))
   },
-  "a write that leaves a timer behind": {
+  "each write leaks a timer": {
     storage: (storage) => ({
       ...storage,
       write: (writes) => Effect.andThen(Effect.forkDetach(Effect.sleep("1 hour")), storage.write(writes))
     })
   },
-  "a vote that is not kept": {
+  "votes are not persisted": {
     storage: (storage) => ({
       ...storage,
       write: (writes) =>
@@ -70,23 +67,23 @@ export const broken: Readonly<Record<string, Variant>> = {
         )
     })
   },
-  "a codec that loses where the log of a candidate ends": losing((envelope) =>
+  "the codec corrupts the last log position in vote requests": altering((envelope) =>
     envelope.message._tag === "RequestVote" || envelope.message._tag === "RequestPreVote"
       ? { ...envelope, message: { ...envelope.message, last: { term: envelope.message.term, index: 2 ** 40 } } }
       : envelope
   ),
-  "a codec that loses what is committed": losing((envelope) =>
+  "the codec drops the commit index": altering((envelope) =>
     envelope.message._tag === "AppendEntries"
       ? { ...envelope, message: { ...envelope.message, commit: 0 } }
       : envelope
   ),
-  "a leader that does not wait for the others": { transport: optimistic },
-  "a lease that does not look at the wall clock": { onClock: (clock) => void (clock.isWallTruthful = false) },
-  "clocks that differ by more than they may": { onClock: (clock) => void (clock.exaggeration = 40) },
-  "reads that ask nobody": {
+  "the leader commits without a quorum": { transport: optimistic },
+  "leases ignore the wall clock": { onClock: (clock) => void (clock.isWallTruthful = false) },
+  "clock drift exceeds its bound": { onClock: (clock) => void (clock.exaggeration = 40) },
+  "all reads are stale reads": {
     raft: (raft) => ({ ...raft, read: (query) => raft.read(query, { consistency: "stale" }) })
   },
-  "an error that says more than it knows": {
+  "Unknown is reported as NotLeader": {
     raft: (raft) => ({
       ...raft,
       propose: (command) =>
@@ -96,7 +93,7 @@ export const broken: Readonly<Record<string, Variant>> = {
         )
     })
   },
-  "a command that is tried again though it may have happened": {
+  "commands are retried after Unknown": {
     raft: (raft) => ({
       ...raft,
       propose: (command) => Effect.catchTag(raft.propose(command), "Unknown", () => raft.propose(command))
@@ -104,23 +101,23 @@ export const broken: Readonly<Record<string, Variant>> = {
   }
 }
 
-/** What brings the mistakes to light that few plans do, from the second line on. */
-export const grounds: Readonly<Record<string, ReadonlyArray<string>>> = {
-  // Just as n3 returns, and lacks what was committed meanwhile, the cluster needs another leader.
-  "a codec that loses where the log of a candidate ends": [1500, 3500, 5500].flatMap((at) => [
+/** Targeted faults, as plan lines, for the bugs that random plans rarely expose. */
+export const targetedFaults: Readonly<Record<string, ReadonlyArray<string>>> = {
+  // Force an election just as n3 restarts without the entries that were committed while it was down.
+  "the codec corrupts the last log position in vote requests": [1500, 3500, 5500].flatMap((at) => [
     `at ${at} kill n3 0 for 900`,
     `at ${at + 880} kill leader 0 for 800`
   ]),
-  "a lease that does not look at the wall clock": [
+  "leases ignore the wall clock": [
     "at 1500 suspend leader 0 for 1200",
     "at 3500 suspend leader 0 for 1300",
     "at 5500 suspend leader 0 for 1400",
     "at 7500 suspend leader 0 for 1100"
   ],
-  "clocks that differ by more than they may": [
+  "clock drift exceeds its bound": [
     "at 0 drift n1 95 for 0",
     "at 0 drift n2 85 for 0",
-    // The lease of the node with the slow clock lasts too long, so that node must lead.
+    // The node with the slow clock holds its lease too long, so it must be the leader.
     ...[1500, 2700, 3900, 5100, 6300, 7500].flatMap((at) => [
       `at ${at - 250} transfer n3 0 for 0`,
       `at ${at} partition n3 0 for 900`
@@ -128,12 +125,12 @@ export const grounds: Readonly<Record<string, ReadonlyArray<string>>> = {
   ]
 }
 
-/** Seeds that bring a mistake to light. They only save the runs before them: without them the test finds others. */
-export const telling: Readonly<Record<string, number>> = {
-  "a disk that is never synced": 4,
-  "a snapshot that counts before it is synced": 5,
-  "a lease that does not look at the wall clock": 3,
-  "clocks that differ by more than they may": 2,
-  "an error that says more than it knows": 6,
-  "a command that is tried again though it may have happened": 6
+/** Seeds known to expose each bug. They only save time: the test finds others if they stop working. */
+export const knownSeeds: Readonly<Record<string, number>> = {
+  "fsync is skipped": 4,
+  "snapshots are not fsynced": 5,
+  "leases ignore the wall clock": 3,
+  "clock drift exceeds its bound": 2,
+  "Unknown is reported as NotLeader": 6,
+  "commands are retried after Unknown": 6
 }

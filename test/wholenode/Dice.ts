@@ -1,4 +1,7 @@
-/** Chance for what is no effect: a sequence of its own, so that one draw more elsewhere shifts nothing here. */
+/**
+ * A seeded random number generator outside Effect. Its sequence is independent, so other uses of randomness do not
+ * shift it.
+ */
 export class Dice {
   #state: number
 
@@ -14,7 +17,7 @@ export class Dice {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32
   }
 
-  /** A whole number from `low` to `high`, both included. */
+  /** An integer from `low` to `high`, inclusive. */
   between(low: number, high: number): number {
     return high <= low ? low : low + Math.floor(this.fraction() * (high - low + 1))
   }

@@ -1,6 +1,4 @@
-/**
- * Carries out a plan: each fault at its time, by itself, and takes it back when its time is over.
- */
+/** Executes a plan: injects each fault at its time, in its own fiber, and reverts it after its duration. */
 import { Effect } from "effect"
 import type { Membership } from "effect-raft/engine"
 import type { Machines } from "./Machines.ts"
@@ -8,12 +6,12 @@ import * as Plan from "./Plan.ts"
 
 type Links = ReadonlyArray<readonly [string, string]>
 
-/** Does harm for a while; then, or when it is interrupted, takes it back. */
+/** Injects a fault, and reverts it after its duration or on interruption. */
 const during = <R1, R2>(
   fault: Plan.Fault,
-  harm: Effect.Effect<unknown, never, R1>,
+  apply: Effect.Effect<unknown, never, R1>,
   undo: Effect.Effect<unknown, never, R2>
-): Effect.Effect<void, never, R1 | R2> => Effect.ensuring(Effect.andThen(harm, Effect.sleep(fault.lasts)), undo)
+): Effect.Effect<void, never, R1 | R2> => Effect.ensuring(Effect.andThen(apply, Effect.sleep(fault.duration)), undo)
 
 const between = (some: ReadonlyArray<string>, others: ReadonlyArray<string>): Links =>
   some.flatMap((one) => others.flatMap((other) => one === other ? [] : [[one, other], [other, one]] as const))
@@ -24,7 +22,7 @@ const linksOf = ({ kind, on }: Plan.Fault, ids: ReadonlyArray<string>): Links =>
   return kind === "sever" ? between([from], [to]) : between(on, ids.filter((id) => !on.includes(id)))
 }
 
-/** What an operator may want, one of several kinds. */
+/** The membership change that `amount` selects. */
 const changeOf = (amount: number, id: string): Membership.Change => {
   const member = { id, address: id }
   const changes: ReadonlyArray<Membership.Change> = [
@@ -37,18 +35,21 @@ const changeOf = (amount: number, id: string): Membership.Change => {
   return changes[amount % changes.length] ?? { _tag: "AddVoter", member }
 }
 
-/** An operator asks whoever leads, and waits a while for the answer. */
-const asked = (answer: Effect.Effect<unknown, unknown>) => Effect.asVoid(Effect.option(Effect.timeout(answer, 2500)))
+/** Awaits an operator request with a timeout, and ignores the result. */
+const attempt = (request: Effect.Effect<unknown, unknown>) =>
+  Effect.asVoid(Effect.option(Effect.timeout(request, 2500)))
 
-const ask = (machines: Machines, { amount, kind }: Plan.Fault, id: string) => {
-  if (kind === "snapshot") return asked(machines.nodes.get(id)?.raft.snapshot ?? Effect.void)
+const onOperator = (machines: Machines, { amount, kind }: Plan.Fault, id: string) => {
+  if (kind === "snapshot") return attempt(machines.nodes.get(id)?.raft.snapshot ?? Effect.void)
   return Effect.flatMap(machines.leader, (leader) => {
     if (leader === undefined) return Effect.void
-    if (kind === "change") return asked(leader.raft.changeMembership(changeOf(amount, id)))
-    return asked(
+    if (kind === "change") return attempt(leader.raft.changeMembership(changeOf(amount, id)))
+    return attempt(
       Effect.tap(leader.raft.transfer(id), (to) =>
         Effect.sync(() => {
-          if (!machines.watch.led(to)) machines.watch.say(`a transfer said that ${to} leads, which never has`)
+          if (!machines.monitor.led(to)) {
+            machines.monitor.report(`a transfer reported ${to} as the leader, but it has never been one`)
+          }
         }))
     )
   })
@@ -63,19 +64,19 @@ const onNetwork = (machines: Machines, fault: Plan.Fault, on: ReadonlyArray<stri
   }
   if (kind === "flaky") {
     const share = amount / 100
-    const harm = network.change({
+    const apply = network.change({
       loss: share * 0.4,
       duplication: share * 0.3,
       reorder: share * 0.5,
       delay: [0, Math.round(amount * 0.8)]
     })
-    return during(fault, harm, network.change({ loss: 0, duplication: 0, reorder: 0, delay: [0, 5] }))
+    return during(fault, apply, network.change({ loss: 0, duplication: 0, reorder: 0, delay: [0, 5] }))
   }
   const links = linksOf({ ...fault, on }, machines.ids)
-  return during(fault, machines.cut(links), machines.mend(links))
+  return during(fault, machines.cut(links), machines.heal(links))
 }
 
-/** Switches something of a disk on, and off again. */
+/** Enables a disk fault for its duration. */
 const onDisk = (machines: Machines, fault: Plan.Fault, id: string): Effect.Effect<void> => {
   const { amount, kind } = fault
   const { disk } = machines.machine(id)
@@ -92,11 +93,11 @@ const onClock = (machines: Machines, { amount, kind }: Plan.Fault, id: string) =
   Effect.sync(() => {
     const clock = machines.host(id)?.clock
     if (kind === "drift") return clock?.setRate(1 + amount / 1000)
-    const most = Plan.kinds.jump
-    clock?.jump((amount < most / 2 ? -amount : amount - most / 2) * 1000)
+    const max = Plan.kinds.jump
+    clock?.jump((amount < max / 2 ? -amount : amount - max / 2) * 1000)
   })
 
-/** Damages the disk while the node runs, or while it is down. */
+/** Corrupts the disk, either while the node runs or while it is down. */
 const damage = (machines: Machines, fault: Plan.Fault, id: string) => {
   const { amount, kind } = fault
   if (kind !== "flip" && kind !== "misdirect") return Effect.void
@@ -113,8 +114,8 @@ const roll = (machines: Machines) =>
     { discard: true }
   )
 
-/** So many turns of whoever has something to do. */
-const turns = (count: number) => Effect.repeat(Effect.yieldNow, { times: count })
+/** Yields to the scheduler `count` times. */
+const yieldTimes = (count: number) => Effect.repeat(Effect.yieldNow, { times: count })
 
 const operations = { readfails: "read", writefails: "write", syncfails: "sync" } as const
 
@@ -124,7 +125,7 @@ const onNode = (machines: Machines, fault: Plan.Fault, id: string) => {
     case "crash":
       return during(fault, machines.crash(id, amount), machines.start(id))
     case "kill":
-      return during(fault, Effect.andThen(turns(amount), machines.kill(id)), machines.start(id))
+      return during(fault, Effect.andThen(yieldTimes(amount), machines.kill(id)), machines.start(id))
     case "stop":
       return during(fault, machines.stop(id), machines.start(id))
     case "pause":
@@ -145,13 +146,13 @@ const onNode = (machines: Machines, fault: Plan.Fault, id: string) => {
     case "misdirect":
       return damage(machines, fault, id)
     default:
-      return ask(machines, fault, id)
+      return onOperator(machines, fault, id)
   }
 }
 
-const everywhere = new Set<Plan.Kind>(["partition", "cut", "sever", "flaky", "garble"])
+const networkKinds = new Set<Plan.Kind>(["partition", "cut", "sever", "flaky", "garble"])
 
-const strike = Effect.fnUntraced(function*(machines: Machines, fault: Plan.Fault) {
+const inject = Effect.fnUntraced(function*(machines: Machines, fault: Plan.Fault) {
   const { kind, on } = fault
   if (kind === "roll") return yield* roll(machines)
   if (kind === "blackout") {
@@ -159,15 +160,15 @@ const strike = Effect.fnUntraced(function*(machines: Machines, fault: Plan.Fault
     return yield* during(fault, down, Effect.forEach(machines.ids, (id) => machines.start(id)))
   }
   const leader = (yield* machines.leader)?.id ?? machines.ids[0] ?? ""
-  const named = on.map((id) => id === "leader" ? leader : id)
-  if (everywhere.has(kind)) return yield* onNetwork(machines, fault, named)
-  return yield* onNode(machines, fault, named[0] ?? leader)
+  const targets = on.map((id) => id === "leader" ? leader : id)
+  if (networkKinds.has(kind)) return yield* onNetwork(machines, fault, targets)
+  return yield* onNode(machines, fault, targets[0] ?? leader)
 })
 
-/** Everything of the plan, each at its time. `onStrike` is told of each as it begins. */
-export const carryOut = <R>(machines: Machines, onStrike: (fault: Plan.Fault) => Effect.Effect<void, never, R>) =>
+/** Injects every fault of the plan at its time. Calls `onInject` as each one starts. */
+export const execute = <R>(machines: Machines, onInject: (fault: Plan.Fault) => Effect.Effect<void, never, R>) =>
   Effect.forEach(
     machines.plan.faults,
-    (fault) => Effect.sleep(fault.at).pipe(Effect.andThen(onStrike(fault)), Effect.andThen(strike(machines, fault))),
+    (fault) => Effect.sleep(fault.at).pipe(Effect.andThen(onInject(fault)), Effect.andThen(inject(machines, fault))),
     { concurrency: "unbounded", discard: true }
   )

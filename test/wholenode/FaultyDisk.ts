@@ -1,7 +1,8 @@
 /**
- * The disk of one machine: the simulated disk of the storage's tests, which here can also be slow, full or broken.
+ * The disk of one simulated machine: the storage tests' `SimulatedDisk`, extended with latency, stalls, I/O errors and
+ * running out of space.
  *
- * Unlike there, a power failure does not decide about single sectors only, and a write may accept a part of its bytes.
+ * It also adds short writes, and power losses that keep a prefix of the pending bytes instead of whole sectors.
  */
 import { Effect, Layer, type Scope } from "effect"
 import type { StorageError } from "effect-raft/Storage"
@@ -17,32 +18,32 @@ import {
 } from "../../packages/storage/test/SimulatedDisk.ts"
 import type { Dice } from "./Dice.ts"
 
-/** The kinds of calls that faults distinguish. */
+/** The kinds of disk calls that a fault can target. */
 export type Operation = "read" | "write" | "sync" | "name"
 
-/** Makes one call fail: the one after this many others of its kind. */
+/** A scheduled error: after `left` more calls of this kind, the next one fails. */
 interface Failure {
   readonly operation: Operation
   readonly code: "EIO"
   left: number
 }
 
-/** Decides what of the unsynced writes survives: nothing, everything, everything up to some byte, or some sectors. */
+/** Selects the unsynced writes that survive a power loss: none, all, a prefix of the bytes, or random sectors. */
 const remains = (pending: ReadonlyArray<Content>, dice: Dice): ReadonlyArray<Content> => {
-  const luck = dice.between(0, 3)
-  if (luck === 0) return []
-  if (luck === 1) return pending
-  if (luck === 2) {
+  const choice = dice.between(0, 3)
+  if (choice === 0) return []
+  if (choice === 1) return pending
+  if (choice === 2) {
     const count = dice.between(0, pending.length)
     const next = pending[count]
     if (next === undefined || next._tag === "Truncate") return pending.slice(0, count)
     return [...pending.slice(0, count), { ...next, bytes: next.bytes.subarray(0, dice.between(0, next.bytes.length)) }]
   }
   const kept = new Map<number, boolean>()
-  const isKept = (place: number): boolean => {
-    const there = kept.get(place) ?? dice.happens(0.5)
-    kept.set(place, there)
-    return there
+  const isKept = (index: number): boolean => {
+    const survives = kept.get(index) ?? dice.happens(0.5)
+    kept.set(index, survives)
+    return survives
   }
   return pending.flatMap(sectors)
     .filter((call) => call._tag === "Truncate" || isKept(Math.floor(call.position / sectorSize)))
@@ -52,52 +53,52 @@ export class FaultyDisk {
   readonly #dice: Dice
   readonly #simulated = new SimulatedDisk(undefined, false)
   #failures: Array<Failure> = []
-  /** The power fails after this many more calls. */
-  #untilCrash: { left: number; readonly tell: () => void } | undefined
-  /** The names under which files were opened. */
+  /** A scheduled power loss, after `left` more calls. */
+  #untilCrash: { left: number; readonly onCrash: () => void } | undefined
+  /** The names of the open files, as they were when opened. */
   open: Array<string> = []
   calls = 0
-  /** The number of calls that failed on purpose. */
+  /** The number of injected failures. */
   failed = 0
-  /** The longest duration of a call, in milliseconds. */
+  /** The maximum duration of a call, in milliseconds. */
   latency = 0
   isStalled = false
   isFull = false
-  /** Whether a file is really synced. Without syncs the tests must find a fault. */
+  /** Whether fsync takes effect for a file. If it does not, the tests must find a violation. */
   syncs: (name: string) => boolean = () => true
 
   constructor(dice: Dice) {
     this.#dice = dice
   }
 
-  /** The process is gone, and the machine goes on. */
+  /** Simulates a process kill. Unsynced data is kept. */
   killed(): void {
     this.#simulated.lock.isHeld = false
     this.open = []
     this.#untilCrash = undefined
   }
 
-  /** The machine stops. Unsynced data may survive or not. */
+  /** Simulates a power loss. Unsynced data may or may not survive. */
   powerLoss(): void {
     this.killed()
-    const luck = {
+    const choice = {
       keepsName: () => this.#dice.happens(0.5),
       keepsSector: () => true,
       remains: (pending: ReadonlyArray<Content>) => remains(pending, this.#dice)
     }
-    this.#simulated.reset(powerLoss(this.#simulated.state, luck))
+    this.#simulated.reset(powerLoss(this.#simulated.state, choice))
   }
 
-  /** Stops the machine after this many more calls, and then calls `tell` once. */
-  crashAfter(calls: number, tell: () => void): void {
-    this.#untilCrash = { left: calls, tell }
+  /** After this many more calls, blocks the next call and invokes `onCrash` once. */
+  crashAfter(calls: number, onCrash: () => void): void {
+    this.#untilCrash = { left: calls, onCrash }
   }
 
   failAfter(operation: Operation, calls: number): void {
     this.#failures.push({ operation, code: "EIO", left: calls })
   }
 
-  /** Ends all faults. Damage remains. */
+  /** Clears all faults. Corruption remains. */
   repair(): void {
     this.latency = 0
     this.isStalled = false
@@ -114,7 +115,7 @@ export class FaultyDisk {
     return this.#simulated.names
   }
 
-  /** Damages synced data and returns the place: flips a bit, or copies a sector over another one. */
+  /** Corrupts synced data by flipping a bit or overwriting a sector with another. Returns the location. */
   damage(kind: "flip" | "misdirect"): string | undefined {
     const { files, visible } = this.#simulated.state
     const durableOf = (name: string) => files.get(visible.get(name) ?? 0)?.durable ?? Buffer.alloc(0)
@@ -135,7 +136,7 @@ export class FaultyDisk {
     return `${name} at byte ${at}`
   }
 
-  /** Waits and faults before each call. As in the kernel, a call cannot be interrupted. */
+  /** Runs a call with injected delays and faults. Like a system call, it is uninterruptible. */
   #call<A, R>(
     operation: Operation,
     path: string,
@@ -155,9 +156,9 @@ export class FaultyDisk {
     const isSlow = operation === "sync" || operation === "write"
     const before = Effect.suspend(() => {
       if (this.#untilCrash !== undefined && this.#untilCrash.left-- <= 0) {
-        const { tell } = this.#untilCrash
+        const { onCrash } = this.#untilCrash
         this.#untilCrash = undefined
-        tell()
+        onCrash()
         return Effect.never
       }
       const wait = isSlow ? this.#dice.between(0, this.latency) : 0
@@ -172,10 +173,7 @@ export class FaultyDisk {
     )
   }
 
-  /**
-   * A call that syncs the file of this name. A sync that fails makes nothing durable, and the next one does not repair
-   * that.
-   */
+  /** Fsyncs the named file. A failed fsync makes nothing durable, and a later one does not recover the data. */
   #sync(path: string, name: string, sync: Effect.Effect<void, StorageError>) {
     const isReal = Effect.suspend(() => this.syncs(name) ? sync : Effect.void)
     return this.#call("sync", path, isReal, () => {
@@ -200,11 +198,11 @@ export class FaultyDisk {
   }
 
   #close(name: string): void {
-    const place = this.open.indexOf(name)
-    if (place >= 0) this.open.splice(place, 1)
+    const index = this.open.indexOf(name)
+    if (index >= 0) this.open.splice(index, 1)
   }
 
-  /** The disk with the directory's lock. */
+  /** Provides the disk and the directory lock. */
   readonly layer: Layer.Layer<never> = Layer.merge(this.#simulated.lock.layer, Layer.succeed(Disk, this.#disk))
 
   #open(path: string, as: OpenMode): Effect.Effect<File, StorageError, Scope.Scope> {
@@ -231,13 +229,13 @@ export class FaultyDisk {
       write: (buffers, position) =>
         Effect.suspend(() => {
           const bytes = Buffer.concat(buffers)
-          // Sometimes a write accepts only a part of the data.
+          // Occasionally simulate a short write.
           const taken = bytes.length > 1 && this.#dice.happens(0.05)
             ? this.#dice.between(1, bytes.length)
             : bytes.length
-          const begin = (length: number) => file.write([bytes.subarray(0, length)], position)
-          // A write that fails has written a part.
-          return this.#call("write", path, begin(taken), () => begin(this.#dice.between(0, taken)))
+          const writePrefix = (length: number) => file.write([bytes.subarray(0, length)], position)
+          // A failed write still writes a prefix.
+          return this.#call("write", path, writePrefix(taken), () => writePrefix(this.#dice.between(0, taken)))
         }),
       truncate: (size) => this.#call("write", path, file.truncate(size)),
       syncData: sync,

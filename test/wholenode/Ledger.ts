@@ -1,8 +1,8 @@
 /**
- * The state machine of the runs: named lists to which clients add words. The reply to a command is the whole list, so
- * the answers show the order of the commands.
+ * The simulation's state machine: named lists to which clients append words. A command returns the whole list, so the
+ * responses reveal the order of the commands.
  *
- * It also has a checksum of all commands that it has applied, so that nodes can be compared at every index of the log.
+ * It also keeps a checksum of all applied commands, so that nodes can be compared at every log index.
  */
 import type { Model } from "@effect-raft/testing/Model"
 import { Layer } from "effect"
@@ -36,7 +36,7 @@ export const mix = (sum: number, bytes: Uint8Array): number => {
   return Math.imul(mixed ^ bytes.length, 0x01000193) >>> 0
 }
 
-/** Is called for everything that a node applies and restores. */
+/** Callbacks for each command that a node applies and each snapshot that it restores. */
 export interface Observer {
   readonly onApply: (position: LogPosition.LogPosition, payload: Uint8Array, sum: number) => void
   readonly onRestore: (index: number, sum: number) => void
@@ -51,8 +51,8 @@ interface Snapshot {
 const isSnapshot = (value: unknown): value is Snapshot =>
   typeof value === "object" && value !== null && "lists" in value && "applied" in value && "sum" in value
 
-/** The state between two starts of a node. */
-export class Ledger {
+/** The in-memory state of one node process. */
+export class WordLists {
   readonly #observer: Observer
   readonly lists = new Map<string, string>()
   applied = 0
@@ -83,7 +83,7 @@ export class Ledger {
       },
       restore: (bytes) => {
         const snapshot: unknown = JSON.parse(decoder.decode(bytes))
-        if (!isSnapshot(snapshot)) throw new Error("this is no snapshot")
+        if (!isSnapshot(snapshot)) throw new Error("invalid snapshot")
         this.lists.clear()
         for (const [key, list] of snapshot.lists) this.lists.set(key, list)
         this.applied = snapshot.applied

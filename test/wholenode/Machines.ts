@@ -1,6 +1,6 @@
 /**
- * The nodes of `TestCluster` on file storage, a disk that fails, and a wire. A process that ends by itself is started
- * again, as an operator or an init system would, unless its reason is a fault of the program.
+ * Simulated machines: `TestCluster` nodes with file storage, a faulty disk and the real wire format. A process that
+ * exits on an injected disk error is restarted, as by a supervisor. An exit caused by a bug is a violation.
  */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import type * as Simulation from "@effect-raft/testing/Simulation"
@@ -14,18 +14,18 @@ import * as DirectoryStorage from "../../packages/storage/src/internal/directory
 import { type Ground, SimulatedCluster } from "../../packages/testing/src/internal/testCluster/simulatedCluster.ts"
 import { Dice } from "./Dice.ts"
 import { FaultyDisk } from "./FaultyDisk.ts"
-import { Ledger } from "./Ledger.ts"
+import { WordLists } from "./Ledger.ts"
 import * as Plan from "./Plan.ts"
 import type { Variant } from "./Variant.ts"
-import type { Less, Watch } from "./Watch.ts"
+import type { DataLoss, Monitor } from "./Watch.ts"
 import * as Wire from "./Wire.ts"
 
 export interface Node {
   readonly id: string
   readonly raft: Raft.Raft["Service"]
-  readonly ledger: Ledger
-  /** Counts the times during which the node could not be expected to answer. */
-  absences: number
+  readonly stateMachine: WordLists
+  /** Counts pauses and resumes. A request that spans one is allowed to time out. */
+  interruptions: number
 }
 
 interface Machine {
@@ -40,33 +40,35 @@ export const electionTimeout = 500
 
 export class Machines {
   readonly plan: Plan.Plan
-  readonly watch: Watch
+  readonly monitor: Monitor
   readonly network: MemoryNetwork.MemoryNetwork["Service"]
   readonly noise: Wire.Noise = { garbled: 0, held: 0.05 }
   readonly nodes = new Map<string, Node>()
   readonly ids: ReadonlyArray<string>
-  readonly counts = { resets: 0, refusals: 0, mended: 0, restarts: 0, diskFailures: 0 }
+  readonly counts = { resets: 0, disksLost: 0, repaired: 0, restarts: 0, diskFailures: 0 }
   readonly #variant: Variant
   readonly #dice: Dice
-  readonly #arena: SimulatedCluster<never>
+  readonly #cluster: SimulatedCluster<never>
   readonly #machines = new Map<string, Machine>()
-  /** The newest term in which each node has sent something. */
+  /** The highest term in which each node has sent a message. */
   readonly #terms = new Map<string, number>()
   readonly #cuts = new Set<readonly [from: string, to: string]>()
 
-  constructor(plan: Plan.Plan, watch: Watch, variant: Variant) {
+  constructor(plan: Plan.Plan, monitor: Monitor, variant: Variant) {
     const { settings } = plan
     const { seed } = settings
     this.plan = plan
-    this.watch = watch
+    this.monitor = monitor
     this.#variant = variant
     this.#dice = new Dice(seed ^ 0x5eed)
-    const founders = Plan.founders(settings)
-    this.#arena = new SimulatedCluster<never>({
+    const initialMembers = Plan.initialMembers(settings)
+    this.#cluster = new SimulatedCluster<never>({
       releases: [{ layer: (options) => this.#node(options) }],
-      ids: founders,
+      ids: initialMembers,
       spares: Plan.spares(settings),
-      traits: Object.fromEntries(founders.map((id) => [id, Plan.isWitness(settings, id) ? { isWitness: true } : {}])),
+      traits: Object.fromEntries(
+        initialMembers.map((id) => [id, Plan.isWitness(settings, id) ? { isWitness: true } : {}])
+      ),
       config: {
         electionTimeout,
         requestTimeout: settings.request,
@@ -75,12 +77,12 @@ export class Machines {
         snapshotChunkBytes: settings.chunk
       },
       ground: (id) => Effect.sync(() => this.#ground(this.machine(id))),
-      onEnd: (id, exit) => this.#ended(this.machine(id), exit)
+      onEnd: (id, exit) => this.#onExit(this.machine(id), exit)
     }, seed)
-    this.network = this.#arena.network
-    this.ids = this.#arena.ids
-    for (const [place, id] of this.ids.entries()) {
-      const disk = new FaultyDisk(new Dice(seed + 7919 * (place + 1)))
+    this.network = this.#cluster.network
+    this.ids = this.#cluster.ids
+    for (const [index, id] of this.ids.entries()) {
+      const disk = new FaultyDisk(new Dice(seed + 7919 * (index + 1)))
       disk.latency = settings.latency
       variant.onDisk?.(disk)
       this.#machines.set(id, { id, disk, isDamaged: false, isLost: false })
@@ -89,7 +91,7 @@ export class Machines {
 
   machine(id: string): Machine {
     const machine = this.#machines.get(id)
-    if (machine === undefined) throw new Error(`there is no machine ${id}`)
+    if (machine === undefined) throw new Error(`unknown machine ${id}`)
     return machine
   }
 
@@ -97,41 +99,41 @@ export class Machines {
     return this.ids.filter((id) => this.machine(id).isLost)
   }
 
-  readonly host = (id: string) => this.#arena.host(id)
+  readonly host = (id: string) => this.#cluster.host(id)
 
   isPaused(id: string): boolean {
     return this.host(id)?.isPaused === true
   }
 
-  /** Starts a process on a machine that has none. */
+  /** Starts the machine's process, unless it is running or the disk is lost. */
   readonly start = Effect.fnUntraced({ self: this }, function*(
     id: string
   ): Effect.fn.Return<void, never, Simulation.Simulation> {
     if (this.machine(id).isLost) return
-    yield* this.#arena.start(id)
+    yield* this.#cluster.start(id)
     const host = this.host(id)
     if (host !== undefined) this.#variant.onClock?.(host.clock)
   })
 
   #node(options: Raft.Options) {
     const { id } = options
-    const ledger = new Ledger(this.watch.observer(id, () => this.#terms.get(id) ?? 0))
+    const stateMachine = new WordLists(this.monitor.observer(id, () => this.#terms.get(id) ?? 0))
     const built = Effect.map(Raft.Raft, (own) => {
       const raft = this.#variant.raft?.(own) ?? own
-      this.nodes.set(id, { id, raft, ledger, absences: 0 })
+      this.nodes.set(id, { id, raft, stateMachine, interruptions: 0 })
       return raft
     })
     const layer = Raft.layer({ ...options, forwards: this.plan.settings.forwards === 1 })
-    return Layer.effect(Raft.Raft, built).pipe(Layer.provide(layer), Layer.provide(ledger.layer))
+    return Layer.effect(Raft.Raft, built).pipe(Layer.provide(layer), Layer.provide(stateMachine.layer))
   }
 
   #ground(machine: Machine): Ground {
     const { disk, id } = machine
-    const watch = this.watch
+    const monitor = this.monitor
     const storage = Layer.effect(
       Storage,
       Effect.map(
-        // Smaller files than users may configure, so that many are begun and removed.
+        // Segments smaller than users can configure, so that many are created and removed.
         DirectoryStorage.make({
           ...FileStorage.defaults,
           directory: `/${id}`,
@@ -140,7 +142,7 @@ export class Machines {
         }),
         (storage) => {
           const broken = this.#variant.storage?.(storage) ?? storage
-          return watch.storage(id, broken, (isHarmless) => this.#damageShows(machine, isHarmless))
+          return monitor.storage(id, broken, (isHarmless) => this.#classifyLoss(machine, isHarmless))
         }
       )
     ).pipe(Layer.provide(disk.layer))
@@ -152,9 +154,9 @@ export class Machines {
       codec: this.#variant.codec ?? Wire.codec,
       onSend: (to, envelope) => {
         this.#terms.set(id, Math.max(this.#terms.get(id) ?? 0, envelope.message.term))
-        watch.sends(id, to, envelope)
+        monitor.sends(id, to, envelope)
       },
-      onFault: (sentence) => watch.say(sentence),
+      onViolation: (message) => monitor.report(message),
       onReset: () => void this.counts.resets++
     })
     const transport = Layer.effect(
@@ -164,24 +166,27 @@ export class Machines {
     return { storage, transport, killed: Effect.sync(() => disk.killed()) }
   }
 
-  /** A damaged disk may hold less than before. If that could do harm, the node is removed for good. */
-  #damageShows(machine: Machine, isHarmless: boolean): Less {
-    if (!machine.isDamaged) return "wrong"
+  /**
+   * Classifies a loss of durable data. If a corrupted disk's loss could violate safety, the node stays down
+   * permanently.
+   */
+  #classifyLoss(machine: Machine, isHarmless: boolean): DataLoss {
+    if (!machine.isDamaged) return "violation"
     if (isHarmless) {
-      this.counts.mended++
-      return "mended"
+      this.counts.repaired++
+      return "repairable"
     }
-    this.#give(machine)
+    this.#markLost(machine)
     return "fatal"
   }
 
-  #give(machine: Machine): void {
-    if (!machine.isLost) this.counts.refusals++
+  #markLost(machine: Machine): void {
+    if (!machine.isLost) this.counts.disksLost++
     machine.isLost = true
   }
 
-  /** The process has ended by itself. */
-  readonly #ended = Effect.fnUntraced({ self: this }, function*(
+  /** Handles a process that exited without being stopped. */
+  readonly #onExit = Effect.fnUntraced({ self: this }, function*(
     machine: Machine,
     exit: Exit.Exit<void, unknown>
   ): Effect.fn.Return<void, never, Simulation.Simulation> {
@@ -192,10 +197,10 @@ export class Machines {
     const first = error[0]
     const cause = first instanceof Fatal && first.reason === "Storage" ? first.cause : first
     const why = cause instanceof StorageError ? cause.reason._tag : "Other"
-    if (why === "Corrupt" && machine.isDamaged) return this.#give(machine)
+    if (why === "Corrupt" && machine.isDamaged) return this.#markLost(machine)
     if (machine.isLost) return
     if (why !== "Failed" || disk.failed === 0) {
-      return this.watch.say(`${id} has ended: ${cause instanceof Error ? cause.message : JSON.stringify(first)}`)
+      return this.monitor.report(`${id} exited: ${cause instanceof Error ? cause.message : JSON.stringify(first)}`)
     }
     this.counts.restarts++
     yield* Effect.sleep(200)
@@ -205,52 +210,52 @@ export class Machines {
   stop(id: string): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.nodes.delete(id)
-      return this.#arena.stop(id)
+      return this.#cluster.stop(id)
     })
   }
 
   kill(id: string): Effect.Effect<void> {
     return Effect.suspend(() => {
       this.nodes.delete(id)
-      return this.#arena.kill(id)
+      return this.#cluster.kill(id)
     })
   }
 
-  /** Cuts the power, whether a process runs or not. */
+  /** Cuts the power, whether or not a process is running. */
   powerLoss(id: string) {
     return Effect.uninterruptible(
       Effect.tap(this.kill(id), () => Effect.sync(() => this.machine(id).disk.powerLoss()))
     )
   }
 
-  /** Waits until the disk has been called this often, or for a limited time, and then cuts the power. */
+  /** Cuts the power after this many disk calls, or after a timeout. */
   readonly crash = Effect.fnUntraced({ self: this }, function*(id: string, calls: number) {
     const due = Deferred.makeUnsafe<void>()
     this.machine(id).disk.crashAfter(calls, () => Deferred.doneUnsafe(due, Exit.void))
     const waiting = Effect.timeoutOption(Deferred.await(due), Math.max(200, calls * 20))
-    // This must happen even if the run ends: a call that waits for the power failure is never answered.
+    // Cut the power even on interruption, because the disk call that is blocked waiting for it never returns.
     yield* Effect.ensuring(waiting, this.powerLoss(id))
   })
 
   /** Pauses the process, or suspends the whole machine. */
   pause(id: string, isSuspended: boolean): Effect.Effect<void> {
-    return this.#absent(id, false, this.#arena.pause(id, isSuspended))
+    return this.#setPaused(id, false, this.#cluster.pause(id, isSuspended))
   }
 
   resume(id: string): Effect.Effect<void> {
-    return this.#absent(id, true, this.#arena.resume(id))
+    return this.#setPaused(id, true, this.#cluster.resume(id))
   }
 
-  /** Those who wait for the node now cannot expect an answer in time. */
-  #absent(id: string, wasPaused: boolean, change: Effect.Effect<void>): Effect.Effect<void> {
+  /** Pauses or resumes a node, and exempts its pending requests from the response deadline. */
+  #setPaused(id: string, wasPaused: boolean, change: Effect.Effect<void>): Effect.Effect<void> {
     return Effect.suspend(() => {
       const node = this.nodes.get(id)
-      if (node !== undefined && this.isPaused(id) === wasPaused) node.absences++
+      if (node !== undefined && this.isPaused(id) === wasPaused) node.interruptions++
       return change
     })
   }
 
-  /** Damages a disk, once in its life. */
+  /** Corrupts a disk, at most once per machine. */
   damage(id: string, kind: "flip" | "misdirect"): string | undefined {
     const machine = this.machine(id)
     if (machine.isDamaged) return undefined
@@ -259,13 +264,13 @@ export class Machines {
     return where
   }
 
-  /** Cuts links until the fault ends. */
+  /** Cuts links until `heal` restores them. */
   readonly cut = Effect.fnUntraced({ self: this }, function*(links: ReadonlyArray<readonly [string, string]>) {
     for (const link of links) this.#cuts.add(link)
     yield* this.#rewire()
   })
 
-  readonly mend = Effect.fnUntraced({ self: this }, function*(links: ReadonlyArray<readonly [string, string]>) {
+  readonly heal = Effect.fnUntraced({ self: this }, function*(links: ReadonlyArray<readonly [string, string]>) {
     for (const link of links) this.#cuts.delete(link)
     yield* this.#rewire()
   })
@@ -277,12 +282,12 @@ export class Machines {
     )
   }
 
-  /** The leader of the newest term, as far as running nodes know. */
+  /** The running leader with the highest term. */
   get leader(): Effect.Effect<Node | undefined> {
-    return Effect.map(this.#arena.leader, (leader) => this.nodes.get(leader?.id ?? ""))
+    return Effect.map(this.#cluster.leader, (leader) => this.nodes.get(leader?.id ?? ""))
   }
 
-  /** Ends all faults. Lost disks stay lost. */
+  /** Clears all faults. Lost disks stay lost. */
   readonly repair = Effect.fnUntraced({ self: this }, function*() {
     this.#cuts.clear()
     this.noise.garbled = 0

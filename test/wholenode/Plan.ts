@@ -1,66 +1,66 @@
 /**
- * What a run is: its nodes, its clients, and everything that goes wrong in it, at which time. A seed draws one; a text
- * says the same, to be read, changed and run again:
+ * A simulation plan: the nodes, the clients and the fault schedule. A plan is generated from a seed, and has a text
+ * form that can be edited and run again:
  *
  *     seed 17 nodes 3 spares 0 clients 3 until 9000 …
  *     at 1200 crash leader 4 for 700
  *     at 2100 cut n1,n2 0 for 300
  *
- * Each line is a time in milliseconds, a kind of fault, whom it is done to, how much of it, and for how long. What the
- * amount means is said at the kind. Each plan has some kinds only, and those more or less often: many faults at once
- * hide what a few bring to light. It never does more damage than the protocol promises to survive.
+ * A fault line has the start time in milliseconds, the kind, the targets, an amount and the duration. `kinds` documents
+ * each amount. A generated plan uses only some kinds, at varying rates, because many concurrent faults mask bugs that a
+ * few would expose. It never exceeds the faults that the protocol tolerates.
  */
 import { Dice } from "./Dice.ts"
 
-/** The kinds of faults, each with the maximum of its amount. */
+/** The fault kinds, each with its maximum amount. */
 export const kinds = {
-  /** These nodes and the others do not hear each other. */
+  /** Partitions the targets from the other nodes. */
   partition: 0,
-  /** Messages from the first node to the second are lost. */
+  /** Drops messages from the first node to the second. */
   cut: 0,
-  /** The two nodes do not hear each other. All others hear both. */
+  /** Partitions two nodes from each other. All other nodes still reach both. */
   sever: 0,
-  /** Messages are lost, repeated, delayed and reordered. The amount is the share in percent. */
+  /** Drops, duplicates, delays and reorders messages. The amount is the intensity in percent. */
   flaky: 100,
-  /** Bits are flipped in this share of the messages, in percent. */
+  /** Flips a bit in this percentage of messages. */
   garble: 30,
-  /** The power of the machine fails after this many more calls of its disk. */
+  /** Cuts the machine's power after this many more disk calls. */
   crash: 12,
-  /** The power of all machines fails at once. */
+  /** Cuts the power of all machines simultaneously. */
   blackout: 0,
-  /** The process is killed after this many turns of the scheduler. What it wrote is there. */
+  /** Kills the process after this many scheduler steps. Its unsynced writes survive. */
   kill: 20,
-  /** The process is asked to stop. */
+  /** Shuts the process down gracefully. */
   stop: 0,
-  /** The processes are stopped and started again, one after the other. */
+  /** Performs a rolling restart. */
   roll: 0,
-  /** The process is paused. */
+  /** Pauses the process. */
   pause: 0,
-  /** The machine is suspended, and its monotonic clock stands still. */
+  /** Suspends the machine, which also stops its monotonic clock. */
   suspend: 0,
-  /** The wall clock is set forward by this many seconds, or back in the lower half of the range. */
+  /** Steps the wall clock: back by the amount in seconds in the lower half of the range, forward in the upper half. */
   jump: 7200,
-  /** The clocks run faster by this many tenths of a percent, within the allowed drift. */
+  /** Speeds up the clocks by this many tenths of a percent, within the allowed drift. */
   drift: 90,
-  /** Writes and syncs take up to this many milliseconds. */
+  /** Delays writes and fsyncs by up to this many milliseconds. */
   slow: 200,
-  /** The disk does not answer. */
+  /** Blocks all disk calls. */
   stall: 0,
-  /** One call fails, after this many others of its kind. */
+  /** These three fail one call, after this many more calls of its kind. */
   readfails: 10,
   writefails: 20,
   syncfails: 20,
-  /** The disk is full. */
+  /** Fails writes with ENOSPC. */
   full: 0,
-  /** One bit of durable data is flipped: 1 while the node runs, 0 while it is down. */
+  /** Flips one bit of durable data: while the node runs if the amount is 1, while it is down if 0. */
   flip: 1,
-  /** One sector of durable data is overwritten with another. */
+  /** Overwrites one sector of durable data with another. */
   misdirect: 1,
-  /** The leadership is transferred to the node. */
+  /** Transfers leadership to the node. */
   transfer: 0,
-  /** The node takes a snapshot. */
+  /** Takes a snapshot on the node. */
   snapshot: 0,
-  /** An operator changes the members. The amount says how. */
+  /** Changes the membership. The amount selects the kind of change. */
   change: 5
 } as const
 
@@ -71,13 +71,13 @@ export interface Fault {
   readonly kind: Kind
   readonly on: ReadonlyArray<string>
   readonly amount: number
-  readonly lasts: number
+  readonly duration: number
 }
 
 export interface Settings {
   readonly seed: number
   readonly nodes: number
-  /** Nodes that are no members yet. */
+  /** The number of nodes that are not members initially. */
   readonly spares: number
   readonly clients: number
   /** The time at which all faults end, in milliseconds. */
@@ -87,11 +87,11 @@ export interface Settings {
   readonly snapshots: number
   readonly kept: number
   readonly chunk: number
-  /** How long clients wait for an answer, in milliseconds. */
+  /** The request timeout in milliseconds. */
   readonly request: number
-  /** 1 if nodes send commands to the leader. */
+  /** 1 if followers forward commands to the leader. */
   readonly forwards: number
-  /** 1 if the last founder is a witness. */
+  /** 1 if the last initial member is a witness. */
   readonly witnesses: number
 }
 
@@ -103,22 +103,22 @@ export interface Plan {
 const isKind = (word: string): word is Kind => Object.hasOwn(kinds, word)
 const all = Object.keys(kinds).filter(isKind)
 
-/** These faults reveal most, so they are frequent. */
-const often: ReadonlySet<Kind> = new Set(["crash", "blackout", "partition", "suspend", "snapshot"])
+/** These faults expose the most bugs, so they are chosen more often. */
+const frequent: ReadonlySet<Kind> = new Set(["crash", "blackout", "partition", "suspend", "snapshot"])
 
-/** Half of the faults last a moment, and the others up to several election timeouts. */
-const lasts = (
+/** Picks a duration: about half are brief, and the others last up to several election timeouts. */
+const duration = (
   kind: Kind,
   dice: Dice
 ): number => (dice.happens(kind === "suspend" ? 0.2 : 0.5) ? dice.between(20, 300) : dice.between(300, 2500))
 
-const victims = (kind: Kind, founders: ReadonlyArray<string>, spares: ReadonlyArray<string>, dice: Dice) => {
-  const shuffled = dice.shuffled(founders)
+const targets = (kind: Kind, initialMembers: ReadonlyArray<string>, spares: ReadonlyArray<string>, dice: Dice) => {
+  const shuffled = dice.shuffled(initialMembers)
   const one = shuffled.slice(0, 1)
   switch (kind) {
     case "partition":
       if (dice.happens(0.4)) return ["leader"]
-      return shuffled.slice(0, dice.between(1, founders.length - 1))
+      return shuffled.slice(0, dice.between(1, initialMembers.length - 1))
     case "cut":
     case "sever":
       return shuffled.slice(0, 2)
@@ -129,7 +129,7 @@ const victims = (kind: Kind, founders: ReadonlyArray<string>, spares: ReadonlyAr
       return []
     case "change":
     case "transfer":
-      return dice.shuffled([...founders, ...spares]).slice(0, 1)
+      return dice.shuffled([...initialMembers, ...spares]).slice(0, 1)
     case "drift":
     case "flip":
     case "misdirect":
@@ -140,15 +140,18 @@ const victims = (kind: Kind, founders: ReadonlyArray<string>, spares: ReadonlyAr
 }
 
 const idsOf = (from: number, count: number): ReadonlyArray<string> =>
-  Array.from({ length: count }, (_, place) => `n${from + place}`)
+  Array.from({ length: count }, (_, index) => `n${from + index}`)
 
-export const founders = ({ nodes }: Settings): ReadonlyArray<string> => idsOf(1, nodes)
+export const initialMembers = ({ nodes }: Settings): ReadonlyArray<string> => idsOf(1, nodes)
 export const isWitness = (settings: Settings, id: string): boolean =>
-  settings.witnesses === 1 && id === founders(settings).at(-1)
+  settings.witnesses === 1 && id === initialMembers(settings).at(-1)
 export const spares = ({ nodes, spares }: Settings): ReadonlyArray<string> => idsOf(nodes + 1, spares)
 
-/** Damage to durable data takes a disk away for good. So it happens to a minority at most. */
-const bearable = (chosen: ReadonlyArray<Kind>, dice: Dice): ReadonlyArray<Kind> => {
+/**
+ * Corruption can remove a node permanently and must affect only a minority, so it is never combined with membership
+ * changes.
+ */
+const tolerable = (chosen: ReadonlyArray<Kind>, dice: Dice): ReadonlyArray<Kind> => {
   const damages = chosen.filter((kind) => kind === "flip" || kind === "misdirect")
   if (damages.length === 0) return chosen
   return dice.happens(0.5)
@@ -159,7 +162,7 @@ const bearable = (chosen: ReadonlyArray<Kind>, dice: Dice): ReadonlyArray<Kind> 
 export const draw = (seed: number): Plan => {
   const dice = new Dice(seed)
   const share = dice.pick(0.1, 0.2, 0.35)
-  const some = bearable(all.filter((kind) => dice.happens(share + (often.has(kind) ? 0.2 : 0))), dice)
+  const some = tolerable(all.filter((kind) => dice.happens(share + (frequent.has(kind) ? 0.2 : 0))), dice)
   const chosen = some.length === 0 ? [dice.pick("crash", ...all)] : some
   const isDamaged = chosen.includes("flip") || chosen.includes("misdirect")
   const nodes = dice.pick(3, 3, 3, 5)
@@ -176,20 +179,20 @@ export const draw = (seed: number): Plan => {
     chunk: dice.pick(64, 200, 1000, 100_000),
     request: dice.pick(300, 800, 2000),
     forwards: seed % 2,
-    // Entries that only a witness and a lost disk have held are gone.
+    // No witness with corruption: entries held only by a witness and a lost disk would be unrecoverable.
     witnesses: isDamaged || seed % 3 > 0 ? 0 : 1
   }
   const gap = dice.pick(150, 400, 1000)
-  const drifting = dice.happens(0.7) ? founders(settings) : []
+  const drifting = dice.happens(0.7) ? initialMembers(settings) : []
   const faults: Array<Fault> = drifting.map((id) => {
-    return { at: 0, kind: "drift", on: [id], amount: dice.between(0, kinds.drift), lasts: 0 }
+    return { at: 0, kind: "drift", on: [id], amount: dice.between(0, kinds.drift), duration: 0 }
   })
   let damages = (nodes - 1) / 2
   for (let at = dice.between(0, 2 * gap); at < settings.until; at += dice.between(0, 2 * gap)) {
     const kind = dice.pick(chosen[0] ?? "crash", ...chosen.slice(1))
     if ((kind === "flip" || kind === "misdirect") && damages-- <= 0) continue
-    const on = victims(kind, founders(settings), spares(settings), dice)
-    faults.push({ at, kind, on, amount: dice.between(0, kinds[kind]), lasts: lasts(kind, dice) })
+    const on = targets(kind, initialMembers(settings), spares(settings), dice)
+    faults.push({ at, kind, on, amount: dice.between(0, kinds[kind]), duration: duration(kind, dice) })
   }
   return { settings, faults }
 }
@@ -197,8 +200,8 @@ export const draw = (seed: number): Plan => {
 export const print = ({ faults, settings }: Plan): string =>
   [
     Object.entries(settings).map(([name, value]) => `${name} ${value}`).join(" "),
-    ...faults.map(({ amount, at, kind, lasts, on }) =>
-      `at ${at} ${kind} ${on.length === 0 ? "all" : on.join(",")} ${amount} for ${lasts}`
+    ...faults.map(({ amount, at, kind, duration, on }) =>
+      `at ${at} ${kind} ${on.length === 0 ? "all" : on.join(",")} ${amount} for ${duration}`
     )
   ].join("\n")
 
@@ -208,13 +211,15 @@ export const parse = (text: string): Plan => {
   const words = head.split(" ")
   const number = (word: string | undefined, what: string): number => {
     const value = Number(word)
-    if (word === undefined || word === "" || !Number.isFinite(value)) throw new Error(`${what} is no number: ${word}`)
+    if (word === undefined || word === "" || !Number.isFinite(value)) {
+      throw new Error(`${what} is not a number: ${word}`)
+    }
     return value
   }
-  const setting = (name: keyof Settings, usual?: number): number => {
-    const place = words.indexOf(name)
-    if (place < 0 && usual === undefined) throw new Error(`the first line does not say ${name}`)
-    return place < 0 && usual !== undefined ? usual : number(words[place + 1], name)
+  const setting = (name: keyof Settings, fallback?: number): number => {
+    const index = words.indexOf(name)
+    if (index < 0 && fallback === undefined) throw new Error(`the first line is missing the setting ${name}`)
+    return index < 0 && fallback !== undefined ? fallback : number(words[index + 1], name)
   }
   const settings: Settings = {
     seed: setting("seed"),
@@ -232,14 +237,14 @@ export const parse = (text: string): Plan => {
     witnesses: setting("witnesses", 0)
   }
   const faults = lines.map((line): Fault => {
-    const [, at, kind = "", on = "", amount, , lasts] = line.split(" ")
-    if (!isKind(kind)) throw new Error(`there is no fault called ${kind}`)
+    const [, at, kind = "", on = "", amount, , duration] = line.split(" ")
+    if (!isKind(kind)) throw new Error(`unknown fault kind ${kind}`)
     return {
       at: number(at, "the time"),
       kind,
       on: on === "all" ? [] : on.split(","),
       amount: number(amount, "the amount"),
-      lasts: number(lasts, "the duration")
+      duration: number(duration, "the duration")
     }
   })
   return { settings, faults }

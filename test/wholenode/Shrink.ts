@@ -1,6 +1,6 @@
 /**
- * Reduces a plan that fails: fewer faults, a shorter run, fewer clients. Each smaller plan must fail with the same
- * verdict, not with the same words. The seed stays, because it decides what the scheduler does.
+ * Shrinks a failing plan: fewer faults, a shorter run, fewer clients. Each smaller plan must fail with the same
+ * verdict, though the message may differ. The seed is kept, because it determines the scheduling.
  */
 import type { Plan, Settings } from "./Plan.ts"
 import { type Report, run } from "./Run.ts"
@@ -17,7 +17,7 @@ const set = ({ faults, settings }: Plan, change: Partial<Settings>): Plan => ({
   faults
 })
 
-/** Smaller plans, the smallest first. */
+/** Candidate plans, smallest first. */
 const attempts = function*(plan: Plan): Generator<Plan> {
   const { faults, settings } = plan
   for (let size = faults.length; size >= 1; size = size >> 1) {
@@ -31,13 +31,16 @@ const attempts = function*(plan: Plan): Generator<Plan> {
   if (settings.spares > 0) yield set(plan, { spares: 0 })
   if (settings.forwards > 0) yield set(plan, { forwards: 0 })
   if (settings.witnesses > 0) yield set(plan, { witnesses: 0 })
-  for (const [place, { lasts }] of faults.entries()) {
-    if (lasts < 100) continue
-    yield { ...plan, faults: faults.map((fault, each) => each === place ? { ...fault, lasts: lasts >> 1 } : fault) }
+  for (const [index, { duration }] of faults.entries()) {
+    if (duration < 100) continue
+    yield {
+      ...plan,
+      faults: faults.map((fault, each) => each === index ? { ...fault, duration: duration >> 1 } : fault)
+    }
   }
 }
 
-/** Returns the smallest plan that was found in at most `maxRuns` runs, and its result. */
+/** Returns the report of the smallest failing plan found within `maxRuns` runs. */
 export const shrink = (report: Report, maxRuns: number, variant?: Variant): Report => {
   let smallest = report
   let runs = 0

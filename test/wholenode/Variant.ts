@@ -1,17 +1,15 @@
-/**
- * Nodes that are built in a wrong way. A test that finds nothing wrong with them is useless.
- */
+/** Hooks for planting bugs in simulated nodes, to verify that the simulation detects them. */
 import type * as Raft from "effect-raft/Raft"
 import type { Storage } from "effect-raft/Storage"
 import type { Transport } from "effect-raft/Transport"
 import type { SkewedClock } from "../../packages/testing/src/internal/simulation/skewedClock.ts"
 import type { FaultyDisk } from "./FaultyDisk.ts"
-import type { Watch } from "./Watch.ts"
+import type { Monitor } from "./Watch.ts"
 import type * as Wire from "./Wire.ts"
 
 export interface Variant {
   readonly onDisk?: (disk: FaultyDisk) => void
-  readonly onWatch?: (watch: Watch) => void
+  readonly onMonitor?: (monitor: Monitor) => void
   readonly onClock?: (clock: SkewedClock) => void
   readonly storage?: (storage: Storage["Service"]) => Storage["Service"]
   readonly raft?: (raft: Raft.Raft["Service"]) => Raft.Raft["Service"]
@@ -19,5 +17,5 @@ export interface Variant {
   readonly codec?: Wire.Codec
 }
 
-/** The correct node. */
-export const sound: Variant = {}
+/** The node without planted bugs. */
+export const correct: Variant = {}

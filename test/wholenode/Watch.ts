@@ -1,11 +1,11 @@
 /**
- * Checks at every moment what nodes write, send and apply. It does not rely on what they believe.
+ * A safety monitor that observes what nodes write, send and apply, independently of their internal state. It checks:
  *
- * - What a storage has acknowledged is there when it is opened again, and nothing that was never written.
- * - A message promises only what its sender has made durable: votes, entries, terms.
- * - A node votes once in a term, and a term has one leader.
- * - Entries with the same index and term are the same on all nodes, and so are all entries before them.
- * - All nodes apply the same entry at an index, and a later leader writes no other one there.
+ * - Reopened storage contains every acknowledged write, and nothing that was never written.
+ * - A message promises only votes, entries and terms that its sender has made durable.
+ * - A node votes at most once per term, and a term has at most one leader.
+ * - Entries with the same index and term are identical on all nodes, and so are all preceding entries.
+ * - All nodes apply the same entry at an index, and no later leader writes a different one there.
  */
 import { Effect } from "effect"
 import { Log, type LogPosition, type State } from "effect-raft/engine"
@@ -13,21 +13,18 @@ import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
 import type { Loaded, Storage, StorageError, StorageWrite } from "effect-raft/Storage"
 import type { Envelope } from "effect-raft/Transport"
-import * as Ledger from "./Ledger.ts"
+import * as WordLists from "./Ledger.ts"
 
-/** What is durable on the disk of one node, and what is under way. */
-interface Kept {
+/** The durable state of one node's disk, and its in-flight writes. */
+interface DiskState {
   durable: State.Recovered
   outstanding: ReadonlyArray<StorageWrite>
-  /** For each index of the log, its term and a checksum of everything up to it. */
+  /** The term and cumulative checksum of the log at each index. */
   readonly sums: Map<number, { readonly term: number; readonly sum: number }>
 }
 
-/**
- * The consequence of a disk that holds less than before: data that the node can repair, the end of the node, or a
- * fault.
- */
-export type Less = "mended" | "fatal" | "wrong"
+/** The consequence of losing durable data: the node can be repaired, the node must stay down, or it is a violation. */
+export type DataLoss = "repairable" | "fatal" | "violation"
 
 interface Committed {
   readonly term: number
@@ -38,51 +35,51 @@ interface Committed {
 }
 
 const describe = ({ hardState: { term, votedFor }, log, snapshot }: State.Recovered): string =>
-  `term ${term}, vote for ${votedFor ?? "nobody"}, entries ${log.boundary.index + 1} to ${log.last} of terms ${
+  `term ${term}, vote for ${votedFor ?? "none"}, entries ${log.boundary.index + 1} to ${log.last} of terms ${
     log.runs.map((run) => `${run.term} from ${run.start}`).join(", ")
   }, snapshot ${snapshot?.index ?? 0}`
 
-export class Watch {
-  readonly faults: Array<string> = []
-  /** How many facts were checked, by kind. */
-  readonly looked = { messages: 0, writes: 0, entries: 0, applied: 0, openings: 0 }
-  /** How many voters are a majority. */
-  majority = 2
+export class Monitor {
+  readonly violations: Array<string> = []
+  /** The number of checks by kind. */
+  readonly checked = { messages: 0, writes: 0, entries: 0, applied: 0, diskOpens: 0 }
+  /** The quorum size. */
+  quorum = 2
   /** Nodes that store no commands. */
   readonly witnesses = new Set<string>()
-  /** What is durable is compared when a disk is opened again. */
+  /** Whether to check messages and reopened disks against the durable state. */
   checksDisks = true
-  readonly #kept = new Map<string, Kept>()
+  readonly #disks = new Map<string, DiskState>()
   readonly #votes = new Map<string, string>()
   readonly #leaders = new Map<number, string>()
   readonly #sums = new Map<string, number>()
   readonly #committed = new Map<number, Committed>()
   readonly #applied = new Map<number, { readonly content: string; readonly sum: number }>()
 
-  say(sentence: string): void {
-    this.faults.push(sentence)
+  report(message: string): void {
+    this.violations.push(message)
   }
 
-  /** The leader of each term, as far as a message has named it. */
+  /** Whether the node has ever sent a message as leader. */
   led(id: string): boolean {
     return [...this.#leaders.values()].includes(id)
   }
 
-  /** The disk is lost and is replaced by a new one. */
+  /** Discards the record of a disk that was replaced. */
   forget(id: string): void {
-    this.#kept.delete(id)
+    this.#disks.delete(id)
   }
 
   /** Checks a message that a node sends. */
   sends(from: string, to: string, { message }: Envelope): void {
-    this.looked.messages++
-    const durable = this.#kept.get(from)?.durable
+    this.checked.messages++
+    const durable = this.#disks.get(from)?.durable
     const term = durable?.hardState.term ?? 0
     const { log } = durable ?? Recovery.fresh
     switch (message._tag) {
       case "RequestVote":
         this.#vote(from, message.term, from)
-        return this.#promises(from, `to stand in term ${message.term}`, term >= message.term)
+        return this.#promises(from, `its candidacy in term ${message.term}`, term >= message.term)
       case "VoteReply":
         if (!message.granted) return
         this.#vote(from, message.term, to)
@@ -98,38 +95,38 @@ export class Watch {
       case "InstallSnapshot": {
         const leader = this.#leaders.get(message.term) ?? from
         this.#leaders.set(message.term, leader)
-        if (leader !== from) this.say(`${leader} and ${from} led term ${message.term}`)
+        if (leader !== from) this.report(`${leader} and ${from} were both leader in term ${message.term}`)
       }
     }
   }
 
   #promises(id: string, what: string, holds: boolean): void {
-    if (!holds && this.checksDisks) this.say(`${id} promised ${what}, which is not on its disk`)
+    if (!holds && this.checksDisks) this.report(`${id} promised ${what}, which is not on its disk`)
   }
 
   #vote(id: string, term: number, candidate: string): void {
     const key = `${id} ${term}`
     const before = this.#votes.get(key) ?? candidate
     this.#votes.set(key, before)
-    if (before !== candidate) this.say(`${id} voted for ${before} and ${candidate} in term ${term}`)
+    if (before !== candidate) this.report(`${id} voted for ${before} and ${candidate} in term ${term}`)
   }
 
-  /** Checks a command that a node has applied. */
-  observer(id: string, termOf: () => number): Ledger.Observer {
+  /** Returns an observer that checks the commands that a node applies and the snapshots that it restores. */
+  observer(id: string, termOf: () => number): WordLists.Observer {
     return {
       onApply: (position, payload, sum) => {
-        this.looked.applied++
+        this.checked.applied++
         const content = Buffer.from(payload).toString()
         const before = this.#applied.get(position.index) ?? { content, sum }
         this.#applied.set(position.index, before)
         if (before.content !== content || before.sum !== sum) {
-          this.say(`${id} applied ${content} at ${position.index}, and another node ${before.content}`)
+          this.report(`${id} applied ${content} at ${position.index}, but another node applied ${before.content}`)
         }
         this.#commit(position, content, sum, termOf())
       },
       onRestore: (index, sum) => {
         const before = this.#applied.get(index)?.sum ?? 0
-        if (before !== sum) this.say(`${id} restored a state that none has had at ${index}`)
+        if (before !== sum) this.report(`${id} restored a state that no node had at index ${index}`)
       }
     }
   }
@@ -139,23 +136,23 @@ export class Watch {
   }
 
   /**
-   * Wraps the storage of a node to observe it. `onLess` returns whether the disk may hold less than before, and go on.
+   * Wraps a node's storage to observe it. `onDataLoss` classifies any loss of durable data that is found on opening.
    */
-  storage(id: string, storage: Storage["Service"], onLess: (isHarmless: boolean) => Less): Storage["Service"] {
+  storage(id: string, storage: Storage["Service"], onDataLoss: (isHarmless: boolean) => DataLoss): Storage["Service"] {
     const open = (loaded: Loaded): Effect.Effect<Loaded, StorageError> =>
       Effect.suspend(() => {
-        this.looked.openings++
-        const kept = this.#kept.get(id)
-        if (kept !== undefined && !this.#finds(id, kept, loaded)) {
-          const less = onLess(loaded.damaged !== undefined || this.#isElsewhere(id, kept, loaded))
-          if (less === "fatal") return Effect.die(new Error("the disk holds less than it did"))
-          if (less === "wrong" && this.checksDisks) {
-            this.say(`${id} had on its disk ${describe(kept.durable)}, and found ${describe(loaded)}`)
+        this.checked.diskOpens++
+        const disk = this.#disks.get(id)
+        if (disk !== undefined && !this.#matches(id, disk, loaded)) {
+          const dataLoss = onDataLoss(loaded.damaged !== undefined || this.#isReplicatedElsewhere(id, disk, loaded))
+          if (dataLoss === "fatal") return Effect.die(new Error("the disk has lost durable data"))
+          if (dataLoss === "violation" && this.checksDisks) {
+            this.report(`the disk of ${id} had ${describe(disk.durable)}, but reopened with ${describe(loaded)}`)
           }
         }
-        const sums = kept?.sums ?? new Map()
+        const sums = disk?.sums ?? new Map()
         for (const index of sums.keys()) if (index > loaded.log.last) sums.delete(index)
-        this.#kept.set(id, { durable: loaded, outstanding: [], sums })
+        this.#disks.set(id, { durable: loaded, outstanding: [], sums })
         return Effect.succeed(loaded)
       })
     return {
@@ -163,58 +160,60 @@ export class Watch {
       open: (identity) => Effect.flatMap(storage.open(identity), open),
       write: (writes) =>
         Effect.suspend(() => {
-          const kept = this.#kept.get(id)
-          if (kept === undefined) return storage.write(writes)
-          kept.outstanding = writes
+          const disk = this.#disks.get(id)
+          if (disk === undefined) return storage.write(writes)
+          disk.outstanding = writes
           return Effect.map(storage.write(writes), () => {
-            kept.outstanding = []
-            for (const write of writes) this.#keeps(id, kept, write)
+            disk.outstanding = []
+            for (const write of writes) this.#recordDurable(id, disk, write)
           })
         })
     }
   }
 
   /**
-   * Whether a node that does not know its losses can do no harm: it remembers its vote, and enough other nodes have the
-   * lost entries that no node without them can be elected.
+   * Whether an undetected data loss is safe: the node still has its vote, and enough other nodes have the lost entries
+   * that no node can be elected without them.
    */
-  #isElsewhere(id: string, { durable, sums }: Kept, { hardState, log }: State.Recovered): boolean {
+  #isReplicatedElsewhere(id: string, { durable, sums }: DiskState, { hardState, log }: State.Recovered): boolean {
     const { term, votedFor } = durable.hardState
     if (hardState.term !== term || hardState.votedFor !== votedFor || log.last < log.boundary.index) return false
-    const others = [...this.#kept].filter(([other]) => other !== id).map(([, kept]) => kept)
+    const others = [...this.#disks].filter(([other]) => other !== id).map(([, disk]) => disk)
     for (let index = log.last + 1; index <= durable.log.last; index++) {
       const lost = sums.get(index)?.term
       const holders = others.filter(({ durable: { log } }) =>
         Log.termAt(log, index) === lost || index <= log.boundary.index
       )
-      if (holders.length < this.majority) return false
+      if (holders.length < this.quorum) return false
     }
     return true
   }
 
-  /** Whether the disk holds what was acknowledged, and perhaps the first of the writes that were under way. */
-  #finds(id: string, kept: Kept, loaded: State.Recovered): boolean {
+  /** Whether the disk holds exactly the acknowledged writes, plus an optional prefix of the in-flight writes. */
+  #matches(id: string, disk: DiskState, loaded: State.Recovered): boolean {
     const found = describe(loaded)
-    let before = kept.durable
+    let before = disk.durable
     if (describe(before) === found) return true
-    for (const write of kept.outstanding) {
+    for (const write of disk.outstanding) {
       before = Recovery.after(before, write)
-      this.#note(id, kept, write)
+      this.#record(id, disk, write)
       if (describe(before) === found) return true
     }
     return false
   }
 
-  #keeps(id: string, kept: Kept, write: StorageWrite): void {
-    this.looked.writes++
-    kept.durable = Recovery.after(kept.durable, write)
-    this.#note(id, kept, write)
+  #recordDurable(id: string, disk: DiskState, write: StorageWrite): void {
+    this.checked.writes++
+    disk.durable = Recovery.after(disk.durable, write)
+    this.#record(id, disk, write)
   }
 
-  #note(id: string, { sums }: Kept, { boundary, entries, truncateAfter }: StorageWrite): void {
+  #record(id: string, { sums }: DiskState, { boundary, entries, truncateAfter }: StorageWrite): void {
     if (truncateAfter !== undefined) { for (const index of sums.keys()) if (index > truncateAfter) sums.delete(index) }
     if (entries !== undefined) {
-      for (let index = entries.first; index <= Entries.last(entries); index++) this.#noteEntry(id, sums, entries, index)
+      for (let index = entries.first; index <= Entries.last(entries); index++) {
+        this.#recordEntry(id, sums, entries, index)
+      }
     }
     if (boundary === undefined) return
     const { index, term } = boundary
@@ -222,22 +221,24 @@ export class Watch {
     for (const each of sums.keys()) if (each < index) sums.delete(each)
   }
 
-  #noteEntry(id: string, sums: Kept["sums"], entries: Entries.Entries, index: number): void {
-    this.looked.entries++
+  #recordEntry(id: string, sums: DiskState["sums"], entries: Entries.Entries, index: number): void {
+    this.checked.entries++
     const term = Entries.termAt(entries, index)
     if (this.witnesses.has(id)) return void sums.set(index, { term, sum: 0 })
     const kind = Entries.kindAt(entries, index)
     const payload = Entries.payloadAt(entries, index)
-    const sum = Ledger.mix(Ledger.mix(sums.get(index - 1)?.sum ?? 0, Uint8Array.of(term, kind)), payload)
-    const place = `${index} ${term}`
-    const before = this.#sums.get(place) ?? sum
-    this.#sums.set(place, before)
+    const sum = WordLists.mix(WordLists.mix(sums.get(index - 1)?.sum ?? 0, Uint8Array.of(term, kind)), payload)
+    const position = `${index} ${term}`
+    const before = this.#sums.get(position) ?? sum
+    this.#sums.set(position, before)
     sums.set(index, { term, sum })
-    if (before !== sum) this.say(`${id} has another entry of term ${term} at ${index}, or before it, than another node`)
+    if (before !== sum) {
+      this.report(`the log of ${id} differs from another node's at or before index ${index}, term ${term}`)
+    }
     const committed = this.#committed.get(index)
     if (committed === undefined || term <= committed.by) return
     if (committed.term !== term || committed.content !== Buffer.from(payload).toString()) {
-      this.say(`${id} has an entry of term ${term} at ${index}, where ${committed.content} was committed`)
+      this.report(`${id} has an entry of term ${term} at ${index}, where ${committed.content} was committed`)
     }
   }
 }

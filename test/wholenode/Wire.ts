@@ -1,9 +1,9 @@
 /**
- * Carries messages from node to node: encoded, framed, cut at any byte, put together and decoded, over a network that
- * loses, repeats, delays and stops them on request.
+ * A simulated transport with the real wire format. Messages are encoded, framed, split at arbitrary bytes, reassembled
+ * and decoded, over a network that can drop, duplicate, delay and block them.
  *
- * As on a connection, the bytes of a link are one stream: the rest of a frame comes with the next one, or a little
- * later by itself. A link with a flipped bit is closed with everything on it, and a new one begins.
+ * As with TCP, a link is one byte stream: the remainder of a frame arrives with the next frame or after a short delay.
+ * A flipped bit resets the link and discards its buffered data.
  */
 import { Effect, FiberSet, Layer, Result } from "effect"
 import type * as MemoryNetwork from "effect-raft/MemoryNetwork"
@@ -20,11 +20,11 @@ export interface Codec {
 
 export const codec: Codec = { encode: MessageCodec.encode, decode: MessageCodec.decode }
 
-/** Faults of bytes. They apply to all links, and can change at any time. */
+/** Byte-level faults. They apply to all links, and can change at any time. */
 export interface Noise {
-  /** The probability that a bit of a message is flipped. */
+  /** The probability of a bit flip in a message. */
   garbled: number
-  /** The probability that the rest of a message comes later. */
+  /** The probability that the end of a message is delayed. */
   held: number
 }
 
@@ -34,11 +34,11 @@ export interface Options {
   readonly dice: Dice
   readonly noise: Noise
   readonly codec: Codec
-  /** Is called for each message before it leaves. */
+  /** Called before each message is sent. */
   readonly onSend: (to: string, envelope: Envelope) => void
-  /** Is called for what must never happen. */
-  readonly onFault: (sentence: string) => void
-  /** Is called for each link that was closed because of its data. */
+  /** Called on a safety violation. */
+  readonly onViolation: (message: string) => void
+  /** Called when a link is reset because of invalid data. */
   readonly onReset: () => void
 }
 
@@ -74,42 +74,42 @@ class Link {
     return this.#push(all.subarray(0, all.length - stays))
   }
 
-  /** Delivers the rest that was held back. */
+  /** Delivers the bytes that were held back. */
   flush(): void {
     const rest = this.#held
     this.#held = nothing
     this.#push(rest)
   }
 
-  /** Cuts the bytes into pieces of random size. */
+  /** Feeds the bytes to the decoder in chunks of random size. */
   #push(bytes: Buffer): boolean {
     const { codec, dice } = this.#options
     let sent = true
     for (let at = 0; at < bytes.length;) {
       const end = at + (dice.happens(0.7) ? bytes.length - at : dice.between(1, bytes.length - at))
-      const wrong = this.#decoder.push(Buffer.from(bytes.subarray(at, end)), (kind, payload) => {
+      const error = this.#decoder.push(Buffer.from(bytes.subarray(at, end)), (kind, payload) => {
         const decoded = codec.decode(kind, payload)
         if (Result.isFailure(decoded)) return decoded.failure
         sent = this.#deliver(decoded.success) && sent
         return undefined
       })
-      if (wrong !== undefined) return this.#reset(wrong)
+      if (error !== undefined) return this.#reset(error)
       at = end
     }
     return sent
   }
 
-  #reset(wrong: WireError): boolean {
-    const { noise, onFault, onReset } = this.#options
-    // A flipped bit may be found late. In a size, it makes the link wait for the next message.
-    if (noise.garbled === 0 && !this.#mayLag) onFault(`a sound message was refused: ${wrong.message}`)
+  #reset(error: WireError): boolean {
+    const { noise, onViolation, onReset } = this.#options
+    // A flipped bit may be detected late: a corrupt length makes the decoder wait for the next message.
+    if (noise.garbled === 0 && !this.#mayLag) onViolation(`an intact message was rejected: ${error.message}`)
     onReset()
     this.#decoder = new FrameDecoder(maxFrameBytes)
     this.#held = nothing
     return true
   }
 
-  /** Whether a bit was flipped on this link. */
+  /** Whether a bit may have been flipped on this link. */
   #mayLag = false
 
   expectNoise(): void {
