@@ -1,11 +1,11 @@
-# A node in a container. In the root of the repository:
+# A container image for a node. From the repository root:
 #
 #     git archive HEAD | docker build -t jobs -f examples/jobs/Dockerfile -
 #     docker run -d --name jobs --restart unless-stopped --env-file jobs.env -v jobs:/data \
 #         -p 7101:7101 -p 127.0.0.1:8080:8080 jobs
 #
-# Only this machine reaches the HTTP port, because the routes have no guards. `docker exec jobs npx effect-raft status`
-# shows the cluster. Docker starts a node again after every exit code. If it keeps starting, `docker logs jobs` says why.
+# The HTTP port is published on localhost only, because the routes are not authenticated. Inspect the cluster with
+# `docker exec jobs npx effect-raft status`. Docker restarts a node after any exit; in a crash loop, see `docker logs jobs`.
 
 FROM node:24-slim AS packages
 WORKDIR /repository
@@ -19,15 +19,15 @@ RUN npm init --yes --init-type=module > /dev/null \
  && npm install effect@4.2.1 @effect/platform-node@4.2.1 ./packages/*.tgz
 COPY examples/jobs/src src
 
-# A new volume gets the owner of this directory. Without a volume all data is gone with the container.
+# A new volume inherits this directory's owner. Without a volume, the data is lost with the container.
 RUN mkdir /data && chown node:node /data
 VOLUME /data
 USER node
 
-# The others find this node at its address in RAFT_members. In here it listens on all interfaces.
+# Peers dial the address in RAFT_members. Inside the container, the node listens on all interfaces.
 ENV NODE_ENV=production JOBS_DATA=/data JOBS_HOST=0.0.0.0 JOBS_PORT=8080 RAFT_TCP_listen=0.0.0.0:7101
 EXPOSE 7101 8080
 
-# Node itself is process 1, so it gets the signal to stop. A shell or a package manager would keep that for itself. Docker
-# waits for 10 seconds, and a node needs 6 at most.
+# Node runs as PID 1 so that it receives SIGTERM, which a shell or a package manager would not forward. Docker waits
+# 10 seconds, and a graceful shutdown takes at most 6.
 CMD ["node", "src/node.ts"]

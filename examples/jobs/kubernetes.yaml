@@ -1,26 +1,26 @@
-# Three nodes on Kubernetes. Push the image of the Dockerfile to a registry that the cluster can read, and write its name
+# Three nodes on Kubernetes. Push the Dockerfile's image to a registry that the cluster can pull from, and set `image`
 # below. Then:
 #
 #     kubectl create secret generic jobs --from-literal=RAFT_TCP_secret="$(openssl rand -base64 32)"
 #     kubectl apply -f kubernetes.yaml
 #     kubectl exec jobs-0 -- npx effect-raft status
 #
-# If no node gets ready, correct the file, apply it, and `kubectl delete pod -l app=jobs`. Kubernetes would wait for each new
-# pod to be ready, and none is without a majority.
+# If no node becomes ready, fix and apply the file, then run `kubectl delete pod -l app=jobs`. A rolling update would
+# stall, because it waits for each pod to be ready, and readiness needs a quorum.
 #
-# For five nodes write `replicas: 5`, add jobs-3 and jobs-4 to RAFT_members, and apply the file. Once the new pods run:
+# To scale to five nodes, set `replicas: 5`, add jobs-3 and jobs-4 to RAFT_members, and apply the file. Once the new pods run:
 #
 #     kubectl exec jobs-0 -- npx effect-raft add jobs-3 jobs-3.jobs:7101      # and then jobs-4
 #
-# To have three again, first `remove` both.
+# Before scaling back to three, `remove` both.
 
-# The nodes find each other by the names of their pods, also before they are ready.
+# A headless Service, so that nodes resolve each other by pod name, even before they are ready.
 apiVersion: v1
 kind: Service
 metadata: { name: jobs }
 spec: { clusterIP: None, publishNotReadyAddresses: true, selector: { app: jobs } }
 ---
-# For HTTP: it leads to the nodes that are ready.
+# The HTTP Service routes to ready nodes only.
 apiVersion: v1
 kind: Service
 metadata: { name: jobs-http }
@@ -32,17 +32,17 @@ metadata: { name: jobs }
 spec:
   serviceName: jobs
   replicas: 3
-  # All start at once, because none is ready before a majority runs. An upgrade still waits for each.
+  # Pods start in parallel, because readiness needs a quorum. Rolling upgrades still go one at a time.
   podManagementPolicy: Parallel
-  # A pod comes back with another address, and the DNS may give the earlier one for so long.
+  # A restarted pod has a new address, and DNS may cache the old one for this long.
   minReadySeconds: 30
   selector: { matchLabels: { app: jobs } }
   template:
     metadata: { labels: { app: jobs } }
     spec:
-      # The user of the image, who can write to the volume by the group.
+      # The image's user. `fsGroup` makes the volume writable for it.
       securityContext: { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
-      # No two nodes on one machine, if there are more.
+      # Spreads the nodes across machines, if there are enough.
       topologySpreadConstraints:
         - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: DoNotSchedule, labelSelector: { matchLabels: { app: jobs } } }
       containers:
@@ -54,14 +54,14 @@ spec:
             - { name: RAFT_id, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: RAFT_members, value: "jobs-0=jobs-0.jobs:7101,jobs-1=jobs-1.jobs:7101,jobs-2=jobs-2.jobs:7101" }
           readinessProbe: { httpGet: { path: /ready, port: 8080 }, timeoutSeconds: 5 }
-          # The node answers until no Service leads to it any more.
+          # Keeps serving until the pod has been removed from the Service endpoints.
           lifecycle: { preStop: { exec: { command: [sleep, "3"] } } }
           volumeMounts: [{ name: data, mountPath: /data }]
   volumeClaimTemplates:
     - metadata: { name: data }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 1Gi } } }
 ---
-# Who empties a machine takes one node at a time.
+# Draining a machine evicts at most one node at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: { name: jobs }

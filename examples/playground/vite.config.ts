@@ -1,9 +1,9 @@
 /**
- * Builds the page as one HTML file that opens from a disk: browsers load no modules from `file:` addresses.
+ * Builds the page as a single HTML file that opens from disk, because browsers do not load modules from `file:` URLs.
  */
 import { defineConfig, type Plugin } from "vite"
 
-/** Puts the script and the style into the page. */
+/** Inlines the script and the style sheet into the page. */
 const inline: Plugin = {
   name: "inline",
   enforce: "post",

@@ -1,9 +1,9 @@
 /**
- * Lets contestants take turns in short bursts. All of them run at the same time, and rest while another has its turn. A
- * shared machine can be twice as slow a minute later, and then it is so for all of them.
+ * Interleaves benchmark subjects in short bursts. All are started together, and each idles while another is measured. A
+ * shared machine can be twice as slow a minute later, and interleaving spreads that evenly.
  *
- * A program with callers reads a line for each burst, `<work> <callers> <milliseconds>`, and answers with a `Load` as a
- * line of JSON.
+ * A load generator reads one line per burst, `<work> <callers> <milliseconds>`, and responds with a `Load` as a JSON
+ * line.
  */
 import { spread } from "./Figures.ts"
 import type { Load } from "./nodes/Load.ts"
@@ -11,90 +11,90 @@ import * as Processor from "./Processor.ts"
 import * as Program from "./Program.ts"
 import type { Measured, Options } from "./Table.ts"
 
-/** One kind of work, by so many callers. */
+/** A workload and its number of concurrent callers. */
 export interface Stage {
   readonly work: string
   readonly callers: number
 }
 
-/** A stage that does not count. It lasts until there were so many calls, and so many seconds have passed. */
+/** An unmeasured stage. It runs for at least `calls` calls and `seconds` seconds. */
 export interface WarmUp extends Stage {
   readonly calls?: number
   readonly seconds?: number
 }
 
-/** What came of all bursts of a stage. */
+/** The aggregate of all bursts of a stage. */
 export interface Total extends Stage {
   readonly perSecond: number
-  /** The medians of what the bursts say, in microseconds. */
+  /** The medians of the bursts' latency percentiles, in microseconds. */
   readonly p50: number
   readonly p99: number
-  /** The processor time of all processes of the contestant for one call, in microseconds. */
-  readonly processor: number
+  /** The CPU time per call of all the subject's processes, in microseconds. */
+  readonly cpuTime: number
 }
 
 export interface Plan {
-  /** A node runs for weeks, and V8 compiles for thousands of calls. The fewer the callers, the longer that takes. */
+  /** Nodes run for weeks, and V8 needs thousands of calls to optimize. With fewer callers that takes longer. */
   readonly warmUps: ReadonlyArray<WarmUp>
   readonly stages: ReadonlyArray<Stage>
-  /** How many bursts a stage has in a round, and how long each is, in milliseconds. */
-  readonly turns: number
+  /** The number of bursts per stage and round, and the length of each in milliseconds. */
+  readonly bursts: number
   readonly length: number
   readonly figures: (totals: ReadonlyArray<Total>) => Measured
 }
 
-/** A contestant that runs. */
-export interface Entrant {
-  /** Sends a line to the program that does this work, and returns its answer. */
-  readonly ask: (line: string, work: string) => Promise<string>
-  /** Their children count as well. */
+/** A running subject. */
+export interface RunningSubject {
+  /** Sends a line to the process that runs this workload, and returns its response. */
+  readonly request: (line: string, work: string) => Promise<string>
+  /** The processes whose CPU time is measured, including their children. */
   readonly processes: ReadonlyArray<number>
 }
 
-/** Starts a contestant, and ends it after `body`. */
-export type Enter = <A>(options: Options, body: (entrant: Entrant) => Promise<A>) => Promise<A>
+/** Starts a subject, and stops it after `body`. */
+export type Enter = <A>(options: Options, body: (subject: RunningSubject) => Promise<A>) => Promise<A>
 
-/** How long a program may take to start, or to answer, in milliseconds. */
-export const patience = 120_000
+/** The timeout for a process to start or respond, in milliseconds. */
+export const timeout = 120_000
 
-/** Starts callers in a process of their own. `servers` are the processes that they ask. */
+/** Starts a load generator in its own process. `servers` are the processes that it calls. */
 export const callers = <A>(
   command: Program.Command,
   servers: ReadonlyArray<number>,
-  body: (entrant: Entrant) => Promise<A>
-): Promise<A> => Program.use(command, patience, ({ ask, pid }) => body({ ask, processes: [pid, ...servers] }))
+  body: (subject: RunningSubject) => Promise<A>
+): Promise<A> => Program.use(command, timeout, ({ request, pid }) => body({ request, processes: [pid, ...servers] }))
 
-/** `millis` is its processor time. Under the profiler it has the functions that took the most. */
+/** `millis` is the burst's CPU time. `hottest` lists the most expensive functions when profiling. */
 type Burst = Load & { readonly hottest?: ReadonlyArray<string>; readonly millis: number }
 
-const burst = async ({ ask, processes }: Entrant, { callers, work }: Stage, how: string): Promise<Burst> => {
+const burst = async ({ request, processes }: RunningSubject, { callers, work }: Stage, how: string): Promise<Burst> => {
   const before = Processor.millis(processes)
-  const load: Load = JSON.parse(await ask(`${work} ${callers} ${how}`, work))
+  const load: Load = JSON.parse(await request(`${work} ${callers} ${how}`, work))
   return { ...load, millis: Processor.millis(processes) - before }
 }
 
-const warmUp = async (entrant: Entrant, { calls = 0, seconds = 0, ...stage }: WarmUp): Promise<void> => {
+const warmUp = async (subject: RunningSubject, { calls = 0, seconds = 0, ...stage }: WarmUp): Promise<void> => {
   const end = performance.now() + 1000 * seconds
-  for (let done = 0; done < calls || performance.now() < end;) done += (await burst(entrant, stage, "400")).all
+  for (let done = 0; done < calls || performance.now() < end;) done += (await burst(subject, stage, "400")).all
 }
 
-/** Rates and processor time come from the sums, so they include rare work, such as a snapshot. */
+/** Throughput and CPU time come from the sums, so they include rare work such as snapshots. */
 export const totalOf = (stage: Stage, bursts: ReadonlyArray<Burst>): Total => {
   const sum = (name: "all" | "millis" | "operations" | "seconds") => bursts.reduce((sum, each) => sum + each[name], 0)
   const median = (name: "p50" | "p99") => spread(bursts.map((each) => each[name])).median
   const perSecond = sum("operations") / sum("seconds")
-  return { ...stage, perSecond, p50: median("p50"), p99: median("p99"), processor: 1000 * sum("millis") / sum("all") }
+  return { ...stage, perSecond, p50: median("p50"), p99: median("p99"), cpuTime: 1000 * sum("millis") / sum("all") }
 }
 
-/** Returns the figures of each entrant. */
-export const takeTurns = async (plan: Plan, entrants: ReadonlyArray<Entrant>): Promise<ReadonlyArray<Measured>> => {
-  for (const stage of plan.warmUps) for (const entrant of entrants) await warmUp(entrant, stage)
-  const all = entrants.map((entrant) => ({ entrant, totals: [] as Array<Total>, bursts: [] as Array<Burst> }))
+/** Measures all subjects in interleaved bursts, and returns the results of each. */
+export const interleave = async (plan: Plan, subjects: ReadonlyArray<RunningSubject>): Promise<ReadonlyArray<Measured>> => {
+  for (const stage of plan.warmUps) for (const subject of subjects) await warmUp(subject, stage)
+  const all = subjects.map((subject) => ({ subject, totals: [] as Array<Total>, bursts: [] as Array<Burst> }))
   for (const stage of plan.stages) {
-    for (let turn = 0; turn < plan.turns; turn++) {
-      // What one leaves to do later disturbs the next one. So the order changes.
-      for (const { bursts, entrant } of turn % 2 === 0 ? all : all.toReversed()) {
-        bursts.push(await burst(entrant, stage, String(plan.length)))
+    for (let i = 0; i < plan.bursts; i++) {
+      // Alternates the order, because one subject's deferred work disturbs the next.
+      for (const { bursts, subject } of i % 2 === 0 ? all : all.toReversed()) {
+        bursts.push(await burst(subject, stage, String(plan.length)))
       }
     }
     for (const { bursts, totals } of all) totals.push(totalOf(stage, bursts.splice(0)))
@@ -102,25 +102,23 @@ export const takeTurns = async (plan: Plan, entrants: ReadonlyArray<Entrant>): P
   return all.map(({ totals }) => plan.figures(totals))
 }
 
-/** Prints where the process with the callers spends its time in each stage. It must be one of ours. */
-export const profile = async ({ stages }: Plan, entrant: Entrant): Promise<void> => {
+/** Prints a CPU profile of the load generator for each stage. Only for effect-raft processes. */
+export const profile = async ({ stages }: Plan, subject: RunningSubject): Promise<void> => {
   for (const stage of stages) {
-    const { hottest = [] } = await burst(entrant, stage, "2000 profile")
-    console.log([`\n${stage.work}, ${stage.callers} at a time:`, ...hottest].join("\n"))
+    const { hottest = [] } = await burst(subject, stage, "2000 profile")
+    console.log([`\n${stage.work}, ${stage.callers} concurrent:`, ...hottest].join("\n"))
   }
 }
 
-/** Says how the figures of a plan come about. */
-export const describe = ({ length, turns, warmUps }: Plan): string => {
-  const until = warmUps.map(({ callers, calls, seconds, work }) =>
-    `${calls === undefined ? `${seconds} s` : calls.toLocaleString("en-US")} of \`${work}\` by ${callers}`
+/** Describes a plan's methodology. */
+export const describe = ({ length, bursts, warmUps }: Plan): string => {
+  const warmUpStages = warmUps.map(({ callers, calls, seconds, work }) =>
+    `\`${work}\` by ${counted(callers, "caller")} for ${calls === undefined ? `${seconds} s` : `${calls.toLocaleString("en-US")} calls`}`
   )
-  return `All contestants run at the same time, and take turns: a figure of a round comes from ${turns} bursts of `
-    + `${length} ms. The work goes on for ${
-      length / 4
-    } ms before each burst is measured. Each contestant has warmed up `
-    + `with ${until.join(", ")}. Processor time is that of all its processes together, for one call.`
+  return `All subjects are started together and measured in turn. Each result of a round comes from ${bursts} bursts of `
+    + `${length} ms, each preceded by ${length / 4} ms of unmeasured load. Warm-up: `
+    + `${warmUpStages.join(", ")}. CPU time is per call, summed over all of a subject's processes.`
 }
 
-/** Such as `1 caller` and `16 callers`. */
+/** Formats a count with its noun, such as `1 caller` or `16 callers`. */
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? "" : "s"}`

@@ -1,38 +1,38 @@
 /**
- * Three processes on this machine, each with a directory and a port of its own: ours, or a peer's.
+ * A cluster of three local processes, each with its own directory and port, running effect-raft or another library.
  *
- * All of them take `<id> <directory> <port,port,port>` first, and say what they have to say as lines of JSON.
+ * Every node takes `<id> <directory> <port,port,port>` as its first arguments, and prints JSON lines.
  */
 import { Effect } from "effect"
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { freePorts } from "../freePorts.ts"
-import { type Entrant, patience } from "./Bursts.ts"
+import { type RunningSubject, timeout } from "./Bursts.ts"
 import * as Program from "./Program.ts"
 
-/** The command that starts one node, given what all nodes are told. */
-export type Launch = (place: ReadonlyArray<string>) => Program.Command
+/** Builds the command that starts a node from the common arguments. */
+export type Launch = (nodeArgs: ReadonlyArray<string>) => Program.Command
 
-/** A line, and the number of the node that said it. */
-export interface Said {
+/** An output line, and the ID of the node that printed it. */
+export interface OutputLine {
   readonly id: string
   readonly text: string
 }
 
 const ids = ["1", "2", "3"]
 
-/** With this code a program of ours ends that was asked to. */
+/** The exit code of an effect-raft process that was stopped by a signal. */
 const stoppedBySignal = 130
 
 export class Cluster {
   readonly directories: ReadonlyArray<string>
-  /** As the nodes are told them. */
+  /** Comma-separated, as passed to the nodes. */
   readonly ports: string
   readonly #launch: Launch
   readonly #programs = new Map<string, Program.Program>()
-  readonly #heard = new Set<(said: Said) => void>()
-  /** Who waits for lines, and is told that a node has failed. */
+  readonly #listeners = new Set<(output: OutputLine) => void>()
+  /** Callbacks that fail the pending waits when a node fails. */
   readonly #waiting = new Set<(failure: Error) => void>()
 
   constructor(folder: string, ports: string, launch: Launch) {
@@ -45,14 +45,14 @@ export class Cluster {
     const directory = this.directories[ids.indexOf(id)] ?? ""
     mkdirSync(directory, { recursive: true })
     const program = Program.start(this.#launch([id, directory, this.ports]), (text) => {
-      for (const listener of this.#heard) listener({ id, text })
+      for (const listener of this.#listeners) listener({ id, text })
     })
     this.#programs.set(id, program)
     void program.ended.then(() => {
-      // One that was ended says so, or has no code.
+      // A node that was stopped on purpose exits with one of these codes, or none.
       const code = program.child.exitCode
       if (code === null || code === 0 || code === stoppedBySignal) return
-      for (const fail of this.#waiting) fail(new Error(`node ${id} has ended (${code}). ${program.complaint()}`))
+      for (const fail of this.#waiting) fail(new Error(`node ${id} exited (${code}). ${program.diagnostics()}`))
     })
   }
 
@@ -60,37 +60,37 @@ export class Cluster {
     for (const id of ids) this.start(id)
   }
 
-  /** Starts all nodes, and returns the one that says first that it is ready for orders: the leader. */
-  async startForOrders(): Promise<string> {
-    const ready = this.hear(1, patience)
+  /** Starts all nodes, and returns the first to report that it is ready, which is the leader. */
+  async startAndAwaitLeader(): Promise<string> {
+    const ready = this.nextLines(1, timeout)
     this.startAll()
     return (await ready)[0]?.id ?? ""
   }
 
-  /** Sends a node an order, and returns its answer: see `Bursts.ts`. */
-  async ask(id: string, line: string): Promise<string> {
-    const said = this.hear(1, patience, (each) => each.id === id && each.text.includes("operations"))
+  /** Sends a burst request to a node and returns its response; see `Bursts.ts`. */
+  async request(id: string, line: string): Promise<string> {
+    const output = this.nextLines(1, timeout, (each) => each.id === id && each.text.includes("operations"))
     this.#programs.get(id)?.child.stdin?.write(`${line}\n`)
-    return (await said)[0]?.text ?? ""
+    return (await output)[0]?.text ?? ""
   }
 
   get processes(): ReadonlyArray<number> {
     return ids.map((id) => this.processOf(id))
   }
 
-  /** Gives a node no time to say anything. */
+  /** Kills a node with SIGKILL. */
   async kill(id: string): Promise<void> {
     const program = this.#programs.get(id)
     program?.child.kill("SIGKILL")
     await program?.ended
   }
 
-  /** The process of a node, as the system knows it. */
+  /** A node's process ID. */
   processOf(id: string): number {
     return this.#programs.get(id)?.child.pid ?? 0
   }
 
-  /** Ends a node in its own time. */
+  /** Stops a node gracefully. */
   async stop(id: string): Promise<void> {
     const program = this.#programs.get(id)
     if (program !== undefined) await Program.stop(program)
@@ -100,41 +100,41 @@ export class Cluster {
     await Promise.all(ids.map((id) => this.stop(id)))
   }
 
-  /** Is told every line from now on. */
-  listen(listener: (said: Said) => void): void {
-    this.#heard.add(listener)
+  /** Calls `listener` with every further line. */
+  listen(listener: (output: OutputLine) => void): void {
+    this.#listeners.add(listener)
   }
 
-  /** The next lines that are wanted, once there are so many; fails when a node does, and when time is over. */
-  async hear(count: number, milliseconds: number, isWanted: (said: Said) => boolean = () => true) {
-    const lines: Array<Said> = []
-    let late: NodeJS.Timeout | undefined
-    let listener: (said: Said) => void = () => {}
+  /** Waits for the next `count` matching lines. Fails on a node failure or timeout. */
+  async nextLines(count: number, milliseconds: number, isWanted: (output: OutputLine) => boolean = () => true) {
+    const lines: Array<OutputLine> = []
+    let timer: NodeJS.Timeout | undefined
+    let listener: (output: OutputLine) => void = () => {}
     let fail: (failure: Error) => void = () => {}
     try {
-      return await new Promise<ReadonlyArray<Said>>((resolve, reject) => {
+      return await new Promise<ReadonlyArray<OutputLine>>((resolve, reject) => {
         fail = reject
-        listener = (said) => {
-          if (isWanted(said) && lines.push(said) === count) resolve(lines)
+        listener = (output) => {
+          if (isWanted(output) && lines.push(output) === count) resolve(lines)
         }
-        late = setTimeout(() => reject(this.#silence(lines.length, count, milliseconds)), milliseconds)
+        timer = setTimeout(() => reject(this.#timeoutError(lines.length, count, milliseconds)), milliseconds)
         this.#waiting.add(fail)
-        this.#heard.add(listener)
+        this.#listeners.add(listener)
       })
     } finally {
-      clearTimeout(late)
+      clearTimeout(timer)
       this.#waiting.delete(fail)
-      this.#heard.delete(listener)
+      this.#listeners.delete(listener)
     }
   }
 
-  #silence(heard: number, count: number, milliseconds: number): Error {
-    const complaints = [...this.#programs].map(([id, program]) => `${id}: ${program.complaint()}`)
-    return new Error(`heard ${heard} of ${count} lines in ${milliseconds} ms. ${complaints.join("\n")}`)
+  #timeoutError(received: number, count: number, milliseconds: number): Error {
+    const diagnostics = [...this.#programs].map(([id, program]) => `${id}: ${program.diagnostics()}`)
+    return new Error(`received ${received} of ${count} lines in ${milliseconds} ms. ${diagnostics.join("\n")}`)
   }
 }
 
-/** A new cluster for as long as it is used; what it wrote is taken away afterwards. */
+/** Runs `body` with a new cluster, and deletes its data afterwards. */
 export const use = async <A>(launch: Launch, body: (cluster: Cluster) => Promise<A>): Promise<A> => {
   const folder = mkdtempSync(join(tmpdir(), "effect-raft-bench-"))
   const ports = await Effect.runPromise(freePorts(ids.length))
@@ -147,17 +147,17 @@ export const use = async <A>(launch: Launch, body: (cluster: Cluster) => Promise
   }
 }
 
-/** A new cluster whose callers are inside of its leader. */
-export const enter = <A>(launch: Launch, body: (entrant: Entrant, cluster: Cluster) => Promise<A>): Promise<A> =>
+/** Starts a new cluster whose callers run in the leader's process. */
+export const enter = <A>(launch: Launch, body: (subject: RunningSubject, cluster: Cluster) => Promise<A>): Promise<A> =>
   use(launch, async (cluster) => {
-    const leader = await cluster.startForOrders()
-    return body({ ask: (line) => cluster.ask(leader, line), processes: cluster.processes }, cluster)
+    const leader = await cluster.startAndAwaitLeader()
+    return body({ request: (line) => cluster.request(leader, line), processes: cluster.processes }, cluster)
   })
 
-/** Runs a new cluster until it has said so many lines, and ends it. */
+/** Runs a new cluster until it has printed `count` lines, and stops it. */
 export const lines = (launch: Launch, count: number, milliseconds: number): Promise<ReadonlyArray<string>> =>
   use(launch, async (cluster) => {
-    const hearing = cluster.hear(count, milliseconds)
+    const pending = cluster.nextLines(count, milliseconds)
     cluster.startAll()
-    return (await hearing).map(({ text }) => text)
+    return (await pending).map(({ text }) => text)
   })

@@ -1,21 +1,19 @@
-/**
- * What is on the disks of a cluster that has ended: the directories are opened again, as a node would, and compared.
- */
+/** Verifies the logs of a stopped cluster: reopens each directory as a node would, and compares them. */
 import { FileStorage } from "@effect-raft/storage"
 import { Effect } from "effect"
 import { Entries, type Storage } from "effect-raft"
 import { createHash } from "node:crypto"
 
 interface Log {
-  /** The first entry that is still there, and the last. */
+  /** The first retained index, and the last. */
   readonly first: number
   readonly last: number
-  /** A digest for each piece of the log, by where the piece begins; pieces begin at the same places everywhere. */
-  readonly pieces: ReadonlyMap<number, string>
+  /** The digest of each chunk of the log, by first index. Chunks are aligned across nodes. */
+  readonly chunks: ReadonlyMap<number, string>
 }
 
-/** How many entries are digested together. */
-const pieceEntries = 4096
+/** The number of entries per digest. */
+const chunkEntries = 4096
 
 const digest = (entries: Entries.Entries): string => {
   const hash = createHash("sha256")
@@ -26,7 +24,7 @@ const digest = (entries: Entries.Entries): string => {
   return hash.digest("hex")
 }
 
-const readPiece = Effect.fnUntraced(function*(storage: Storage.Storage["Service"], from: number, to: number) {
+const readChunk = Effect.fnUntraced(function*(storage: Storage.Storage["Service"], from: number, to: number) {
   const parts: Array<string> = []
   let next = from
   while (next <= to) {
@@ -41,20 +39,20 @@ const read = (directory: string, cluster: string, node: string) =>
   Effect.scoped(Effect.gen(function*() {
     const storage = yield* FileStorage.make({ directory })
     const { damaged, log } = yield* storage.open({ cluster, node, incarnation: 1 })
-    if (damaged !== undefined) throw new Error(`${node} has lost a part of its log: ${damaged.found.message}`)
+    if (damaged !== undefined) throw new Error(`${node} lost part of its log: ${damaged.found.message}`)
     const first = log.boundary.index + 1
-    const pieces = new Map<number, string>()
-    for (let from = Math.ceil(first / pieceEntries) * pieceEntries; from <= log.last; from += pieceEntries) {
-      const to = from + pieceEntries - 1
-      if (to <= log.last) pieces.set(from, yield* readPiece(storage, from, to))
+    const chunks = new Map<number, string>()
+    for (let from = Math.ceil(first / chunkEntries) * chunkEntries; from <= log.last; from += chunkEntries) {
+      const to = from + chunkEntries - 1
+      if (to <= log.last) chunks.set(from, yield* readChunk(storage, from, to))
     }
-    const found: Log = { first, last: log.last, pieces }
+    const found: Log = { first, last: log.last, chunks }
     return found
   }))
 
 /**
- * Throws unless a majority has all of the `acknowledged` commands, and no two logs differ where both have something.
- * The nodes are named n1, n2, and so on, in the order of their directories.
+ * Throws unless a quorum has all `acknowledged` commands and the logs agree wherever they overlap. The nodes are n1, n2
+ * and so on, in the order of `directories`.
  */
 export const verify = async (
   directories: ReadonlyArray<string>,
@@ -62,20 +60,20 @@ export const verify = async (
   acknowledged: number
 ): Promise<void> => {
   const logs = await Effect.runPromise(
-    Effect.forEach(directories, (directory, place) => read(directory, cluster, `n${place + 1}`))
+    Effect.forEach(directories, (directory, i) => read(directory, cluster, `n${i + 1}`))
   )
   const holding = logs.filter(({ last }) => last >= acknowledged).length
   if (holding * 2 <= logs.length) {
     throw new Error(
-      `${acknowledged} commands were acknowledged, and logs end at ${logs.map(({ last }) => last).join()}`
+      `${acknowledged} commands were acknowledged, but the logs end at ${logs.map(({ last }) => last).join()}`
     )
   }
   for (const left of logs) {
     for (const right of logs) {
-      for (const [from, piece] of left.pieces) {
-        const other = right.pieces.get(from)
-        if (other !== undefined && other !== piece) {
-          throw new Error(`logs differ between ${from} and ${from + pieceEntries}`)
+      for (const [from, chunk] of left.chunks) {
+        const other = right.chunks.get(from)
+        if (other !== undefined && other !== chunk) {
+          throw new Error(`logs differ between ${from} and ${from + chunkEntries}`)
         }
       }
     }

@@ -1,11 +1,11 @@
 /**
- * What a benchmark finds, and what is made of it: medians over the rounds, how far they spread, and how ours compare.
+ * Benchmark statistics: medians and ranges over the rounds, and ratios to other subjects.
  *
- * Whoever is compared takes turns with the others, round by round, and a ratio is taken within a round before it is put
- * into a median: a machine that is slower now is slower for both.
+ * Subjects are interleaved, and each ratio is computed within one round before the median is taken, so a temporary
+ * slowdown of the machine affects both sides.
  */
 
-/** One figure of one round, for instance 5,000 "writes/s" at "16 clients". */
+/** One result of one round, such as 5,000 "writes/s" for "16 clients". */
 export interface Sample {
   readonly contestant: string
   readonly round: number
@@ -20,12 +20,12 @@ export interface Spread {
   readonly high: number
 }
 
-/** How a figure of ours should compare to another, or to the same of somebody else. */
+/** A target for the ratio of an effect-raft result to a reference result. */
 export interface Goal {
   readonly what: string
   readonly unit: string
   readonly against: string
-  /** Which figure of theirs, if it has another name. */
+  /** The reference result, if it has a different label. */
   readonly reference?: { readonly what: string; readonly unit: string }
   readonly must: number
   readonly aim: number
@@ -41,7 +41,7 @@ export interface Row extends Spread {
   readonly unit: string
 }
 
-/** Who every goal is about. */
+/** The subject that every goal applies to. */
 export const ours = "effect-raft"
 
 export const spread = (values: ReadonlyArray<number>): Spread => {
@@ -52,7 +52,7 @@ export const spread = (values: ReadonlyArray<number>): Spread => {
   return { median: (lower + upper) / 2, low: sorted[0] ?? Number.NaN, high: sorted.at(-1) ?? Number.NaN }
 }
 
-/** One row for each thing that was measured, in the order in which it first came. */
+/** One row per measurement, in order of first appearance. */
 export const rows = (samples: ReadonlyArray<Sample>): ReadonlyArray<Row> => {
   const groups = Map.groupBy(samples, ({ contestant, unit, what }) => JSON.stringify([contestant, what, unit]))
   return [...groups.values()].flatMap((group) => {
@@ -63,17 +63,17 @@ export const rows = (samples: ReadonlyArray<Sample>): ReadonlyArray<Row> => {
   })
 }
 
-/** Of times and of memory less is better; of everything else, more. */
+/** Lower is better for times and memory, and higher for everything else. */
 export const isLessBetter = (unit: string): boolean => /\b(?:µs|ms|s|[KM]iB)$/.test(unit) && !unit.includes("/")
 
-/** Our figures over theirs, wherever both were measured in the same round. */
+/** The ratios of effect-raft to the reference, from the rounds in which both were measured. */
 export const ratios = (samples: ReadonlyArray<Sample>, goals: ReadonlyArray<Goal>): ReadonlyArray<Ratio> =>
   goals.flatMap((goal) => {
     const of = (contestant: string, { unit, what }: { readonly what: string; readonly unit: string }) =>
       samples.filter((each) => each.contestant === contestant && each.what === what && each.unit === unit)
-    const theirs = of(goal.against, goal.reference ?? goal)
+    const references = of(goal.against, goal.reference ?? goal)
     const values = of(ours, goal).flatMap(({ round, value }) => {
-      const other = theirs.find((each) => each.round === round)
+      const other = references.find((each) => each.round === round)
       return other === undefined ? [] : [value / other.value]
     })
     if (values.length === 0) return []

@@ -1,7 +1,7 @@
 /**
- * Clients of an HTTP server: connections that stay open, each with its next request once the last one is answered.
+ * A closed-loop HTTP load generator over keep-alive connections.
  *
- * They know just enough of HTTP to be cheap: whoever measures shares the machine with whoever is measured.
+ * It parses as little HTTP as possible, because it shares the machine with the server under test.
  */
 import { connect, type Socket } from "node:net"
 
@@ -17,17 +17,17 @@ export interface Request {
   readonly body: string
 }
 
-/** Where the answer that `text` begins with ends; undefined if it is not all there. */
+/** The end offset of the first response in `text`; undefined if it is incomplete. */
 const endOf = (text: string): number | undefined => {
   const head = text.indexOf("\r\n\r\n")
   if (head < 0) return undefined
   const length = /content-length: (\d+)/i.exec(text.slice(0, head))?.[1]
-  if (length === undefined || !text.startsWith("HTTP/1.1 200")) throw new Error(`not an answer to count: ${text}`)
+  if (length === undefined || !text.startsWith("HTTP/1.1 200")) throw new Error(`unexpected response: ${text}`)
   const end = head + 4 + Number(length)
   return text.length >= end ? end : undefined
 }
 
-/** Asks for the same with so many connections for so many milliseconds, after a quarter of that to warm up. */
+/** Repeats one request on `connections` connections for `milliseconds`, after a warm-up of a quarter of that. */
 export const run = async (
   address: string,
   { body, method, path }: Request,
@@ -37,14 +37,14 @@ export const run = async (
   const [host = "", port = ""] = address.split(":")
   const request = `${method} ${path} HTTP/1.1\r\nhost: ${address}\r\ncontent-length: ${body.length}\r\n\r\n${body}`
   const latencies: Array<number> = []
-  const begin = performance.now() + milliseconds / 4
-  const end = begin + milliseconds
+  const start = performance.now() + milliseconds / 4
+  const end = start + milliseconds
 
   const client = (socket: Socket): Promise<void> =>
     new Promise((resolve, reject) => {
       let sent = 0
       let text = ""
-      const ask = () => {
+      const send = () => {
         sent = performance.now()
         socket.write(request)
       }
@@ -55,8 +55,8 @@ export const run = async (
         text = text.slice(length)
         const now = performance.now()
         if (now >= end) return void socket.destroy()
-        if (now >= begin) latencies.push(now - sent)
-        ask()
+        if (now >= start) latencies.push(now - sent)
+        send()
       }
       socket.setNoDelay(true).setEncoding("latin1").on("data", (data: string) => {
         try {
@@ -65,7 +65,7 @@ export const run = async (
           socket.destroy(error instanceof Error ? error : new Error(String(error)))
         }
       })
-      socket.once("connect", ask).once("error", reject).once("close", () => resolve())
+      socket.once("connect", send).once("error", reject).once("close", () => resolve())
     })
 
   await Promise.all(Array.from({ length: connections }, () => client(connect(Number(port), host))))

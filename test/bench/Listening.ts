@@ -1,4 +1,4 @@
-/** Waits for programs that do not say when they are ready. */
+/** Waits for servers that do not report readiness. */
 import { createConnection } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 
@@ -12,7 +12,7 @@ const connects = (port: number): Promise<boolean> =>
     socket.once("connect", settle(true)).once("error", settle(false))
   })
 
-/** Waits until something listens on a port of this machine; no longer than about 10 seconds. */
+/** Waits until a local port accepts connections, for at most about 10 seconds. */
 export const untilListening = async (port: number): Promise<void> => {
   for (let tries = 0; tries < 100 && !await connects(port); tries++) await sleep(100)
 }

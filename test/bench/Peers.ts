@@ -1,8 +1,7 @@
 /**
- * Other people's Raft, to compare with: a small program around each, built when it is first measured and never
- * otherwise.
+ * Other Raft implementations for comparison. Each has a small harness, built on first use.
  *
- * What is built stays in `node_modules/.cache/bench`. A peer whose compiler or library is not there does not take part.
+ * Binaries are cached in `node_modules/.cache/bench`. A peer is skipped if its compiler or library is missing.
  */
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readdirSync, statSync } from "node:fs"
@@ -10,14 +9,14 @@ import { join } from "node:path"
 
 const sources = join(import.meta.dirname, "peers")
 const cache = join(import.meta.dirname, "../../node_modules/.cache/bench")
-/** Where cargo puts what it builds; the others can be told. */
+/** Cargo's output directory. The other compilers are pointed at it too. */
 const programs = join(cache, "release")
 
-/** Where the program of a peer is once it is built. */
+/** The path of a peer's binary. */
 export const programOf = (name: string): string => join(programs, name)
 
-/** How long a compiler may take, with all that it has to fetch. */
-const patience = 600_000
+/** The build timeout, including downloads. */
+const buildTimeout = 600_000
 
 const builders: Readonly<Record<string, (program: string) => readonly [string, ...ReadonlyArray<string>]>> = {
   "main.c": (program) => ["cc", "-O2", "-o", program, "main.c", "-lraft", "-luv"],
@@ -28,7 +27,7 @@ const builders: Readonly<Record<string, (program: string) => readonly [string, .
 const newest = (folder: string): number =>
   Math.max(...readdirSync(folder, { recursive: true }).map((file) => statSync(join(folder, String(file))).mtimeMs))
 
-/** Builds the program of a peer, unless it is there; says why not, if it cannot. */
+/** Builds a peer's binary unless it is up to date. Returns the reason if the build fails. */
 export const build = (name: string): Promise<string | undefined> => {
   const folder = join(sources, name)
   const program = programOf(name)
@@ -38,10 +37,10 @@ export const build = (name: string): Promise<string | undefined> => {
 
 const compile = (folder: string, program: string): string | undefined => {
   const [, builder] = Object.entries(builders).find(([file]) => existsSync(join(folder, file))) ?? []
-  if (builder === undefined) return `nothing says how to build ${folder}`
+  if (builder === undefined) return `no build file in ${folder}`
   mkdirSync(programs, { recursive: true })
   const [command, ...args] = builder(program)
-  const { error, status, stderr } = spawnSync(command, args, { cwd: folder, encoding: "utf8", timeout: patience })
-  if (error !== undefined) return `${command} cannot be run: ${error.message}`
+  const { error, status, stderr } = spawnSync(command, args, { cwd: folder, encoding: "utf8", timeout: buildTimeout })
+  if (error !== undefined) return `cannot run ${command}: ${error.message}`
   return status === 0 ? undefined : `${command} failed: ${stderr.trim().split("\n").slice(-3).join(" ")}`
 }

@@ -1,4 +1,4 @@
-/** A PostgreSQL server that runs for as long as it is used, on loopback, with its own defaults and a new database. */
+/** A temporary PostgreSQL server on loopback, with default settings and a new database. */
 import { Effect } from "effect"
 import { spawnSync } from "node:child_process"
 import { chmodSync, existsSync, globSync, mkdtempSync, rmSync } from "node:fs"
@@ -8,7 +8,7 @@ import { freePorts } from "../freePorts.ts"
 import { untilListening } from "./Listening.ts"
 import * as Program from "./Program.ts"
 
-/** Debian keeps the server out of the path. */
+/** Debian does not put the server on the PATH. */
 const folders = (): ReadonlyArray<string> => [
   ...(process.env["PATH"] ?? "").split(delimiter),
   ...globSync("/usr/lib/postgresql/*/bin").sort().reverse()
@@ -17,7 +17,7 @@ const folders = (): ReadonlyArray<string> => [
 const programs = (): string | undefined =>
   folders().find((folder) => ["initdb", "postgres"].every((name) => existsSync(join(folder, name))))
 
-export const absence = (): string | undefined =>
+export const unavailableReason = (): string | undefined =>
   programs() === undefined ? "`initdb` and `postgres` are not installed" : undefined
 
 /** PostgreSQL does not run as root. */
@@ -32,7 +32,7 @@ const create = (folder: string, data: string): void => {
   if (status !== 0) throw new Error(`initdb failed: ${stderr}`)
 }
 
-/** Gives `body` the address of the database, and the id of the server's process. */
+/** Calls `body` with the database URL and the server's process ID. */
 export const use = async <A>(body: (url: string, pid: number) => Promise<A>): Promise<A> => {
   const folder = mkdtempSync(join(tmpdir(), "effect-raft-postgres-"))
   const data = join(folder, "data")

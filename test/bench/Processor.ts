@@ -1,10 +1,10 @@
-/** How much processor time processes have taken, as Linux counts it. */
+/** Reads the CPU time of processes from Linux's `/proc`. */
 import { readFileSync } from "node:fs"
 
-/** Linux counts in hundredths of a second. */
+/** Linux reports CPU time in hundredths of a second. */
 const tick = 10
 
-/** Reads a file of `/proc`; nothing if the process has ended. */
+/** Reads a `/proc` file; empty if the process has exited. */
 const read = (pid: number, file: string): string => {
   try {
     return readFileSync(`/proc/${pid}/${file}`, "utf8")
@@ -13,7 +13,7 @@ const read = (pid: number, file: string): string => {
   }
 }
 
-/** The time of a process with all its children, those that have ended included, in milliseconds. */
+/** The CPU time of a process and all its children, including exited ones, in milliseconds. */
 const millisOf = (pid: number): number => {
   const fields = read(pid, "stat").split(") ")[1]?.split(" ") ?? []
   const own = fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) * tick

@@ -1,14 +1,12 @@
-/**
- * Where a process of ours spends its time while something is measured.
- */
+/** CPU profiling of an effect-raft process during a measurement. */
 import { Effect } from "effect"
 import { Session } from "node:inspector/promises"
 import { basename } from "node:path"
 
-/** How many functions are named. */
+/** The number of functions to list. */
 const count = 40
 
-/** Does it under the profiler, and says which functions took the most time themselves: one line for each. */
+/** Runs an effect under the profiler, and lists the functions with the most self time, one per line. */
 export const during = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.acquireUseRelease(
     Effect.promise(async () => {
@@ -28,7 +26,7 @@ export const during = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
     (session) => Effect.sync(() => session.disconnect())
   )
 
-/** As Node gives it. */
+/** The profile format of `node:inspector`. */
 interface Profile {
   readonly nodes: ReadonlyArray<{
     readonly id: number
@@ -44,11 +42,11 @@ const hottest = ({ nodes, samples = [], timeDeltas = [] }: Profile): ReadonlyArr
     return [id, `${functionName === "" ? "(anonymous)" : functionName}${where}`]
   }))
   const times = new Map<string, number>()
-  samples.forEach((id, place) => {
+  samples.forEach((id, i) => {
     const name = names.get(id) ?? "?"
-    times.set(name, (times.get(name) ?? 0) + (timeDeltas[place] ?? 0))
+    times.set(name, (times.get(name) ?? 0) + (timeDeltas[i] ?? 0))
   })
-  // The profiler itself took its time, too.
+  // Excludes the profiler's own time.
   const measured = [...times].filter(([name]) => !name.includes("node:inspector"))
   const total = measured.reduce((sum, [, time]) => sum + time, 0)
   return measured

@@ -1,6 +1,4 @@
-/**
- * Programs that measure: each prints its figures as lines of JSON, and is ended when it has, or when its time is over.
- */
+/** Runs benchmark processes. Each prints its results as JSON lines, and is stopped when it is done or times out. */
 import { type ChildProcess, spawn } from "node:child_process"
 import { createInterface } from "node:readline"
 
@@ -9,7 +7,7 @@ export interface Command {
   readonly args: ReadonlyArray<string>
 }
 
-/** Source files of ours run as they are. */
+/** Runs a TypeScript source file directly. */
 export const node = (path: string, args: ReadonlyArray<string>, flags: ReadonlyArray<string> = []): Command => ({
   program: process.execPath,
   args: [...flags, path, ...args]
@@ -20,35 +18,35 @@ process.once("exit", () => {
   for (const child of running) child.kill("SIGKILL")
 })
 
-/** How much of what a program complains about is kept. */
-const maxComplaint = 4096
+/** The number of characters of diagnostic output to keep. */
+const maxDiagnostics = 4096
 
-/** A program that is under way. */
+/** A running process. */
 export interface Program {
   readonly child: ChildProcess
-  /** What it last said that is no figure. */
-  readonly complaint: () => string
+  /** Its latest output other than results. */
+  readonly diagnostics: () => string
   readonly ended: Promise<void>
 }
 
 export const start = ({ args, program }: Command, onLine: (line: string) => void): Program => {
   const child = spawn(program, args, { stdio: ["pipe", "pipe", "pipe"] })
   running.add(child)
-  // Its end is noticed by its exit code.
+  // An exit is detected through the exit code.
   child.stdin.on("error", () => {})
-  let complaint = ""
-  const complain = (text: string) => {
-    complaint = (complaint + text).slice(-maxComplaint)
+  let diagnostics = ""
+  const capture = (text: string) => {
+    diagnostics = (diagnostics + text).slice(-maxDiagnostics)
   }
-  child.stderr.setEncoding("utf8").on("data", complain)
-  // Effect logs to stdout, also why a program has failed.
+  child.stderr.setEncoding("utf8").on("data", capture)
+  // Effect logs to stdout, including the cause of a failure.
   createInterface({ input: child.stdout }).on(
     "line",
-    (line) => line.startsWith("{") ? onLine(line) : complain(`${line}\n`)
+    (line) => line.startsWith("{") ? onLine(line) : capture(`${line}\n`)
   )
   const ended = new Promise<void>((resolve) => {
     child.once("error", (error) => {
-      complaint += error.message
+      diagnostics += error.message
       running.delete(child)
       resolve()
     })
@@ -57,64 +55,64 @@ export const start = ({ args, program }: Command, onLine: (line: string) => void
       resolve()
     })
   })
-  return { child, complaint: () => complaint, ended }
+  return { child, diagnostics: () => diagnostics, ended }
 }
 
-/** How long a program may take to end by itself. */
-const patience = 10_000
+/** How long a process has to exit after SIGTERM. */
+const stopTimeout = 10_000
 
-/** Asks it to end, and makes it when it does not. */
+/** Sends SIGTERM, and SIGKILL after the timeout. */
 export const stop = async ({ child, ended }: Program): Promise<void> => {
   if (child.exitCode !== null || child.signalCode !== null) return
   child.kill("SIGTERM")
-  const late = setTimeout(() => child.kill("SIGKILL"), patience)
+  const timer = setTimeout(() => child.kill("SIGKILL"), stopTimeout)
   await ended
-  clearTimeout(late)
+  clearTimeout(timer)
 }
 
-/** A program that has said its first line, and answers each line with another one. */
-export interface Dialogue {
+/** A process that has printed its first line, and responds to each input line with one output line. */
+export interface Session {
   readonly first: string
   readonly pid: number
-  readonly ask: (line: string) => Promise<string>
+  readonly request: (line: string) => Promise<string>
 }
 
-/** Runs a program for as long as it is used. Fails if it ends, or is silent for so many milliseconds. */
-export const use = async <A>(command: Command, milliseconds: number, body: (dialogue: Dialogue) => Promise<A>) => {
-  let say: (line: string) => void = () => {}
-  const program = start(command, (text) => say(text))
+/** Runs a process during `body`. Fails if it exits, or prints nothing for `milliseconds`. */
+export const use = async <A>(command: Command, milliseconds: number, body: (session: Session) => Promise<A>) => {
+  let onLine: (line: string) => void = () => {}
+  const program = start(command, (text) => onLine(text))
   const next = async (): Promise<string> => {
-    const said = new Promise<string>((resolve) => {
-      say = resolve
+    const output = new Promise<string>((resolve) => {
+      onLine = resolve
     })
-    const late = setTimeout(() => program.child.kill("SIGKILL"), milliseconds)
-    const line = await Promise.race([said, program.ended])
-    clearTimeout(late)
-    if (line === undefined) throw new Error(`${command.program} said nothing. ${program.complaint()}`)
+    const timer = setTimeout(() => program.child.kill("SIGKILL"), milliseconds)
+    const line = await Promise.race([output, program.ended])
+    clearTimeout(timer)
+    if (line === undefined) throw new Error(`${command.program} printed nothing. ${program.diagnostics()}`)
     return line
   }
-  const ask = (line: string) => {
+  const request = (line: string) => {
     program.child.stdin?.write(`${line}\n`)
     return next()
   }
   try {
-    return await body({ first: await next(), pid: program.child.pid ?? 0, ask })
+    return await body({ first: await next(), pid: program.child.pid ?? 0, request })
   } finally {
     await stop(program)
   }
 }
 
-/** Runs a program until it has said a line. */
+/** Runs a process until it prints a line. */
 export const line = (command: Command, milliseconds: number): Promise<string> =>
   use(command, milliseconds, ({ first }) => Promise.resolve(first))
 
-/** Runs a program to its end, and returns its lines; fails if it says more or fewer than `count`. */
+/** Runs a process to completion and returns its lines. Fails unless there are exactly `count`. */
 export const lines = async (command: Command, count: number, milliseconds: number): Promise<ReadonlyArray<string>> => {
-  const said: Array<string> = []
-  const program = start(command, (text) => void said.push(text))
-  const late = setTimeout(() => program.child.kill("SIGKILL"), milliseconds)
+  const output: Array<string> = []
+  const program = start(command, (text) => void output.push(text))
+  const timer = setTimeout(() => program.child.kill("SIGKILL"), milliseconds)
   await program.ended
-  clearTimeout(late)
-  if (said.length !== count) throw new Error(`${command.program} said ${said.length} lines. ${program.complaint()}`)
-  return said
+  clearTimeout(timer)
+  if (output.length !== count) throw new Error(`${command.program} printed ${output.length} lines. ${program.diagnostics()}`)
+  return output
 }

@@ -1,6 +1,4 @@
-/**
- * What one run of a table found, with everything that is needed to judge it; and how that is printed.
- */
+/** The results of one benchmark run with their context, and their formatting. */
 import { cpus, release, totalmem } from "node:os"
 import { type Goal, isLessBetter, type Ratio, type Row } from "./Figures.ts"
 
@@ -13,7 +11,7 @@ export interface Results {
   readonly conditions: string
   readonly rounds: number
   readonly contestants: ReadonlyArray<{ readonly name: string; readonly settings: string }>
-  /** Who could not take part, and why. */
+  /** The skipped subjects, with the reasons. */
   readonly absent: ReadonlyArray<{ readonly name: string; readonly why: string }>
   readonly rows: ReadonlyArray<Row>
   readonly ratios: ReadonlyArray<Ratio>
@@ -27,17 +25,19 @@ export const machine = (): string => {
   }, ${memory} GiB, ${process.platform} ${release()}, Node ${process.version}`
 }
 
-/** Three figures, for nobody measures more: 1,230,000 or 0.0456. */
-export const written = (value: number): string => {
+/** Formats a value to three significant digits: 1,230,000 or 0.0456. */
+export const formatValue = (value: number): string => {
   if (!Number.isFinite(value)) return "?"
   const digits = Math.max(0, 2 - Math.floor(Math.log10(Math.max(Math.abs(value), 1e-9))))
   const rounded = Number(value.toPrecision(3))
   return rounded.toLocaleString("en-US", { maximumFractionDigits: digits })
 }
 
-export const bound = ({ unit }: Goal, value: number): string => `${isLessBetter(unit) ? "≤" : "≥"} ${written(value)} ×`
+export const roundsOf = ({ rounds }: Results): string => `${rounds} round${rounds === 1 ? "" : "s"}`
 
-/** Cells of the figures: one line for each thing measured, one column for each contestant. */
+export const bound = ({ unit }: Goal, value: number): string => `${isLessBetter(unit) ? "≤" : "≥"} ${formatValue(value)} ×`
+
+/** The results table: one row per measurement, one column per subject. */
 export const figures = ({ rows }: Results): ReadonlyArray<ReadonlyArray<string>> => {
   const names = [...new Set(rows.map(({ contestant }) => contestant))]
   const lines = Map.groupBy(rows, ({ unit, what }) => `${what}, ${unit}`)
@@ -49,26 +49,26 @@ export const figures = ({ rows }: Results): ReadonlyArray<ReadonlyArray<string>>
         const cell = cells.find(({ contestant }) => contestant === name)
         if (cell === undefined) return ""
         const { high, low, median } = cell
-        return low === high ? written(median) : `${written(median)} (${written(low)}–${written(high)})`
+        return low === high ? formatValue(median) : `${formatValue(median)} (${formatValue(low)}–${formatValue(high)})`
       })
     ])
   ]
 }
 
-/** Cells of the comparison: ours over theirs, and what was wanted. */
+/** The comparison table: each ratio and its goals. */
 export const comparison = ({ ratios }: Results): ReadonlyArray<ReadonlyArray<string>> => [
-  ["ours against", "", "ratio", "must reach", "aim for", ""],
+  ["compared with", "", "ratio", "required", "target", ""],
   ...ratios.map((ratio) => [
     ratio.against,
     `${ratio.what}, ${ratio.unit}`,
-    `${written(ratio.median)} × (${written(ratio.low)}–${written(ratio.high)})`,
+    `${formatValue(ratio.median)} × (${formatValue(ratio.low)}–${formatValue(ratio.high)})`,
     bound(ratio, ratio.must),
     bound(ratio, ratio.aim),
     ratio.verdict
   ])
 ]
 
-/** Cells in columns, for a terminal. */
+/** Aligns cells in columns for a terminal. */
 export const columns = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
   const widths = (cells[0] ?? []).map((_, column) => Math.max(...cells.map((line) => (line[column] ?? "").length)))
   return cells.map((line) => line.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  ").trimEnd()).join(
@@ -79,9 +79,9 @@ export const columns = (cells: ReadonlyArray<ReadonlyArray<string>>): string => 
 export const print = (results: Results): string =>
   [
     `${results.title}\n`,
-    `${results.conditions}\n${results.rounds} rounds; medians, and from the lowest to the highest.\n`,
+    `${results.conditions}\n${roundsOf(results)}; medians, with the range in parentheses.\n`,
     columns(figures(results)),
     "",
     ...(results.ratios.length === 0 ? [] : [columns(comparison(results)), ""]),
-    ...results.absent.map(({ name, why }) => `Left out: ${name}. ${why}`)
+    ...results.absent.map(({ name, why }) => `Skipped: ${name}. ${why}`)
   ].join("\n")

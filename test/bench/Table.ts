@@ -1,48 +1,46 @@
-/**
- * One table of the benchmark: who takes part in it, what each says in a round, and what we want to see.
- */
+/** The definition of one benchmark table: its subjects, their measurements, and its goals. */
 import type { Enter, Plan } from "./Bursts.ts"
 import type { Chart } from "./Chart.ts"
 import type { Goal, Sample } from "./Figures.ts"
 
-/** What a contestant says in one round. */
+/** A subject's results in one round. */
 export type Measured = ReadonlyArray<Omit<Sample, "contestant" | "round">>
 
 interface Named {
   readonly name: string
-  /** Everything about it that another choice would change. */
+  /** Every setting that affects its results. */
   readonly settings: string
-  /** Makes it ready, once, before the first round; why it cannot take part, if it cannot. */
+  /** Runs once before the first round. Returns the reason if the subject must be skipped. */
   readonly prepare?: () => Promise<string | undefined>
 }
 
-/** It has the machine for itself in each round, or takes turns with the others by the `plan` of its table. */
-export type Contestant =
+/** A subject is either measured alone in each round, or interleaved with the others by its table's `plan`. */
+export type Subject =
   & Named
   & ({ readonly measure: (options: Options) => Promise<Measured> } | { readonly enter: Enter })
 
 export interface Options {
-  /** For whoever tries something out: fewer rounds, and shorter ones. */
+  /** Runs fewer and shorter rounds, for experiments. */
   readonly isQuick: boolean
-  /** Runs our callers under the profiler. */
+  /** Runs the effect-raft callers under the profiler. */
   readonly isProfiled: boolean
-  /** The folder with our programs, in this checkout or in another one. */
+  /** The folder of the effect-raft node scripts, in this or another checkout. */
   readonly nodes: string
-  /** Values of the table's own flags. */
+  /** The values of the table's own flags. */
   readonly flags: Readonly<Record<string, string>>
 }
 
 export interface Table {
   readonly name: string
   readonly title: string
-  /** What the figures mean, and under which conditions they came about. */
+  /** Describes the methodology and the conditions. */
   readonly conditions: (options: Options) => string
   readonly rounds: { readonly full: number; readonly quick: number }
-  /** The flags that only this table has, with what they are if they are not given. */
+  /** The table's own flags, with their defaults. */
   readonly flags?: Readonly<Record<string, string>>
-  readonly contestants: ReadonlyArray<Contestant>
+  readonly contestants: ReadonlyArray<Subject>
   readonly plan?: (options: Options) => Plan
   readonly goals: ReadonlyArray<Goal>
-  /** Curves through what was measured. */
+  /** The charts to draw from the results. */
   readonly charts?: ReadonlyArray<Chart>
 }

@@ -1,6 +1,4 @@
-/**
- * All tables, in the order in which they are printed.
- */
+/** All benchmark tables, in print order. */
 import type { Chart } from "./Chart.ts"
 import type { Table } from "./Table.ts"
 import { clients } from "./tables/clients.ts"

@@ -13,15 +13,15 @@ import { chartsOf, names } from "./Tables.ts"
 
 const docs = join(import.meta.dirname, "../../docs")
 
-describe("the pages about performance", () => {
-  it("say what the figures say", async () => {
+describe("the performance pages", () => {
+  it("match the recorded results", async () => {
     const all = Page.records(join(docs, "performance"), names)
 
     assert.strictEqual(await readFile(join(docs, "performance.md"), "utf8"), Page.print(all, chartsOf))
     assert.strictEqual(await readFile(join(docs, "internals/performance-goals.md"), "utf8"), Page.printGoals(all))
   })
 
-  it("give the README its figures", async () => {
+  it("match the README's figures", async () => {
     const readme = await readFile(join(docs, "../README.md"), "utf8")
     const figures = Page.headlineFigures(Page.records(join(docs, "performance"), names))
 
@@ -40,7 +40,7 @@ describe("a ratio", () => {
     value
   })
 
-  it("is taken within a round, however the machine changes between two", () => {
+  it("is computed within a round, so drift between rounds cancels out", () => {
     const samples = [sample(ours, 1, 30), sample("them", 1, 20), sample(ours, 2, 300), sample("them", 2, 200)]
 
     const [ratio] = ratios(samples, [goal])
@@ -48,7 +48,7 @@ describe("a ratio", () => {
     assert.deepInclude(ratio, { median: 1.5, low: 1.5, high: 1.5, verdict: "reached" })
   })
 
-  it("of times is the better the smaller it is", () => {
+  it("of times is better when lower", () => {
     const inTime = (each: Sample) => ({ ...each, unit: "p50 µs" })
     const samples = [sample(ours, 1, 30), sample("them", 1, 20)].map(inTime)
 
@@ -58,7 +58,7 @@ describe("a ratio", () => {
   })
 })
 
-describe("a long life", () => {
+describe("a soak test", () => {
   const minutes = (memory: (minute: number) => number) =>
     Array.from({ length: 9 }, (_, minute) => ({
       minute,
@@ -69,25 +69,25 @@ describe("a long life", () => {
       "memory MiB": memory(minute)
     }))
 
-  it("may begin with growing, and not end with it", () => {
+  it("tolerates early growth, but reports growth in the last third", () => {
     assert.deepStrictEqual(Soak.grown(minutes((minute) => Math.min(150, 100 + 20 * minute))), [])
     assert.strictEqual(Soak.grown(minutes((minute) => 100 + 20 * minute)).length, 1)
   })
 })
 
-describe("the disks after a run", () => {
-  /** Three logs, each with so many entries. */
+describe("log verification after a run", () => {
+  /** Creates logs with the given entry counts and payload bytes. */
   const logs = (payloads: ReadonlyArray<readonly [count: number, byte: number]>) =>
     Effect.acquireRelease(
       Effect.promise(() => mkdtemp(join(tmpdir(), "bench-"))),
       (folder) => Effect.promise(() => rm(folder, { recursive: true, force: true }))
     ).pipe(
       Effect.flatMap((folder) =>
-        Effect.forEach(payloads, ([count, byte], place) =>
+        Effect.forEach(payloads, ([count, byte], i) =>
           Effect.scoped(Effect.gen(function*() {
-            const directory = join(folder, String(place))
+            const directory = join(folder, String(i))
             const storage = yield* FileStorage.make({ directory })
-            yield* storage.open({ cluster: "bench", node: `n${place + 1}`, incarnation: 1 })
+            yield* storage.open({ cluster: "bench", node: `n${i + 1}`, incarnation: 1 })
             const entries = Entries.commands(1, 1, Array.from({ length: count }, () => Uint8Array.of(byte)))
             const hardState = { term: 1, votedFor: undefined }
             yield* storage.write([{ hardState, entries, truncateAfter: undefined, boundary: undefined }])
@@ -99,7 +99,7 @@ describe("the disks after a run", () => {
   const verify = (directories: ReadonlyArray<string>, acknowledged: number) =>
     Effect.tryPromise(() => Contents.verify(directories, "bench", acknowledged))
 
-  it.effect("hold what was acknowledged, on a majority, and the same", () =>
+  it.effect("passes only if a quorum has every acknowledged entry", () =>
     Effect.gen(function*() {
       const directories = yield* logs([[10_000, 1], [10_000, 1], [5000, 1]])
 
@@ -107,7 +107,7 @@ describe("the disks after a run", () => {
       assert.isTrue((yield* Effect.exit(verify(directories, 10_001)))._tag === "Failure")
     }))
 
-  it.effect("are noticed when they differ", () =>
+  it.effect("fails if the logs differ", () =>
     Effect.gen(function*() {
       const directories = yield* logs([[10_000, 1], [10_000, 1], [10_000, 2]])
 

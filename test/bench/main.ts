@@ -1,18 +1,18 @@
 /**
- * Measures effect-raft, beside others where there are any: one table at a time.
+ * The benchmark runner. Measures one table at a time, against other implementations where available.
  *
- *     pnpm bench                     says which tables there are
- *     pnpm bench durable             measures one, and prints it
- *     pnpm bench durable --quick     the same in less than a minute, for whoever tries something out
+ *     pnpm bench                     lists the tables
+ *     pnpm bench durable             measures and prints one
+ *     pnpm bench durable --quick     the same in under a minute, for experiments
  *
- * --only ours,hashicorp   only those whose name contains one of these
- * --rounds 3              how often everyone has a turn
- * --profile               prints where the time of the process with our callers went
- * --beside ../other       lets another checkout of this project take turns as well
+ *     --only ours,hashicorp   only the subjects whose name contains one of these
+ *     --rounds 3              the number of rounds
+ *     --profile               prints a CPU profile of the process with the effect-raft callers
+ *     --beside ../other       also measures another checkout of this project
  *
- * Figures are kept in `results/bench`, and those of a quick or a partial run in `results/bench/trials`;
- * `pnpm bench record` takes the former into the docs. Nothing else should run meanwhile: what counts are the ratios
- * within a run, and even they suffer.
+ * Results are saved in `results/bench`, and those of quick or partial runs in `results/bench/trials`.
+ * `pnpm bench record` copies the former into the docs. Run nothing else meanwhile: other load distorts even the ratios
+ * within a run.
  */
 import { mkdirSync, writeFileSync } from "node:fs"
 import { join, resolve } from "node:path"
@@ -22,7 +22,7 @@ import { type Goal, ours, ratios, rows, type Sample } from "./Figures.ts"
 import * as Page from "./Page.ts"
 import * as Results from "./Results.ts"
 import * as Soak from "./Soak.ts"
-import type { Contestant, Measured, Options, Table } from "./Table.ts"
+import type { Subject, Measured, Options, Table } from "./Table.ts"
 import { chartsOf, names, tables } from "./Tables.ts"
 
 const root = join(import.meta.dirname, "../..")
@@ -35,24 +35,24 @@ const usage = (): string =>
       const own = Object.entries(flags).map(([flag, value]) => `--${flag} ${value}`).join(" ")
       return `  ${name.padEnd(10)} ${title}${own === "" ? "" : ` (${own})`}`
     }),
-    "  soak       A long life in short, and what grows in it (--minutes 30)\n",
-    "  record     takes what was measured last into docs/performance.md"
+    "  soak       Soak test for resource leaks (--minutes 30)\n",
+    "  record     Copies the latest results into docs/performance.md"
   ].join("\n")
 
-interface Asked {
+interface Invocation {
   readonly table: Table
   readonly options: Options
   readonly rounds: number
-  readonly isWanted: (contestant: Contestant) => boolean
-  /** The folder with the programs of another checkout. */
+  readonly isWanted: (contestant: Subject) => boolean
+  /** The folder of another checkout's node scripts. */
   readonly beside: string | undefined
-  /** Nothing to show to others. */
+  /** Whether the run is quick or partial, and therefore not for publication. */
   readonly isTrial: boolean
 }
 
 const nodesIn = (checkout: string): string => resolve(checkout, "test/bench/nodes")
 
-const read = (args: ReadonlyArray<string>): Asked | undefined => {
+const read = (args: ReadonlyArray<string>): Invocation | undefined => {
   const table = tables.find(({ name }) => name === args[0])
   if (table === undefined) return undefined
   const own = Object.entries(table.flags ?? {})
@@ -79,63 +79,63 @@ const read = (args: ReadonlyArray<string>): Asked | undefined => {
   }
 }
 
-/** A table that was asked for with other flags than usual is another one: what is unusual about it. */
-const variantOf = ({ options, table }: Asked): ReadonlyArray<string> =>
+/** The flags that differ from their defaults. A run with any is recorded as a separate variant. */
+const variantOf = ({ options, table }: Invocation): ReadonlyArray<string> =>
   Object.entries(options.flags).filter(([flag, value]) => value !== table.flags?.[flag]).map((flag) => flag.join(" "))
 
-const other = "the other checkout"
+const other = "other checkout"
 
-/** Those of the table, and ours once more with the programs of another checkout. */
-const contestantsOf = ({ beside: nodes, isWanted, table: { contestants } }: Asked): ReadonlyArray<Contestant> => {
+/** The table's subjects, plus effect-raft from another checkout if requested. */
+const subjectsOf = ({ beside: nodes, isWanted, table: { contestants } }: Invocation): ReadonlyArray<Subject> => {
   const own = contestants.find(({ name }) => name === ours)
   if (nodes === undefined) return contestants.filter(isWanted)
   if (own === undefined || !("enter" in own)) {
-    throw new Error("--beside needs a table whose contestants take turns in bursts")
+    throw new Error("--beside needs a table whose subjects are measured in interleaved bursts")
   }
   const enter: Bursts.Enter = (options, body) => own.enter({ ...options, nodes }, body)
   return [...contestants.filter(isWanted), { name: other, settings: nodes, enter }]
 }
 
-/** Starts the contestants one after the other, and lets them take turns. */
+/** Starts the subjects one by one, and measures them in interleaved bursts. */
 const inBursts = (
-  { options, table }: Pick<Asked, "options" | "table">,
+  { options, table }: Pick<Invocation, "options" | "table">,
   [next, ...others]: ReadonlyArray<{ readonly name: string; readonly enter: Bursts.Enter }>,
-  entrants: ReadonlyArray<Bursts.Entrant> = []
+  subjects: ReadonlyArray<Bursts.RunningSubject> = []
 ): Promise<ReadonlyArray<Measured>> => {
   const plan = table.plan?.(options)
   if (plan === undefined) return Promise.resolve([])
-  if (next === undefined) return Bursts.takeTurns(plan, entrants)
-  return next.enter(options, async (entrant) => {
-    const figures = await inBursts({ options, table }, others, [...entrants, entrant])
-    if (options.isProfiled && next.name === ours) await Bursts.profile(plan, entrant)
+  if (next === undefined) return Bursts.interleave(plan, subjects)
+  return next.enter(options, async (subject) => {
+    const figures = await inBursts({ options, table }, others, [...subjects, subject])
+    if (options.isProfiled && next.name === ours) await Bursts.profile(plan, subject)
     return figures
   })
 }
 
-/** Everyone has a turn, and then everyone has the next. */
-const takeTurns = async (asked: Asked) => {
+/** Runs all rounds, measuring every subject in each. */
+const runRounds = async (invocation: Invocation) => {
   const absent: Array<{ readonly name: string; readonly why: string }> = []
-  const present: Array<Contestant> = []
-  for (const contestant of contestantsOf(asked)) {
+  const present: Array<Subject> = []
+  for (const contestant of subjectsOf(invocation)) {
     const why = await contestant.prepare?.()
     if (why === undefined) present.push(contestant)
     else absent.push({ name: contestant.name, why })
   }
   const together = present.filter((each) => "enter" in each)
   const samples: Array<Sample> = []
-  for (let round = 1; round <= asked.rounds; round++) {
-    console.error(`round ${round} of ${asked.rounds}`)
-    const figures = await inBursts(asked, together)
+  for (let round = 1; round <= invocation.rounds; round++) {
+    console.error(`round ${round} of ${invocation.rounds}`)
+    const figures = await inBursts(invocation, together)
     for (const each of present) {
-      const measured = "enter" in each ? figures[together.indexOf(each)] ?? [] : await each.measure(asked.options)
+      const measured = "enter" in each ? figures[together.indexOf(each)] ?? [] : await each.measure(invocation.options)
       for (const figure of measured) samples.push({ ...figure, contestant: each.name, round })
     }
   }
   return { absent, present, samples }
 }
 
-/** Ours should be at least as good as those of the other checkout. */
-const goalsBeside = (samples: ReadonlyArray<Sample>): ReadonlyArray<Goal> =>
+/** This checkout should be at least as good as the other one. */
+const checkoutGoals = (samples: ReadonlyArray<Sample>): ReadonlyArray<Goal> =>
   rows(samples).flatMap(({ contestant, unit, what }) =>
     contestant === other ? [{ what, unit, against: other, must: 1, aim: 1 }] : []
   )
@@ -145,17 +145,17 @@ if (process.argv[2] === "record") {
   Page.record(folder, join(root, "docs"), names, chartsOf)
   process.exit()
 }
-const asked = read(process.argv.slice(2))
-if (asked === undefined) {
+const invocation = read(process.argv.slice(2))
+if (invocation === undefined) {
   console.log(usage())
   process.exit(process.argv.length > 2 ? 2 : 0)
 }
-const { isTrial, options, rounds, table } = asked
-const variant = variantOf(asked)
-const { absent, present, samples } = await takeTurns(asked)
+const { isTrial, options, rounds, table } = invocation
+const variant = variantOf(invocation)
+const { absent, present, samples } = await runRounds(invocation)
 const results: Results.Results = {
   table: table.name,
-  title: variant.length === 0 ? table.title : `${table.title}: ${variant.join(", ")}`,
+  title: variant.length === 0 ? table.title : `${table.title} (\`--${variant.join(" --")}\`)`,
   command: ["pnpm bench", ...process.argv.slice(2)].join(" "),
   day: new Date().toISOString().slice(0, 10),
   machine: Results.machine(),
@@ -164,10 +164,10 @@ const results: Results.Results = {
   contestants: present.map(({ name, settings }) => ({ name, settings })),
   absent,
   rows: rows(samples),
-  ratios: ratios(samples, [...table.goals, ...goalsBeside(samples)])
+  ratios: ratios(samples, [...table.goals, ...checkoutGoals(samples)])
 }
 console.log(Results.print(results))
 const name = [table.name, ...variant].join("-").replaceAll(/[ ,]/g, "-")
-const home = isTrial ? join(folder, "trials") : folder
-mkdirSync(home, { recursive: true })
-writeFileSync(join(home, `${name}.json`), `${JSON.stringify(results, undefined, 2)}\n`)
+const outputFolder = isTrial ? join(folder, "trials") : folder
+mkdirSync(outputFolder, { recursive: true })
+writeFileSync(join(outputFolder, `${name}.json`), `${JSON.stringify(results, undefined, 2)}\n`)

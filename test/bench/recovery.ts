@@ -1,5 +1,5 @@
 /**
- * How long it takes to open a log of a gibibyte, beside a bare loop that reads the same files.
+ * Measures the time to open a 1 GiB log, compared with a plain read of the same files.
  *
  *     node test/bench/recovery.ts [MiB]
  */
@@ -14,7 +14,7 @@ import { performance } from "node:perf_hooks"
 
 const bytes = Number(process.argv[2] ?? 1024) * 1024 * 1024
 
-/** Opens the storage in the directory; how long that takes, in milliseconds, and what is done with it then. */
+/** Opens the storage and calls `use`. Returns the time to open it in milliseconds, and the last index. */
 const opened = <A>(directory: string, use: (storage: Storage["Service"], last: number) => Effect.Effect<A, unknown>) =>
   Effect.scoped(Effect.gen(function*() {
     const storage = Context.get(yield* Layer.build(FileStorage.layer({ directory })), Storage)
@@ -25,11 +25,11 @@ const opened = <A>(directory: string, use: (storage: Storage["Service"], last: n
     return { taken, last: log.last }
   }))
 
-/** Records of so many entries of so many bytes, until there are enough. */
+/** Fills the log with records of `entries` entries of `size` bytes each. */
 const fill = (directory: string, entries: number, size: number) =>
   opened(directory, (storage) =>
     Effect.gen(function*() {
-      const payloads = Array.from({ length: entries }, (_, place) => new Uint8Array(size).fill(place + 1))
+      const payloads = Array.from({ length: entries }, (_, i) => new Uint8Array(size).fill(i + 1))
       const records = Math.ceil(1024 * 1024 / (entries * (size + 5)))
       let first = 1
       for (let written = 0; written < bytes; written += records * entries * (size + 5)) {
@@ -58,7 +58,7 @@ for (const [entries, size] of [[64, 1024], [64, 256], [1, 256]] as const) {
   await Effect.runPromise(fill(directory, entries, size))
   const bare = Math.min(bareRead(directory), bareRead(directory))
   const { last, taken } = await Effect.runPromise(opened(directory, () => Effect.void))
-  results[`${entries} of ${size} bytes in a record`] = {
+  results[`${entries} × ${size} bytes per record`] = {
     entries: last,
     "open, ms": Math.round(taken),
     "bare read, ms": Math.round(bare),

@@ -1,5 +1,5 @@
 /**
- * What it costs three nodes in one process to compare their states, and how soon they find a difference.
+ * Measures the cost of the divergence check on three in-process nodes, and how fast it detects a divergence.
  *
  *     node test/bench/sameState.ts [keys…]
  */
@@ -19,8 +19,8 @@ class Items extends Replicated.Service<Items>()("bench/Items", {
   queries: {}
 }) {}
 
-/** How long the program waits until a difference is found, in milliseconds. */
-const patience = 10_000
+/** The timeout for detecting the divergence, in milliseconds. */
+const detectionTimeout = 10_000
 
 const ids = ["n1", "n2", "n3"]
 const members = ids.map((id) => ({ id, address: id }))
@@ -33,18 +33,18 @@ const stateOf = (keys: number) => {
   return HashMap.endMutation(state)
 }
 
-/** When the first state was kept and the last one hashed, and how much processor time the process had used by then. */
+/** The wall time and process CPU time at which each state was captured and hashed. */
 interface Comparison {
   readonly kept: Array<{ readonly at: number; readonly cpu: number }>
   readonly hashed: Array<{ readonly at: number; readonly cpu: number }>
 }
 
-const moment = () => {
+const timestamp = () => {
   const { system, user } = process.cpuUsage()
   return { at: performance.now(), cpu: (system + user) / 1000 }
 }
 
-/** The state machine of a node. The handler depends on the node, and shows that only when it is called. */
+/** A node's state machine. Its handler depends on the node ID, so the states diverge once it is called. */
 const machineOf = (id: string, initial: ReturnType<typeof stateOf>, { hashed, kept }: Comparison) =>
   Effect.map(
     Items.toLayer(initial, {
@@ -54,12 +54,12 @@ const machineOf = (id: string, initial: ReturnType<typeof stateOf>, { hashed, ke
       ...machine,
       keep: () => {
         const state = machine.keep?.()
-        kept.push(moment())
+        kept.push(timestamp())
         return state && {
           ...state,
           *bytes() {
             yield* state.bytes()
-            hashed.push(moment())
+            hashed.push(timestamp())
           }
         }
       }
@@ -90,19 +90,19 @@ const measure = Effect.fnUntraced(function*(keys: number) {
   const [first, last] = [comparison.kept[0], comparison.hashed[ids.length - 1]]
   const cpu = ((last?.cpu ?? 0) - (first?.cpu ?? 0)) / ids.length
   const longest = (delay.max / 1e6).toFixed(0)
-  // Afterwards the members rest a hundred times as long, and a second at least.
+  // After a check, members wait 100 times its CPU time, and at least one second.
   const bound = Math.max(1000, cpu * 100) + (last?.at ?? 0) - (first?.at ?? 0)
-  const begin = performance.now()
+  const start = performance.now()
   yield* raft?.propose(Items.encodeCommand("Touch", { key: "key-1" })) ?? Effect.void
   const isFound = Effect.map(raft?.status ?? Effect.never, ({ alarms = [] }) => alarms.length > 0)
-  while (!(yield* isFound) && performance.now() - begin < patience) yield* Effect.sleep(10)
-  const taken = performance.now() - begin
+  while (!(yield* isFound) && performance.now() - start < detectionTimeout) yield* Effect.sleep(10)
+  const taken = performance.now() - start
   return {
     keys,
-    "processor time, ms": cpu.toFixed(1),
-    "longest pause of the loop, ms": longest,
-    "found after, s": taken < patience ? (taken / 1000).toFixed(2) : `more than ${patience / 1000}`,
-    "found within, s": (bound / 1000).toFixed(1)
+    "CPU time, ms": cpu.toFixed(1),
+    "longest event loop stall, ms": longest,
+    "detected after, s": taken < detectionTimeout ? (taken / 1000).toFixed(2) : `more than ${detectionTimeout / 1000}`,
+    "detection bound, s": (bound / 1000).toFixed(1)
   }
 }, Effect.scoped)
 

@@ -1,7 +1,6 @@
 /**
- * How `SqliteStorage` compares with `FileStorage`: both write the same batches in turns, on the disk of this project,
- * and what is printed are ratios. What one disk does in a second says nothing about another; run it with nothing beside
- * it.
+ * Compares `SqliteStorage` with `FileStorage`. Both write the same batches in interleaved rounds on this project's
+ * disk. Only ratios are printed, because absolute rates do not transfer between disks. Run it on an idle machine.
  *
  *     node test/bench/sqlite.ts
  */
@@ -13,28 +12,28 @@ import { Storage } from "effect-raft/Storage"
 import { mkdtempSync, rmSync } from "node:fs"
 import { join } from "node:path"
 
-/** Long enough that each has its share of whatever the disk does now and then. */
+/** Enough rounds to spread occasional disk stalls over both. */
 const rounds = 60
 const batchesPerRound = 25
 
 const payload = new Uint8Array(100)
 
-interface Contender {
+interface Subject {
   readonly storage: Storage["Service"]
-  /** Milliseconds, one for each batch. */
+  /** The latency of each batch, in milliseconds. */
   times: Array<number>
   next: number
 }
 
-const contender = Effect.fnUntraced(function*<E>(layer: Layer.Layer<Storage, E>) {
+const openSubject = Effect.fnUntraced(function*<E>(layer: Layer.Layer<Storage, E>) {
   const storage = Context.get(yield* Layer.build(layer), Storage)
   yield* storage.open({ cluster: "bench", node: "n1", incarnation: 1 })
-  const fresh: Contender = { storage, times: [], next: 1 }
+  const fresh: Subject = { storage, times: [], next: 1 }
   return fresh
 })
 
-/** A round of one of them: one batch after the other, as a node writes them. */
-const write = Effect.fnUntraced(function*(each: Contender, size: number) {
+/** One round: writes batches sequentially, as a node does. */
+const write = Effect.fnUntraced(function*(each: Subject, size: number) {
   for (let batch = 0; batch < batchesPerRound; batch++) {
     const entries = Entries.commands(each.next, 1, Array.from({ length: size }, () => payload))
     const start = performance.now()
@@ -52,8 +51,8 @@ const program = Effect.gen(function*() {
     Effect.sync(() => mkdtempSync(join(import.meta.dirname, "../../node_modules/.bench-"))),
     (path) => Effect.sync(() => rmSync(path, { recursive: true }))
   )
-  const file = yield* contender(FileStorage.layer({ directory: join(directory, "files") }))
-  const sqlite = yield* contender(SqliteStorage.layer({ file: join(directory, "node.db") }))
+  const file = yield* openSubject(FileStorage.layer({ directory: join(directory, "files") }))
+  const sqlite = yield* openSubject(SqliteStorage.layer({ file: join(directory, "node.db") }))
   console.log("SqliteStorage as a multiple of FileStorage")
   for (const size of [1, 64, 1024]) {
     for (const each of [file, sqlite]) each.times = []
@@ -63,9 +62,7 @@ const program = Effect.gen(function*() {
     const perSecond = total(file.times) / total(sqlite.times)
     const typical = median(sqlite.times) / median(file.times)
     console.log(
-      `${`${size}`.padStart(5)} entries a batch: ${perSecond.toFixed(2)} of the batches per second, p50 ${
-        typical.toFixed(2)
-      }`
+      `${`${size}`.padStart(5)} entries per batch: throughput ${perSecond.toFixed(2)}, p50 ${typical.toFixed(2)}`
     )
   }
 })

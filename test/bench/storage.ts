@@ -1,10 +1,9 @@
 /**
- * What it takes to make one small batch durable, beside a bare loop of the same calls to the operating system.
+ * Measures the latency of making one small batch durable, compared with a bare loop of the same system calls.
  *
  *     node test/bench/storage.ts [writes]
  *
- * Disks and neighbours change from one minute to the next, so only the ratio to the bare loop of the same run says
- * anything.
+ * Disk speed and machine load vary by the minute, so only the ratio to the bare loop in the same run is meaningful.
  */
 import { FileStorage } from "@effect-raft/storage"
 import { Context, Effect, Layer } from "effect"
@@ -19,15 +18,15 @@ const count = Number(process.argv[2] ?? 2000)
 const rounds = 5
 const payload = new Uint8Array(16).fill(7)
 
-/** How long each of so many calls takes, in microseconds. */
+/** Returns the latency of each call, in microseconds. */
 type Run = (directory: string) => Promise<ReadonlyArray<number>>
 
-const timed = async (call: (place: number) => Promise<unknown> | void): Promise<ReadonlyArray<number>> => {
+const timed = async (call: (i: number) => Promise<unknown> | void): Promise<ReadonlyArray<number>> => {
   const times: Array<number> = []
-  for (let place = 0; place < count; place++) {
+  for (let i = 0; i < count; i++) {
     const start = performance.now()
-    const under = call(place)
-    if (under !== undefined) await under
+    const pending = call(i)
+    if (pending !== undefined) await pending
     times.push((performance.now() - start) * 1000)
   }
   return times
@@ -35,15 +34,15 @@ const timed = async (call: (place: number) => Promise<unknown> | void): Promise<
 
 const recordSize = 130
 
-/** Writes over zeros, as the storage does. */
+/** Overwrites preallocated zeros, as the storage does. */
 const bare =
-  (way: (descriptor: number, bytes: Uint8Array, position: number) => Promise<unknown> | void, flags = 0): Run =>
+  (writeOnce: (descriptor: number, bytes: Uint8Array, position: number) => Promise<unknown> | void, flags = 0): Run =>
   async (directory) => {
     const path = join(directory, "bare")
     fs.writeFileSync(path, Buffer.alloc(count * recordSize), { flush: true })
     const descriptor = fs.openSync(path, fs.constants.O_RDWR | flags)
     const bytes = Buffer.alloc(recordSize, 7)
-    const times = await timed((place) => way(descriptor, bytes, place * recordSize))
+    const times = await timed((i) => writeOnce(descriptor, bytes, i * recordSize))
     fs.closeSync(descriptor)
     return times
   }
@@ -57,8 +56,8 @@ const stored = (syncOn: FileStorage.SyncOn): Run => (directory) =>
     const storage = Context.get(context, Storage)
     yield* storage.open({ cluster: "bench", node: "n1", incarnation: 1 })
     const times: Array<number> = []
-    for (let place = 0; place < count; place++) {
-      const entries = Entries.commands(place + 1, 1, [payload])
+    for (let i = 0; i < count; i++) {
+      const entries = Entries.commands(i + 1, 1, [payload])
       const write = { hardState: undefined, truncateAfter: undefined, entries, boundary: undefined }
       const start = performance.now()
       yield* storage.write([write])

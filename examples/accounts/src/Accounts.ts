@@ -1,14 +1,14 @@
 /**
- * Accounts, and transfers between them, in SQL.
+ * Accounts and transfers in SQL.
  *
- * Everything here is Effect's own, so it runs on any database that has a `SqlClient`.
+ * This module uses only Effect's SQL modules, so it runs on any database that has a `SqlClient`.
  */
 import { Effect, Schema } from "effect"
 import { Model } from "effect/schema"
 import { Migrator, SqlClient, SqlModel } from "effect/sql"
 
 export class Account extends Model.Class<Account>("Account")({
-  /** SQLite counts the accounts. */
+  /** Assigned by SQLite. */
   id: Model.Field({ select: Schema.Int, update: Schema.Int, json: Schema.Int }),
   owner: Schema.String.check(Schema.isBetweenLength(1, 100)),
   balance: Schema.Int.check(Schema.isGreaterThanOrEqualTo(0))
@@ -50,17 +50,17 @@ export const find = (id: number) =>
   )
 
 /**
- * Moves money, and succeeds with the account that it came from. `id` names the transfer: if a client sends it again,
- * because it has had no answer, the money moves once.
+ * Transfers money and returns the source account. `id` is an idempotency key: if a client retries after a lost
+ * response, the transfer is applied once.
  *
- * The whole transaction runs again if another one was first. So it does nothing but SQL.
+ * The transaction is retried on a serialization conflict, so it must have no side effects other than SQL.
  */
 export const transfer = Effect.fnUntraced(function*(id: string, { amount, from, to }: Transfer) {
   const sql = yield* SqlClient.SqlClient
   return yield* sql.withTransaction(Effect.gen(function*() {
     const account = yield* find(from)
-    const [known] = yield* sql`SELECT 1 FROM transfers WHERE id = ${id}`
-    if (known !== undefined) return account
+    const [existing] = yield* sql`SELECT 1 FROM transfers WHERE id = ${id}`
+    if (existing !== undefined) return account
     yield* find(to)
     if (account.balance < amount) return yield* new NotEnough({ balance: account.balance })
     yield* sql`INSERT INTO transfers ${sql.insert({ id, sender: from, receiver: to, amount })}`

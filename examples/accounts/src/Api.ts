@@ -1,4 +1,4 @@
-/** The HTTP API. Any node answers any request. */
+/** The HTTP API. Every node serves every request. */
 import { Effect, Layer, Schema } from "effect"
 import { Raft } from "effect-raft"
 import { HttpRouter, HttpServerResponse } from "effect/http"
@@ -6,10 +6,10 @@ import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup } from "effect/h
 import type { SqlError } from "effect/sql"
 import * as Accounts from "./Accounts.ts"
 
-/** Nothing has happened. Try again, here or at another node. */
+/** The request did not happen. Retry on any node. */
 export class Unavailable extends Schema.TaggedError<Unavailable>()("Unavailable", {}, { httpApiStatus: 503 }) {}
 
-/** The request may have been carried out. */
+/** The request may have happened. */
 export class Unknown extends Schema.TaggedError<Unknown>()("Unknown", {}, { httpApiStatus: 504 }) {}
 
 const id = Schema.NumberFromString.check(Schema.isInt())
@@ -35,8 +35,8 @@ export class Api extends HttpApi.make("api").add(
   )
 ) {}
 
-/** Tells a client what it may conclude. Other errors of SQL are mistakes of this program. */
-const told = {
+/** Maps SQL errors to the outcome that a client can rely on. Other SQL errors are application bugs. */
+const toApiError = {
   SqlError: (error: SqlError.SqlError): Effect.Effect<never, Unavailable | Unknown> => {
     const { _tag } = error.reason
     if (_tag === "LockTimeoutError" || _tag === "SerializationError") return Effect.fail(new Unavailable())
@@ -47,11 +47,11 @@ const told = {
 
 const handlers = HttpApiBuilder.group(Api, "accounts", (group) =>
   group
-    .handle("open", ({ payload }) => Effect.catchTags(Accounts.open(payload), told))
-    .handle("find", ({ params }) => Effect.catchTags(Accounts.find(params.id), told))
-    .handle("transfer", ({ params, payload }) => Effect.catchTags(Accounts.transfer(params.id, payload), told)))
+    .handle("open", ({ payload }) => Effect.catchTags(Accounts.open(payload), toApiError))
+    .handle("find", ({ params }) => Effect.catchTags(Accounts.find(params.id), toApiError))
+    .handle("transfer", ({ params, payload }) => Effect.catchTags(Accounts.transfer(params.id, payload), toApiError)))
 
-/** For a load balancer: 200 while this node can answer. */
+/** Readiness probe for a load balancer: 200 while this node can serve requests. */
 const ready = HttpRouter.add(
   "GET",
   "/ready",

@@ -1,7 +1,7 @@
 /**
- * Programs without a disk use the database of the nodes, with the same functions.
+ * SQL access for remote clients, which have no disk and use the same functions as the nodes.
  *
- * They know a token. Without one in its settings, a node has no such route.
+ * Clients authenticate with a bearer token. A node serves the route only if `SQL_TOKEN` is set.
  */
 import * as Sql from "@effect-raft/sql"
 import { Config, Effect, Layer, Option } from "effect"
@@ -12,11 +12,11 @@ const token = Config.option(Config.NonEmptyString("SQL_TOKEN"))
 
 const digest = (text: string) => createHash("sha256").update(text).digest()
 
-/** Programs may read and change rows, and leave the tables as they are. */
+/** Authenticated clients may read and write rows, but not change the schema. */
 const allows = (token: string) =>
   HttpServerRequest.HttpServerRequest.use(({ headers }) => {
-    const isKnown = timingSafeEqual(digest(headers["authorization"] ?? ""), digest(`Bearer ${token}`))
-    return Effect.succeed<Sql.Allowed>(isKnown ? ["read", "change"] : [])
+    const isAuthenticated = timingSafeEqual(digest(headers["authorization"] ?? ""), digest(`Bearer ${token}`))
+    return Effect.succeed<Sql.Allowed>(isAuthenticated ? ["read", "change"] : [])
   })
 
 export const route = Layer.unwrap(Effect.map(
@@ -24,6 +24,6 @@ export const route = Layer.unwrap(Effect.map(
   Option.match({ onNone: () => Layer.empty, onSome: (token) => Sql.route("/sql", { allows: allows(token) }) })
 ))
 
-/** The database, for a program that is no node. `urls` are those of the nodes. */
+/** The database for a remote client. `urls` are the base URLs of the nodes. */
 export const layer = (urls: ReadonlyArray<string>, token: string) =>
   Sql.layerHttp({ urls: urls.map((url) => `${url}/sql`), headers: { authorization: `Bearer ${token}` } })

@@ -1,4 +1,4 @@
-/** Prints all accounts, in a process that is no node: node src/report.ts URL… */
+/** Prints all accounts from a remote client: node src/report.ts URL… */
 import { Config, Console, Effect, Layer, Stream } from "effect"
 import { SqlClient } from "effect/sql"
 import * as Outside from "./Outside.ts"

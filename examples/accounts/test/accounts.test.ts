@@ -1,4 +1,4 @@
-/** Three processes, clients that move money, and members that are killed. */
+/** Runs three node processes and kills them in turn while clients transfer money. */
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Latch, Layer, Random, Schedule } from "effect"
 import { SqlClient } from "effect/sql"
@@ -19,8 +19,8 @@ const accounts = 8
 const deposit = 100
 const token = "secret"
 
-/** What a member answers. Without a status there was no answer. */
-interface Answer {
+/** An HTTP response. `status` is undefined if none arrived. */
+interface HttpResult {
   readonly status: number | undefined
   readonly body: unknown
 }
@@ -46,7 +46,7 @@ class Cluster {
         RAFT_id: `n${number}`,
         RAFT_members: numbers.map((each) => `n${each}=127.0.0.1:${this.#ports[each - 1]}`).join(),
         RAFT_TCP_listen: `127.0.0.1:${this.#ports[number - 1]}`,
-        // Docker leaves the quotes around a value when it reads a file of variables.
+        // Docker does not strip the quotes around values in an env file.
         DATA: `"${join(this.directory, `n${number}`)}"`,
         HOST: `"127.0.0.1"`,
         PORT: `"${this.#ports[number + 2]}"`,
@@ -56,7 +56,7 @@ class Cluster {
     this.#processes.set(number, child)
   }
 
-  /** Ends a process, and returns its exit code. */
+  /** Stops a process and returns its exit code. */
   end(number: number, signal: NodeJS.Signals): Effect.Effect<number | null> {
     return Effect.callback((resume) => {
       const child = this.#processes.get(number)
@@ -67,7 +67,7 @@ class Cluster {
     })
   }
 
-  ask(number: number, method: string, path: string, body?: unknown): Effect.Effect<Answer> {
+  request(number: number, method: string, path: string, body?: unknown): Effect.Effect<HttpResult> {
     const url = `${this.urls[number - 1]}${path}`
     const headers = { "content-type": "application/json" }
     return Effect.promise(async (signal) => {
@@ -86,7 +86,7 @@ class Cluster {
   }
 
   untilReady(number: number): Effect.Effect<unknown> {
-    const ready = this.ask(number, "GET", "/ready")
+    const ready = this.request(number, "GET", "/ready")
     return Effect.repeat(ready, { schedule: Schedule.spaced(50), until: ({ status }) => status === 200 })
   }
 }
@@ -100,34 +100,32 @@ const cluster = Effect.acquireRelease(
     )
 )
 
-const draw = (limit: number): Effect.Effect<number> => Random.nextIntBetween(1, limit)
+const randomUpTo = (limit: number): Effect.Effect<number> => Random.nextIntBetween(1, limit)
 
-/** The transfers that have moved money, and those of which the clients cannot tell. */
+/** The transfers that were applied, and those with an unknown outcome. */
 class Transfers {
   readonly moved = new Set<string>()
-  readonly doubtful = new Set<string>()
-  /** Lets those go on that wait for the next one that moves money. */
-  readonly news = Latch.makeUnsafe()
+  readonly unknown = new Set<string>()
+  /** Released after each applied transfer. */
+  readonly progress = Latch.makeUnsafe()
 
-  /** Waits until some more have moved money. */
-  get goOn(): Effect.Effect<unknown> {
+  /** Waits until ten more transfers have been applied. */
+  get awaitProgress(): Effect.Effect<unknown> {
     const enough = this.moved.size + 10
-    return Effect.repeat(this.news.await, { until: () => this.moved.size >= enough })
+    return Effect.repeat(this.progress.await, { until: () => this.moved.size >= enough })
   }
 }
 
-/**
- * What a client knows of its transfer: it has moved money, was refused, or may have. Undefined: nothing has happened.
- */
-type Told = "moved" | "refused" | "unknown" | undefined
+/** The outcome of a transfer as a client observes it. Undefined: it did not happen. */
+type Outcome = "moved" | "refused" | "unknown" | undefined
 
-type Send = (id: string, transfer: Accounts.Transfer) => Effect.Effect<Told>
+type Send = (id: string, transfer: Accounts.Transfer) => Effect.Effect<Outcome>
 
-/** Asks one member after the other by HTTP. */
+/** Sends transfers over HTTP, failing over to the next member after an error. */
 const byHttp = (cluster: Cluster, first: number): Send => {
   let member = first
   return Effect.fnUntraced(function*(id, transfer) {
-    const { status } = yield* cluster.ask(member, "PUT", `/transfers/${id}`, transfer)
+    const { status } = yield* cluster.request(member, "PUT", `/transfers/${id}`, transfer)
     if (status === 200) return "moved"
     if (status === 409) return "refused"
     assert.include([undefined, 500, 503, 504], status)
@@ -136,13 +134,13 @@ const byHttp = (cluster: Cluster, first: number): Send => {
   })
 }
 
-/** Runs the transactions itself, in this process, which is no member. */
+/** Runs the transactions in this process, as a remote SQL client. */
 const bySql = (sql: SqlClient.SqlClient): Send => (id, transfer) =>
   Accounts.transfer(id, transfer).pipe(
     Effect.provideService(SqlClient.SqlClient, sql),
     Effect.match({
-      onSuccess: (): Told => "moved",
-      onFailure: (error): Told => {
+      onSuccess: (): Outcome => "moved",
+      onFailure: (error): Outcome => {
         if (error._tag === "NotEnough") return "refused"
         assert.strictEqual(error._tag, "SqlError", String(error))
         const reason = error._tag === "SqlError" ? error.reason._tag : undefined
@@ -152,28 +150,28 @@ const bySql = (sql: SqlClient.SqlClient): Send => (id, transfer) =>
     })
   )
 
-/** Sends transfers until it is told to stop. Each is sent again until it is known what has become of it. */
-const client = Effect.fnUntraced(function*(send: Send, name: number, transfers: Transfers, isOver: () => boolean) {
-  for (let count = 0; !isOver(); count++) {
+/** Sends transfers until `isDone`. Retries each transfer until it is applied or rejected. */
+const client = Effect.fnUntraced(function*(send: Send, name: number, transfers: Transfers, isDone: () => boolean) {
+  for (let count = 0; !isDone(); count++) {
     const id = `${name}-${count}`
-    const transfer = yield* Effect.all({ from: draw(accounts), to: draw(accounts), amount: draw(30) })
-    let told = yield* send(id, transfer)
-    // A request that was refused may have overtaken an earlier one, whose member has died.
-    let isDoubtful = false
-    while (told !== "moved" && told !== "refused") {
-      isDoubtful ||= told === "unknown"
+    const transfer = yield* Effect.all({ from: randomUpTo(accounts), to: randomUpTo(accounts), amount: randomUpTo(30) })
+    let outcome = yield* send(id, transfer)
+    // A rejected retry may have overtaken an earlier attempt whose member died.
+    let isUnknown = false
+    while (outcome !== "moved" && outcome !== "refused") {
+      isUnknown ||= outcome === "unknown"
       yield* Effect.sleep(50)
-      told = yield* send(id, transfer)
+      outcome = yield* send(id, transfer)
     }
-    if (told === "moved") {
+    if (outcome === "moved") {
       transfers.moved.add(id)
-      yield* transfers.news.release
-    } else if (isDoubtful) transfers.doubtful.add(id)
+      yield* transfers.progress.release
+    } else if (isUnknown) transfers.unknown.add(id)
   }
 })
 
-/** What the database of a member says after its process has ended. */
-const look = (directory: string, number: number) => {
+/** Reads a member's database after its process has exited. */
+const inspect = (directory: string, number: number) => {
   const database = new DatabaseSync(join(directory, `n${number}/app.db`), { readOnly: true })
   const rows = (sql: string) => database.prepare(sql).all()
   const balances = rows("SELECT balance FROM accounts ORDER BY id").map(({ balance }) => balance)
@@ -186,50 +184,50 @@ const look = (directory: string, number: number) => {
   return { balances, expected, ids }
 }
 
-it.live("moves each amount once, whoever is killed", () =>
+it.live("applies each transfer exactly once, whichever node is killed", () =>
   Effect.gen(function*() {
     const nodes = yield* cluster
     for (const number of numbers) nodes.start(number)
     yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
     for (let id = 1; id <= accounts; id++) {
-      const opened = yield* nodes.ask(yield* draw(3), "POST", "/accounts", { owner: `owner ${id}`, balance: deposit })
+      const opened = yield* nodes.request(yield* randomUpTo(3), "POST", "/accounts", { owner: `owner ${id}`, balance: deposit })
       assert.deepStrictEqual(opened.body, { id, owner: `owner ${id}`, balance: deposit })
     }
-    const missing = yield* nodes.ask(1, "GET", "/accounts/99")
+    const missing = yield* nodes.request(1, "GET", "/accounts/99")
     assert.strictEqual(missing.status, 404)
 
     const transfers = new Transfers()
-    let isOver = false
+    let isDone = false
     const kills = Effect.gen(function*() {
-      // One of the first three is the leader.
+      // One of the first three victims is the leader.
       for (let kill = 0; kill < Seeds.amount(3, 10); kill++) {
         const victim = numbers[kill % 3]!
-        yield* transfers.goOn
+        yield* transfers.awaitProgress
         yield* nodes.end(victim, "SIGKILL")
-        yield* transfers.goOn
+        yield* transfers.awaitProgress
         nodes.start(victim)
         yield* nodes.untilReady(victim)
       }
-      isOver = true
+      isDone = true
     })
-    const outside = yield* Effect.replicateEffect(
+    const remoteClients = yield* Effect.replicateEffect(
       Effect.map(
         Layer.build(Layer.fresh(Outside.layer(nodes.urls, token))),
         (services) => Context.get(services, SqlClient.SqlClient)
       ),
       2
     )
-    const senders = [byHttp(nodes, 1), byHttp(nodes, 2), ...outside.map(bySql)]
-    const clients = senders.map((send, name) => client(send, name, transfers, () => isOver))
+    const senders = [byHttp(nodes, 1), byHttp(nodes, 2), ...remoteClients.map(bySql)]
+    const clients = senders.map((send, name) => client(send, name, transfers, () => isDone))
     yield* Effect.all([kills, ...clients], { concurrency: "unbounded", discard: true })
 
-    // An answer says that the member has everything before it.
-    for (const number of numbers) assert.strictEqual((yield* nodes.ask(number, "GET", "/accounts/1")).status, 200)
+    // A successful read implies that the member has applied all earlier writes.
+    for (const number of numbers) assert.strictEqual((yield* nodes.request(number, "GET", "/accounts/1")).status, 200)
     for (const number of numbers) assert.strictEqual(yield* nodes.end(number, "SIGTERM"), 0)
-    const [first, ...others] = numbers.map((number) => look(nodes.directory, number))
+    const [first, ...others] = numbers.map((number) => inspect(nodes.directory, number))
     for (const other of others) assert.deepStrictEqual(other, first)
     assert.deepStrictEqual(first!.balances, first!.expected)
-    const { doubtful, moved } = transfers
-    assert.deepStrictEqual(first!.ids.filter((id) => !doubtful.has(id)), [...moved].sort())
+    const { unknown, moved } = transfers
+    assert.deepStrictEqual(first!.ids.filter((id) => !unknown.has(id)), [...moved].sort())
     assert.isAbove(moved.size, 20)
   }), Seeds.amount(120_000, 1_800_000))

@@ -1,6 +1,6 @@
 /**
- * A replicated counter: schemas for its state, commands and queries, and the functions that carry them out. `main.ts`
- * and the test provide different storages and transports for the same class.
+ * A replicated counter: the schemas of its state, commands and queries, and their handlers. `main.ts` and the test run
+ * the same class on different storages and transports.
  */
 import { Schema } from "effect"
 import { Replicated } from "effect-raft"

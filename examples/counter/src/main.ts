@@ -1,7 +1,7 @@
 /**
- * Runs three nodes of the counter in one process, with storages and a network in memory.
+ * Runs three counter nodes in one process, on in-memory storage and an in-memory network.
  *
- * Any node takes commands, also while the first leader is being elected. In the end all three have the same total.
+ * Every node accepts commands, even during the first election. All three converge on the same total.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Context, Effect, Layer, Random, Schedule } from "effect"
@@ -14,7 +14,7 @@ import { Counter } from "./Counter.ts"
 const ids = ["n1", "n2", "n3"]
 const members = ids.map((id) => ({ id, address: id }))
 
-/** Starts a node with a storage of its own, on the network that all nodes share. */
+/** Starts a node with its own storage, on the shared network. */
 const node = (id: string) =>
   Layer.build(
     Counter.layer({ id, bootstrap: { members } }).pipe(
@@ -35,7 +35,7 @@ const program = Effect.gen(function*() {
       until: (total) => total === 10
     })
   )
-  yield* Console.log(`${ids.join(", ")} say: ${(yield* Effect.all(agreed)).join(", ")}`)
+  yield* Console.log(`${ids.join(", ")} report: ${(yield* Effect.all(agreed)).join(", ")}`)
 })
 
 program.pipe(

@@ -1,6 +1,4 @@
-/**
- * The very same `Counter.layer` on memory, and on disks and sockets. Nothing differs but what is provided to it.
- */
+/** Runs the same `Counter.layer` in memory and on disks and sockets. Only the provided layers differ. */
 import { FileStorage } from "@effect-raft/storage"
 import { TcpTransport } from "@effect-raft/transport"
 import { assert, describe, it } from "@effect/vitest"
@@ -20,29 +18,29 @@ interface Member {
   readonly address: string
 }
 
-/** What a node stands on. */
-type Ground<E> = (member: Member) => Layer.Layer<Storage | Transport, E>
+/** A node's storage and transport. */
+type Backend<E> = (member: Member) => Layer.Layer<Storage | Transport, E>
 
-const start = <E>(members: ReadonlyArray<Member>, ground: Ground<E>) =>
+const start = <E>(members: ReadonlyArray<Member>, backend: Backend<E>) =>
   Effect.forEach(
     members,
     (member) =>
-      Layer.build(Counter.layer({ id: member.id, bootstrap: { members } }).pipe(Layer.provide(ground(member)))).pipe(
+      Layer.build(Counter.layer({ id: member.id, bootstrap: { members } }).pipe(Layer.provide(backend(member)))).pipe(
         Effect.map((services) => Context.get(services, Counter))
       )
   )
 
 type Nodes = ReadonlyArray<Counter["Service"]>
 
-/** Each node takes a command. */
+/** Sends one command to each node. */
 const add = (nodes: Nodes, amount: number) => Effect.forEach(nodes, (counter) => counter.Add({ amount }))
 
-/** That connections come and go is of no interest here. */
+/** Suppresses connection log messages. */
 const quietly = Effect.provideService(References.MinimumLogLevel, "Error")
 
-const countsTogether = <E>(members: ReadonlyArray<Member>, ground: Ground<E>) =>
+const assertCounts = <E>(members: ReadonlyArray<Member>, backend: Backend<E>) =>
   Effect.gen(function*() {
-    const nodes = yield* start(members, ground)
+    const nodes = yield* start(members, backend)
 
     assert.deepStrictEqual(yield* add(nodes, 2), [2, 4, 6])
     for (const counter of nodes) assert.strictEqual(yield* counter.Total(), 6)
@@ -50,7 +48,7 @@ const countsTogether = <E>(members: ReadonlyArray<Member>, ground: Ground<E>) =>
 
 const onMemory = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
-const memory = (): Ground<never> => {
+const memory = (): Backend<never> => {
   const network = Layer.succeed(MemoryNetwork.MemoryNetwork, MemoryNetwork.make())
   return () => Layer.merge(MemoryStorage.layer, Layer.provide(MemoryNetwork.layerTransport, network))
 }
@@ -63,29 +61,29 @@ const temporaryDirectory = Effect.acquireRelease(
 const freeAddresses = (count: number) =>
   Effect.map(freePorts(count), (ports) => ports.map((port) => `127.0.0.1:${port}`))
 
-const disksAndSockets = (directory: string): Ground<unknown> => ({ address, id }) =>
+const disksAndSockets = (directory: string): Backend<unknown> => ({ address, id }) =>
   Layer.merge(FileStorage.layer({ directory: join(directory, id) }), TcpTransport.layer({ listen: address }))
 
 const onSockets = Effect.map(
   freeAddresses(3),
-  (addresses) => addresses.map((address, place) => ({ id: `n${place + 1}`, address }))
+  (addresses) => addresses.map((address, i) => ({ id: `n${i + 1}`, address }))
 )
 
 describe("the counter", () => {
-  it.live("counts on disks and a network in memory", () => countsTogether(onMemory, memory()))
+  it.live("counts on in-memory storage and an in-memory network", () => assertCounts(onMemory, memory()))
 
-  it.live("counts on real disks and sockets, with no other change", () =>
+  it.live("counts on real disks and sockets, with the same service layer", () =>
     Effect.gen(function*() {
-      yield* countsTogether(yield* onSockets, disksAndSockets(yield* temporaryDirectory))
+      yield* assertCounts(yield* onSockets, disksAndSockets(yield* temporaryDirectory))
     }))
 
-  it.live("goes on where it was when all its nodes are started again", () =>
+  it.live("resumes from its total after all nodes restart", () =>
     Effect.gen(function*() {
       const members = yield* onSockets
-      const ground = disksAndSockets(yield* temporaryDirectory)
-      yield* Effect.scoped(countsTogether(members, ground))
+      const backend = disksAndSockets(yield* temporaryDirectory)
+      yield* Effect.scoped(assertCounts(members, backend))
 
-      const nodes = yield* start(members, ground)
+      const nodes = yield* start(members, backend)
 
       assert.deepStrictEqual(yield* add(nodes, 4), [10, 14, 18])
     }).pipe(quietly))

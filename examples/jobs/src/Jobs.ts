@@ -1,54 +1,51 @@
 /**
- * A queue of jobs that all nodes agree on.
+ * A replicated job queue.
  *
- * A job is enqueued under an id, and counts once however often it is sent. Ten minutes after its end the id is free
- * again. A worker claims a job for a time. If it has not completed the job by then, or says that it failed, the job
- * rests for a while, and then any worker can claim it.
+ * Jobs are deduplicated by ID. An ID can be reused ten minutes after its job finishes. A worker claims a job with a
+ * lease. If the lease expires or the worker reports a failure, any worker can claim the job again after a backoff.
  */
 import { HashMap, Option, Result, Schema } from "effect"
 import { Replicated, SortedMap } from "effect-raft"
 
-/** A job that has failed so often is not tried again. */
+/** A job is not retried after this many failed attempts. */
 export const maxAttempts = 5
 
-/**
- * How long a job rests after its first failure, in milliseconds. After the second it rests twice as long, and so on.
- */
-const rest = 1000
+/** The backoff after a job's first failure, in milliseconds. It doubles with each further failure. */
+const initialBackoff = 1000
 
-/** How long the queue remembers a job that has ended, in milliseconds. So long, its id cannot be enqueued again. */
-const memory = 10 * 60 * 1000
+/** How long a finished job is retained, in milliseconds. Its ID cannot be enqueued again during that time. */
+const retention = 10 * 60 * 1000
 
-/** Jobs that have ended count until they are forgotten. */
+/** Includes finished jobs that are still retained. */
 const maxJobs = 10_000
 
-/** What a client enqueues. */
+/** The payload of `Enqueue`. */
 export const Order = Schema.Struct({
   id: Schema.String.check(Schema.isBetweenLength(1, 100)),
   work: Schema.String.check(Schema.isMaxLength(10_000))
 })
 
-/** A claim on a job: the number of the attempt tells it from earlier and later ones. */
+/** A claim on a job. The attempt number distinguishes it from earlier and later claims. */
 const Claim = Schema.Struct({ id: Schema.String, attempt: Schema.Int })
 type Claim = typeof Claim.Type
 
 const Job = Schema.Struct({
   work: Schema.String,
-  /** The entry of the log that enqueued it. Older jobs are claimed first. */
+  /** The index of the log entry that enqueued the job. Older jobs are claimed first. */
   index: Schema.Int,
-  /** How often it was claimed. */
+  /** The number of times the job was claimed. */
   attempts: Schema.Int,
   state: Schema.Literals(["waiting", "claimed", "resting", "done", "failed"]),
-  /** When the state ends by itself, on the clock of the cluster. */
+  /** When the current state expires, in cluster time. */
   until: Schema.NullOr(Schema.Finite)
 })
 type Job = typeof Job.Type
 
 const Queue = Schema.Struct({
   jobs: Schema.HashMap(Schema.String, Job),
-  /** The jobs that wait, the oldest one first. */
+  /** The waiting jobs, oldest first. */
   waiting: SortedMap.schema(Schema.Int, Schema.String),
-  /** When states end by themselves, with the id of the job. */
+  /** The expiry times of job states, each with the job's ID. */
   ends: SortedMap.schema(Schema.Tuple([Schema.Finite, Schema.String]), Schema.Boolean)
 })
 type Queue = typeof Queue.Type
@@ -57,7 +54,7 @@ const empty: Queue = { jobs: HashMap.empty(), waiting: SortedMap.empty(), ends: 
 
 const find = ({ jobs }: Queue, id: string): Job | undefined => Option.getOrUndefined(HashMap.get(jobs, id))
 
-/** Replaces a job, or forgets it. */
+/** Replaces a job, or removes it if `job` is undefined. */
 const put = (queue: Queue, id: string, job: Job | undefined): Queue => {
   const before = find(queue, id)
   let { ends, waiting } = queue
@@ -69,26 +66,26 @@ const put = (queue: Queue, id: string, job: Job | undefined): Queue => {
   return { jobs: HashMap.set(queue.jobs, id, job), waiting, ends }
 }
 
-/** There are too many jobs. */
+/** The queue is at capacity. */
 export class Full extends Schema.TaggedError<Full>()("Full", {}) {}
 
-/** Another worker has claimed the job since, or it was forgotten. */
+/** The claim is no longer valid: another worker has claimed the job, or the job was removed. */
 export class Lost extends Schema.TaggedError<Lost>()("Lost", {}) {}
 
-/** What becomes of a job after an attempt without success. */
+/** The job after a failed attempt. */
 const afterFailure = (job: Job, now: number): Job =>
   job.attempts < maxAttempts
-    ? { ...job, state: "resting", until: now + rest * 2 ** (job.attempts - 1) }
-    : { ...job, state: "failed", until: now + memory }
+    ? { ...job, state: "resting", until: now + initialBackoff * 2 ** (job.attempts - 1) }
+    : { ...job, state: "failed", until: now + retention }
 
-/** What becomes of a job whose state has ended by itself. Undefined: the queue forgets it. */
-const afterState = (job: Job, now: number): Job | undefined => {
+/** The job after its state has expired. Undefined removes the job. */
+const afterExpiry = (job: Job, now: number): Job | undefined => {
   if (job.state === "claimed") return afterFailure(job, now)
   return job.state === "resting" ? { ...job, state: "waiting", until: null } : undefined
 }
 
-/** Changes the job of a claim, unless it was claimed again since. */
-const settle = (queue: Queue, { attempt, id }: Claim, change: (job: Job) => Job) => {
+/** Updates a claimed job, unless it has been claimed again since. */
+const updateClaimed = (queue: Queue, { attempt, id }: Claim, change: (job: Job) => Job) => {
   const job = find(queue, id)
   return job?.attempts === attempt ? [put(queue, id, change(job)), null] as const : Result.fail(new Lost())
 }
@@ -99,14 +96,14 @@ const oldestWaiting = (queue: Queue): readonly [id: string, job: Job] | undefine
   return id === undefined || job === undefined ? undefined : [id, job]
 }
 
-const nextEnd = ({ ends }: Queue) => Option.getOrUndefined(SortedMap.first(ends))?.[0]
+const nextExpiry = ({ ends }: Queue) => Option.getOrUndefined(SortedMap.first(ends))?.[0]
 
 export class Jobs extends Replicated.Service<Jobs>()("example/Jobs", {
   state: Queue,
   commands: {
-    /** Replies whether the job is new. */
+    /** Returns whether the job is new. */
     Enqueue: Replicated.command({ payload: Order, success: Schema.Boolean, error: Full }),
-    /** Claims the oldest job that waits, for some milliseconds. Replies null if none waits. */
+    /** Claims the oldest waiting job for `millis` milliseconds. Returns null if no job is waiting. */
     Claim: Replicated.command({
       payload: { millis: Schema.Int.check(Schema.isBetween({ minimum: 1, maximum: 60 * 60 * 1000 })) },
       success: Schema.NullOr(Schema.Struct({ ...Claim.fields, work: Schema.String }))
@@ -116,7 +113,7 @@ export class Jobs extends Replicated.Service<Jobs>()("example/Jobs", {
   },
   queries: {
     Find: Replicated.query({ payload: { id: Schema.String }, success: Schema.NullOr(Job) }),
-    /** Whether there is a job to claim. */
+    /** Whether a job is waiting. */
     HasWork: Replicated.query({ success: Schema.Boolean })
   }
 }) {
@@ -134,25 +131,25 @@ export class Jobs extends Replicated.Service<Jobs>()("example/Jobs", {
       const next = put(queue, id, { ...job, attempts: attempt, state: "claimed", until: now + millis })
       return [next, { id, attempt, work: job.work }]
     },
-    Complete: (queue, claim, _, now) => settle(queue, claim, (job) => ({ ...job, state: "done", until: now + memory })),
+    Complete: (queue, claim, _, now) => updateClaimed(queue, claim, (job) => ({ ...job, state: "done", until: now + retention })),
     Fail: (queue, claim, _, now) =>
-      settle(queue, claim, (job) => job.state === "claimed" ? afterFailure(job, now) : job),
+      updateClaimed(queue, claim, (job) => job.state === "claimed" ? afterFailure(job, now) : job),
     Find: (queue, { id }) => find(queue, id) ?? null,
     HasWork: ({ waiting }) => !SortedMap.isEmpty(waiting)
   }, {
-    due: (queue) => nextEnd(queue)?.[0] ?? Infinity,
+    due: (queue) => nextExpiry(queue)?.[0] ?? Infinity,
     onDue: (queue, now) => {
       let next = queue
-      for (let end = nextEnd(next); end !== undefined && end[0] <= now; end = nextEnd(next)) {
-        const [, id] = end
+      for (let expiry = nextExpiry(next); expiry !== undefined && expiry[0] <= now; expiry = nextExpiry(next)) {
+        const [, id] = expiry
         const job = find(next, id)
-        next = put(next, id, job && afterState(job, now))
+        next = put(next, id, job && afterExpiry(job, now))
       }
       return next
     },
-    // The first release kept the jobs alone.
+    // The state of the first version was only the map of jobs.
     earlier: [
-      Replicated.earlierState(
+      Replicated.migrateFrom(
         Schema.HashMap(Schema.String, Job),
         (jobs) => HashMap.reduce(jobs, empty, (queue, job, id) => put(queue, id, job))
       )

@@ -1,17 +1,17 @@
 /**
- * Claims jobs, one after the other, and works on them.
+ * A worker loop that claims and runs one job at a time.
  *
- * It needs no more than the service `Jobs`, so it runs on a node as well as outside of the cluster.
+ * It requires only the `Jobs` service, so it runs on a node or as a remote client.
  */
 import { Effect, Schedule, Stream } from "effect"
 import { Replicated } from "effect-raft"
 import { Jobs, type Lost } from "./Jobs.ts"
 
-/** How long a job belongs to a worker, in milliseconds. */
+/** How long a claim lasts, in milliseconds. */
 const lease = 60_000
 
-/** A worker gives up before that, because it may have waited for some seconds until it learned of its claim. */
-const patience = "50 seconds"
+/** Shorter than the lease, because the response to the claim may have taken several seconds. */
+const jobTimeout = "50 seconds"
 
 export interface Task {
   readonly id: string
@@ -19,36 +19,36 @@ export interface Task {
 }
 
 /**
- * Tells the queue what became of a job, again and again while there is no leader. Otherwise the queue would give a
- * finished job to another worker.
+ * Reports a job's outcome, retrying while there is no leader. Otherwise the queue would give a finished job to another
+ * worker.
  */
-const tell = <A>(request: Effect.Effect<A, Lost | Replicated.RequestError>) =>
+const report = <A>(request: Effect.Effect<A, Lost | Replicated.RequestError>) =>
   Effect.retry(Effect.uninterruptible(request), {
     while: ({ _tag }) => _tag !== "Lost",
     schedule: Schedule.spaced("1 second")
   })
 
 /**
- * Works until it is interrupted, and then gives its job back. If a worker dies after it has performed a task, and
- * before the queue knows, another one performs the task again.
+ * Runs jobs until interrupted, then releases the current job. Delivery is at-least-once: if a worker dies after
+ * performing a task but before reporting it, another worker performs it again.
  */
 export const run = <E, R>(perform: (task: Task) => Effect.Effect<void, E, R>) =>
   Effect.gen(function*() {
     const jobs = yield* Jobs
-    const one = Effect.gen(function*() {
+    const runOne = Effect.gen(function*() {
       yield* Stream.runHead(Stream.filter(Replicated.watch(Jobs, "HasWork"), (hasWork) => hasWork))
       const task = yield* jobs.Claim({ millis: lease })
       if (task === null) return
       const { attempt, id } = task
-      yield* Effect.timeout(perform(task), patience).pipe(
+      yield* Effect.timeout(perform(task), jobTimeout).pipe(
         Effect.onInterrupt(() => Effect.ignore(jobs.Fail({ id, attempt }))),
         Effect.matchCauseEffect({
-          onSuccess: () => tell(jobs.Complete({ id, attempt })),
+          onSuccess: () => report(jobs.Complete({ id, attempt })),
           onFailure: (cause) =>
-            Effect.andThen(Effect.logWarning(`${id} has failed`, cause), tell(jobs.Fail({ id, attempt })))
+            Effect.andThen(Effect.logWarning(`${id} failed`, cause), report(jobs.Fail({ id, attempt })))
         })
       )
     })
-    const goOn = (error: Effect.Error<typeof one>) => Effect.andThen(Effect.logWarning(error), Effect.sleep("1 second"))
-    return yield* Effect.forever(Effect.catch(one, goOn))
+    const backOff = (error: Effect.Error<typeof runOne>) => Effect.andThen(Effect.logWarning(error), Effect.sleep("1 second"))
+    return yield* Effect.forever(Effect.catch(runOne, backOff))
   })

@@ -1,6 +1,4 @@
-/**
- * Runs a worker outside of the cluster, with the settings of the nodes. All that it does with a job is to print it.
- */
+/** Runs a worker as a remote client, with the same settings as the nodes. It only prints each job. */
 import { TcpTransport } from "@effect-raft/transport"
 import { NodeRuntime } from "@effect/platform-node"
 import { Console, Effect, Layer } from "effect"
@@ -8,7 +6,7 @@ import { Logging, Raft, Replicated } from "effect-raft"
 import { Jobs } from "./Jobs.ts"
 import * as Worker from "./Worker.ts"
 
-/** The queue, by way of the port that the nodes use among themselves. */
+/** The queue client. It connects to the nodes' Raft port. */
 const client = Replicated.layerClientConfig((options) => Replicated.client([Jobs], options)).pipe(
   Layer.provide(TcpTransport.layerClientConfig)
 )

@@ -10,11 +10,11 @@ import * as Worker from "../src/Worker.ts"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
-/** Starts a node in memory, which runs until `stop` or the end of the test. */
-const start = Effect.fnUntraced(function*(id: string, founders = members) {
+/** Starts an in-memory node that runs until `stop` or the end of the test. */
+const start = Effect.fnUntraced(function*(id: string, initialMembers = members) {
   const scope = yield* Scope.fork(yield* Effect.scope)
-  const node = Jobs.layer({ id, bootstrap: { members: founders } }).pipe(
-    // With fewer heartbeats the minutes of these tests pass sooner.
+  const node = Jobs.layer({ id, bootstrap: { members: initialMembers } }).pipe(
+    // Fewer heartbeats make minutes of virtual time faster to simulate.
     Layer.provide(RaftConfig.layer({ heartbeatInterval: 250 })),
     Layer.provide(Layer.fresh(MemoryStorage.layer)),
     Layer.provide(MemoryNetwork.layerTransport)
@@ -30,7 +30,7 @@ const inMemory = Effect.provide([MemoryNetwork.layer(), RunningClock.layer])
 const millis = 10_000
 
 describe("a job", () => {
-  it.effect("counts once, however often and wherever it is enqueued", () =>
+  it.effect("is enqueued once, even if it is sent to several nodes", () =>
     Effect.gen(function*() {
       const [one, two, three] = yield* cluster
       const order = { id: "mail-1", work: "write to Ada" }
@@ -42,7 +42,7 @@ describe("a job", () => {
       assert.isNull(yield* one.jobs.Claim({ millis }))
     }).pipe(inMemory))
 
-  it.effect("goes to another worker when its lease is over, and the first one is told so", () =>
+  it.effect("goes to another worker when its lease expires, and the first worker gets `Lost`", () =>
     Effect.gen(function*() {
       const [{ jobs }] = yield* cluster
       yield* jobs.Enqueue({ id: "a", work: "" })
@@ -59,7 +59,7 @@ describe("a job", () => {
       assert.strictEqual((yield* jobs.Find({ id: "a" }))?.state, "done")
     }).pipe(inMemory))
 
-  it.effect("that fails is tried again later, but not for ever, and then forgotten", () =>
+  it.effect("that fails is retried with backoff up to the attempt limit, and later removed", () =>
     Effect.gen(function*() {
       const { jobs } = yield* start("n1", members.slice(0, 1))
       yield* jobs.Enqueue({ id: "a", work: "" })
@@ -79,23 +79,23 @@ describe("a job", () => {
 
 const client = Replicated.client([Jobs], { members }).pipe(Layer.provide(MemoryNetwork.layerTransport))
 
-describe("a worker outside of the cluster", () => {
-  it.effect("does all jobs, also when a node stops", () =>
+describe("a remote worker", () => {
+  it.effect("runs all jobs, even when a node stops", () =>
     Effect.gen(function*() {
       const nodes = yield* cluster
       const done: Array<string> = []
       const perform = ({ id }: Worker.Task) => Effect.sync(() => void done.push(id))
       yield* Worker.run(perform).pipe(Effect.provide(client), Effect.forkChild)
 
-      for (const [place, node] of nodes.entries()) {
-        yield* node.jobs.Enqueue({ id: `job-${place}`, work: "" })
+      for (const [i, node] of nodes.entries()) {
+        yield* node.jobs.Enqueue({ id: `job-${i}`, work: "" })
         yield* Effect.sleep("5 seconds")
-        if (place === 0) yield* node.stop
+        if (i === 0) yield* node.stop
       }
       assert.deepStrictEqual(done, ["job-0", "job-1", "job-2"])
     }).pipe(inMemory))
 
-  it.effect("tells the queue of a finished job as soon as there is a leader again", () =>
+  it.effect("reports a finished job as soon as there is a leader again", () =>
     Effect.gen(function*() {
       const [{ jobs }] = yield* cluster
       const network = yield* MemoryNetwork.MemoryNetwork
@@ -113,7 +113,7 @@ describe("a worker outside of the cluster", () => {
       assert.deepStrictEqual(done, ["a"])
     }).pipe(inMemory))
 
-  it.effect("gives its job back when it is told to stop", () =>
+  it.effect("releases its job when it is interrupted", () =>
     Effect.gen(function*() {
       const [{ jobs }] = yield* cluster
       yield* jobs.Enqueue({ id: "a", work: "" })
@@ -140,8 +140,8 @@ StateMachineTest.suite("the queue", {
   queries: [{ tag: "Find", payload: { id: "a" } }, { tag: "HasWork", payload: {} }]
 })
 
-describe("a snapshot of the first release", () => {
-  it.effect("still opens, and its jobs go on", () =>
+describe("a snapshot from the first version", () => {
+  it.effect("is restored with its jobs still waiting", () =>
     Effect.gen(function*() {
       const job = { work: "", index: 3, attempts: 0, state: "waiting", until: null }
       const snapshot = new TextEncoder().encode(JSON.stringify([["a", job]]))
@@ -152,14 +152,14 @@ describe("a snapshot of the first release", () => {
 })
 
 describe("the routes", () => {
-  it.effect("enqueue a job and tell what became of it", () =>
+  it.effect("enqueue a job and return its state", () =>
     Effect.gen(function*() {
       const [{ services }] = yield* cluster
       const handle = yield* HttpRouter.toHttpEffect(routes)
-      const ask = (method: string, path: string, body: string | Uint8Array<ArrayBuffer> | null = null) => {
+      const send = (method: string, path: string, body: string | Uint8Array<ArrayBuffer> | null = null) => {
         const request = HttpServerRequest.fromWeb(new Request(`http://n1${path}`, { method, body }))
         return Effect.scoped(handle).pipe(
-          // As the server does: other errors than a refusal have an answer of their own.
+          // Like the server, converts unhandled errors to their own responses.
           Effect.catch((error) =>
             HttpServerRespondable.toResponseOrElse(error, HttpServerResponse.empty({ status: 500 }))
           ),
@@ -169,13 +169,13 @@ describe("the routes", () => {
         )
       }
 
-      assert.strictEqual(yield* ask("GET", "/ready"), 200)
-      assert.strictEqual(yield* ask("PUT", "/jobs/a", "write to Ada"), 201)
-      assert.strictEqual(yield* ask("PUT", "/jobs/a", "write to Ada"), 200)
-      assert.strictEqual(yield* ask("GET", "/jobs/a"), 200)
-      assert.strictEqual(yield* ask("GET", "/jobs/b"), 404)
-      assert.strictEqual(yield* ask("PUT", "/jobs/b", "a".repeat(10_001)), 400)
-      assert.strictEqual(yield* ask("PUT", "/jobs/b", Uint8Array.of(0x4d, 0xfc)), 400)
-      assert.strictEqual(yield* ask("GET", "/jobs/b"), 404)
+      assert.strictEqual(yield* send("GET", "/ready"), 200)
+      assert.strictEqual(yield* send("PUT", "/jobs/a", "write to Ada"), 201)
+      assert.strictEqual(yield* send("PUT", "/jobs/a", "write to Ada"), 200)
+      assert.strictEqual(yield* send("GET", "/jobs/a"), 200)
+      assert.strictEqual(yield* send("GET", "/jobs/b"), 404)
+      assert.strictEqual(yield* send("PUT", "/jobs/b", "a".repeat(10_001)), 400)
+      assert.strictEqual(yield* send("PUT", "/jobs/b", Uint8Array.of(0x4d, 0xfc)), 400)
+      assert.strictEqual(yield* send("GET", "/jobs/b"), 404)
     }).pipe(inMemory))
 })

@@ -1,7 +1,7 @@
 /**
- * Answers the requests of operators: changes of members, and transfers of leadership.
+ * Handlers for operator requests: membership changes and leadership transfers.
  *
- * Every program that reaches the port may send them. Keep the port on a network that you trust.
+ * They are not authenticated. Expose the port only on a trusted network.
  */
 import * as Address from "@effect-raft/transport/Address"
 import { Effect, Option, Schema, Struct } from "effect"
@@ -10,27 +10,27 @@ import type * as Raft from "effect-raft/Raft"
 import { type Fatal, type MembershipError, NotLeader, type TransferError, type Unknown } from "effect-raft/RaftError"
 import { Buffer } from "node:buffer"
 import * as Answer from "./Answer.ts"
-import { type Exchange, type Intake } from "./Intake.ts"
+import { type Exchange, type BodyReader } from "./Intake.ts"
 import * as Json from "./Json.ts"
 import type * as Route from "./Route.ts"
 
-export type Failure = NotLeader | Unknown | Fatal | MembershipError | TransferError | Answer.Refusal
+export type Failure = NotLeader | Unknown | Fatal | MembershipError | TransferError | Answer.Rejection
 
-/** The largest body of a request. A member takes less, however its names are escaped. */
+/** The maximum request body size. Any member fits, even with fully escaped names. */
 const maxBodyBytes = 16 * 1024
 
-/** Longer names cannot be sent to the other nodes. */
+/** The wire protocol cannot carry longer names. */
 const maxNameBytes = 255
 
-/** Blanks around a name would make it another one that looks the same. */
+/** Rejects surrounding whitespace, which would make a different name that looks the same. */
 const isName = (name: string) =>
   name !== "" && name.trim() === name && name.isWellFormed() && Buffer.byteLength(name) <= maxNameBytes
 
 const Name = Schema.String.check(Schema.makeFilter((name) => isName(name)))
 
-/** Whether other nodes can dial it: `host:port`, or `unix:/path` for nodes on one machine. */
+/** Whether other nodes can dial the address: `host:port`, or `unix:/path` for nodes on one machine. */
 const isAddress = (address: string) =>
-  Option.exists(Option.fromUndefinedOr(Address.locate(address)), (place) => "path" in place || place.port > 0)
+  Option.exists(Option.fromUndefinedOr(Address.locate(address)), (location) => "path" in location || location.port > 0)
 
 const readMember = Json.reader(
   Schema.Struct({
@@ -53,24 +53,24 @@ const readTransfer = Json.reader(Schema.Struct({ to: Name }), `{"to":string}`)
 
 export class Admin {
   readonly #raft: Raft.Raft["Service"]
-  readonly #intake: Intake
+  readonly #bodyReader: BodyReader
 
-  constructor(raft: Raft.Raft["Service"], intake: Intake) {
+  constructor(raft: Raft.Raft["Service"], bodyReader: BodyReader) {
     this.#raft = raft
-    this.#intake = intake
+    this.#bodyReader = bodyReader
   }
 
   handle(route: Route.Admin, exchange: Exchange): Effect.Effect<Answer.Answer, Failure> {
     switch (route._tag) {
       case "AddMember":
-        return Effect.flatMap(this.#intake.read(exchange, maxBodyBytes), (body) => this.#add(body, route.conditions))
+        return Effect.flatMap(this.#bodyReader.read(exchange, maxBodyBytes), (body) => this.#add(body, route.conditions))
       case "Promote":
       case "Remove":
         return this.#change({ _tag: route._tag, id: route.id }, route.conditions, route.id)
       case "Move":
-        return Effect.flatMap(this.#intake.read(exchange, maxBodyBytes), (body) => this.#move(route, body))
+        return Effect.flatMap(this.#bodyReader.read(exchange, maxBodyBytes), (body) => this.#move(route, body))
       case "Transfer":
-        return Effect.flatMap(this.#intake.read(exchange, maxBodyBytes), (body) => this.#transfer(body))
+        return Effect.flatMap(this.#bodyReader.read(exchange, maxBodyBytes), (body) => this.#transfer(body))
       case "AbortTransfer":
         return this.#abortTransfer
     }
@@ -83,7 +83,7 @@ export class Admin {
     )
   }
 
-  /** Stores another address of a member. Everything else stays as it is. */
+  /** Updates a member's address, leaving the rest of the membership unchanged. */
   #move({ conditions, id }: { readonly id: string; readonly conditions: Route.Conditions }, body: string) {
     return Effect.gen({ self: this }, function*() {
       const { address } = yield* readAddress(body)
@@ -100,7 +100,7 @@ export class Admin {
     })
   }
 
-  /** Changes the members. The change needs `existing` to be a member: if it is none, the answer is 404. */
+  /** Applies a membership change. Responds with 404 if `existing` is given and is not a member. */
   #change(change: Membership.Change, conditions: Route.Conditions, existing?: string) {
     const { changeMembership, status } = this.#raft
     const isUnknown = Effect.map(
@@ -121,13 +121,13 @@ export class Admin {
     )
   }
 
-  /** Any node could answer, and do nothing. Only the leader has a transfer to give up. */
+  /** Only the leader can have a transfer to abort. On other nodes the call would succeed without effect. */
   get #abortTransfer() {
     const { abortTransfer, status } = this.#raft
     return Effect.flatMap(
       status,
       ({ leader, role, stopped }): Effect.Effect<Answer.Answer, NotLeader | Fatal> =>
-        // A node that has stopped itself fails with the reason.
+        // On a stopped node, the call fails with the fatal error.
         role === "leader" || stopped !== undefined
           ? Effect.as(abortTransfer, Answer.json({}))
           : Effect.fail(new NotLeader({ leader }))

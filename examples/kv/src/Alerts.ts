@@ -1,40 +1,39 @@
 /**
- * Writes to the log what an operator must know at once: which members the leader has lost and found again, and that
- * nobody leads.
+ * Logs warnings for operators: members that stop or resume responding to the leader, and a prolonged lack of a leader.
  */
 import { Effect } from "effect"
 import type { Sample } from "./page/Sample.ts"
-import * as Tidings from "./Tidings.ts"
+import * as NodeEvents from "./Tidings.ts"
 
-/** An election takes a second or two, and longer on a busy machine. */
-const patience = 10_000
+/** An election takes one or two seconds, and longer on a busy machine. */
+const noLeaderTimeout = 10_000
 
 export class Alerts {
   readonly #id: string
   readonly #reasons: Effect.Effect<ReadonlyArray<string>>
-  /** When the node last knew a leader. */
-  #ledAt: number | undefined
-  #isTold = false
+  /** When the node last had a leader. */
+  #lastLeaderAt: number | undefined
+  #hasWarned = false
 
-  /** `reasons` says why the node is as it is. */
+  /** `reasons` explains the node's current state. */
   constructor(id: string, reasons: Effect.Effect<ReadonlyArray<string>>) {
     this.#id = id
     this.#reasons = reasons
   }
 
-  /** Compares the node as it is now with the sample before. */
-  notice(before: Sample | undefined, after: Sample): Effect.Effect<void> {
+  /** Compares the current sample with the previous one, and logs any alerts. */
+  check(before: Sample | undefined, after: Sample): Effect.Effect<void> {
     return Effect.gen({ self: this }, function*() {
       const { at, leader, members } = after
-      for (const { text } of Tidings.ofSilence(this.#id, before, after)) yield* Effect.logWarning(text)
-      // A node that waits to be added needs no leader.
+      for (const { text } of NodeEvents.ofReachability(this.#id, before, after)) yield* Effect.logWarning(text)
+      // A node that is waiting to be added needs no leader.
       if (leader !== null || members.length === 0) {
-        if (this.#isTold) yield* Effect.logWarning(`${this.#id} knows a leader again: ${leader}`)
-        this.#ledAt = at
-        this.#isTold = false
-      } else if (!this.#isTold && at - (this.#ledAt ??= at) >= patience) {
-        this.#isTold = true
-        yield* Effect.logWarning(`${this.#id} knows no leader: ${(yield* this.#reasons).join("; ")}`)
+        if (this.#hasWarned) yield* Effect.logWarning(`${this.#id} has a leader again: ${leader}`)
+        this.#lastLeaderAt = at
+        this.#hasWarned = false
+      } else if (!this.#hasWarned && at - (this.#lastLeaderAt ??= at) >= noLeaderTimeout) {
+        this.#hasWarned = true
+        yield* Effect.logWarning(`${this.#id} has no leader: ${(yield* this.#reasons).join("; ")}`)
       }
     })
   }

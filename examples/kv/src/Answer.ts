@@ -1,8 +1,8 @@
 /**
- * All answers of the store: a status, headers, and JSON.
+ * The store's HTTP responses: a status, headers and a JSON body.
  *
- * The `_tag` of an answer that is no success says what the client may conclude. `ofError` turns errors of Raft into
- * answers.
+ * The `_tag` of an error response identifies the outcome that the client can rely on. `ofError` maps Raft errors to
+ * responses.
  */
 import { Data, type Stream } from "effect"
 import type { MembershipError, TransferError } from "effect-raft/RaftError"
@@ -11,12 +11,12 @@ import type { RequestError } from "effect-raft/Replicated"
 export interface Answer {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
-  /** The whole body, or a stream that produces it while it is sent. */
+  /** The complete body, or a stream of chunks. */
   readonly body: string | Stream.Stream<string>
 }
 
-/** The request cannot be carried out. `answer` says why. */
-export class Refusal extends Data.TaggedError("Refusal")<{ readonly answer: Answer }> {}
+/** The request is rejected with the response `answer`. */
+export class Rejection extends Data.TaggedError("Rejection")<{ readonly answer: Answer }> {}
 
 /** The HTTP address of a node. */
 export interface NodeAddress {
@@ -26,7 +26,7 @@ export interface NodeAddress {
 
 export const anyOrigin = { "Access-Control-Allow-Origin": "*" }
 
-/** Without the second header a cache may answer in the place of the store, also with an old 404. */
+/** Without `no-store`, a cache could serve stale responses, including an old 404. */
 const jsonHeaders = { "Content-Type": "application/json", "Cache-Control": "no-store" }
 
 const text = (status: number, body: Answer["body"], headers: Answer["headers"] = {}): Answer => ({
@@ -38,25 +38,25 @@ const text = (status: number, body: Answer["body"], headers: Answer["headers"] =
 const tagged = (status: number, _tag: string, rest: object = {}, headers: Answer["headers"] = {}): Answer =>
   text(status, JSON.stringify({ _tag, ...rest }), headers)
 
-/** Status 200. `body` is JSON already. */
+/** Status 200. `body` is already JSON. */
 export const ok = (body: Answer["body"], headers: Answer["headers"] = {}): Answer => text(200, body, headers)
 
-/** The answer of another node, whose body is JSON. */
-export const passed = text
+/** A JSON response proxied from another node. */
+export const proxied = text
 
 export const json = (value: object, headers: Answer["headers"] = {}): Answer => ok(JSON.stringify(value), headers)
 
-/** Metrics in the text format of Prometheus. */
+/** Metrics in the Prometheus text format. */
 export const metrics = (body: string): Answer =>
   text(200, body, { "Content-Type": "text/plain; version=0.0.4; charset=utf-8" })
 
 export const keyNotFound = tagged(404, "KeyNotFound")
 
-/** The conditions of the request forbid what it asks for. `actual` is the tag of the value that is there. */
+/** A precondition of the request failed. `actual` is the ETag of the current value. */
 export const preconditionFailed = (actual: number | null): Answer =>
   tagged(412, "PreconditionFailed", { actual }, actual === null ? {} : { ETag: `"${actual}"` })
 
-/** The client has this value already. `headers` are those with which it would get the value. */
+/** The client already has this value. `headers` are those of the full response. */
 export const notModified = (headers: Answer["headers"]): Answer => ({ status: 304, headers, body: "" })
 
 export const forbidden = (detail: string): Answer => tagged(403, "Forbidden", { detail })
@@ -65,29 +65,29 @@ export const casMismatch = (actual: string | null): Answer => tagged(409, "CasMi
 
 export const memberNotFound = tagged(404, "MemberNotFound")
 
-/** The node knows no leader, or has stopped itself. */
+/** The node has no leader, or has stopped after a fatal error. */
 export const unhealthy = (detail: string): Answer => tagged(503, "Unhealthy", { detail })
 
 export const badRequest = (detail: string): Answer => tagged(400, "BadRequest", { detail })
 
 export const tooLarge = (what: string, maxBytes: number): Answer =>
-  tagged(413, "TooLarge", { detail: `${what} has more than ${maxBytes} bytes`, maxBytes })
+  tagged(413, "TooLarge", { detail: `${what} exceeds ${maxBytes} bytes`, maxBytes })
 
-export const tooSlow = tagged(408, "TooSlow", { detail: "the request did not come in time" })
+export const tooSlow = tagged(408, "TooSlow", { detail: "the request did not arrive in time" })
 
-export const notFound = tagged(404, "NotFound", { detail: "there is nothing at this path" })
+export const notFound = tagged(404, "NotFound", { detail: "no route matches this path" })
 
 export const methodNotAllowed = (allowed: ReadonlyArray<string>): Answer =>
   tagged(405, "MethodNotAllowed", { allowed }, { Allow: allowed.join(", ") })
 
-/** A limit was reached, and nothing happened. `Retry-After` counts in seconds, so the client waits for at least one. */
+/** A limit was reached, and the request did not happen. `Retry-After` is in whole seconds, so it is at least 1. */
 export const busy = (retryAfterMillis: number): Answer =>
   tagged(503, "Busy", {}, { "Retry-After": String(Math.max(1, Math.ceil(retryAfterMillis / 1000))) })
 
-/** Some node does not support the request yet, and nothing happened. */
+/** Some node does not support the request yet, so it did not happen. */
 export const notYet = (detail: string): Answer => tagged(501, "NotYet", { detail })
 
-/** The request met a bug of this program. */
+/** The request hit a bug in this application. */
 export const defect = tagged(500, "Defect")
 
 export const unknown = tagged(504, "Unknown")
@@ -101,16 +101,16 @@ const transferStatus = { NotVoter: 400, Pending: 409, Superseded: 409, Aborted: 
 
 const ofTransfer = ({ reason }: TransferError): Answer => tagged(transferStatus[reason], "TransferError", { reason })
 
-/** The answer for an error of Raft. `placeOf` returns the HTTP address of a node, if it is known. */
+/** Maps a Raft error to a response. `addressOf` returns a node's HTTP address, if known. */
 export const ofError = (
-  error: RequestError | MembershipError | TransferError | Refusal,
-  placeOf: (id: string) => NodeAddress | undefined
+  error: RequestError | MembershipError | TransferError | Rejection,
+  addressOf: (id: string) => NodeAddress | undefined
 ): Answer => {
   switch (error._tag) {
-    case "Refusal":
+    case "Rejection":
       return error.answer
     case "NotLeader":
-      return tagged(421, "NotLeader", { leader: error.leader === undefined ? null : placeOf(error.leader) ?? null })
+      return tagged(421, "NotLeader", { leader: error.leader === undefined ? null : addressOf(error.leader) ?? null })
     case "Busy":
       return busy(error.retryAfter)
     case "Unknown":

@@ -1,6 +1,6 @@
 /**
- * Answers every HTTP request: finds its route, and hands it to the part of the node that carries it out. All errors of
- * Raft become answers in `Answer.ofError`.
+ * The HTTP request dispatcher: parses the route and calls its handler. `Answer.ofError` maps all Raft errors to
+ * responses.
  */
 import * as MetricsRoute from "@effect-raft/transport/MetricsRoute"
 import { type Cause, Effect, Result } from "effect"
@@ -9,7 +9,7 @@ import type * as Replicated from "effect-raft/Replicated"
 import { Admin, type Failure as AdminFailure } from "./Admin.ts"
 import * as Answer from "./Answer.ts"
 import * as Events from "./Events.ts"
-import { type Exchange, Intake } from "./Intake.ts"
+import { type Exchange, BodyReader } from "./Intake.ts"
 import { Keys } from "./Keys.ts"
 import type * as Kv from "./Kv.ts"
 import * as Live from "./Live.ts"
@@ -22,18 +22,18 @@ import * as Status from "./Status.ts"
 import { Watchers } from "./Watchers.ts"
 import type { WriteTimes } from "./WriteTimes.ts"
 
-/** The memory for bodies that have not arrived whole, of all requests together. */
-const maxIntakeBytes = 128 * 1024 * 1024
+/** The memory limit for partially received bodies, across all requests. */
+const maxBufferedBodyBytes = 128 * 1024 * 1024
 
-/** The parts of a node that answer requests. */
-export interface Parts {
+/** The node components that the handlers use. */
+export interface Components {
   readonly kv: Kv.Kv["Service"]
   readonly raft: Raft.Raft["Service"]
   readonly peers: Peers
-  /** What the live page shows of the last minutes. */
+  /** The recent history that the dashboard shows. */
   readonly recorder: Recorder
   readonly writeTimes: WriteTimes
-  /** Refuses requests of web pages that may not use the store. */
+  /** Rejects browser requests from origins that are not allowed. */
   readonly guard: (request: Exchange["request"]) => Answer.Answer | undefined
 }
 
@@ -41,11 +41,11 @@ type Failure = Replicated.RequestError | AdminFailure
 
 type Handler = (route: Route.Route, exchange: Exchange) => Effect.Effect<Answer.Answer, Failure>
 
-const handler = ({ kv, peers, raft, recorder, writeTimes }: Parts): Handler => {
-  const intake = new Intake(maxIntakeBytes)
+const handler = ({ kv, peers, raft, recorder, writeTimes }: Components): Handler => {
+  const bodyReader = new BodyReader(maxBufferedBodyBytes)
   const watchers = new Watchers()
-  const admin = new Admin(raft, intake)
-  const keys = new Keys({ kv, peers, watchers }, intake)
+  const admin = new Admin(raft, bodyReader)
+  const keys = new Keys({ kv, peers, watchers }, bodyReader)
 
   return (route, exchange) => {
     switch (route._tag) {
@@ -73,7 +73,7 @@ const handler = ({ kv, peers, raft, recorder, writeTimes }: Parts): Handler => {
       case "Explain":
         return Effect.map(raft.explain(route.index), Answer.json)
       case "Snapshot":
-        // After a linearizable read this node has applied every write that any node acknowledged before.
+        // After a linearizable read, this node has applied every write that any node has acknowledged.
         return Effect.andThen(kv.Get({ key: "" }), Effect.map(raft.snapshot, (index) => Answer.json({ index })))
       case "AddMember":
       case "Move":
@@ -86,19 +86,19 @@ const handler = ({ kv, peers, raft, recorder, writeTimes }: Parts): Handler => {
   }
 }
 
-/** The function that answers requests. It never fails. */
-export const make = (parts: Parts): (exchange: Exchange) => Effect.Effect<Answer.Answer> => {
-  const handle = handler(parts)
-  const explain = (failure: Failure) =>
-    Effect.map(parts.peers.all, (places) => Answer.ofError(failure, (id) => places.find((place) => place.id === id)))
+/** Creates the request handler, which never fails. */
+export const make = (components: Components): (exchange: Exchange) => Effect.Effect<Answer.Answer> => {
+  const handle = handler(components)
+  const toResponse = (failure: Failure) =>
+    Effect.map(components.peers.all, (addresses) => Answer.ofError(failure, (id) => addresses.find((address) => address.id === id)))
   const onDefect = (cause: Cause.Cause<never>) =>
-    Effect.as(Effect.logError("a request failed by a mistake in the program", cause), Answer.defect)
+    Effect.as(Effect.logError("a request failed because of a bug", cause), Answer.defect)
   return (exchange) => {
-    const refused = parts.guard(exchange.request)
-    if (refused !== undefined) return Effect.succeed(refused)
+    const rejection = components.guard(exchange.request)
+    if (rejection !== undefined) return Effect.succeed(rejection)
     const route = Route.parse(exchange.request.method ?? "", exchange.request.url ?? "")
     return Result.isFailure(route)
       ? Effect.succeed(route.failure)
-      : handle(route.success, exchange).pipe(Effect.catch(explain), Effect.catchCause(onDefect))
+      : handle(route.success, exchange).pipe(Effect.catch(toResponse), Effect.catchCause(onDefect))
   }
 }

@@ -1,8 +1,8 @@
 /**
- * Runs a node in a child process, which ends with the scope that started it.
+ * Runs a node in a child process, which is stopped when the scope closes.
  *
- * The child is in a process group of its own, so Ctrl-C reaches the parent alone, and the parent stops its children. If
- * the parent is killed, the IPC channel closes, and the child stops by itself.
+ * The child has its own process group, so Ctrl-C reaches only the parent, which then stops its children. If the parent
+ * is killed, the IPC channel closes and the child shuts down.
  */
 import { Deferred, Effect } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
@@ -12,9 +12,9 @@ import type { Readable } from "node:stream"
 
 export interface Child {
   readonly id: string
-  /** Waits until the node serves requests. Fails if the process ends before that. */
+  /** Waits until the node serves requests. Fails if the process exits first. */
   readonly ready: Effect.Effect<void, Ended>
-  /** Waits until the process has ended. */
+  /** Waits until the process exits. */
   readonly ended: Effect.Effect<Ended>
   /** Sends a signal to the process. */
   readonly signal: (name: NodeJS.Signals) => void
@@ -24,29 +24,29 @@ export interface Ended {
   readonly id: string
   /** The exit code, or the signal that killed the process. */
   readonly outcome: number | string
-  /** The lines on stderr from before the node was ready. The parent prints later lines at once. */
+  /** The stderr lines from before the node was ready. The parent prints later lines immediately. */
   readonly lines: ReadonlyArray<string>
 }
 
-/** The time that a child has to stop, before the parent kills it. */
-const patience = "5 seconds"
+/** How long a child has to shut down before the parent kills it. */
+const shutdownTimeout = "5 seconds"
 
-/** This program, whether Node runs its sources or a bundle of them. */
+/** The entry point of this application, as source or as a bundle. */
 const main = process.argv[1] ?? join(import.meta.dirname, "main.ts")
 
-/** Starts this program as a child process, with these arguments. */
+/** Starts this application as a child process with the given arguments. */
 export const start = Effect.fnUntraced(function*(id: string, args: ReadonlyArray<string>) {
   const child = yield* Effect.acquireRelease(Effect.sync(() => launch(args)), stop)
   const lines: Array<string> = []
   const ready = Deferred.makeUnsafe<void>()
-  const say = (line: string) => void process.stderr.write(`${id}: ${line}\n`)
+  const forward = (line: string) => void process.stderr.write(`${id}: ${line}\n`)
   onLine(child.stdout, () => Deferred.doneUnsafe(ready, Effect.void))
-  onLine(child.stderr, (line) => Deferred.isDoneUnsafe(ready) ? say(line) : lines.push(line))
-  // `spawn` reports here that it could not start the process.
+  onLine(child.stderr, (line) => Deferred.isDoneUnsafe(ready) ? forward(line) : lines.push(line))
+  // `spawn` emits this event if the process cannot be started.
   child.on("error", (error) => lines.push(error.message))
   const end = Effect.map(ended(child), (outcome): Ended => {
-    const isKnown = Deferred.isDoneUnsafe(ready)
-    return { id, outcome, lines: isKnown ? [] : lines }
+    const wasReady = Deferred.isDoneUnsafe(ready)
+    return { id, outcome, lines: wasReady ? [] : lines }
   })
   const node: Child = {
     id,
@@ -69,7 +69,7 @@ const hasEnded = (child: ChildProcess) =>
 
 const outcome = ({ exitCode, signalCode }: ChildProcess): number | string => exitCode ?? signalCode ?? 1
 
-/** Waits for `close`, and not for `exit`, because by then the parent has read all output. */
+/** Waits for `close` rather than `exit`, so that all output has been read. */
 const ended = (child: ChildProcess): Effect.Effect<number | string> =>
   Effect.callback((resume) => {
     if (hasEnded(child)) return resume(Effect.succeed(outcome(child)))
@@ -82,10 +82,10 @@ const stop = (child: ChildProcess) =>
   Effect.suspend(() => {
     if (hasEnded(child)) return Effect.void
     child.kill("SIGTERM")
-    // A paused process does not see the signal before it goes on.
+    // A paused process does not handle the signal until it is resumed.
     child.kill("SIGCONT")
     return Effect.timeoutOrElse(Effect.interruptible(ended(child)), {
-      duration: patience,
+      duration: shutdownTimeout,
       orElse: () => Effect.sync(() => void child.kill("SIGKILL"))
     })
   })

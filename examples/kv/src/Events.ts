@@ -1,8 +1,8 @@
 /**
- * Sends the status of a node, now and whenever it changes, as server-sent events.
+ * Streams a node's status as server-sent events, initially and on every change.
  *
- * Changes of role, term and leader are sent at once. The commit index changes with every command, so it is sent four
- * times a second at most.
+ * Role, term and leader changes are sent immediately. The commit index changes with every command, so it is sent at
+ * most four times per second.
  */
 import { type Effect, Schedule, Stream } from "effect"
 import type * as Raft from "effect-raft/Raft"
@@ -11,27 +11,27 @@ import type { Peers } from "./Peers.ts"
 import * as Status from "./Status.ts"
 import { event, type Watchers } from "./Watchers.ts"
 
-export const often = Stream.fromSchedule(Schedule.spaced("250 millis"))
+export const ticks = Stream.fromSchedule(Schedule.spaced("250 millis"))
 
-/** The HTTP addresses of the nodes, now and whenever one is new. */
-export const places = (peers: Peers): Stream.Stream<string> =>
+/** The nodes' HTTP addresses, initially and whenever they change. */
+export const addresses = (peers: Peers): Stream.Stream<string> =>
   Stream.fromEffect(peers.all).pipe(
-    Stream.concat(Stream.mapEffect(often, () => peers.all)),
+    Stream.concat(Stream.mapEffect(ticks, () => peers.all)),
     Stream.map((all) => event("nodes", JSON.stringify(all))),
     Stream.changes
   )
 
-/** The answer whose body is the events, until the client hangs up. */
+/** A response that streams the events until the client disconnects. */
 export const watch = (
   raft: Raft.Raft["Service"],
   peers: Peers,
   watchers: Watchers
-): Effect.Effect<Answer.Answer, Answer.Refusal> => {
-  // A change only says that it is time to ask: the status that it carries may be out of date by now.
-  const statuses = Stream.merge(raft.changes, often).pipe(
+): Effect.Effect<Answer.Answer, Answer.Rejection> => {
+  // A change only triggers a fresh read, because the status that it carries may already be stale.
+  const statuses = Stream.merge(raft.changes, ticks).pipe(
     Stream.mapEffect(() => raft.status),
     Stream.map((status) => event("status", Status.print(status))),
     Stream.changes
   )
-  return watchers.answer(Stream.merge(places(peers), statuses))
+  return watchers.answer(Stream.merge(addresses(peers), statuses))
 }

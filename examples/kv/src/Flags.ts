@@ -1,6 +1,4 @@
-/**
- * Parses the command line. Each mistake in it has a message of one sentence.
- */
+/** Command-line parsing. Each usage error has a one-line message. */
 import * as Address from "@effect-raft/transport/Address"
 import { protocols } from "@effect-raft/transport/Handshake"
 import { Result } from "effect"
@@ -8,54 +6,54 @@ import { Buffer } from "node:buffer"
 import * as Members from "./Members.ts"
 import type { Member } from "./Node.ts"
 
-/** Where a node keeps its data: in files, in a SQLite database, or in memory. */
+/** The storage backend: files, a SQLite database, or memory. */
 export type Storage = "file" | "sqlite" | "memory"
 
 export interface Serve {
   readonly _tag: "Serve"
   readonly id: string
-  /** The name of the cluster. */
+  /** The cluster name. */
   readonly cluster: string
-  /** The nodes that found the cluster; undefined for a node that waits to be added. */
-  readonly founders: ReadonlyArray<Member> | undefined
-  /** The address at which other nodes find this one. */
+  /** The initial members; undefined for a node that waits to be added. */
+  readonly initialMembers: ReadonlyArray<Member> | undefined
+  /** The address at which other nodes reach this node. */
   readonly address: string
-  /** The address on which it listens for other nodes. Undefined for the one in the environment, or else `address`. */
+  /** The Raft listen address. If undefined, it comes from the environment, or else is `address`. */
   readonly listen: string | undefined
   readonly http: Address.Address
-  /** The address at which clients find it: `http`, unless that stands for every address of the machine. */
+  /** The address advertised to clients: `http`, unless that is a wildcard address. */
   readonly announced: Address.Address
-  /** Names that web pages of this store may have besides its addresses. */
+  /** Additional host names from which browsers may use the store. */
   readonly allowedHosts: ReadonlyArray<string>
   readonly storage: Storage
-  /** The directory of its data; undefined if it keeps everything in memory. */
+  /** The data directory; undefined for in-memory storage. */
   readonly directory: string | undefined
-  /** The newest protocol version that it uses with other nodes; undefined for the newest that it supports. */
+  /** The highest wire protocol version to use; undefined for the newest supported version. */
   readonly maxProtocol: number | undefined
-  /** The file in which the node writes its journal; undefined for none. */
+  /** The journal file; undefined disables the journal. */
   readonly journal: string | undefined
-  /** The path of a file with the secret that all nodes know. */
+  /** The path of the file that contains the shared secret. */
   readonly secretFile: string | undefined
-  /** The paths of this node's certificate, of its key, and of the authority that certifies all nodes. */
+  /** The paths of this node's certificate, its private key, and the CA certificate. */
   readonly tls: Readonly<Record<"certificate" | "key" | "authority", string>> | undefined
 }
 
 export interface Start {
   readonly _tag: "Start"
-  /** The directory in which each node has a directory of its own. */
+  /** The parent of the nodes' data directories. */
   readonly directory: string
-  /** The first of three ports in a row. */
+  /** The first of three consecutive ports. */
   readonly raftPort: number
   readonly httpPort: number
 }
 
 export type Command = Serve | Start | { readonly _tag: "Help" | "Version" }
 
-export const usage = `Three nodes on this machine, until Ctrl-C:
+export const usage = `Run three local nodes until Ctrl-C:
 
   main.ts start [--data .data] [--raft-port 7101] [--http-port 8101]
 
-One node:
+Run one node:
 
   main.ts serve --id n1 --data DIR --http 127.0.0.1:8101 \\
     --cluster n1=127.0.0.1:7101,n2=127.0.0.1:7102,n3=127.0.0.1:7103 \\
@@ -63,19 +61,19 @@ One node:
     [--announce kv1.example:8101] [--allow-host kv.example,…]
     [--secret-file PATH] [--tls-cert PATH --tls-key PATH --tls-ca PATH] [--journal PATH]
 
-One more node, which waits to be added (POST /admin/members):
+Run a node that waits to be added (POST /admin/members):
 
   main.ts serve --join --id n4 --data DIR --http 127.0.0.1:8104 --cluster n4=127.0.0.1:7104 [--name kv]
 
---announce says where clients find this node, if that is not --http. The environment may set all that concerns the
-network between nodes, as RAFT_TCP_listen, RAFT_TCP_secret and so on; a flag wins. --help and --version say more.
+--announce sets the address advertised to clients (default: --http). The transport also reads RAFT_TCP_listen,
+RAFT_TCP_secret and so on from the environment; flags take precedence. --version prints the version.
 `
 
 type Parsed<A> = Result.Result<A, string>
 
 type Values = ReadonlyMap<string, string>
 
-const known = {
+const flagsByCommand = {
   serve: [
     "--id",
     "--data",
@@ -97,42 +95,42 @@ const known = {
   start: ["--data", "--raft-port", "--http-port"]
 } as const
 
-/** Parses the arguments behind the program's name. Fails with a sentence that says what is wrong. */
+/** Parses the command-line arguments. Fails with a message that describes the error. */
 export const parse = (args: ReadonlyArray<string>): Parsed<Command> => {
   const [command, ...rest] = args
   if (command === "help" || args.includes("--help") || args.includes("-h")) return Result.succeed({ _tag: "Help" })
   if (command === "version" || args.includes("--version")) return Result.succeed({ _tag: "Version" })
   switch (command) {
     case "serve":
-      return Result.flatMap(valuesOf(rest, known.serve), serve)
+      return Result.flatMap(valuesOf(rest, flagsByCommand.serve), serve)
     case "start":
-      return Result.flatMap(valuesOf(rest, known.start), start)
+      return Result.flatMap(valuesOf(rest, flagsByCommand.start), start)
     case undefined:
-      return Result.fail("say serve or start (--help says more)")
+      return Result.fail("missing command: use serve or start (see --help)")
     default:
-      return Result.fail(`there is no command ${command}, only serve and start`)
+      return Result.fail(`unknown command ${command}: use serve or start`)
   }
 }
 
 /** Flags without a value. */
 const switches: ReadonlyArray<string> = ["--join"]
 
-/** Flags whose value is the path of a file. Of `--data` the storage makes sure. */
+/** Flags whose value is a file path. The storage validates `--data` itself. */
 const files: ReadonlyArray<string> = ["--journal", "--secret-file", "--tls-cert", "--tls-key", "--tls-ca"]
 
-/** Reads `--flag value` and `--flag=value`. Each flag may be given once. */
+/** Parses `--flag value` and `--flag=value`. Each flag may appear once. */
 const valuesOf = (args: ReadonlyArray<string>, flags: ReadonlyArray<string>): Parsed<Values> => {
   const values = new Map<string, string>()
-  for (let place = 0; place < args.length; place++) {
-    const [argument = "", flag = argument, assigned] = /^(--[^=]*)=(.*)$/s.exec(args[place] ?? "") ?? [args[place]]
-    if (!flags.includes(flag)) return Result.fail(`${flag} is no flag of this command`)
+  for (let i = 0; i < args.length; i++) {
+    const [argument = "", flag = argument, assigned] = /^(--[^=]*)=(.*)$/s.exec(args[i] ?? "") ?? [args[i]]
+    if (!flags.includes(flag)) return Result.fail(`unknown flag ${flag} for this command`)
     if (values.has(flag)) return Result.fail(`${flag} is given twice`)
     const isSwitch = switches.includes(flag)
     if (isSwitch && assigned !== undefined) return Result.fail(`${flag} takes no value`)
-    const value = isSwitch ? "yes" : assigned ?? args[++place]
+    const value = isSwitch ? "yes" : assigned ?? args[++i]
     if (value === undefined || value === "") return Result.fail(`${flag} needs a value`)
     if (files.includes(flag) && value.startsWith("~")) {
-      return Result.fail(`nothing has replaced ~ by the home directory in ${flag} ${value}: write the whole path`)
+      return Result.fail(`~ was not expanded in ${flag} ${value}: use the full path`)
     }
     values.set(flag, value)
   }
@@ -150,38 +148,38 @@ const serve = (values: Values): Parsed<Serve> =>
     const members = yield* Members.parse(yield* required(values, "--cluster"))
     const http = yield* addressOf("--http", yield* required(values, "--http"))
     const listen = values.get("--listen")
-    if (listen !== undefined) yield* Members.placeOf("--listen", listen)
+    if (listen !== undefined) yield* Members.addressOf("--listen", listen)
     const self = members.find((member) => member.id === id)
     if (self === undefined) return yield* Result.fail(`--id ${id} is not in --cluster`)
     const joins = values.has("--join")
-    if (joins && members.length > 1) return yield* Result.fail("with --join, --cluster names this node alone")
+    if (joins && members.length > 1) return yield* Result.fail("with --join, --cluster must list only this node")
     const cluster = values.get("--name") ?? "kv"
     if (Buffer.byteLength(cluster) > Members.maxNameBytes) {
       return yield* Result.fail(`--name is longer than ${Members.maxNameBytes} bytes`)
     }
     const storage = values.get("--storage") ?? "file"
     if (storage !== "file" && storage !== "sqlite" && storage !== "memory") {
-      return yield* Result.fail(`--storage is file, sqlite or memory, not ${storage}`)
+      return yield* Result.fail(`--storage must be file, sqlite or memory, not ${storage}`)
     }
     const maxProtocol = yield* protocolOf(values)
     const directory = storage === "memory" ? undefined : yield* required(values, "--data")
-    const founders = joins ? undefined : members
+    const initialMembers = joins ? undefined : members
     const { address } = self
-    const places = { address, listen, http, announced: yield* announcedOf(values, http, address) }
+    const addresses = { address, listen, http, announced: yield* announcedOf(values, http, address) }
     const allowedHosts = values.get("--allow-host")?.split(",").map((host) => host.trim()) ?? []
     const journal = values.get("--journal")
     const network = { journal, maxProtocol, secretFile: values.get("--secret-file"), tls: yield* tlsOf(values) }
-    return { _tag: "Serve", id, cluster, founders, ...places, allowedHosts, storage, directory, ...network }
+    return { _tag: "Serve", id, cluster, initialMembers, ...addresses, allowedHosts, storage, directory, ...network }
   })
 
-/** Clients cannot connect to 0.0.0.0. In its place they are told the host at which other nodes find this one. */
+/** Clients cannot connect to a wildcard address, so the host of the Raft address is advertised instead. */
 const announcedOf = (values: Values, http: Address.Address, address: string): Parsed<Address.Address> => {
   const given = values.get("--announce")
   if (given !== undefined) return addressOf("--announce", given)
   if (http.host !== "0.0.0.0" && http.host !== "::") return Result.succeed(http)
   const own = Address.parse(address)
   return own === undefined
-    ? Result.fail(`clients cannot reach ${http.host}: say --announce host:port, where they find this node`)
+    ? Result.fail(`clients cannot reach ${http.host}: set --announce host:port to an address they can reach`)
     : Result.succeed({ host: own.host, port: http.port })
 }
 
@@ -192,7 +190,7 @@ const tlsOf = (values: Values): Parsed<Serve["tls"]> => {
   }
   return certificate === undefined && key === undefined && authority === undefined
     ? Result.succeed(undefined)
-    : Result.fail("--tls-cert, --tls-key and --tls-ca go together")
+    : Result.fail("--tls-cert, --tls-key and --tls-ca must be given together")
 }
 
 const protocolOf = (values: Values): Parsed<number | undefined> => {
@@ -202,7 +200,7 @@ const protocolOf = (values: Values): Parsed<number | undefined> => {
   const protocol = Number(text)
   return /^\d+$/.test(text) && protocol >= oldest && protocol <= newest
     ? Result.succeed(protocol)
-    : Result.fail(`--max-protocol is from ${oldest} to ${newest}, not ${text}`)
+    : Result.fail(`--max-protocol must be from ${oldest} to ${newest}, not ${text}`)
 }
 
 const addressOf = (flag: string, text: string): Parsed<Address.Address> =>
@@ -218,10 +216,10 @@ const start = (values: Values): Parsed<Start> =>
     return { _tag: "Start", directory: values.get("--data") ?? ".data", raftPort, httpPort }
   })
 
-const portOf = (values: Values, flag: string, otherwise: number): Parsed<number> => {
-  const text = values.get(flag) ?? String(otherwise)
+const portOf = (values: Values, flag: string, fallback: number): Parsed<number> => {
+  const text = values.get(flag) ?? String(fallback)
   const port = Number(text)
   return /^\d{1,5}$/.test(text) && port >= 1 && port <= 65_533
     ? Result.succeed(port)
-    : Result.fail(`${flag} is a port up to 65533, not ${text}`)
+    : Result.fail(`${flag} must be a port up to 65533, not ${text}`)
 }

@@ -1,8 +1,8 @@
 /**
- * Reads the bodies of requests. There is a limit for each body, and one for all that are being read at once.
+ * Reads request bodies, with a size limit per body and a total limit across concurrent requests.
  *
- * A body whose `Content-Length` is too large is refused before it is read, any other as soon as it has grown too large.
- * The node reads and drops the rest, because a client that is still sending may not see an answer before a hang-up.
+ * An oversized body is rejected up front if it has a `Content-Length`, and otherwise when it exceeds the limit. The
+ * rest is drained, because a client that is still sending can miss the response if the connection closes.
  */
 import { Deferred, Effect } from "effect"
 import { Buffer, isUtf8 } from "node:buffer"
@@ -13,68 +13,68 @@ import * as Answer from "./Answer.ts"
 export interface Exchange {
   readonly request: IncomingMessage
   readonly response: ServerResponse
-  /** Fails when the rest of the request does not come, though the connection is still there. */
-  readonly broken: Deferred.Deferred<never, Answer.Refusal>
+  /** Fails if the connection is still open but the rest of the request will not arrive. */
+  readonly broken: Deferred.Deferred<never, Answer.Rejection>
 }
 
-const refuse = (answer: Answer.Answer) => new Answer.Refusal({ answer })
+const reject = (answer: Answer.Answer) => new Answer.Rejection({ answer })
 
-/** The client has hung up, so nobody sees this answer. */
-const gone = refuse(Answer.badRequest("the connection was closed"))
+/** Never sent, because the client has disconnected. */
+const disconnected = reject(Answer.badRequest("the connection was closed"))
 
-export class Intake {
+export class BodyReader {
   readonly #maxBytes: number
   #bytes = 0
 
-  /** `maxBytes` is the limit for all bodies that are being read at once. */
+  /** `maxBytes` limits the total size of the bodies being read concurrently. */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
   }
 
-  /** Reads the body as text. It must be UTF-8, and at most `maxBytes` long. */
-  read({ broken, request, response }: Exchange, maxBytes: number): Effect.Effect<string, Answer.Refusal> {
+  /** Reads the body as a string. It must be valid UTF-8 of at most `maxBytes`. */
+  read({ broken, request, response }: Exchange, maxBytes: number): Effect.Effect<string, Answer.Rejection> {
     return Effect.suspend(() => {
-      const announced = Number(request.headers["content-length"])
-      if (announced > maxBytes) return Effect.fail(refuse(Answer.tooLarge("the body", maxBytes)))
-      // Clients of HTTP/1.0 do not expect such an answer, whatever they say.
+      const contentLength = Number(request.headers["content-length"])
+      if (contentLength > maxBytes) return Effect.fail(reject(Answer.tooLarge("the body", maxBytes)))
+      // HTTP/1.0 clients must not get a 100 Continue, even if they send `Expect`.
       if (request.headers.expect !== undefined && request.httpVersion !== "1.0") response.writeContinue()
-      // Most bodies are small and have arrived together with the head, so there is nothing to wait for.
-      if (request.readableLength === announced) return decode(request.read() ?? Buffer.alloc(0))
-      if (request.destroyed) return Effect.fail(gone)
+      // Fast path: most bodies are small and arrive together with the headers.
+      if (request.readableLength === contentLength) return decode(request.read() ?? Buffer.alloc(0))
+      if (request.destroyed) return Effect.fail(disconnected)
       return Effect.raceFirst(this.#collect(request, maxBytes), Deferred.await(broken))
     })
   }
 
-  #collect(request: IncomingMessage, maxBytes: number): Effect.Effect<string, Answer.Refusal> {
+  #collect(request: IncomingMessage, maxBytes: number): Effect.Effect<string, Answer.Rejection> {
     return Effect.callback((resume) => {
       const chunks: Array<Buffer> = []
       let size = 0
       const release = () => {
         this.#bytes -= size
         size = 0
-        // Without a listener Node drops the rest of the body.
+        // Without a listener, Node discards the rest of the body.
         request.off("data", onData).off("end", onEnd).off("close", onClose)
       }
-      const end = (result: Effect.Effect<string, Answer.Refusal>) => {
+      const end = (result: Effect.Effect<string, Answer.Rejection>) => {
         release()
         resume(result)
       }
       const onData = (chunk: Buffer) => {
         size += chunk.length
         this.#bytes += chunk.length
-        if (size > maxBytes) return end(Effect.fail(refuse(Answer.tooLarge("the body", maxBytes))))
-        if (this.#bytes > this.#maxBytes) return end(Effect.fail(refuse(Answer.busy(0))))
+        if (size > maxBytes) return end(Effect.fail(reject(Answer.tooLarge("the body", maxBytes))))
+        if (this.#bytes > this.#maxBytes) return end(Effect.fail(reject(Answer.busy(0))))
         chunks.push(chunk)
       }
       const onEnd = () => end(decode(Buffer.concat(chunks)))
-      const onClose = () => end(Effect.fail(gone))
+      const onClose = () => end(Effect.fail(disconnected))
       request.on("data", onData).on("end", onEnd).on("close", onClose)
       return Effect.sync(release)
     })
   }
 }
 
-const decode = (body: Buffer): Effect.Effect<string, Answer.Refusal> =>
+const decode = (body: Buffer): Effect.Effect<string, Answer.Rejection> =>
   isUtf8(body)
     ? Effect.succeed(body.toString("utf8"))
-    : Effect.fail(refuse(Answer.badRequest("the body is not UTF-8")))
+    : Effect.fail(reject(Answer.badRequest("the body is not UTF-8")))

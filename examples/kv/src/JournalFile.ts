@@ -1,8 +1,7 @@
 /**
- * Writes the journal of a node to a file. An operator reads there why the node did something.
+ * Writes a node's journal to a file, so that an operator can replay its decisions.
  *
- * The file begins anew when it has grown too large, and the one before is kept as `FILE.old`. A journal that cannot be
- * written has no effect on the node.
+ * The file is rotated to `FILE.old` when it reaches the size limit. Write errors do not affect the node.
  */
 import { Effect, type Scope } from "effect"
 import type { Write } from "effect-raft/Journal"
@@ -12,8 +11,8 @@ import * as Quit from "./Quit.ts"
 
 const maxFileBytes = 64 * 1024 * 1024
 
-/** While the disk does not keep up, lines are lost. */
-const maxWaitingBytes = 8 * 1024 * 1024
+/** Lines are dropped while more than this is buffered. */
+const maxBufferedBytes = 8 * 1024 * 1024
 
 class JournalFile {
   readonly #path: string
@@ -27,10 +26,10 @@ class JournalFile {
   }
 
   readonly write: Write = (line) => {
-    if (this.#isBroken || this.#stream.writableLength > maxWaitingBytes) return false
+    if (this.#isBroken || this.#stream.writableLength > maxBufferedBytes) return false
     this.#stream.write(`${line}\n`)
     this.#size += Buffer.byteLength(line) + 1
-    if (this.#size > maxFileBytes) this.#beginAnew()
+    if (this.#size > maxFileBytes) this.#rotate()
     return !this.#isBroken
   }
 
@@ -53,7 +52,7 @@ class JournalFile {
     return stream
   }
 
-  #beginAnew(): void {
+  #rotate(): void {
     this.#stream.end()
     try {
       renameSync(this.#path, `${this.#path}.old`)
@@ -64,12 +63,12 @@ class JournalFile {
   }
 }
 
-/** Opens the file until the scope closes. Undefined: there is to be no journal. */
+/** Opens the file until the scope closes. An undefined path disables the journal. */
 export const open = (path: string | undefined): Effect.Effect<Write | undefined, Quit.Quit, Scope.Scope> => {
   if (path === undefined) return Effect.succeed(undefined)
   const file = Effect.try({
     try: () => new JournalFile(path),
-    catch: (cause) => Quit.misused(`--journal: ${cause instanceof Error ? cause.message : String(cause)}`)
+    catch: (cause) => Quit.usageError(`--journal: ${cause instanceof Error ? cause.message : String(cause)}`)
   })
   return Effect.map(Effect.acquireRelease(file, (opened) => opened.close()), ({ write }) => write)
 }

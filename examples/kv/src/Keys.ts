@@ -1,12 +1,10 @@
-/**
- * Answers the requests about keys: turns each into a command or a query, and the reply into an answer.
- */
+/** Handlers for key requests: each runs a command or query, and maps its result to a response. */
 import { Effect, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { Buffer } from "node:buffer"
 import * as Answer from "./Answer.ts"
 import * as Conditions from "./Conditions.ts"
-import type { Exchange, Intake } from "./Intake.ts"
+import type { Exchange, BodyReader } from "./Intake.ts"
 import * as Json from "./Json.ts"
 import * as Kv from "./Kv.ts"
 import * as Listing from "./Listing.ts"
@@ -14,10 +12,10 @@ import type { Peers } from "./Peers.ts"
 import type * as Route from "./Route.ts"
 import type { Watchers } from "./Watchers.ts"
 
-/** The largest value, in bytes of UTF-8. */
+/** The maximum value size, in UTF-8 bytes. */
 export const maxValueBytes = 1024 * 1024
 
-/** The largest body of a compare-and-swap: JSON may need six bytes for one of a text, and the body has two values. */
+/** The maximum compare-and-swap body size: two values, with up to six bytes of JSON escape per byte. */
 export const maxCasBytes = 2 * 6 * maxValueBytes + 1024
 
 const readCas = Json.reader(
@@ -25,37 +23,37 @@ const readCas = Json.reader(
   `{"expect":string or null,"value":string}`
 )
 
-export interface Parts {
+export interface Components {
   readonly kv: Kv.Kv["Service"]
   readonly peers: Peers
   readonly watchers: Watchers
 }
 
-type Answered = Effect.Effect<Answer.Answer, Replicated.RequestError | Answer.Refusal>
+type Handled = Effect.Effect<Answer.Answer, Replicated.RequestError | Answer.Rejection>
 
 export class Keys {
-  readonly #parts: Parts
-  readonly #intake: Intake
+  readonly #components: Components
+  readonly #bodyReader: BodyReader
 
-  constructor(parts: Parts, intake: Intake) {
-    this.#parts = parts
-    this.#intake = intake
+  constructor(components: Components, bodyReader: BodyReader) {
+    this.#components = components
+    this.#bodyReader = bodyReader
   }
 
-  handle(route: Route.OfKeys, exchange: Exchange): Answered {
-    const { kv } = this.#parts
+  handle(route: Route.OfKeys, exchange: Exchange): Handled {
+    const { kv } = this.#components
     const conditions = Conditions.of(exchange.request.headers)
     const list = Conditions.list(conditions)
     switch (route._tag) {
       case "Get":
         return Effect.map(this.#get(route, conditions, exchange), (written) => found(route, conditions, written))
       case "Put":
-        // A client that sends a part wants to keep the rest.
+        // A partial write must not replace the whole value.
         if (exchange.request.headers["content-range"] !== undefined) {
-          return Effect.succeed(Answer.badRequest("a value is written as a whole, without Content-Range"))
+          return Effect.succeed(Answer.badRequest("Content-Range is not supported: write the whole value"))
         }
         return Effect.flatMap(
-          this.#intake.read(exchange, maxValueBytes),
+          this.#bodyReader.read(exchange, maxValueBytes),
           (value) => list.length === 0 ? this.#put(route.key, value) : this.#writeIf(route.key, value, list)
         )
       case "Delete":
@@ -64,8 +62,8 @@ export class Keys {
           : this.#writeIf(route.key, null, list)
       case "Cas":
         return list.length === 0
-          ? Effect.flatMap(this.#intake.read(exchange, maxCasBytes), (body) => this.#cas(route.key, body))
-          : Effect.succeed(Answer.badRequest("If-Match and If-None-Match go with PUT and DELETE, not with a CAS"))
+          ? Effect.flatMap(this.#bodyReader.read(exchange, maxCasBytes), (body) => this.#cas(route.key, body))
+          : Effect.succeed(Answer.badRequest("If-Match and If-None-Match apply to PUT and DELETE, not to a CAS"))
       case "List":
         return kv.All({}, route.freshness).pipe(
           Effect.map((snapshot) => Answer.ok(Listing.page(snapshot, route)))
@@ -73,9 +71,9 @@ export class Keys {
     }
   }
 
-  /** A client that waits has seen the value that `If-None-Match` names, or without it no value. */
+  /** With `wait`, long-polls until the value differs from `If-None-Match`, or exists if that header is absent. */
   #get({ freshness, key, wait }: Route.Get, { noneMatch }: Conditions.Conditions, exchange: Exchange) {
-    const { kv, watchers } = this.#parts
+    const { kv, watchers } = this.#components
     const get = kv.Get({ key }, freshness)
     if (wait === undefined) return get
     const isNew = (written: Kv.Written | null) =>
@@ -89,19 +87,19 @@ export class Keys {
     return watchers.wait(exchange, Effect.flatMap(found, Option.match({ onNone: () => get, onSome: Effect.succeed })))
   }
 
-  #put(key: string, value: string): Answered {
+  #put(key: string, value: string): Handled {
     return Effect.map(
-      this.#parts.kv.Put({ key, value }),
+      this.#components.kv.Put({ key, value }),
       (done) => Answer.json(done, { ETag: Conditions.tagOf(done.index) })
     )
   }
 
-  /** Writes under conditions; null deletes. Earlier versions of this program do not support that command. */
-  #writeIf(key: string, value: string | null, conditions: ReadonlyArray<Kv.Condition>): Answered {
-    const { kv, peers } = this.#parts
+  /** A conditional write; null deletes the key. Older versions of this application do not support the command. */
+  #writeIf(key: string, value: string | null, conditions: ReadonlyArray<Kv.Condition>): Handled {
+    const { kv, peers } = this.#components
     return Effect.gen(function*() {
       const old = yield* peers.withoutConditions
-      if (old !== undefined) return Answer.notYet(`node ${old} runs a version that knows no conditions: upgrade it`)
+      if (old !== undefined) return Answer.notYet(`node ${old} runs a version without conditional writes: upgrade it`)
       const outcome = yield* kv.WriteIf({ key, value, conditions })
       if (outcome._tag === "Refused") return Answer.preconditionFailed(outcome.actual)
       const { index, previous } = outcome
@@ -111,14 +109,14 @@ export class Keys {
     })
   }
 
-  #cas(key: string, body: string): Answered {
-    return Effect.flatMap(casOf(body), (given) => Effect.map(this.#parts.kv.Cas({ key, ...given }), swap))
+  #cas(key: string, body: string): Handled {
+    return Effect.flatMap(casOf(body), (given) => Effect.map(this.#components.kv.Cas({ key, ...given }), swap))
   }
 }
 
 /**
- * The answer to a read. What a browser keeps of it, it compares by `If-None-Match` the next time. To a read that waits
- * this would say that the page has seen the value, so of those it keeps nothing.
+ * The response to a read. A browser revalidates a cached response with `If-None-Match`, which would make a long poll
+ * wait for a different value. Long-poll responses are therefore `no-store`.
  */
 const found = (
   { wait }: Route.Get,
@@ -139,15 +137,15 @@ const found = (
 const swap = (swap: Kv.Swap): Answer.Answer =>
   swap._tag === "Swapped" ? Answer.json({ index: swap.index }) : Answer.casMismatch(swap.actual)
 
-const refuse = (answer: Answer.Answer) => Effect.fail(new Answer.Refusal({ answer }))
+const reject = (answer: Answer.Answer) => Effect.fail(new Answer.Rejection({ answer }))
 
 const casOf = (body: string) =>
   Effect.flatMap(readCas(body), (cas) => {
-    // JSON can hold half of a surrogate pair, which UTF-8 cannot encode.
+    // JSON can contain a lone surrogate, which UTF-8 cannot encode.
     if (!cas.value.isWellFormed() || cas.expect?.isWellFormed() === false) {
-      return refuse(Answer.badRequest("a string is not well-formed Unicode"))
+      return reject(Answer.badRequest("a string is not well-formed Unicode"))
     }
     return Buffer.byteLength(cas.value) > maxValueBytes || Buffer.byteLength(cas.expect ?? "") > maxValueBytes
-      ? refuse(Answer.tooLarge("a value", maxValueBytes))
+      ? reject(Answer.tooLarge("a value", maxValueBytes))
       : Effect.succeed(cas)
   })

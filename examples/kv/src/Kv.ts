@@ -1,8 +1,8 @@
 /**
- * The replicated service: its state, and its commands and queries.
+ * The replicated key-value service: its state, commands and queries.
  *
- * The state is an immutable map from keys to values, in the order of the keys. Each value has the index of the log
- * entry that wrote it, so clients can tell two writes of the same text apart.
+ * The state is an immutable sorted map. Each value carries the index of the log entry that wrote it, so clients can
+ * distinguish two writes of the same value.
  */
 import { Option, Schema } from "effect"
 import { Replicated, SortedMap } from "effect-raft"
@@ -13,14 +13,14 @@ const Key = Schema.String
 const Written = Schema.Struct({ value: Schema.String, index: Schema.Int })
 export type Written = typeof Written.Type
 
-/** The reply of `Cas`. `actual` is the value that it found in the place of the expected one; null for no value. */
+/** The result of `Cas`. On a mismatch, `actual` is the current value, or null if there is none. */
 const Swap = Schema.TaggedUnion({
   Swapped: { index: Schema.Int },
   Mismatch: { actual: Schema.NullOr(Schema.String) }
 })
 export type Swap = typeof Swap.Type
 
-/** Which values a write may replace. An index names the write that the value comes from. */
+/** A precondition on the current value. An index identifies the write that produced a value. */
 const Condition = Schema.TaggedUnion({
   Exists: {},
   Missing: {},
@@ -29,14 +29,14 @@ const Condition = Schema.TaggedUnion({
 })
 export type Condition = typeof Condition.Type
 
-/** The reply of `WriteIf`. `actual` is the index of the value that its conditions do not allow; null for no value. */
+/** The result of `WriteIf`. If a condition fails, `actual` is the current value's index, or null if there is none. */
 const Outcome = Schema.TaggedUnion({
   Done: { index: Schema.Int, previous: Schema.NullOr(Schema.String) },
   Refused: { actual: Schema.NullOr(Schema.Int) }
 })
 export type Outcome = typeof Outcome.Type
 
-/** The whole state after the log entry `index`. The map is immutable, so a reader can take its time. */
+/** The whole state as of log entry `index`. The map is immutable, so slow readers are safe. */
 const Snapshot = Schema.Struct({ entries: SortedMap.schema(Key, Written), index: Schema.Int })
 export type Snapshot = typeof Snapshot.Type
 
@@ -45,7 +45,7 @@ type State = SortedMap.SortedMap<string, Written>
 const valueOf = (state: State, key: string): string | null =>
   Option.match(SortedMap.get(state, key), { onNone: () => null, onSome: ({ value }) => value })
 
-/** Whether a write may replace `written`; null stands for no value. */
+/** Whether a write may replace `written`, which is null if the key has no value. */
 export const allows = (condition: Condition, written: Written | null): boolean => {
   switch (condition._tag) {
     case "Exists":
@@ -75,12 +75,12 @@ export class Kv extends Replicated.Service<Kv>()("example/Kv", {
       payload: { key: Key },
       success: Schema.Struct({ index: Schema.Int, existed: Schema.Boolean })
     }),
-    /** Writes `value` if the current value is `expect`. Null expects that there is none. */
+    /** Writes `value` if the current value is `expect`. A null `expect` requires the key to be absent. */
     Cas: Replicated.command({
       payload: { key: Key, expect: Schema.NullOr(Schema.String), value: Schema.String },
       success: Swap
     }),
-    /** Writes `value` if all conditions allow it. Null deletes the key. */
+    /** Writes `value` if all conditions hold. Null deletes the key. */
     WriteIf: Replicated.command({
       payload: { key: Key, value: Schema.NullOr(Schema.String), conditions: Schema.Array(Condition) },
       success: Outcome

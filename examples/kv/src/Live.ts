@@ -1,6 +1,6 @@
 /**
- * Tells the live page about this node, as server-sent events: first what it remembers of the last minutes, and then
- * what is new. `hello` comes first, so that the page can correct for a clock that differs from its own.
+ * Streams this node's history to the dashboard as server-sent events: the last few minutes, then updates. `hello` comes
+ * first, so that the dashboard can correct for clock skew.
  */
 import { Clock, Effect, Stream } from "effect"
 import type * as Answer from "./Answer.ts"
@@ -9,29 +9,29 @@ import type { Peers } from "./Peers.ts"
 import type { Recorder } from "./Recorder.ts"
 import { event, type Watchers } from "./Watchers.ts"
 
-/** The events of one watcher, which has seen nothing yet. */
-const told = (recorder: Recorder): Stream.Stream<string> => {
-  const seen = { samples: 0, tidings: 0 }
-  const news = () => {
+/** The event stream for a new watcher. */
+const history = (recorder: Recorder): Stream.Stream<string> => {
+  const seen = { samples: 0, events: 0 }
+  const updates = () => {
     const samples = recorder.samples.since(seen.samples)
-    const tidings = recorder.tidings.since(seen.tidings)
+    const events = recorder.events.since(seen.events)
     seen.samples = recorder.samples.end
-    seen.tidings = recorder.tidings.end
+    seen.events = recorder.events.end
     return [
       samples.length === 0 ? "" : event("samples", JSON.stringify(samples)),
-      tidings.length === 0 ? "" : event("tidings", JSON.stringify(tidings))
+      events.length === 0 ? "" : event("tidings", JSON.stringify(events))
     ].join("")
   }
-  return Stream.filter(Stream.map(Events.often, news), (text) => text !== "")
+  return Stream.filter(Stream.map(Events.ticks, updates), (text) => text !== "")
 }
 
-/** The answer whose body is the events, until the client hangs up. */
+/** A response that streams the events until the client disconnects. */
 export const watch = (
   recorder: Recorder,
   peers: Peers,
   watchers: Watchers
-): Effect.Effect<Answer.Answer, Answer.Refusal> => {
+): Effect.Effect<Answer.Answer, Answer.Rejection> => {
   const hello = Effect.map(Clock.currentTimeMillis, (now) => event("hello", JSON.stringify({ id: recorder.id, now })))
-  const news = Stream.suspend(() => told(recorder))
-  return watchers.answer(Stream.concat(Stream.fromEffect(hello), Stream.merge(Events.places(peers), news)))
+  const updates = Stream.suspend(() => history(recorder))
+  return watchers.answer(Stream.concat(Stream.fromEffect(hello), Stream.merge(Events.addresses(peers), updates)))
 }

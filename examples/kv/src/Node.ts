@@ -1,7 +1,7 @@
 /**
- * Starts a node of the store, and answers HTTP requests for it.
+ * Starts a node of the store and serves its HTTP API.
  *
- * The caller provides the storage and the transport: files and TCP in production, memory in a test.
+ * The caller provides the storage and the transport: files and TCP in production, memory in tests.
  */
 import type { Address } from "@effect-raft/transport/Address"
 import { Context, Effect, Layer } from "effect"
@@ -18,28 +18,28 @@ import { WriteTimes } from "./WriteTimes.ts"
 
 export interface Member {
   readonly id: string
-  /** The address at which other nodes find it. */
+  /** The address at which other nodes reach this member. */
   readonly address: string
 }
 
 export interface Options {
   readonly id: string
-  /** The name of the cluster. Nodes of clusters with other names are refused. */
+  /** The cluster name. Nodes with a different cluster name are rejected. */
   readonly cluster: string
-  /** The nodes that found the cluster, the same list on each. Undefined for a node that waits to be added. */
-  readonly founders: ReadonlyArray<Member> | undefined
-  /** The address on which the node listens for clients. Port 0 takes any free port. */
+  /** The initial members, identical on every node. Undefined for a node that waits to be added. */
+  readonly initialMembers: ReadonlyArray<Member> | undefined
+  /** The HTTP listen address. Port 0 selects any free port. */
   readonly http: Address
-  /** The address at which clients find the node, if it is not `http`. */
+  /** The address advertised to clients, if it differs from `http`. */
   readonly announced?: Address | undefined
-  /** Names that web pages of this store may have besides its addresses. */
+  /** Additional host names from which browsers may use the store. */
   readonly allowedHosts?: ReadonlyArray<string>
 }
 
-/** The largest command is a compare-and-swap whose two values are escaped. */
+/** The largest command is a compare-and-swap with two fully escaped values. */
 const largest = Keys.maxCasBytes + 64 * 1024
 
-/** The limits from the environment, as every node reads them. */
+/** The limits from the environment, with `maxCommandBytes` raised to fit the largest command. */
 const limits = Layer.effect(
   RaftConfig.RaftConfig,
   Effect.map(
@@ -49,27 +49,26 @@ const limits = Layer.effect(
 ).pipe(Layer.provide(RaftConfig.layerConfig))
 
 /**
- * Starts a node that runs until the scope closes. Returns its HTTP address, and an effect that waits until it stops
- * itself.
+ * Starts a node that runs until the scope closes. Returns its HTTP address, and an effect that waits for a fatal error.
  */
 export const start = Effect.fnUntraced(function*(options: Options) {
-  const { allowedHosts = [], announced, cluster, founders, http, id } = options
-  // Takes the address before it opens the storage, so a node that cannot serve writes nothing.
+  const { allowedHosts = [], announced, cluster, initialMembers, http, id } = options
+  // Binds the address before opening the storage, so a node that cannot serve writes nothing.
   const listener = yield* Listener.listen(http)
   const isElsewhere = announced !== undefined && (announced.host !== http.host || announced.port !== http.port)
-  const found = isElsewhere ? Listener.print(announced) : listener.address
+  const advertised = isElsewhere ? Listener.print(announced) : listener.address
   const layer = Kv.layer({
     id,
     cluster,
-    bootstrap: founders === undefined ? undefined : { members: founders },
-    attributes: Peers.attributes(found)
+    bootstrap: initialMembers === undefined ? undefined : { members: initialMembers },
+    attributes: Peers.attributes(advertised)
   })
   const services = yield* Layer.build(Layer.provide(layer, limits))
   const raft = Context.get(services, Raft.Raft)
-  const peers = Peers.make({ id, http: found }, raft)
+  const peers = Peers.make({ id, http: advertised }, raft)
   const writeTimes = new WriteTimes()
   const recorder = yield* Recorder.make(raft, writeTimes)
-  const guard = Guard.make(found, allowedHosts)
+  const guard = Guard.make(advertised, allowedHosts)
   yield* listener.serve(Api.make({ kv: Context.get(services, Kv), raft, peers, recorder, writeTimes, guard }))
   return { http: listener.address, stopped: raft.stopped }
 })

@@ -1,6 +1,6 @@
 /**
- * The files of the live page. Its modules are TypeScript, and Node takes the types out when a browser first asks for
- * one, so there is nothing to build.
+ * Serves the dashboard's static files. Node strips the types from each TypeScript module on its first request, so there
+ * is no build step.
  */
 import { Effect } from "effect"
 import { readdirSync, readFileSync } from "node:fs"
@@ -17,14 +17,14 @@ const types: Readonly<Record<string, string>> = {
 }
 
 /**
- * The page loads its own files alone, asks other nodes, and is shown in no frame: another site cannot make a visitor
- * click on its buttons.
+ * The dashboard may load only its own files, may connect to other nodes, and cannot be framed, which prevents
+ * clickjacking.
  */
 const policy =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src data:; connect-src 'self' http: https:; "
   + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-/** Node warns that this function may change. The warning would be of no use to those who run the program. */
+/** Suppresses Node's warning that this API is experimental, which users cannot act on. */
 const withoutTypes = (code: string): string => {
   const { emitWarning } = process
   process.emitWarning = () => {}
@@ -49,11 +49,11 @@ const names = new Set(readdirSync(folder).filter((name) => extname(name) in type
 
 const loaded = new Map<string, Answer.Answer>()
 
-/** Answers with a file of the page, by its name. */
+/** Responds with the named dashboard file. */
 export const answer = (name: string): Effect.Effect<Answer.Answer> =>
   Effect.sync(() => {
     if (!names.has(name)) return Answer.notFound
-    const known = loaded.get(name) ?? load(name)
-    loaded.set(name, known)
-    return known
+    const cached = loaded.get(name) ?? load(name)
+    loaded.set(name, cached)
+    return cached
   })

@@ -1,22 +1,16 @@
-/**
- * The HTTP addresses of all nodes. Each node tells the others its own when they connect, so there is no list to
- * configure.
- */
+/** The HTTP addresses of all nodes. Each node advertises its own as peer metadata, so they need no configuration. */
 import { Effect } from "effect"
 import type * as Raft from "effect-raft/Raft"
 import type { NodeAddress } from "./Answer.ts"
 
 export interface Peers {
-  /** This node, and all nodes that have connected to it so far. */
+  /** This node and every node that has connected to it so far. */
   readonly all: Effect.Effect<ReadonlyArray<NodeAddress>>
-  /**
-   * The id of a member that runs an earlier version, which does not support conditional writes; undefined if there is
-   * none.
-   */
+  /** The ID of a member that runs an older version without conditional writes, if any. */
   readonly withoutConditions: Effect.Effect<string | undefined>
 }
 
-/** The attributes that a node tells the others when they connect. */
+/** The peer metadata that a node sends in its handshake. */
 export const attributes = (http: string) => ({ http, conditions: "1" })
 
 export const make = (self: NodeAddress, raft: Raft.Raft["Service"]): Peers => ({

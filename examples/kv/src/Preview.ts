@@ -1,6 +1,4 @@
-/**
- * Lists keys for the live page, as this node has them now: a few at a time, and only the beginning of long values.
- */
+/** Lists keys for the dashboard with a stale read: one page at a time, with long values truncated. */
 import { Effect } from "effect"
 import { SortedMap } from "effect-raft"
 import type * as Replicated from "effect-raft/Replicated"
@@ -12,13 +10,13 @@ import type * as Route from "./Route.ts"
 
 export const answer = (
   kv: Kv.Kv["Service"],
-  wanted: Route.Preview
+  route: Route.Preview
 ): Effect.Effect<Answer.Answer, Replicated.RequestError> =>
   Effect.gen(function*() {
     const { entries } = yield* kv.All({}, { consistency: "stale" })
     const found: Array<Listed["entries"][number]> = []
     let hasMore = false
-    for (const [key, { index, value }] of Listing.find(entries, wanted)) {
+    for (const [key, { index, value }] of Listing.find(entries, route)) {
       hasMore = found.length === maxListed
       if (hasMore) break
       found.push({ key, start: value.slice(0, maxShown).toWellFormed(), length: value.length, index })

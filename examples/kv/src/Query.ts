@@ -1,6 +1,6 @@
 /**
- * The parameters of a request. A misspelt one is refused, because to pass over `expect=7` in the place of `expected=7`
- * would remove a member without the check that was asked for.
+ * Parses query parameters. Unknown parameters are rejected: ignoring `expect=7`, a typo for `expected=7`, would remove
+ * a member without the requested check.
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
@@ -10,9 +10,9 @@ export type Query = ReadonlyMap<string, string>
 
 type Parsed<A> = Result.Result<A, Answer.Answer>
 
-export const refuse = (detail: string) => Result.fail(Answer.badRequest(detail))
+export const reject = (detail: string) => Result.fail(Answer.badRequest(detail))
 
-/** The text that percent-encoded UTF-8 stands for; undefined if it is none. */
+/** Decodes percent-encoded UTF-8; undefined if it is invalid. */
 export const decode = (encoded: string): string | undefined => {
   if (!encoded.includes("%")) return encoded
   try {
@@ -22,7 +22,7 @@ export const decode = (encoded: string): string | undefined => {
   }
 }
 
-/** Reads the text behind the question mark. It may have the parameters `known`, each at most once. */
+/** Parses a query string. Only the parameters in `known` are allowed, each at most once. */
 export const parse = (text: string, known: ReadonlyArray<string>): Parsed<Query> =>
   Result.gen(function*() {
     const query = new Map<string, string>()
@@ -30,25 +30,25 @@ export const parse = (text: string, known: ReadonlyArray<string>): Parsed<Query>
       const end = part.includes("=") ? part.indexOf("=") : part.length
       const name = decode(part.slice(0, end))
       const value = decode(part.slice(end + 1).replaceAll("+", " "))
-      if (name === undefined || value === undefined) return yield* refuse(`${part} is not percent-encoded UTF-8`)
-      if (!known.includes(name)) return yield* refuse(unknown(name, known))
-      if (query.has(name)) return yield* refuse(`the parameter ${name} is given twice`)
+      if (name === undefined || value === undefined) return yield* reject(`${part} is not percent-encoded UTF-8`)
+      if (!known.includes(name)) return yield* reject(unknown(name, known))
+      if (query.has(name)) return yield* reject(`the parameter ${name} is given twice`)
       query.set(name, value)
     }
     return query
   })
 
 const unknown = (name: string, known: ReadonlyArray<string>): string =>
-  `there is no parameter ${JSON.stringify(name)} here${known.length === 0 ? "" : `, only ${known.join(", ")}`}`
+  `unknown parameter ${JSON.stringify(name)}${known.length === 0 ? "" : `: use ${known.join(", ")}`}`
 
-/** A whole number; undefined if the parameter is not given. */
+/** A non-negative integer; undefined if the parameter is absent. */
 export const numberOf = (query: Query, name: string): Parsed<number | undefined> => {
   const text = query.get(name)
   if (text === undefined) return Result.succeed(undefined)
-  return /^\d{1,15}$/.test(text) ? Result.succeed(Number(text)) : refuse(`${name} is a whole number, not ${text}`)
+  return /^\d{1,15}$/.test(text) ? Result.succeed(Number(text)) : reject(`${name} must be a non-negative integer, not ${text}`)
 }
 
-/** A text of at most `maxBytes`; empty if the parameter is not given. */
+/** A string of at most `maxBytes`; empty if the parameter is absent. */
 export const textOf = (query: Query, name: string, maxBytes: number): Parsed<string> => {
   const text = query.get(name) ?? ""
   return Buffer.byteLength(text) > maxBytes ? Result.fail(Answer.tooLarge(name, maxBytes)) : Result.succeed(text)

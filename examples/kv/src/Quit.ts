@@ -1,8 +1,8 @@
 /**
- * The reason why the program ends by itself: a line for people, and an exit code for programs.
+ * The reason that the process exits: a one-line message and an exit code.
  *
- * Code 2 says that its arguments or its surroundings do not allow it to start, and that it has changed nothing. Code 1
- * says that something broke.
+ * Code 2 means that the arguments or the environment prevented startup, and nothing was changed. Code 1 means a
+ * failure.
  */
 import type { TcpOptionsError } from "@effect-raft/transport/TcpOptions"
 import { type Config, Data } from "effect"
@@ -12,21 +12,21 @@ import type { StorageError } from "effect-raft/Storage"
 import type { TransportError } from "effect-raft/Transport"
 import type { ListenError } from "./Listener.ts"
 
-/** A setting cannot be read, or a limit cannot be used. */
+/** An unreadable setting or an invalid limit. */
 type ConfigError = Config.ConfigError | RaftConfig.ConfigError
 
 export class Quit extends Data.TaggedError("Quit")<{ readonly line: string; readonly code: 1 | 2 }> {}
 
-export const misused = (line: string): Quit => new Quit({ line, code: 2 })
+export const usageError = (line: string): Quit => new Quit({ line, code: 2 })
 
-export const broken = (line: string): Quit => new Quit({ line, code: 1 })
+export const failure = (line: string): Quit => new Quit({ line, code: 1 })
 
-const isDamage = (error: StorageError) => error.reason._tag === "Corrupt" || error.reason._tag === "UnsupportedFormat"
+const isCorruption = (error: StorageError) => error.reason._tag === "Corrupt" || error.reason._tag === "UnsupportedFormat"
 
-/** The reason for an error with which a node fails to start, or stops itself. */
+/** Maps a startup error or a fatal error to an exit reason. */
 export const ofError = (
   error: ListenError | MembershipError | StorageError | TransportError | TcpOptionsError | ConfigError | Fatal
 ): Quit => {
   const line = error.message.replaceAll("\n", " ")
-  return error._tag === "Fatal" || (error._tag === "StorageError" && isDamage(error)) ? broken(line) : misused(line)
+  return error._tag === "Fatal" || (error._tag === "StorageError" && isCorruption(error)) ? failure(line) : usageError(line)
 }

@@ -1,12 +1,10 @@
-/**
- * A list of which the oldest elements are forgotten. Readers remember how far they have read.
- */
+/** A buffer that evicts its oldest items. Readers keep their own offsets. */
 export class Recent<A> {
   readonly #items: Array<A> = []
-  #forgotten = 0
+  #evicted = 0
 
   get end(): number {
-    return this.#forgotten + this.#items.length
+    return this.#evicted + this.#items.length
   }
 
   get newest(): A | undefined {
@@ -17,14 +15,14 @@ export class Recent<A> {
     this.#items.push(item)
   }
 
-  forget(isOld: (item: A, count: number) => boolean): void {
+  evict(isOld: (item: A, count: number) => boolean): void {
     while (this.#items[0] !== undefined && isOld(this.#items[0], this.#items.length)) {
       this.#items.shift()
-      this.#forgotten++
+      this.#evicted++
     }
   }
 
-  since(place: number): ReadonlyArray<A> {
-    return this.#items.slice(Math.max(0, place - this.#forgotten))
+  since(offset: number): ReadonlyArray<A> {
+    return this.#items.slice(Math.max(0, offset - this.#evicted))
   }
 }

@@ -1,23 +1,23 @@
 /**
- * Remembers the last minutes of this node for the live page: a sample every second and at each change of role, term,
- * leader or members, and events in words. It keeps nothing on disk.
+ * Records this node's last few minutes in memory for the dashboard: a list of events, and a sample every second and on
+ * each role, term, leader or membership change.
  */
 import { Clock, Effect, Schedule, Stream } from "effect"
 import type * as Raft from "effect-raft/Raft"
 import { Alerts } from "./Alerts.ts"
-import { type Sample, type Tiding, windowMillis } from "./page/Sample.ts"
+import { type Sample, type NodeEvent, windowMillis } from "./page/Sample.ts"
 import { Recent } from "./Recent.ts"
-import * as Tidings from "./Tidings.ts"
+import * as NodeEvents from "./Tidings.ts"
 import type { WriteTimes } from "./WriteTimes.ts"
 
-/** Changes of role can be many in a short time. Beyond this number the oldest samples go first. */
+/** Role changes can come in bursts. Beyond this limit the oldest samples are evicted. */
 const maxSamples = 600
 
-const maxTidings = 200
+const maxEvents = 200
 
 export class Recorder {
   readonly samples = new Recent<Sample>()
-  readonly tidings = new Recent<Tiding>()
+  readonly events = new Recent<NodeEvent>()
   readonly id: string
 
   constructor(id: string) {
@@ -25,14 +25,14 @@ export class Recorder {
   }
 
   add(sample: Sample): void {
-    for (const tiding of Tidings.between(this.id, this.samples.newest, sample)) this.tidings.add(tiding)
-    this.tidings.forget((_, count) => count > maxTidings)
+    for (const event of NodeEvents.between(this.id, this.samples.newest, sample)) this.events.add(event)
+    this.events.evict((_, count) => count > maxEvents)
     this.samples.add(sample)
-    this.samples.forget(({ at }, count) => at < sample.at - windowMillis || count > maxSamples)
+    this.samples.evict(({ at }, count) => at < sample.at - windowMillis || count > maxSamples)
   }
 }
 
-/** Describes the node as it is now. */
+/** Samples the node's current state. */
 const sampleOf = (raft: Raft.Raft["Service"], writes: Sample["writes"]) =>
   Effect.gen(function*() {
     const { last, leader = null, members, role, snapshot, term } = yield* raft.status
@@ -55,19 +55,19 @@ const sampleOf = (raft: Raft.Raft["Service"], writes: Sample["writes"]) =>
     return sample
   })
 
-/** Records the node until the scope closes. */
+/** Records samples until the scope closes. */
 export const make = Effect.fnUntraced(function*(raft: Raft.Raft["Service"], writeTimes: WriteTimes) {
   const recorder = new Recorder((yield* raft.status).id)
   const alerts = new Alerts(recorder.id, Effect.map(raft.explain(), ({ reasons }) => reasons))
   let since = yield* Clock.currentTimeMillis
   const record = (isRegular: boolean) =>
     Effect.gen(function*() {
-      const begun = since
+      const intervalStart = since
       if (isRegular) since = yield* Clock.currentTimeMillis
       const before = recorder.samples.newest
-      const sample = yield* sampleOf(raft, isRegular ? writeTimes.take(begun) : null)
+      const sample = yield* sampleOf(raft, isRegular ? writeTimes.take(intervalStart) : null)
       recorder.add(sample)
-      yield* alerts.notice(before, sample)
+      yield* alerts.check(before, sample)
     })
   const seconds = Stream.as(Stream.fromSchedule(Schedule.spaced("1 second")), true)
   const all = Stream.merge(Stream.as(raft.changes, false), seconds)

@@ -1,23 +1,23 @@
 /**
- * What a request asks for, by its method and its path.
+ * Parses a request's method and path into a route.
  *
- * The path is taken apart as it was sent. `URL` would resolve `.` and `..`, also where they are percent-encoded, and
- * those are keys like any other. Everything behind `/kv/` is the key, slashes included.
+ * The raw path is parsed, because `URL` would resolve `.` and `..`, even percent-encoded, and both are valid keys.
+ * Everything after `/kv/` is the key, including slashes.
  */
 import { Result } from "effect"
 import { Buffer } from "node:buffer"
 import * as Answer from "./Answer.ts"
 import * as Query from "./Query.ts"
 
-/** In bytes of UTF-8. */
+/** In UTF-8 bytes. */
 export const maxKeyBytes = 1024
 
 /**
- * How long a client may wait, in milliseconds. Proxies such as nginx give up a request after a minute without an
- * answer, so a client that asks for more than `longestWait` is answered after that.
+ * The largest accepted `wait`, in milliseconds. Proxies such as nginx time out after a minute, so the actual wait is
+ * capped at `waitCap`.
  */
 const maxWait = 60_000
-const longestWait = 50_000
+const waitCap = 50_000
 
 export type OfKeys =
   | Get
@@ -31,7 +31,7 @@ export type Route =
   | { readonly _tag: "Explain"; readonly index: number | undefined }
   | Admin
 
-/** What the live page asks for: its own files, what happens, and the keys that it lists. */
+/** Dashboard routes: static files, the event stream and the key list. */
 export type OfPage = { readonly _tag: "Page"; readonly file: string } | { readonly _tag: "Live" } | Preview
 
 export interface Preview {
@@ -43,50 +43,50 @@ export interface Preview {
 export interface Get {
   readonly _tag: "Get"
   readonly key: string
-  readonly freshness: Freshness
-  /** How long the client waits for something that it has not seen, in milliseconds; undefined for an answer at once. */
+  readonly freshness: ReadOptions
+  /** The long-poll timeout, in milliseconds; undefined responds immediately. */
   readonly wait: number | undefined
 }
 
 export interface List {
   readonly _tag: "List"
   readonly prefix: string
-  /** Only keys behind this one. */
+  /** Lists only keys after this one. */
   readonly after: string
-  /** How many entries at most; undefined for all. */
+  /** The maximum number of entries; undefined for all. */
   readonly limit: number | undefined
-  readonly freshness: Freshness
+  readonly freshness: ReadOptions
 }
 
-/** The conditions of a change of members, as in `Raft.changeMembership`. */
+/** The preconditions of a membership change, as in `Raft.changeMembership`. */
 export interface Conditions {
   readonly expected: number | undefined
   readonly ignoresHealth: boolean
 }
 
-/** What operators ask for. */
+/** Operator routes. */
 export type Admin =
   | { readonly _tag: "AddMember"; readonly conditions: Conditions }
   | { readonly _tag: "Promote" | "Remove" | "Move"; readonly id: string; readonly conditions: Conditions }
   | { readonly _tag: "Transfer" | "AbortTransfer" }
 
-/** How fresh a read must be: linearizable, if the request does not say. */
-export interface Freshness {
+/** The consistency level of a read. Default: linearizable. */
+export interface ReadOptions {
   readonly consistency: "linearizable" | "lease" | "stale" | undefined
-  /** For a stale read, in milliseconds. */
+  /** The staleness bound of a stale read, in milliseconds. */
   readonly maxAge: number | undefined
 }
 
 type Parsed = Result.Result<Route, Answer.Answer>
 
-/** The route of a request line; what has none gets an answer. */
+/** Parses a request line into a route, or fails with the error response. */
 export const parse = (method: string, target: string): Parsed => {
-  // A client that takes this for a proxy sends the whole URL.
+  // A client that treats this server as a proxy sends an absolute URL.
   const local = target.startsWith("/") ? target : target.replace(/^https?:\/\/[^/?]*/i, "")
-  const mark = local.indexOf("?")
-  const path = mark < 0 ? local : local.slice(0, mark)
-  const query = mark < 0 ? "" : local.slice(mark + 1)
-  // Node sends no body to a HEAD, and all else is the same.
+  const queryStart = local.indexOf("?")
+  const path = queryStart < 0 ? local : local.slice(0, queryStart)
+  const query = queryStart < 0 ? "" : local.slice(queryStart + 1)
+  // HEAD is handled as GET; Node omits the body.
   const verb = method === "HEAD" ? "GET" : method
   const page = pages.get(path)
   if (page !== undefined) return only("GET", verb, plain(query, page))
@@ -118,8 +118,8 @@ const ofKey = (method: string, key: string, query: string): Parsed => {
       return Result.gen(function*() {
         const parameters = yield* Query.parse(query, ["wait", ...freshnessNames])
         const wait = yield* Query.numberOf(parameters, "wait")
-        if (wait !== undefined && wait > maxWait) return yield* Query.refuse(`wait is at most ${maxWait}`)
-        const within = wait === undefined ? undefined : Math.min(wait, longestWait)
+        if (wait !== undefined && wait > maxWait) return yield* Query.reject(`wait must be at most ${maxWait}`)
+        const within = wait === undefined ? undefined : Math.min(wait, waitCap)
         return { _tag: "Get", key, freshness: yield* freshnessOf(parameters), wait: within }
       })
     case "PUT":
@@ -131,7 +131,7 @@ const ofKey = (method: string, key: string, query: string): Parsed => {
   }
 }
 
-/** A key whose own last part is `cas` is sent with `%2Fcas`. */
+/** A key that ends in `/cas` must be sent with `%2Fcas`. */
 const ofCas = (method: string, key: string, query: string): Parsed =>
   only("POST", method, plain(query, { _tag: "Cas", key }))
 
@@ -141,7 +141,7 @@ const list = (text: string): Parsed =>
     const prefix = yield* Query.textOf(query, "prefix", maxKeyBytes)
     const after = yield* Query.textOf(query, "after", maxKeyBytes)
     const limit = yield* Query.numberOf(query, "limit")
-    if (limit === 0) return yield* Query.refuse("limit is at least 1")
+    if (limit === 0) return yield* Query.reject("limit must be at least 1")
     return { _tag: "List", prefix, after, limit, freshness: yield* freshnessOf(query) }
   })
 
@@ -172,7 +172,7 @@ const admin = (method: string, path: string, text: string): Parsed => {
   const [found, segment = "", promote] = /^\/admin\/members\/([^/]+)(\/promote)?$/.exec(path) ?? []
   if (found === undefined) return Result.fail(Answer.notFound)
   const id = Query.decode(segment)
-  if (id === undefined) return Query.refuse("the id is not percent-encoded UTF-8")
+  if (id === undefined) return Query.reject("the id is not percent-encoded UTF-8")
   if (promote !== undefined) {
     return only("POST", method, change(text, (conditions) => ({ _tag: "Promote", id, conditions })))
   }
@@ -180,26 +180,26 @@ const admin = (method: string, path: string, text: string): Parsed => {
   return change(text, (conditions) => ({ _tag: method === "PUT" ? "Move" : "Remove", id, conditions }))
 }
 
-/** A route that changes the members. */
+/** A membership change route. */
 const change = (text: string, route: (conditions: Conditions) => Route): Parsed =>
   Result.gen(function*() {
     const query = yield* Query.parse(text, ["expected", "ignoresHealth"])
     const expected = yield* Query.numberOf(query, "expected")
     const ignoresHealth = query.get("ignoresHealth") ?? "false"
     if (ignoresHealth !== "true" && ignoresHealth !== "false") {
-      return yield* Query.refuse("ignoresHealth is true or false")
+      return yield* Query.reject("ignoresHealth must be true or false")
     }
     return route({ expected, ignoresHealth: ignoresHealth === "true" })
   })
 
-/** A route whose one parameter is an index of the log. */
+/** A route whose only parameter is a log index. */
 const numbered = (text: string, name: string, route: (index: number | undefined) => Route): Parsed =>
   Result.flatMap(Query.parse(text, [name]), (query) => Result.map(Query.numberOf(query, name), route))
 
 const keyOf = (encoded: string): Result.Result<string, Answer.Answer> => {
   const key = Query.decode(encoded)
-  if (key === undefined) return Query.refuse("the key is not percent-encoded UTF-8")
-  if (key === "") return Query.refuse("the key is empty")
+  if (key === undefined) return Query.reject("the key is not percent-encoded UTF-8")
+  if (key === "") return Query.reject("the key is empty")
   return Buffer.byteLength(key) > maxKeyBytes
     ? Result.fail(Answer.tooLarge("the key", maxKeyBytes))
     : Result.succeed(key)
@@ -207,15 +207,15 @@ const keyOf = (encoded: string): Result.Result<string, Answer.Answer> => {
 
 const freshnessNames = ["consistency", "max-age"]
 
-const freshnessOf = (query: Query.Query): Result.Result<Freshness, Answer.Answer> =>
+const freshnessOf = (query: Query.Query): Result.Result<ReadOptions, Answer.Answer> =>
   Result.gen(function*() {
     const consistency = query.get("consistency")
     const maxAge = yield* Query.numberOf(query, "max-age")
     if (maxAge !== undefined && consistency !== "stale") {
-      return yield* Query.refuse("max-age goes with consistency=stale")
+      return yield* Query.reject("max-age requires consistency=stale")
     }
     return consistency === undefined || consistency === "linearizable" || consistency === "lease" ||
         consistency === "stale"
       ? { consistency, maxAge }
-      : yield* Query.refuse("consistency is linearizable, lease or stale")
+      : yield* Query.reject("consistency must be linearizable, lease or stale")
   })

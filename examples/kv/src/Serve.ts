@@ -1,8 +1,8 @@
 /**
- * One node as a process: files and sockets below it, signals around it.
+ * The `serve` command: runs one node as a process, on real storage and sockets.
  *
- * It says where it serves on stdout, and everything else on stderr. When the node stops itself, so does the process:
- * whoever looks after processes can only help one that has ended.
+ * It prints its HTTP address to stdout, and everything else to stderr. The process exits on a fatal error, so that a
+ * supervisor can restart it.
  */
 import { FileStorage } from "@effect-raft/storage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
@@ -18,37 +18,36 @@ import * as JournalFile from "./JournalFile.ts"
 import * as Node from "./Node.ts"
 import * as Quit from "./Quit.ts"
 
-/** The database in a node's directory. */
+/** The path of the SQLite database in a data directory. */
 const databaseIn = (directory: string): string => join(directory, "node.db")
 
-const diskOf = ({ directory, storage }: Flags.Serve) => {
+const storageOf = ({ directory, storage }: Flags.Serve) => {
   if (directory === undefined) return MemoryStorage.layer
   return storage === "sqlite"
     ? SqliteStorage.layer({ file: databaseIn(directory) })
     : FileStorage.layer({ directory })
 }
 
-/** A node that is started on the other kind of storage would begin with an empty one, beside its data. */
-const otherKind = ({ directory, storage }: Flags.Serve): string | undefined => {
+/** Detects data from the other storage backend, which the node would ignore and start empty. */
+const storageMismatch = ({ directory, storage }: Flags.Serve): string | undefined => {
   if (directory === undefined || !existsSync(directory)) return undefined
   const hasDatabase = existsSync(databaseIn(directory))
   if (storage === "file") {
-    return hasDatabase ? `${directory} holds a database: start the node with --storage sqlite` : undefined
+    return hasDatabase ? `${directory} contains a database: start the node with --storage sqlite` : undefined
   }
   const isUsed = !hasDatabase && readdirSync(directory).some((name) => name.endsWith(".wal") || name === "snapshots")
-  return isUsed ? `${directory} holds files and no database: start the node with --storage file` : undefined
+  return isUsed ? `${directory} contains log files and no database: start the node with --storage file` : undefined
 }
 
-/** Other encodings, such as the UTF-16 of some editors, would make another secret of the same text. */
+/** Requires UTF-8. Another encoding, such as the UTF-16 of some editors, would produce a different secret. */
 const secretIn = (file: string): string => {
   const bytes = readFileSync(file)
-  if (bytes.includes(0) || !isUtf8(bytes)) throw new Error(`${file} is no text in UTF-8`)
+  if (bytes.includes(0) || !isUtf8(bytes)) throw new Error(`${file} is not a UTF-8 text file`)
   return bytes.toString().trim()
 }
 
 /**
- * The settings of the network between the nodes: what the flags say, then the environment, then where others find this
- * one.
+ * The transport configuration. Flags override the environment. The listen address defaults to the node's Raft address.
  */
 const networkOf = ({ address, listen, maxProtocol, secretFile, tls }: Flags.Serve) => {
   const flags = {
@@ -64,17 +63,17 @@ const networkOf = ({ address, listen, maxProtocol, secretFile, tls }: Flags.Serv
 }
 
 const transportOf = (flags: Flags.Serve) =>
-  Effect.try({ try: () => networkOf(flags), catch: (cause) => Quit.misused(`--secret-file: ${messageOf(cause)}`) })
+  Effect.try({ try: () => networkOf(flags), catch: (cause) => Quit.usageError(`--secret-file: ${messageOf(cause)}`) })
     .pipe(
       Effect.map((provider) => Layer.provide(TcpTransport.layerConfig, ConfigProvider.layer(provider)))
     )
 
 const messageOf = (cause: unknown): string => cause instanceof Error ? cause.message : String(cause)
 
-/** Runs the node until it stops itself. Its storage and its network end after the node itself. */
+/** Runs the node until a fatal error. The storage and the transport are closed after the node. */
 export const serve = Effect.fnUntraced(function*(flags: Flags.Serve) {
-  const other = otherKind(flags)
-  if (other !== undefined) return yield* Effect.fail(Quit.misused(other))
+  const mismatch = storageMismatch(flags)
+  if (mismatch !== undefined) return yield* Effect.fail(Quit.usageError(mismatch))
   const node = Effect.gen(function*() {
     const journal = yield* JournalFile.open(flags.journal)
     const { http, stopped } = yield* Effect.provideService(Node.start(flags), Journal, journal)
@@ -82,7 +81,7 @@ export const serve = Effect.fnUntraced(function*(flags: Flags.Serve) {
     return yield* Effect.flip(stopped)
   })
   return yield* Effect.scoped(node).pipe(
-    Effect.provide([diskOf(flags), yield* transportOf(flags)]),
+    Effect.provide([storageOf(flags), yield* transportOf(flags)]),
     Effect.mapError((error) => error instanceof Quit.Quit ? error : Quit.ofError(error))
   )
 })

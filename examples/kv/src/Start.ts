@@ -1,9 +1,9 @@
 /**
- * Runs three nodes on this machine until Ctrl-C, and the page on which they are watched. Each node is a process with
- * its own directory and ports.
+ * The `start` command: runs three local nodes and the dashboard until Ctrl-C. Each node is a process with its own
+ * directory and ports.
  *
- * If a node ends, the program says so and does not start it again by itself: you can kill one and watch the others. If
- * a node ends before there is a leader, the nodes were started wrongly, and the program stops them all.
+ * A node that exits is reported but not restarted, so you can kill one and watch the others. An exit before the first
+ * election indicates a misconfiguration and stops all nodes.
  */
 import type { Address } from "@effect-raft/transport/Address"
 import { Console, Effect, Schedule, Schema } from "effect"
@@ -11,7 +11,7 @@ import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import type * as Child from "./Child.ts"
-import { Cables } from "./demo/Cables.ts"
+import { PartitionProxy } from "./demo/Cables.ts"
 import * as Demo from "./demo/Demo.ts"
 import { NodeProcess } from "./demo/NodeProcess.ts"
 import type * as Flags from "./Flags.ts"
@@ -27,10 +27,10 @@ interface Node {
 const host = "127.0.0.1"
 
 const nodesOf = ({ httpPort, raftPort }: Flags.Start): ReadonlyArray<Node> =>
-  [0, 1, 2].map((place) => ({
-    id: `n${place + 1}`,
-    raft: { host, port: raftPort + place },
-    http: `${host}:${httpPort + place}`
+  [0, 1, 2].map((i) => ({
+    id: `n${i + 1}`,
+    raft: { host, port: raftPort + i },
+    http: `${host}:${httpPort + i}`
   }))
 
 const argumentsOf = (
@@ -47,97 +47,97 @@ const argumentsOf = (
   `--cluster=${nodes.map((node) => `${node.id}=${Listener.print(node.raft)}`).join()}`
 ]
 
-/** The time for the first election. A busy machine may need long. */
-const patience = "30 seconds"
+/** The timeout for the first election, which can be slow on a busy machine. */
+const electionDeadline = "30 seconds"
 
-/** A directory for the socket files, whose paths must be short. */
+/** A temporary directory for the Unix sockets, whose paths must be short. */
 const sockets = Effect.acquireRelease(
   Effect.promise(() => mkdtemp(join(tmpdir(), "kv-sockets-"))),
   (directory) => Effect.promise(() => rm(directory, { recursive: true, force: true }))
 )
 
-/** Starts the three processes, and the network between them. */
+/** Starts the three processes and the proxy between them. */
 const launch = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, directory: string) {
   const folder = yield* sockets
-  const cables = new Cables()
+  const network = new PartitionProxy()
   const fileOf = (id: string) => join(folder, id)
-  yield* Effect.forEach(nodes, ({ id, raft }) => cables.listen({ id, address: raft, file: fileOf(id) }))
+  yield* Effect.forEach(nodes, ({ id, raft }) => network.listen({ id, address: raft, file: fileOf(id) }))
   const processes = yield* Effect.forEach(
     nodes,
     (node) => NodeProcess.make(node.id, argumentsOf(node, nodes, directory, fileOf(node.id)))
   )
-  return { cables, processes }
+  return { network, processes }
 })
 
-/** The page is at the port before those of the nodes, or at any other if that one is in use. */
+/** The dashboard uses the port below the nodes' HTTP ports, or any free port if that is in use. */
 const listen = ({ httpPort }: Flags.Start) =>
   Effect.catch(
     Listener.listen({ host, port: httpPort - 1 }),
     () => Listener.listen({ host, port: 0 })
   )
 
-/** Runs the three nodes until all of them have ended. */
+/** Runs the three nodes until all have exited. */
 export const start = Effect.fnUntraced(function*(flags: Flags.Start) {
   const nodes = nodesOf(flags)
-  const { cables, processes } = yield* Effect.mapError(launch(nodes, flags.directory), Quit.ofError)
+  const { network, processes } = yield* Effect.mapError(launch(nodes, flags.directory), Quit.ofError)
   yield* Effect.forEach(processes, ({ child }) => child.ready, { concurrency: "unbounded" }).pipe(
-    Effect.mapError(early)
+    Effect.mapError(startupFailure)
   )
-  const someEnd = Effect.raceAllFirst(
-    processes.map(({ child }) => Effect.flatMap(child.ended, (end) => Effect.fail(early(end))))
+  const anyExit = Effect.raceAllFirst(
+    processes.map(({ child }) => Effect.flatMap(child.ended, (end) => Effect.fail(startupFailure(end))))
   )
-  const leader = yield* Effect.raceFirst(leaderAmong(nodes), someEnd)
+  const leader = yield* Effect.raceFirst(leaderAmong(nodes), anyExit)
   const listener = yield* Effect.mapError(listen(flags), Quit.ofError)
-  yield* Demo.serve({ listener, nodes, processes, cables })
-  yield* Console.log(greeting(nodes, leader, flags.directory, listener.address))
+  yield* Demo.serve({ listener, nodes, processes, network })
+  yield* Console.log(banner(nodes, leader, flags.directory, listener.address))
   return yield* Effect.all(processes.map((process) => process.watch(report(processes))), { concurrency: "unbounded" })
 }, Effect.scoped)
 
-const early = ({ id, lines, outcome }: Child.Ended): Quit.Quit => {
-  const line = `${id}: ${lines.length > 0 ? lines.join(" ") : `it has ended (${outcome})`}`
-  return outcome === 2 ? Quit.misused(line) : Quit.broken(line)
+const startupFailure = ({ id, lines, outcome }: Child.Ended): Quit.Quit => {
+  const line = `${id}: ${lines.length > 0 ? lines.join(" ") : `exited (${outcome})`}`
+  return outcome === 2 ? Quit.usageError(line) : Quit.failure(line)
 }
 
-/** A node that was killed on the page can be started again there, so the program waits for that. */
+/** Reports an exit. Keeps running if a node was killed from the dashboard, because it can be restarted there. */
 const report = (processes: ReadonlyArray<NodeProcess>) => ({ id, lines, outcome }: Child.Ended) =>
   Effect.andThen(
     Console.error(
-      [`${id} has ended (${outcome}); the others go on`, ...lines.map((line) => `${id}: ${line}`)].join("\n")
+      [`${id} exited (${outcome}); the other nodes keep running`, ...lines.map((line) => `${id}: ${line}`)].join("\n")
     ),
     Effect.suspend(() =>
       processes.every(({ isKilled, state }) => state === "ended" && !isKilled)
-        ? Effect.fail(Quit.broken("no node is left"))
+        ? Effect.fail(Quit.failure("all nodes have exited"))
         : Effect.void
     )
   )
 
 const decodeStatus = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.Struct({ role: Schema.String })))
 
-const leads = (node: Node) =>
+const requireLeader = (node: Node) =>
   Effect.tryPromise(async (signal) => (await fetch(`http://${node.http}/status`, { signal })).text()).pipe(
     Effect.flatMap(decodeStatus),
     Effect.filterOrFail(({ role }) => role === "leader"),
     Effect.as(node)
   )
 
-/** Asks the nodes in turn until one says that it leads. */
+/** Polls the nodes in turn until one is the leader. */
 const leaderAmong = (nodes: ReadonlyArray<Node>) =>
-  Effect.firstSuccessOf(nodes.map(leads)).pipe(
+  Effect.firstSuccessOf(nodes.map(requireLeader)).pipe(
     Effect.retry(Schedule.spaced("50 millis")),
-    Effect.timeout(patience),
-    Effect.mapError(() => Quit.broken(`no node has come to lead within ${patience}`))
+    Effect.timeout(electionDeadline),
+    Effect.mapError(() => Quit.failure(`no leader was elected within ${electionDeadline}`))
   )
 
-const greeting = (nodes: ReadonlyArray<Node>, leader: Node, directory: string, page: string): string => {
+const banner = (nodes: ReadonlyArray<Node>, leader: Node, directory: string, page: string): string => {
   const url = `http://${leader.http}/kv/greeting`
   const rows = nodes.map(({ http, id, raft }) =>
-    `  ${id}  http://${http}  raft ${Listener.print(raft)}  ${join(directory, id)}${id === leader.id ? "  leads" : ""}`
+    `  ${id}  http://${http}  raft ${Listener.print(raft)}  ${join(directory, id)}${id === leader.id ? "  leader" : ""}`
   )
   return `Three nodes are running:
 
 ${rows.join("\n")}
 
-Watch them, kill one, and see what happens:
+Open the dashboard to watch them and inject faults:
 
   http://${page}/
 
@@ -147,5 +147,5 @@ Or try:
   curl ${url}
   curl -X POST -d '{"expect":"hello","value":"good morning"}' ${url}/cas
 
-Ctrl-C stops them; what they keep stays.`
+Ctrl-C stops them. Their data is kept.`
 }

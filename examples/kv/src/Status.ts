@@ -1,6 +1,4 @@
-/**
- * Prints the status of a node as JSON, and answers health checks.
- */
+/** Serializes a node's status as JSON, and responds to health checks. */
 import type * as Raft from "effect-raft/Raft"
 import * as Answer from "./Answer.ts"
 
@@ -18,6 +16,6 @@ export const print = (status: Raft.RaftStatus): string =>
   })
 
 export const health = ({ leader, stopped }: Raft.RaftStatus): Answer.Answer => {
-  if (stopped !== undefined) return Answer.unhealthy("this node has stopped itself")
+  if (stopped !== undefined) return Answer.unhealthy("this node has stopped after a fatal error")
   return leader === undefined ? Answer.unhealthy("no leader is known") : Answer.json({ leader })
 }

@@ -1,16 +1,16 @@
 /**
- * Tells in words what has changed in a node between two samples. Of what concerns the whole cluster only the leader
- * tells, so that each event is told once.
+ * Derives human-readable events from two consecutive samples of a node. Only the leader reports cluster-wide events, so
+ * each appears once.
  */
 import * as Figures from "./page/Figures.ts"
-import { lostMillis, type Sample, type Tiding } from "./page/Sample.ts"
+import { lostMillis, type Sample, type NodeEvent } from "./page/Sample.ts"
 
-type Event = Omit<Tiding, "at">
+type Event = Omit<NodeEvent, "at">
 
-/** The events of node `id`. Without a sample `before`, it has just started. */
-export const between = (id: string, before: Sample | undefined, after: Sample): ReadonlyArray<Tiding> => {
+/** The events of node `id`. An undefined `before` means that the node has just started. */
+export const between = (id: string, before: Sample | undefined, after: Sample): ReadonlyArray<NodeEvent> => {
   const events = before === undefined
-    ? [note(`${id} has started.`), ...ofRole(id, undefined, after)]
+    ? [note(`${id} started.`), ...ofRole(id, undefined, after)]
     : [...ofRole(id, before, after), ...ofSnapshot(id, before, after), ...ofOthers(id, before, after)]
   return events.map((event) => ({ at: after.at, ...event }))
 }
@@ -23,9 +23,9 @@ const note = (text: string): Event => ({ kind: "note", text })
 
 const ofRole = (id: string, before: Sample | undefined, { role, term }: Sample): ReadonlyArray<Event> => {
   if (before?.role === role && before.term === term) return []
-  if (role === "leader") return [change(`${id} was elected: it leads term ${term}.`)]
-  const stepsDown = before?.role === "leader" ? [trouble(`${id} no longer leads.`)] : []
-  return role === "candidate" ? [...stepsDown, note(`${id} stands for election in term ${term}.`)] : stepsDown
+  if (role === "leader") return [change(`${id} was elected leader for term ${term}.`)]
+  const stepsDown = before?.role === "leader" ? [trouble(`${id} stepped down.`)] : []
+  return role === "candidate" ? [...stepsDown, note(`${id} started an election for term ${term}.`)] : stepsDown
 }
 
 const ofSnapshot = (id: string, before: Sample, { snapshot }: Sample): ReadonlyArray<Event> =>
@@ -33,30 +33,30 @@ const ofSnapshot = (id: string, before: Sample, { snapshot }: Sample): ReadonlyA
 
 const ofOthers = (id: string, before: Sample, after: Sample): ReadonlyArray<Event> =>
   before.role === "leader" && after.role === "leader"
-    ? [...ofSilence(id, before, after), ...ofMembers(before, after)]
+    ? [...ofReachability(id, before, after), ...ofMembers(before, after)]
     : []
 
 /**
- * Tells which nodes the leader has lost or found again. A leader that was itself paused heard no node meanwhile, so its
- * sample says nothing about the others.
+ * Reports nodes that stopped or resumed responding to the leader. A sample taken after the leader itself was paused is
+ * ignored, because it received no messages during the pause.
  */
-export const ofSilence = (id: string, before: Sample | undefined, after: Sample): ReadonlyArray<Event> =>
+export const ofReachability = (id: string, before: Sample | undefined, after: Sample): ReadonlyArray<Event> =>
   before === undefined || after.at - before.at > lostMillis ? [] : after.others.flatMap((other) => {
     const wasLost = before.others.some((each) => each.id === other.id && each.silence >= lostMillis)
     const isLost = other.silence >= lostMillis
     if (wasLost === isLost) return []
-    return [isLost ? trouble(`${other.id} does not answer ${id}.`) : change(`${other.id} answers again.`)]
+    return [isLost ? trouble(`${other.id} is not responding to ${id}.`) : change(`${other.id} is responding again.`)]
   })
 
 const ofMembers = (before: Sample, after: Sample): ReadonlyArray<Event> => {
   const roleIn = ({ members }: Sample, id: string) => members.find((member) => member.id === id)?.role
   const changed = after.members.filter(({ id, role }) => roleIn(before, id) !== role)
-  const gone = before.members.filter(({ id }) => roleIn(after, id) === undefined)
+  const removed = before.members.filter(({ id }) => roleIn(after, id) === undefined)
   return [
     ...changed.map(({ id, role }) => {
-      if (roleIn(before, id) === undefined) return change(`${id} joins as a ${role}.`)
-      return change(role === "voter" ? `${id} votes from now on.` : `${id} is a learner now, and votes no longer.`)
+      if (roleIn(before, id) === undefined) return change(`${id} joined as a ${role}.`)
+      return change(role === "voter" ? `${id} was promoted to voter.` : `${id} was demoted to learner.`)
     }),
-    ...gone.map(({ id }) => change(`${id} is no longer a member.`))
+    ...removed.map(({ id }) => change(`${id} is no longer a member.`))
   ]
 }

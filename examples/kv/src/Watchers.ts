@@ -1,17 +1,16 @@
 /**
- * Limits how many clients watch a node: those that wait for a change, and those that are sent events for as long as
- * they like.
+ * Limits the number of concurrent watchers on a node: long polls and event streams.
  *
- * A comment every ten seconds lets both sides notice a dead connection.
+ * A keep-alive comment every ten seconds lets both sides detect a dead connection.
  */
 import { Effect, Schedule, Stream } from "effect"
 import * as Answer from "./Answer.ts"
 import type { Exchange } from "./Intake.ts"
 
-/** The largest number of clients that watch one node. */
+/** The maximum number of watchers per node. */
 const maxWatchers = 100
 
-/** The last header keeps nginx from collecting events before it passes them on. */
+/** `X-Accel-Buffering` stops nginx from buffering the events. */
 const headers = {
   ...Answer.anyOrigin,
   "Content-Type": "text/event-stream",
@@ -19,7 +18,7 @@ const headers = {
   "X-Accel-Buffering": "no"
 }
 
-/** An event whose data is JSON already. */
+/** Formats a server-sent event. `data` is already JSON. */
 export const event = (name: string, data: string): string => `event: ${name}\ndata: ${data}\n\n`
 
 export class Watchers {
@@ -29,31 +28,31 @@ export class Watchers {
     return this.#count
   }
 
-  /** The answer whose body is these events, until the client hangs up. */
-  answer(events: Stream.Stream<string>): Effect.Effect<Answer.Answer, Answer.Refusal> {
-    const seldom = Stream.as(Stream.fromSchedule(Schedule.spaced("10 seconds")), ":\n\n")
-    const counted = Stream.unwrap(Effect.as(this.#place, Stream.merge(events, seldom)))
-    return Effect.as(this.#room, Answer.ok(counted, headers))
+  /** A response that streams these events until the client disconnects. */
+  answer(events: Stream.Stream<string>): Effect.Effect<Answer.Answer, Answer.Rejection> {
+    const keepAlive = Stream.as(Stream.fromSchedule(Schedule.spaced("10 seconds")), ":\n\n")
+    const counted = Stream.unwrap(Effect.as(this.#slot, Stream.merge(events, keepAlive)))
+    return Effect.as(this.#checkCapacity, Answer.ok(counted, headers))
   }
 
-  /** Runs what may take long, until the client hangs up. */
-  wait<A, E>({ response }: Exchange, effect: Effect.Effect<A, E>): Effect.Effect<A, E | Answer.Refusal> {
-    const gone = Effect.callback<never, Answer.Refusal>((resume) => {
-      // The client has hung up, so it never receives this answer.
+  /** Runs a long poll, and interrupts it if the client disconnects. */
+  wait<A, E>({ response }: Exchange, effect: Effect.Effect<A, E>): Effect.Effect<A, E | Answer.Rejection> {
+    const disconnected = Effect.callback<never, Answer.Rejection>((resume) => {
+      // Never sent, because the client has disconnected.
       const end = () =>
-        resume(Effect.fail(new Answer.Refusal({ answer: Answer.badRequest("the connection was closed") })))
+        resume(Effect.fail(new Answer.Rejection({ answer: Answer.badRequest("the connection was closed") })))
       if (response.destroyed) end()
       else response.once("close", end)
     })
-    return Effect.andThen(this.#room, Effect.scoped(Effect.andThen(this.#place, Effect.raceFirst(effect, gone))))
+    return Effect.andThen(this.#checkCapacity, Effect.scoped(Effect.andThen(this.#slot, Effect.raceFirst(effect, disconnected))))
   }
 
-  readonly #room = Effect.suspend(() =>
-    this.#count >= maxWatchers ? Effect.fail(new Answer.Refusal({ answer: Answer.busy(0) })) : Effect.void
+  readonly #checkCapacity = Effect.suspend(() =>
+    this.#count >= maxWatchers ? Effect.fail(new Answer.Rejection({ answer: Answer.busy(0) })) : Effect.void
   )
 
-  /** Counts one more until the scope closes. */
-  readonly #place = Effect.acquireRelease(
+  /** Holds a watcher slot until the scope closes. */
+  readonly #slot = Effect.acquireRelease(
     Effect.sync(() => {
       this.#count++
     }),

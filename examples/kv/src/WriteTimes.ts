@@ -1,7 +1,4 @@
-/**
- * Measures the writes that this node acknowledges: how many there are, and how long each took, from the request to its
- * answer.
- */
+/** Measures the count and the request-to-response latency of the writes that this node acknowledges. */
 import { Effect } from "effect"
 import type { Answer } from "./Answer.ts"
 import * as Latency from "./page/Latency.ts"
@@ -11,18 +8,18 @@ export class WriteTimes {
   #counts = new Map<number, number>()
   #slowest = 0
 
-  /** Measures a write. Only one that succeeds counts. */
+  /** Measures a write. Only successful writes are recorded. */
   measure<E>(write: Effect.Effect<Answer, E>): Effect.Effect<Answer, E> {
     return Effect.clockWith((clock) => {
-      const begun = clock.monotonicTimeNanosUnsafe()
+      const startedAt = clock.monotonicTimeNanosUnsafe()
       return Effect.tap(write, ({ status }) =>
         Effect.sync(() => {
-          if (status === 200) this.#add(Number(clock.monotonicTimeNanosUnsafe() - begun) / 1e6)
+          if (status === 200) this.#add(Number(clock.monotonicTimeNanosUnsafe() - startedAt) / 1e6)
         }))
     })
   }
 
-  /** Returns what came since the last call, and starts anew. */
+  /** Returns the measurements since the last call, and resets them. */
   take(since: number): Writes {
     const writes = { since, counts: [...this.#counts], slowest: this.#slowest }
     this.#counts = new Map()
@@ -31,8 +28,8 @@ export class WriteTimes {
   }
 
   #add(millis: number): void {
-    const place = Latency.placeOf(millis)
-    this.#counts.set(place, (this.#counts.get(place) ?? 0) + 1)
+    const bucket = Latency.bucketOf(millis)
+    this.#counts.set(bucket, (this.#counts.get(bucket) ?? 0) + 1)
     this.#slowest = Math.max(this.#slowest, millis)
   }
 }

@@ -1,18 +1,16 @@
-/**
- * The live page as a visitor sees it.
- */
+/** Opens the dashboard in a real browser. */
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { existsSync } from "node:fs"
 import { delimiter, join } from "node:path"
 import { chromium, type Page } from "playwright-core"
 
-/** The browser of this machine; undefined without one. */
+/** The path of an installed browser, if any. */
 export const browser = (process.env["PATH"] ?? "").split(delimiter)
   .flatMap((folder) => ["chromium", "google-chrome"].map((name) => join(folder, name)))
   .find((path) => existsSync(path))
 
-/** Opens a page, and checks in the end that its script has not failed. */
+/** Opens a page, and asserts afterwards that its script threw no errors. */
 export const visit = <A>(http: string, visitor: (page: Page) => Promise<A>) =>
   Effect.gen(function*() {
     const running = yield* Effect.acquireRelease(

@@ -1,6 +1,4 @@
-/**
- * A client that sends what it is told to, also what no proper client would.
- */
+/** A low-level HTTP test client that can also send malformed requests. */
 import { Data, Effect, Schedule } from "effect"
 import * as Http from "node:http"
 import { connect } from "node:net"
@@ -19,7 +17,7 @@ export interface Options {
 
 export class ClientError extends Data.TaggedError("ClientError")<{ readonly cause: unknown }> {}
 
-/** One request to `host:port`; the path is sent as it is. */
+/** Sends one request to `host:port`, with the path unmodified. */
 export const request = (at: string, method: string, path: string, { body, headers = {} }: Options = {}) =>
   Effect.callback<Response, ClientError>((resume) => {
     const [host = "", port = ""] = at.split(":")
@@ -36,23 +34,20 @@ export const request = (at: string, method: string, path: string, { body, header
     return Effect.sync(() => outgoing.destroy())
   })
 
-/** The same, as status and JSON. */
-export const ask = (at: string, method: string, path: string, body?: string | Uint8Array) =>
+/** Sends a request, and returns the status and the parsed JSON body. */
+export const requestJson = (at: string, method: string, path: string, body?: string | Uint8Array) =>
   Effect.map(
     request(at, method, path, body === undefined ? {} : { body }),
     ({ status, text }): readonly [number, unknown] => [status, JSON.parse(text)]
   )
 
-/**
- * All that comes back when these bytes are sent, each piece a turn of the event loop after the last, until the other
- * side hangs up.
- */
-export const raw = (at: string, ...pieces: ReadonlyArray<string>) =>
+/** Sends one chunk per event loop iteration, and returns everything received until the server closes the connection. */
+export const raw = (at: string, ...chunks: ReadonlyArray<string>) =>
   Effect.callback<string, ClientError>((resume) => {
     const [host = "", port = ""] = at.split(":")
     const socket = connect({ host, port: Number(port), noDelay: true }, async () => {
-      for (const piece of pieces) {
-        socket.write(piece)
+      for (const chunk of chunks) {
+        socket.write(chunk)
         await setImmediate()
       }
     })
@@ -66,14 +61,14 @@ export const raw = (at: string, ...pieces: ReadonlyArray<string>) =>
     return Effect.sync(() => socket.destroy())
   })
 
-/** Asks again until the answer is as it should be. */
-export const until = <A, E>(question: Effect.Effect<A, E>, isEnough: (answer: A) => boolean) =>
-  question.pipe(
-    Effect.filterOrFail(isEnough, (answer) => new ClientError({ cause: answer })),
+/** Repeats a request until its result satisfies `isEnough`. */
+export const until = <A, E>(attempt: Effect.Effect<A, E>, isEnough: (result: A) => boolean) =>
+  attempt.pipe(
+    Effect.filterOrFail(isEnough, (result) => new ClientError({ cause: result })),
     Effect.retry({ schedule: Schedule.spaced("20 millis").pipe(Schedule.upTo({ duration: "1 minute" })) })
   )
 
-/** The events of a node, as text, until there are enough of them. */
+/** Reads a node's event stream until `isEnough`. */
 export const events = (at: string, isEnough: (text: string) => boolean, path = "/events") =>
   Effect.promise(async (signal) => {
     const response = await fetch(`http://${at}${path}`, { signal })
@@ -85,13 +80,13 @@ export const events = (at: string, isEnough: (text: string) => boolean, path = "
     return { type: response.headers.get("content-type"), text }
   })
 
-/** Sends these bytes, and hangs up as soon as anything comes back, or at once. */
-export const hangUp = (at: string, bytes: string, when: "at once" | "on an answer") =>
+/** Sends the bytes, then disconnects either immediately or when the response starts. */
+export const disconnect = (at: string, bytes: string, when: "immediately" | "on response") =>
   Effect.callback<void, ClientError>((resume) => {
     const [host = "", port = ""] = at.split(":")
     const socket = connect({ host, port: Number(port) })
     const end = () => socket.resetAndDestroy()
     socket.on("close", () => resume(Effect.void))
     socket.on("error", (cause) => resume(Effect.fail(new ClientError({ cause }))))
-    socket.write(bytes, () => when === "at once" ? end() : socket.once("data", end))
+    socket.write(bytes, () => when === "immediately" ? end() : socket.once("data", end))
   })

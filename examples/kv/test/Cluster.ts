@@ -1,6 +1,4 @@
-/**
- * Nodes of the store in this process: real HTTP, but disks and a network in memory.
- */
+/** In-process nodes with real HTTP servers, but in-memory storage and network. */
 import { Effect, Layer, References } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"
 import * as MemoryStorage from "effect-raft/MemoryStorage"
@@ -9,20 +7,20 @@ import * as Node from "../src/Node.ts"
 import { request, until } from "./Client.ts"
 
 export interface Options {
-  /** Nodes that found nothing, and wait to be added. */
+  /** Nodes that are not initial members, and wait to be added. */
   readonly joining?: ReadonlyArray<string>
-  /** What stands between a node and its disk. */
+  /** Wraps each node's storage. */
   readonly storage?: (storage: Storage["Service"]) => Storage["Service"]
 }
 
 const http = { host: "127.0.0.1", port: 0 }
 
-/** Starts the nodes, each on any free port. They run until the scope closes. */
+/** Starts the nodes on free ports. They run until the scope closes. */
 export const start = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, options: Options = {}) {
   const network = MemoryNetwork.make()
   const members = ids.map((id) => ({ id, address: id }))
   const { joining = [], storage = (storage: Storage["Service"]) => storage } = options
-  const ground = Layer.mergeAll(
+  const backend = Layer.mergeAll(
     Layer.effect(Storage, Effect.suspend(() => Effect.map(MemoryStorage.make(MemoryStorage.makeDisk()), storage))),
     Layer.provide(MemoryNetwork.layerTransport, Layer.succeed(MemoryNetwork.MemoryNetwork, network))
   )
@@ -30,11 +28,11 @@ export const start = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, opt
     [...ids, ...joining],
     (id) =>
       Effect.flatMap(
-        Layer.build(Layer.fresh(ground)),
+        Layer.build(Layer.fresh(backend)),
         (services) =>
           Effect.map(
             Effect.provideContext(
-              Node.start({ id, cluster: "kv", founders: ids.includes(id) ? members : undefined, http }),
+              Node.start({ id, cluster: "kv", initialMembers: ids.includes(id) ? members : undefined, http }),
               services
             ),
             (node) => ({ id, ...node })
@@ -44,10 +42,10 @@ export const start = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, opt
   return { network, nodes }
 }, Effect.provideService(References.MinimumLogLevel, "None"))
 
-/** One node that leads. */
+/** Starts a single node and waits until it is the leader. */
 export const startOne = Effect.fnUntraced(function*(options: Options = {}) {
   const { nodes: [node] } = yield* start(["n1"], options)
-  if (node === undefined) return yield* Effect.die("there is no node")
+  if (node === undefined) return yield* Effect.die("no node was started")
   yield* until(request(node.http, "GET", "/health"), ({ status }) => status === 200)
   return node
 })

@@ -1,6 +1,4 @@
-/**
- * The program as a process of its own, as people run it.
- */
+/** Runs the application as a child process. */
 import { Effect } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
 import { mkdtemp, rm } from "node:fs/promises"
@@ -13,24 +11,24 @@ const main = programOf("kv")
 
 export interface Program {
   readonly process: ChildProcess
-  /** What it has said so far. */
+  /** The output so far. */
   readonly stdout: () => string
   readonly stderr: () => string
-  /** Waits for its end: an exit code, or the signal that killed it. */
+  /** Waits for the exit code, or the signal that killed the process. */
   readonly ended: Effect.Effect<number | string | null>
 }
 
-/** Runs the program; it is killed when the scope closes, should it still run. */
+/** Runs the application, and kills it when the scope closes. */
 export const run = (...args: ReadonlyArray<string>) => runCommand(process.execPath, main, ...args)
 
-/** The same, from the sources. */
+/** Like `run`, but from the sources. */
 export const runSources = (...args: ReadonlyArray<string>) => runCommand(process.execPath, sources.kv, ...args)
 
-/** The same, for a process that may have so many files and sockets open. */
-export const runWithFiles = (most: number, ...args: ReadonlyArray<string>) =>
-  runCommand("sh", "-c", `ulimit -n ${most}; exec "$@"`, "sh", process.execPath, main, ...args)
+/** Like `run`, with a limit on open file descriptors. */
+export const runWithFiles = (maxFiles: number, ...args: ReadonlyArray<string>) =>
+  runCommand("sh", "-c", `ulimit -n ${maxFiles}; exec "$@"`, "sh", process.execPath, main, ...args)
 
-/** The same, with a variable of its environment, as `NAME=value`. */
+/** Like `run`, with an environment variable given as `NAME=value`. */
 export const runWith = (variable: string, ...args: ReadonlyArray<string>) =>
   runCommand("env", variable, process.execPath, main, ...args)
 
@@ -61,7 +59,7 @@ export const temporaryDirectory = Effect.acquireRelease(
   (directory) => Effect.promise(() => rm(directory, { recursive: true, force: true }))
 )
 
-/** A port of this machine that stays taken until the scope closes. */
+/** Occupies a local port until the scope closes. */
 export const takePort = Effect.acquireRelease(
   Effect.callback<ReturnType<typeof createServer>>((resume) => {
     const server = createServer()

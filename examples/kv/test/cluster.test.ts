@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { Busy } from "effect-raft/RaftError"
 import * as Answer from "../src/Answer.ts"
-import { ask, events, request, until } from "./Client.ts"
+import { requestJson, events, request, until } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 interface Status {
@@ -13,7 +13,7 @@ interface Status {
 
 const statusOf = (http: string) => Effect.map(request(http, "GET", "/status"), ({ text }): Status => JSON.parse(text))
 
-/** Three nodes that have agreed on who leads. */
+/** Three nodes with an elected leader. */
 const start = Effect.gen(function*() {
   const { network, nodes } = yield* Cluster.start(["n1", "n2", "n3"])
   const all = Effect.forEach(nodes, ({ http }) => statusOf(http))
@@ -23,7 +23,7 @@ const start = Effect.gen(function*() {
   )
   const leader = nodes.find(({ id }) => id === statuses[0]?.leader)
   const followers = nodes.filter((node) => node !== leader)
-  if (leader === undefined) return yield* Effect.die("nobody leads")
+  if (leader === undefined) return yield* Effect.die("there is no leader")
   return { network, leader, followers }
 })
 
@@ -36,47 +36,47 @@ const requests = [
 ] as const
 
 describe.concurrent("three nodes", () => {
-  it.live("each takes any request, also as soon as it has started", () =>
+  it.live("every node accepts every request, even right after startup", () =>
     Effect.gen(function*() {
       const { nodes } = yield* Cluster.start(["n1", "n2", "n3"])
       for (const { http, id } of nodes) {
         const statuses = yield* Effect.forEach(
           requests,
-          ([method, path, body]) => Effect.map(ask(http, method, path, body), ([status]) => status)
+          ([method, path, body]) => Effect.map(requestJson(http, method, path, body), ([status]) => status)
         )
         assert.deepStrictEqual(statuses, [200, 200, 200, 200, 200], id)
-        assert.strictEqual((yield* ask(http, "DELETE", "/kv/a"))[0], 200)
+        assert.strictEqual((yield* requestJson(http, "DELETE", "/kv/a"))[0], 200)
       }
     }))
 
-  it.live("the others take any request at the first try while the leader is replaced", () =>
+  it.live("requests to the other nodes succeed without a retry during a leader change", () =>
     Effect.gen(function*() {
       const { followers, leader, network } = yield* start
       yield* network.isolate(leader.id)
       for (const { http, id } of followers) {
-        const [status, body] = yield* ask(http, "PUT", `/kv/${id}`, id)
+        const [status, body] = yield* requestJson(http, "PUT", `/kv/${id}`, id)
         assert.deepStrictEqual([status, Object(body).previous], [200, null])
-        assert.strictEqual(Object((yield* ask(http, "GET", `/kv/${id}`))[1]).value, id)
+        assert.strictEqual(Object((yield* requestJson(http, "GET", `/kv/${id}`))[1]).value, id)
       }
     }))
 
-  it.live("what was written on the leader is soon read on any node, stale", () =>
+  it.live("a write on the leader becomes visible to stale reads on every node", () =>
     Effect.gen(function*() {
       const { followers, leader } = yield* start
       const { index }: { readonly index: number } = JSON.parse(
         (yield* request(leader.http, "PUT", "/kv/a", { body: "1" })).text
       )
       for (const { http } of [leader, ...followers]) {
-        yield* until(ask(http, "GET", "/kv/a?consistency=stale"), ([status]) => status === 200)
-        assert.deepStrictEqual(yield* ask(http, "GET", "/kv/a?consistency=stale"), [200, { value: "1", index }])
+        yield* until(requestJson(http, "GET", "/kv/a?consistency=stale"), ([status]) => status === 200)
+        assert.deepStrictEqual(yield* requestJson(http, "GET", "/kv/a?consistency=stale"), [200, { value: "1", index }])
         assert.deepStrictEqual(
-          yield* ask(http, "GET", "/kv?consistency=stale"),
+          yield* requestJson(http, "GET", "/kv?consistency=stale"),
           [200, { entries: { a: "1" }, index }]
         )
       }
     }))
 
-  it.live("what was written on the leader is read on any node that is told how fresh it must be", () =>
+  it.live("a write on the leader is visible on every node at the requested consistency", () =>
     Effect.gen(function*() {
       const { followers, leader } = yield* start
       for (const freshness of ["linearizable", "lease"]) {
@@ -84,8 +84,8 @@ describe.concurrent("three nodes", () => {
           const { text } = yield* request(leader.http, "PUT", "/kv/a", { body: freshness })
           const { index }: { readonly index: number } = JSON.parse(text)
 
-          const found = yield* ask(http, "GET", `/kv/a?consistency=${freshness}`)
-          const listed = yield* ask(http, "GET", `/kv?consistency=${freshness}`)
+          const found = yield* requestJson(http, "GET", `/kv/a?consistency=${freshness}`)
+          const listed = yield* requestJson(http, "GET", `/kv?consistency=${freshness}`)
 
           assert.deepStrictEqual(found, [200, { value: freshness, index }])
           assert.deepStrictEqual(listed, [200, { entries: { a: freshness }, index }])
@@ -93,12 +93,12 @@ describe.concurrent("three nodes", () => {
       }
     }))
 
-  it.live("a read of a stated age is answered by a node that hears its leader, and refused by one that was cut off", () =>
+  it.live("a bounded stale read succeeds on a connected follower, and is rejected on a partitioned one", () =>
     Effect.gen(function*() {
       const { followers: [follower], leader, network } = yield* start
-      if (follower === undefined) return yield* Effect.die("nobody follows")
+      if (follower === undefined) return yield* Effect.die("there is no follower")
       yield* request(leader.http, "PUT", "/kv/a", { body: "1" })
-      const stale = (maxAge: number) => ask(follower.http, "GET", `/kv/a?consistency=stale&max-age=${maxAge}`)
+      const stale = (maxAge: number) => requestJson(follower.http, "GET", `/kv/a?consistency=stale&max-age=${maxAge}`)
       yield* until(stale(400), ([status]) => status === 200)
 
       yield* network.isolate(follower.id)
@@ -107,7 +107,7 @@ describe.concurrent("three nodes", () => {
       assert.strictEqual((yield* stale(600_000))[0], 200)
     }))
 
-  it.live("every node tells a watcher where all the others are", () =>
+  it.live("every node streams the addresses of all other nodes", () =>
     Effect.gen(function*() {
       const { followers, leader } = yield* start
       const nodes = [leader, ...followers]
@@ -117,27 +117,27 @@ describe.concurrent("three nodes", () => {
       }
     }))
 
-  it.live("a leader that is cut off does not know what became of a command, and looks in vain for a leader after that", () =>
+  it.live("a partitioned leader returns Unknown for a command, and then NotLeader", () =>
     Effect.gen(function*() {
       const { leader, network } = yield* start
       yield* network.isolate(leader.id)
-      const first = yield* Effect.forkChild(ask(leader.http, "PUT", "/kv/a", "1"), { startImmediately: true })
+      const first = yield* Effect.forkChild(requestJson(leader.http, "PUT", "/kv/a", "1"), { startImmediately: true })
       yield* until(request(leader.http, "GET", "/health"), ({ status }) => status === 503)
 
       const later = yield* Effect.forEach(
         requests,
-        ([method, path, body]) => ask(leader.http, method, path, body),
+        ([method, path, body]) => requestJson(leader.http, method, path, body),
         { concurrency: "unbounded" }
       )
 
       assert.deepStrictEqual(yield* Fiber.join(first), [504, { _tag: "Unknown" }])
-      for (const answer of later) assert.deepStrictEqual(answer, [421, { _tag: "NotLeader", leader: null }])
+      for (const response of later) assert.deepStrictEqual(response, [421, { _tag: "NotLeader", leader: null }])
       assert.strictEqual((yield* statusOf(leader.http)).leader, null)
       yield* network.heal
       yield* until(request(leader.http, "GET", "/health"), ({ status }) => status === 200)
     }))
 
-  it.live("a node that stops hangs up on those who watch it, and is gone", () =>
+  it.live("a node that stops disconnects its watchers and closes its port", () =>
     Effect.gen(function*() {
       const scope = yield* Effect.scope
       const { http, watcher } = yield* Effect.scoped(Effect.gen(function*() {
@@ -147,17 +147,17 @@ describe.concurrent("three nodes", () => {
         yield* events(http, (text) => text.includes("event: status"))
         return { http, watcher }
       }))
-      // The stream is torn off: neither did it end well, nor did it go on until the watcher had enough.
+      // The stream is aborted: it neither ends normally nor runs until the watcher is satisfied.
       assert.isTrue(Exit.isFailure(yield* Fiber.await(watcher)))
       assert.isTrue(Exit.isFailure(yield* Effect.exit(request(http, "GET", "/health"))))
     }))
 })
 
-describe("an answer", () => {
-  it("to too many requests says when to come again, in whole seconds", () => {
-    const answer = Answer.ofError(new Busy({ retryAfter: 1001 }), () => undefined)
+describe("a response", () => {
+  it("to an overloaded request has Retry-After in whole seconds", () => {
+    const response = Answer.ofError(new Busy({ retryAfter: 1001 }), () => undefined)
 
-    assert.deepStrictEqual([answer.status, answer.body, answer.headers["Retry-After"]], [503, `{"_tag":"Busy"}`, "2"])
+    assert.deepStrictEqual([response.status, response.body, response.headers["Retry-After"]], [503, `{"_tag":"Busy"}`, "2"])
     assert.strictEqual(Answer.ofError(new Busy({ retryAfter: 50 }), () => undefined).headers["Retry-After"], "1")
   })
 })

@@ -2,11 +2,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { freePorts } from "../../../test/freePorts.ts"
 import { browser, visit } from "./Browser.ts"
-import { ask, request, until } from "./Client.ts"
+import { requestJson, request, until } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 import * as Program from "./Program.ts"
 
-/** Runs `start`, and returns the address of its page and those of its nodes. */
+/** Runs `start`, and returns the addresses of the dashboard and the nodes. */
 const start = Effect.gen(function*() {
   const directory = yield* Program.temporaryDirectory
   const [port = 0] = yield* freePorts(7)
@@ -17,7 +17,7 @@ const start = Effect.gen(function*() {
     return program.ended
   })
   yield* until(Effect.sync(program.stdout), (text) => text.includes("Ctrl-C"))
-  const nodes = [4, 5, 6].map((place) => `127.0.0.1:${port + place}`)
+  const nodes = [4, 5, 6].map((i) => `127.0.0.1:${port + i}`)
   return { page: `127.0.0.1:${port + 3}`, nodes }
 })
 
@@ -26,7 +26,7 @@ const leaderOf = (nodes: ReadonlyArray<string>) =>
     Effect.forEach(
       nodes,
       (http) =>
-        Effect.orElseSucceed(Effect.map(ask(http, "GET", "/status"), ([, status]) => Object(status).role), () => "gone")
+        Effect.orElseSucceed(Effect.map(requestJson(http, "GET", "/status"), ([, status]) => Object(status).role), () => "gone")
     ),
     (roles) => roles.filter((role) => role === "leader").length === 1
   ).pipe(Effect.map((roles) => `n${roles.indexOf("leader") + 1}`))
@@ -35,11 +35,11 @@ const act = (page: string, path: string, headers = {}) =>
   Effect.map(request(page, "POST", `/demo/${path}`, { headers }), ({ status }) => status)
 
 describe("the demo", () => {
-  it.live("kills, restarts, pauses and cuts off a node, while its page goes on answering for keys", () =>
+  it.live("kills, restarts, pauses and partitions a node, while it keeps serving key requests", () =>
     Effect.gen(function*() {
       const { nodes, page } = yield* start
-      const write = (value: string) => Effect.map(ask(page, "PUT", "/kv/a", value), ([status]) => status)
-      const read = Effect.map(ask(page, "GET", "/kv/a?consistency=linearizable"), ([, body]) => Object(body).value)
+      const write = (value: string) => Effect.map(requestJson(page, "PUT", "/kv/a", value), ([status]) => status)
+      const read = Effect.map(requestJson(page, "GET", "/kv/a?consistency=linearizable"), ([, body]) => Object(body).value)
 
       const first = yield* leaderOf(nodes)
       assert.strictEqual(yield* act(page, `nodes/${first}/kill`), 200)
@@ -50,7 +50,7 @@ describe("the demo", () => {
       yield* until(request(nodes[Number(first.slice(1)) - 1] ?? "", "GET", "/health"), ({ status }) => status === 200)
 
       yield* act(page, `nodes/${second}/cut`)
-      const others = nodes.filter((_, place) => `n${place + 1}` !== second)
+      const others = nodes.filter((_, i) => `n${i + 1}` !== second)
       yield* until(leaderOf(others), (leader) => leader !== "")
       yield* until(write("cut"), (status) => status === 200)
       yield* act(page, `nodes/${second}/mend`)
@@ -62,7 +62,7 @@ describe("the demo", () => {
       yield* until(request(nodes[Number(third.slice(1)) - 1] ?? "", "GET", "/health"), ({ status }) => status === 200)
     }))
 
-  it.live("takes no orders from pages of other sites, and a node that runs alone takes none at all", () =>
+  it.live("rejects cross-site demo actions, and a standalone node has no demo routes", () =>
     Effect.gen(function*() {
       const { page } = yield* start
       assert.strictEqual(yield* act(page, "nodes/n1/kill", { Origin: "http://elsewhere.example" }), 403)
@@ -77,8 +77,8 @@ describe("the demo", () => {
     }))
 })
 
-describe.runIf(browser !== undefined)("the live page in a browser", () => {
-  it.live("of a node alone: shows it without buttons of the demo, and changes keys, whose text stays text", () =>
+describe.runIf(browser !== undefined)("the dashboard in a browser", () => {
+  it.live("on a standalone node: has no demo buttons, edits keys, and does not render values as HTML", () =>
     Effect.gen(function*() {
       const { http } = yield* Cluster.startOne()
       const text = `<img src=x onerror="document.title='broken'">`
@@ -95,10 +95,10 @@ describe.runIf(browser !== undefined)("the live page in a browser", () => {
       })
 
       assert.strictEqual(title, "Key-value store")
-      assert.include(JSON.stringify(yield* ask(http, "GET", `/kv/${encodeURIComponent(text)}`)), "onerror")
+      assert.include(JSON.stringify(yield* requestJson(http, "GET", `/kv/${encodeURIComponent(text)}`)), "onerror")
     }))
 
-  it.live("of the demo: a killed leader is shown, and who leads in its place", () =>
+  it.live("in the demo: shows a killed leader and its successor", () =>
     Effect.gen(function*() {
       const { page: http } = yield* start
       yield* visit(http, async (page) => {

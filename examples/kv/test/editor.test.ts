@@ -2,11 +2,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as LineEnds from "../src/page/LineEnds.ts"
 import { browser, visit } from "./Browser.ts"
-import { ask, request } from "./Client.ts"
+import { requestJson, request } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
-describe("the ends of lines of a value", () => {
-  it("stay as they were, but for those of new lines", () => {
+describe("a value's line endings", () => {
+  it("are preserved, except on added lines", () => {
     const cases = [
       ["a\r\nb\nc", "a\nb\nc", "a\r\nb\nc"],
       ["a\rb\n\r\nc", "a\nb\n\nc", "a\rb\n\r\nc"],
@@ -23,13 +23,13 @@ describe("the ends of lines of a value", () => {
   })
 })
 
-describe.runIf(browser !== undefined)("the dialog in which a key is changed", () => {
-  it.live("changes and deletes keys with line breaks, and keeps the line breaks of values", () =>
+describe.runIf(browser !== undefined)("the key editor", () => {
+  it.live("edits and deletes keys with line breaks, and preserves line breaks in values", () =>
     Effect.gen(function*() {
       const { http } = yield* Cluster.startOne()
       const value = "1\r\n2\n3\r4"
       const [deleted, changed] = ["line 1\nline 2", "line 1\r\nline 2\t"]
-      for (const key of [deleted, changed]) yield* ask(http, "PUT", `/kv/${encodeURIComponent(key)}`, value)
+      for (const key of [deleted, changed]) yield* requestJson(http, "PUT", `/kv/${encodeURIComponent(key)}`, value)
 
       yield* visit(http, async (page) => {
         const closed = () => page.locator("dialog:not([open])").waitFor({ state: "attached" })
@@ -47,18 +47,18 @@ describe.runIf(browser !== undefined)("the dialog in which a key is changed", ()
     }))
 })
 
-describe.runIf(browser !== undefined)("a page that waits for a value", () => {
-  it.live("is not held up by what its browser has kept of the last answer", () =>
+describe.runIf(browser !== undefined)("a long poll from a browser", () => {
+  it.live("is not delayed by the browser's cached response", () =>
     Effect.gen(function*() {
       const { http } = yield* Cluster.startOne()
-      yield* ask(http, "PUT", "/kv/a", "1")
+      yield* requestJson(http, "PUT", "/kv/a", "1")
 
-      const answers = yield* visit(http, (page) =>
+      const responses = yield* visit(http, (page) =>
         page.evaluate(async () => {
           const read = async () => (await fetch("/kv/a?wait=50000")).text()
           return [await read(), await read()]
         }))
 
-      for (const answer of answers) assert.include(answer, `"value":"1"`)
+      for (const response of responses) assert.include(response, `"value":"1"`)
     }))
 })

@@ -1,17 +1,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { ask, request } from "./Client.ts"
+import { requestJson, request } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 const start = Cluster.startOne()
 
 const key = "/kv/a"
 
-describe("what HTTP says of requests with conditions", () => {
+describe("HTTP conditional requests", () => {
   const read = (http: string, headers: Readonly<Record<string, string>>, path = key) =>
     Effect.map(request(http, "GET", path, { headers }), ({ status }) => status)
 
-  it.live("a weak tag is as good as another for a read, and none for a write", () =>
+  it.live("a weak ETag matches for a read, but not for a write", () =>
     Effect.gen(function*() {
       const { http } = yield* start
       const { headers: { etag = "" } } = yield* request(http, "PUT", key, { body: "1" })
@@ -26,7 +26,7 @@ describe("what HTTP says of requests with conditions", () => {
       assert.strictEqual(yield* write({ "If-Match": `W/${etag}` }), 412)
     }))
 
-  it.live("where there is nothing to read, there is nothing to compare", () =>
+  it.live("preconditions are ignored on a read of a missing key", () =>
     Effect.gen(function*() {
       const { http } = yield* start
       for (const name of ["If-Match", "If-None-Match"]) {
@@ -35,7 +35,7 @@ describe("what HTTP says of requests with conditions", () => {
       }
     }))
 
-  it.live("an answer without the value does not say how long it is, and may be kept like the value", () =>
+  it.live("a 304 has no Content-Length, and the same caching headers as the value", () =>
     Effect.gen(function*() {
       const { http } = yield* start
       const { headers: { etag = "" } } = yield* request(http, "PUT", key, { body: "1" })
@@ -51,11 +51,11 @@ describe("what HTTP says of requests with conditions", () => {
     }))
 })
 
-describe("what HTTP says of caches", () => {
-  it.live("they ask each time, and keep nothing of a read that waits", () =>
+describe("HTTP caching", () => {
+  it.live("caches must revalidate every read, and must not store a long poll", () =>
     Effect.gen(function*() {
       const { http } = yield* start
-      yield* ask(http, "PUT", key, "1")
+      yield* requestJson(http, "PUT", key, "1")
       const caching = (path: string) =>
         Effect.map(request(http, "GET", path), ({ headers }) => headers["cache-control"])
 
@@ -66,11 +66,11 @@ describe("what HTTP says of caches", () => {
     }))
 })
 
-describe("what HTTP says of writes", () => {
-  it.live("a part of a value is not taken for the whole", () =>
+describe("HTTP writes", () => {
+  it.live("a partial value does not replace the whole value", () =>
     Effect.gen(function*() {
       const { http } = yield* start
-      yield* ask(http, "PUT", key, "long")
+      yield* requestJson(http, "PUT", key, "long")
       const headers = { "Content-Range": "bytes 0-0/4" }
 
       assert.strictEqual((yield* request(http, "PUT", key, { body: "s", headers })).status, 400)

@@ -6,24 +6,24 @@ import { join } from "node:path"
 import { freePorts } from "../../../test/freePorts.ts"
 import * as Flags from "../src/Flags.ts"
 import * as Serve from "../src/Serve.ts"
-import { ask, request, until } from "./Client.ts"
+import { requestJson, request, until } from "./Client.ts"
 import * as Program from "./Program.ts"
 
-/** Runs a node that writes a journal, and writes a key. */
+/** Runs a node with a journal, and writes a key. */
 const run = (directory: string, journal: string) =>
   Effect.gen(function*() {
     const [raft = 0, port = 0] = yield* freePorts(2)
     const http = `127.0.0.1:${port}`
-    const places = ["--data", join(directory, "n1"), "--http", http, "--cluster", `n1=127.0.0.1:${raft}`]
-    const command = Result.getOrThrow(Flags.parse(["serve", "--id", "n1", ...places, "--journal", journal]))
-    if (command._tag !== "Serve") return yield* Effect.die("this serves")
+    const addresses = ["--data", join(directory, "n1"), "--http", http, "--cluster", `n1=127.0.0.1:${raft}`]
+    const command = Result.getOrThrow(Flags.parse(["serve", "--id", "n1", ...addresses, "--journal", journal]))
+    if (command._tag !== "Serve") return yield* Effect.die("expected the serve command")
     const node = yield* Effect.forkChild(Serve.serve(command))
     yield* Effect.raceFirst(until(request(http, "GET", "/health"), ({ status }) => status === 200), Fiber.join(node))
-    yield* ask(http, "PUT", "/kv/secret-key", "secret-value")
+    yield* requestJson(http, "PUT", "/kv/secret-key", "secret-value")
     yield* Fiber.interrupt(node)
   })
 
-it.live("a node that is told to writes a journal, which can be replayed and has no keys and values", () =>
+it.live("--journal writes a replayable journal that contains no keys or values", () =>
   Effect.gen(function*() {
     const directory = yield* Program.temporaryDirectory
     const path = join(directory, "n1.journal")
@@ -38,7 +38,7 @@ it.live("a node that is told to writes a journal, which can be replayed and has 
     assert.notInclude(text, "secret")
   }))
 
-it.live("a node whose journal cannot be written does not start, and says so", () =>
+it.live("a node whose journal cannot be opened fails to start, with an error message", () =>
   Effect.gen(function*() {
     const directory = yield* Program.temporaryDirectory
     const { code, line } = yield* Effect.flip(Effect.catchTag(run(directory, directory), "ClientError", Effect.die))

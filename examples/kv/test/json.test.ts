@@ -5,8 +5,8 @@ import * as JsonShape from "../src/JsonShape.ts"
 
 const mebibyte = 1024 * 1024
 
-describe("the shape of a JSON text", () => {
-  it("counts what is nested, and what is beside each other, outside of strings", () => {
+describe("the JSON shape check", () => {
+  it("counts nesting depth and values, ignoring the contents of strings", () => {
     const fits = [
       `{"expect":null,"value":"${"[{,".repeat(mebibyte)}"}`,
       JSON.stringify({ expect: `${"\\\"[".repeat(100)}\\`, value: "{".repeat(100) }),
@@ -15,30 +15,30 @@ describe("the shape of a JSON text", () => {
       `"not closed, [[[[[[[[[[[[[[[[[[[[[[`,
       ""
     ]
-    for (const text of fits) assert.isUndefined(JsonShape.faultOf(text), text.slice(0, 50))
+    for (const text of fits) assert.isUndefined(JsonShape.violationOf(text), text.slice(0, 50))
 
-    assert.strictEqual(JsonShape.faultOf("[".repeat(17)), "more than 16 levels")
-    assert.strictEqual(JsonShape.faultOf(`[${`{"a":`.repeat(17)}`), "more than 16 levels")
-    assert.strictEqual(JsonShape.faultOf(`"\\\\"${"[".repeat(17)}`), "more than 16 levels")
-    assert.strictEqual(JsonShape.faultOf(`[${"1,".repeat(10_000)}1]`), "more than 10000 values")
-    assert.strictEqual(JsonShape.faultOf("[]".repeat(10_000)), "more than 10000 values")
+    assert.strictEqual(JsonShape.violationOf("[".repeat(17)), "more than 16 levels")
+    assert.strictEqual(JsonShape.violationOf(`[${`{"a":`.repeat(17)}`), "more than 16 levels")
+    assert.strictEqual(JsonShape.violationOf(`"\\\\"${"[".repeat(17)}`), "more than 16 levels")
+    assert.strictEqual(JsonShape.violationOf(`[${"1,".repeat(10_000)}1]`), "more than 10000 values")
+    assert.strictEqual(JsonShape.violationOf("[]".repeat(10_000)), "more than 10000 values")
   })
 })
 
-describe("a reader of JSON", () => {
+describe("the JSON reader", () => {
   const read = Json.reader(Schema.Struct({ value: Schema.String }), `{"value":string}`)
   const detailOf = (body: string) =>
     Effect.map(Effect.flip(read(body)), ({ answer: { body } }) => String(JSON.parse(String(body)).detail))
 
-  it.effect("refuses what would take long to parse, and says why", () =>
+  it.effect("rejects a body that would be slow to parse, with the reason", () =>
     Effect.gen(function*() {
-      const names = Array.from({ length: 20_000 }, (_, place) => `"k${place}":1`).join()
+      const names = Array.from({ length: 20_000 }, (_, i) => `"k${i}":1`).join()
 
       assert.include(yield* detailOf(`{"value":${"[".repeat(2 * mebibyte)}`), "the body has more than 16 levels")
       assert.include(yield* detailOf(`{"value":{${names}}}`), "the body has more than 10000 values")
     }))
 
-  it.effect("explains what is wrong with a long body in a few words, and soon", () =>
+  it.effect("rejects a long invalid body quickly, with a short message", () =>
     Effect.gen(function*() {
       for (const text of [" ", "\\n", "\\n ", "x"].map((each) => each.repeat(4 * mebibyte))) {
         assert.isBelow((yield* detailOf(`{"value":["${text}"]}`)).length, 400)

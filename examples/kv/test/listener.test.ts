@@ -2,16 +2,16 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { connect, type Socket } from "node:net"
 import * as Answer from "../src/Answer.ts"
-import { type Exchange, Intake } from "../src/Intake.ts"
+import { type Exchange, BodyReader } from "../src/Intake.ts"
 import * as Listener from "../src/Listener.ts"
 import { raw, request, until } from "./Client.ts"
 
 const mebibyte = 1024 * 1024
 
-/** A server that reads every body, in the memory that two large ones need. */
+/** A server that reads every body, with enough memory for two large bodies. */
 const start = Effect.gen(function*() {
   const listener = yield* Listener.listen({ host: "127.0.0.1", port: 0 }, { request: 1000, head: 1000, reader: 500 })
-  const intake = new Intake(2 * mebibyte)
+  const bodyReader = new BodyReader(2 * mebibyte)
   const ends: Array<string> = []
   yield* listener.serve(({ request, ...rest }: Exchange) => {
     if (request.url === "/large") {
@@ -22,7 +22,7 @@ const start = Effect.gen(function*() {
       const endless = Stream.forever(Stream.make("x".repeat(mebibyte)))
       return Effect.succeed(Answer.ok(Stream.onExit(endless, () => Effect.sync(() => void ends.push("stream")))))
     }
-    const read = Effect.map(intake.read({ request, ...rest }, mebibyte), (body) => Answer.json({ size: body.length }))
+    const read = Effect.map(bodyReader.read({ request, ...rest }, mebibyte), (body) => Answer.json({ size: body.length }))
     return Effect.catch(read, ({ answer }) => Effect.succeed(answer)).pipe(
       Effect.tap(({ status }) => Effect.sync(() => void ends.push(String(status))))
     )
@@ -30,7 +30,7 @@ const start = Effect.gen(function*() {
   return { at: listener.address, ends }
 })
 
-/** Connects, sends these bytes, and neither reads nor hangs up. Returns a promise of the end of the connection. */
+/** Connects and sends the bytes, then neither reads nor disconnects. Returns a promise that resolves on close. */
 const open = (at: string, bytes: string) =>
   Effect.acquireRelease(
     Effect.callback<{ readonly socket: Socket; readonly closed: Promise<void> }>((resume) => {
@@ -49,26 +49,26 @@ const open = (at: string, bytes: string) =>
 const head = (method: string, rest = "") => `${method} / HTTP/1.1\r\nHost: localhost\r\n${rest}\r\n`
 
 describe("an upload", () => {
-  const begun = `${head("PUT", `Content-Length: ${mebibyte}\r\n`)}${"x".repeat(mebibyte - 1000)}`
+  const partial = `${head("PUT", `Content-Length: ${mebibyte}\r\n`)}${"x".repeat(mebibyte - 1000)}`
 
-  const untilAnswered = (ends: ReadonlyArray<string>, count: number) =>
+  const untilResponses = (ends: ReadonlyArray<string>, count: number) =>
     until(Effect.sync(() => ends.length), (length) => length >= count)
 
   for (
     const [name, bytes] of [
-      ["whose length is known", begun],
+      ["of known length", partial],
       ["in chunks", `${head("PUT", "Transfer-Encoding: chunked\r\n")}80000\r\n${"x".repeat(400_000)}`],
-      ["behind another request", head("PUT", "Content-Length: 0\r\n") + begun]
+      ["pipelined after another request", head("PUT", "Content-Length: 0\r\n") + partial]
     ] as const
   ) {
-    it.live(`${name} costs nothing once its client has given it up`, () =>
+    it.live(`${name} frees its memory when the client aborts it`, () =>
       Effect.gen(function*() {
         const { at, ends } = yield* start
         for (const leave of ["end", "destroy", "resetAndDestroy"] as const) {
           const before = ends.length
           const { closed, socket } = yield* open(at, bytes)
           socket.resume()[leave]()
-          yield* untilAnswered(ends, before + 1)
+          yield* untilResponses(ends, before + 1)
           yield* Effect.promise(() => closed)
         }
         const whole = { body: "x".repeat(mebibyte) }
@@ -79,7 +79,7 @@ describe("an upload", () => {
       }))
   }
 
-  it.live("that stalls is told so, and loses its connection", () =>
+  it.live("that stalls gets a timeout response and is disconnected", () =>
     Effect.gen(function*() {
       const { at } = yield* start
       for (const bytes of [`${head("PUT", "Content-Length: 9\r\n")}x`, "PUT / HTTP/1.1\r\nHost: loc"]) {
@@ -89,7 +89,7 @@ describe("an upload", () => {
       }
     }))
 
-  it.live("that stalls after its answer gets no second one", () =>
+  it.live("that stalls after its response gets no second response", () =>
     Effect.gen(function*() {
       const { at } = yield* start
       const text = yield* raw(at, `${head("PUT", `Content-Length: ${2 * mebibyte}\r\n`)}x`)
@@ -98,8 +98,8 @@ describe("an upload", () => {
     }))
 })
 
-describe("an answer that its client does not read", () => {
-  it.live("is given up, whole or in pieces", () =>
+describe("a response that the client does not read", () => {
+  it.live("is aborted, whether it is buffered or streamed", () =>
     Effect.gen(function*() {
       const { at, ends } = yield* start
       for (const path of ["large", "stream"]) {

@@ -4,23 +4,23 @@ import { SortedMap } from "effect-raft"
 import * as Listing from "../src/Listing.ts"
 
 const snapshotOf = (keys: ReadonlyArray<string>) => ({
-  entries: SortedMap.fromIterable(keys.map((key, place) => [key, { value: `of ${key}`, index: place + 1 }] as const)),
+  entries: SortedMap.fromIterable(keys.map((key, i) => [key, { value: `of ${key}`, index: i + 1 }] as const)),
   index: keys.length
 })
 
 const all = { prefix: "", after: "", limit: undefined }
 
-const print = (keys: ReadonlyArray<string>, wanted: Partial<Listing.Wanted> = {}) =>
+const print = (keys: ReadonlyArray<string>, options: Partial<Listing.ListOptions> = {}) =>
   Effect.gen(function*() {
-    const page = Listing.page(snapshotOf(keys), { ...all, ...wanted })
+    const page = Listing.page(snapshotOf(keys), { ...all, ...options })
     const text = typeof page === "string" ? page : yield* Stream.mkString(page)
     return JSON.parse(text)
   })
 
-describe("a list of keys", () => {
-  it.effect("is in order, however many there are", () =>
+describe("a key list", () => {
+  it.effect("is sorted at any size", () =>
     Effect.gen(function*() {
-      const keys = Array.from({ length: 50_000 }, (_, place) => `k${(place * 7919) % 50_000}`)
+      const keys = Array.from({ length: 50_000 }, (_, i) => `k${(i * 7919) % 50_000}`)
 
       const { entries, index, next } = yield* print(keys)
 
@@ -29,7 +29,7 @@ describe("a list of keys", () => {
       assert.strictEqual(entries.k17, "of k17")
     }))
 
-  it.effect("comes in pages, each of which names where the next one begins", () =>
+  it.effect("is paginated, with a cursor for the next page", () =>
     Effect.gen(function*() {
       const keys = ["b/1", "a/3", "a/1", "a", "a/2", "z", "1", "__proto__"]
       const first = yield* print(keys, { prefix: "a/", limit: 2 })

@@ -1,42 +1,42 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Listed } from "../src/page/Listed.ts"
-import type { Sample, Tiding } from "../src/page/Sample.ts"
-import { ask, events, request } from "./Client.ts"
+import type { Sample, NodeEvent } from "../src/page/Sample.ts"
+import { requestJson, events, request } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
-/** What a node has sent under this name, all together. */
-const told = <A>(text: string, name: string): ReadonlyArray<A> =>
+/** The concatenated data of all events with this name. */
+const eventsIn = <A>(text: string, name: string): ReadonlyArray<A> =>
   [...text.matchAll(new RegExp(`^event: ${name}\\ndata: (.*)$`, "gm"))].flatMap(([, data = ""]) => JSON.parse(data))
 
 const list = (http: string, query = "") =>
   Effect.map(request(http, "GET", `/page/keys${query}`), ({ text }): Listed => JSON.parse(text))
 
-describe("what a node tells its live page", () => {
-  it.live("has the last minutes, also for a page that comes late, and counts the writes", () =>
+describe("a node's dashboard feed", () => {
+  it.live("includes recent history for a late subscriber, and counts the writes", () =>
     Effect.gen(function*() {
       const { http } = yield* Cluster.startOne()
-      for (const value of ["1", "2", "3"]) yield* ask(http, "PUT", "/kv/a", value)
-      yield* ask(http, "GET", "/kv/a")
+      for (const value of ["1", "2", "3"]) yield* requestJson(http, "PUT", "/kv/a", value)
+      yield* requestJson(http, "GET", "/kv/a")
       yield* Effect.sleep("1100 millis")
 
       const { text } = yield* events(http, (text) => /"writes":\{.*"counts":\[\[/.test(text), "/page/live")
 
       assert.isTrue(text.startsWith(`event: hello\ndata: {"id":"n1","now":`), text.slice(0, 99))
-      const samples = told<Sample>(text, "samples")
+      const samples = eventsIn<Sample>(text, "samples")
       const counted = samples.flatMap(({ writes }) => writes?.counts ?? []).reduce((sum, [, count]) => sum + count, 0)
       assert.deepStrictEqual([samples.at(-1)?.role, counted], ["leader", 3])
       assert.match(
-        told<Tiding>(text, "tidings").map(({ text }) => text).join("\n"),
-        /^n1 was elected: it leads term \d\.$/m
+        eventsIn<NodeEvent>(text, "tidings").map(({ text }) => text).join("\n"),
+        /^n1 was elected leader for term \d\.$/m
       )
     }))
 
-  it.live("lists a few keys at a time, with the beginning of long values", () =>
+  it.live("lists keys in pages, with long values truncated", () =>
     Effect.gen(function*() {
       const { http } = yield* Cluster.startOne()
-      const keys = Array.from({ length: 12 }, (_, place) => `k${String(place).padStart(2, "0")}`)
-      for (const key of keys) yield* ask(http, "PUT", `/kv/${key}`, "🐎".repeat(500))
+      const keys = Array.from({ length: 12 }, (_, i) => `k${String(i).padStart(2, "0")}`)
+      for (const key of keys) yield* requestJson(http, "PUT", `/kv/${key}`, "🐎".repeat(500))
 
       const first = yield* list(http)
       const second = yield* list(http, `?after=${first.entries.at(-1)?.key}`)
@@ -47,7 +47,7 @@ describe("what a node tells its live page", () => {
       assert.lengthOf((yield* list(http, "?prefix=k1")).entries, 2)
     }))
 
-  it.live("are files of its own, whose types are taken out, and nothing beside them", () =>
+  it.live("are served with types stripped, and no other files are served", () =>
     Effect.gen(function*() {
       const { http } = yield* Cluster.startOne()
       const page = yield* request(http, "GET", "/")

@@ -17,35 +17,35 @@ const leads: Sample = {
   writes: null
 }
 
-/** What n1 logs while it is in these states, one a second. */
+/** What n1 logs for these samples, taken one second apart. */
 const logged = Effect.fnUntraced(function*(states: ReadonlyArray<Partial<Sample>>) {
   const lines: Array<string> = []
-  const alerts = new Alerts("n1", Effect.succeed(["n2 does not answer"]))
-  const samples = states.map((state, place): Sample => ({ ...leads, ...state, at: 1000 * place }))
-  yield* Effect.forEach(samples, (sample, place) => alerts.notice(samples[place - 1], sample)).pipe(
+  const alerts = new Alerts("n1", Effect.succeed(["n2 does not respond"]))
+  const samples = states.map((state, i): Sample => ({ ...leads, ...state, at: 1000 * i }))
+  yield* Effect.forEach(samples, (sample, i) => alerts.check(samples[i - 1], sample)).pipe(
     Effect.provide(Logger.layer([Logger.make<unknown, void>(({ message }) => void lines.push(`${message}`))]))
   )
   return lines
 })
 
-describe("the log of a node", () => {
-  it.effect("names a member that is lost, and found again", () =>
+describe("a node's log", () => {
+  it.effect("reports a member that stops and then resumes responding", () =>
     Effect.gen(function*() {
       const lost = { others: [{ id: "n2", behind: 0, silence: 3000 }] }
       assert.deepStrictEqual(yield* logged([leads, lost, lost, leads, leads]), [
-        "n2 does not answer n1.",
-        "n2 answers again."
+        "n2 is not responding to n1.",
+        "n2 is responding again."
       ])
     }))
 
-  it.effect("says why nobody leads, if that lasts, and when somebody does again", () =>
+  it.effect("reports a prolonged lack of a leader with its reason, and the recovery", () =>
     Effect.gen(function*() {
       const alone: Partial<Sample> = { role: "follower", leader: null, others: [] }
       const long = Array.from({ length: 20 }, () => alone)
       assert.deepStrictEqual(yield* logged([leads, ...long.slice(0, 5), leads]), [])
       assert.deepStrictEqual(yield* logged([leads, ...long, leads]), [
-        "n1 knows no leader: n2 does not answer",
-        "n1 knows a leader again: n1"
+        "n1 has no leader: n2 does not respond",
+        "n1 has a leader again: n1"
       ])
       assert.deepStrictEqual(yield* logged(long.map((state) => ({ ...state, members: [] }))), [])
     }))

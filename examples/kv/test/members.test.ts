@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import { join } from "node:path"
 import { freePorts } from "../../../test/freePorts.ts"
-import { ask, request, until } from "./Client.ts"
+import { requestJson, request, until } from "./Client.ts"
 import * as Program from "./Program.ts"
 
 interface NodeAddress {
@@ -17,22 +17,22 @@ interface Status {
   readonly members: ReadonlyArray<{ readonly id: string; readonly address: string; readonly role: string }>
 }
 
-/** A name, two ports and a directory for each of four nodes. */
-const places = Effect.gen(function*() {
+/** An ID, two ports and a directory for each of four nodes. */
+const layout = Effect.gen(function*() {
   const directory = yield* Program.temporaryDirectory
   const ports = yield* freePorts(8)
-  const placeOf = (place: number): NodeAddress => ({
-    id: `n${place + 1}`,
-    raft: `127.0.0.1:${ports[place]}`,
-    http: `127.0.0.1:${ports[place + 4]}`
+  const nodeAt = (i: number): NodeAddress => ({
+    id: `n${i + 1}`,
+    raft: `127.0.0.1:${ports[i]}`,
+    http: `127.0.0.1:${ports[i + 4]}`
   })
-  return { directory, founders: [0, 1, 2].map(placeOf), joiner: placeOf(3) }
+  return { directory, initialMembers: [0, 1, 2].map(nodeAt), joiner: nodeAt(3) }
 })
 
 const statusOf = ({ http }: NodeAddress) =>
   Effect.map(request(http, "GET", "/status"), ({ text }): Status => JSON.parse(text))
 
-/** Waits until one of them leads and all of them know. */
+/** Waits until all nodes agree on a leader. */
 const leaderOf = (nodes: ReadonlyArray<NodeAddress>) =>
   Effect.map(
     until(
@@ -40,19 +40,19 @@ const leaderOf = (nodes: ReadonlyArray<NodeAddress>) =>
       ([first, ...others]) =>
         nodes.some(({ id }) => id === first?.leader) && others.every(({ leader }) => leader === first?.leader)
     ),
-    ([first]) => nodes.find(({ id }) => id === first?.leader) ?? assert.fail("nobody leads")
+    ([first]) => nodes.find(({ id }) => id === first?.leader) ?? assert.fail("there is no leader")
   )
 
 const membersOf = (node: NodeAddress) =>
   Effect.map(statusOf(node), ({ members }) => members.map(({ id }) => id).join(" "))
 
-/** Writes to whoever leads, each key once, without pause; notes what was acknowledged. */
+/** Continuously writes distinct keys to the current leader, and records the acknowledged ones. */
 const write = Effect.fnUntraced(function*(nodes: ReadonlyArray<NodeAddress>, acknowledged: Array<string>) {
   let at = 0
   for (let turn = 0;; turn++) {
     const http = nodes[at % nodes.length]?.http ?? ""
-    const answer = yield* Effect.option(request(http, "PUT", `/kv/key-${turn}`, { body: `${turn}` }))
-    if (answer._tag === "Some" && answer.value.status === 200) acknowledged.push(`key-${turn}`)
+    const response = yield* Effect.option(request(http, "PUT", `/kv/key-${turn}`, { body: `${turn}` }))
+    if (response._tag === "Some" && response.value.status === 200) acknowledged.push(`key-${turn}`)
     else at++
     yield* Effect.sleep(2)
   }
@@ -60,54 +60,54 @@ const write = Effect.fnUntraced(function*(nodes: ReadonlyArray<NodeAddress>, ack
 
 describe("processes", () => {
   it.live(
-    "take in a fourth node, go on without their leader, and hand over, and nothing is lost",
+    "add a fourth node, remove their leader and transfer leadership without losing a write",
     () =>
       Effect.gen(function*() {
-        const { directory, founders, joiner } = yield* places
-        const cluster = founders.map(({ id, raft }) => `${id}=${raft}`).join()
+        const { directory, initialMembers, joiner } = yield* layout
+        const cluster = initialMembers.map(({ id, raft }) => `${id}=${raft}`).join()
         const run = ({ http, id }: NodeAddress, ...flags: ReadonlyArray<string>) =>
           Program.run("serve", "--id", id, "--data", join(directory, id), "--http", http, ...flags)
-        const programs = yield* Effect.forEach(founders, (node) => run(node, "--cluster", cluster))
-        const first = yield* leaderOf(founders)
+        const programs = yield* Effect.forEach(initialMembers, (node) => run(node, "--cluster", cluster))
+        const first = yield* leaderOf(initialMembers)
         const acknowledged: Array<string> = []
-        const writer = yield* Effect.forkChild(write([...founders, joiner], acknowledged))
+        const writer = yield* Effect.forkChild(write([...initialMembers, joiner], acknowledged))
         const more = Effect.suspend(() => {
           const goal = acknowledged.length + 20
           return until(Effect.sync(() => acknowledged.length), (count) => count >= goal)
         })
         yield* more
 
-        // One joins.
+        // Add a node.
         const joining = ["--join", "--cluster", `${joiner.id}=${joiner.raft}`]
         const fourth = yield* run(joiner, ...joining)
         yield* until(Effect.sync(fourth.stdout), (text) => text.includes("serves"))
         const body = JSON.stringify({ id: joiner.id, address: joiner.raft, role: "voter" })
-        assert.strictEqual((yield* ask(first.http, "POST", "/admin/members", body))[0], 200)
+        assert.strictEqual((yield* requestJson(first.http, "POST", "/admin/members", body))[0], 200)
         yield* until(membersOf(joiner), (members) => members === "n1 n2 n3 n4")
 
-        // The leader goes.
-        assert.strictEqual((yield* ask(first.http, "DELETE", `/admin/members/${first.id}`))[0], 200)
-        const rest = [...founders.filter((node) => node !== first), joiner]
+        // Remove the leader.
+        assert.strictEqual((yield* requestJson(first.http, "DELETE", `/admin/members/${first.id}`))[0], 200)
+        const rest = [...initialMembers.filter((node) => node !== first), joiner]
         const second = yield* leaderOf(rest)
         assert.strictEqual((yield* statusOf(first)).role, "follower")
-        const removed = programs[founders.indexOf(first)] ?? fourth
+        const removed = programs[initialMembers.indexOf(first)] ?? fourth
         removed.process.kill("SIGTERM")
         assert.strictEqual(yield* removed.ended, 0)
         yield* more
 
-        // Another leads.
+        // Transfer leadership.
         const third = rest.find((node) => node !== second) ?? joiner
-        const transfer = yield* ask(second.http, "POST", "/admin/transfer", JSON.stringify({ to: third.id }))
+        const transfer = yield* requestJson(second.http, "POST", "/admin/transfer", JSON.stringify({ to: third.id }))
         assert.deepStrictEqual(transfer, [200, { leader: third.id }])
         yield* more
         yield* Fiber.interrupt(writer)
 
-        // All of them start again, as they were started.
+        // Restart all nodes with their original flags.
         for (const program of [fourth, ...programs]) program.process.kill("SIGKILL")
         yield* Effect.forEach([fourth, ...programs], ({ ended }) => ended)
         for (const node of rest) yield* node === joiner ? run(node, ...joining) : run(node, "--cluster", cluster)
         const last = yield* leaderOf(rest)
-        const [, listed] = yield* until(ask(last.http, "GET", "/kv?prefix=key-"), ([status]) => status === 200)
+        const [, listed] = yield* until(requestJson(last.http, "GET", "/kv?prefix=key-"), ([status]) => status === 200)
         const { entries }: { readonly entries: Readonly<Record<string, string>> } = Object(listed)
         assert.deepStrictEqual(acknowledged.filter((key) => entries[key] !== key.slice(4)), [])
         assert.strictEqual(yield* membersOf(last), rest.map(({ id }) => id).sort().join(" "))

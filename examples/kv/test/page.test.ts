@@ -6,7 +6,7 @@ import * as Latency from "../src/page/Latency.ts"
 import { type Sample, windowMillis, type Writes } from "../src/page/Sample.ts"
 import * as Store from "../src/page/Store.ts"
 import * as Traffic from "../src/page/Traffic.ts"
-import * as Tidings from "../src/Tidings.ts"
+import * as NodeEvents from "../src/Tidings.ts"
 
 const voters = ["n1", "n2", "n3"].map((id) => ({ id, role: "voter" as const }))
 
@@ -30,44 +30,44 @@ const leads: Sample = {
 
 const now = 1_000_000
 
-/** A sample every second, the last one at `end`. */
-const lately = (sample: Sample, count: number, end = now): ReadonlyArray<Sample> =>
-  Array.from({ length: count }, (_, place) => ({ ...sample, at: end - 1000 * (count - 1 - place) }))
+/** One sample per second, the last at `end`. */
+const recentSamples = (sample: Sample, count: number, end = now): ReadonlyArray<Sample> =>
+  Array.from({ length: count }, (_, i) => ({ ...sample, at: end - 1000 * (count - 1 - i) }))
 
-/** Three nodes of which n1 leads. */
+/** Three nodes with n1 as the leader. */
 const three = (): Cluster.Nodes => {
-  const met = voters.reduce(
-    (nodes, { id }) => Cluster.meet(nodes, { id, http: `${id}:80` }),
+  const discovered = voters.reduce(
+    (nodes, { id }) => Cluster.setAddress(nodes, { id, http: `${id}:80` }),
     new Map() as Cluster.Nodes
   )
-  const first = Cluster.learn(met, "n1", lately(leads, 10), now)
-  return ["n2", "n3"].reduce((nodes, id) => Cluster.learn(nodes, id, lately(follows, 10), now), first)
+  const first = Cluster.addSamples(discovered, "n1", recentSamples(leads, 10), now)
+  return ["n2", "n3"].reduce((nodes, id) => Cluster.addSamples(nodes, id, recentSamples(follows, 10), now), first)
 }
 
-const standings = (nodes: Cluster.Nodes, at: number) =>
-  Cluster.shown(nodes, at).map((node) => Cluster.standingOf(nodes, node, at))
+const statuses = (nodes: Cluster.Nodes, at: number) =>
+  Cluster.shown(nodes, at).map((node) => Cluster.statusOf(nodes, node, at))
 
-describe("what the page knows of the nodes", () => {
-  it("says who leads and who is reachable", () => {
-    assert.strictEqual(Cluster.summary(new Map(), now), "Looking for the nodes …")
-    assert.strictEqual(Cluster.summary(three(), now), "n1 leads term 1. 3 of 3 nodes reachable.")
-    assert.deepStrictEqual(standings(three(), now), ["leader", "follower", "follower"])
+describe("the dashboard's cluster model", () => {
+  it("summarizes the leader and the reachable nodes", () => {
+    assert.strictEqual(Cluster.summary(new Map(), now), "Connecting to the nodes …")
+    assert.strictEqual(Cluster.summary(three(), now), "n1 is the leader in term 1. 3 of 3 nodes reachable.")
+    assert.deepStrictEqual(statuses(three(), now), ["leader", "follower", "follower"])
 
-    const without = Cluster.lose(three(), "n1")
+    const without = Cluster.disconnect(three(), "n1")
 
-    assert.strictEqual(Cluster.summary(without, now), "No node leads. 2 of 3 nodes reachable.")
-    assert.deepStrictEqual(standings(without, now), ["gone", "follower", "follower"])
+    assert.strictEqual(Cluster.summary(without, now), "No leader. 2 of 3 nodes reachable.")
+    assert.deepStrictEqual(statuses(without, now), ["gone", "follower", "follower"])
   })
 
-  it("counts a node as gone that is connected and silent, as a paused one is", () => {
+  it("treats a connected but silent node, such as a paused one, as unreachable", () => {
     const later = now + 4000
-    const nodes = Cluster.learn(three(), "n1", [{ ...leads, at: later }], later)
+    const nodes = Cluster.addSamples(three(), "n1", [{ ...leads, at: later }], later)
 
-    assert.deepStrictEqual(standings(nodes, later), ["leader", "gone", "gone"])
+    assert.deepStrictEqual(statuses(nodes, later), ["leader", "gone", "gone"])
   })
 
-  it("believes the leader of the newest term, and not one that was cut off", () => {
-    const nodes = Cluster.learn(three(), "n2", [{
+  it("prefers the leader with the highest term to a partitioned one", () => {
+    const nodes = Cluster.addSamples(three(), "n2", [{
       ...leads,
       at: now,
       term: 2,
@@ -79,22 +79,22 @@ describe("what the page knows of the nodes", () => {
     assert.strictEqual(Cluster.lagOf(nodes, "n2", now), 0)
   })
 
-  it("believes the leader about a node that this browser does not reach", () => {
-    const heard = Cluster.learn(new Map(), "n1", [{ ...leads, at: now }], now)
-    assert.deepStrictEqual(standings(heard, now), ["leader", "heard", "heard"])
-    assert.strictEqual(Cluster.summary(heard, now), "n1 leads term 1. 3 of 3 nodes reachable.")
+  it("uses the leader's view of a node that the browser cannot reach", () => {
+    const responsive = Cluster.addSamples(new Map(), "n1", [{ ...leads, at: now }], now)
+    assert.deepStrictEqual(statuses(responsive, now), ["leader", "seen", "seen"])
+    assert.strictEqual(Cluster.summary(responsive, now), "n1 is the leader in term 1. 3 of 3 nodes reachable.")
 
     const others = [{ id: "n2", behind: 0, silence: 3000 }, { id: "n3", behind: 0, silence: 10 }]
-    const lost = Cluster.learn(heard, "n1", [{ ...leads, at: now + 1, others }], now)
-    assert.deepStrictEqual(standings(lost, now), ["leader", "gone", "heard"])
+    const lost = Cluster.addSamples(responsive, "n1", [{ ...leads, at: now + 1, others }], now)
+    assert.deepStrictEqual(statuses(lost, now), ["leader", "gone", "seen"])
   })
 
-  it("shows a member that nobody has met, and no longer one that was removed and is gone", () => {
+  it("shows a member without an address, and hides a removed node that is unreachable", () => {
     const joined = [...voters, { id: "n4", role: "learner" as const }]
-    const nodes = Cluster.learn(three(), "n1", [{ ...leads, at: now + 1, members: joined }], now)
-    assert.deepStrictEqual(standings(nodes, now), ["leader", "follower", "follower", "gone"])
+    const nodes = Cluster.addSamples(three(), "n1", [{ ...leads, at: now + 1, members: joined }], now)
+    assert.deepStrictEqual(statuses(nodes, now), ["leader", "follower", "follower", "gone"])
 
-    const smaller = Cluster.learn(Cluster.lose(three(), "n3"), "n1", [{
+    const smaller = Cluster.addSamples(Cluster.disconnect(three(), "n3"), "n1", [{
       ...leads,
       at: now + 1,
       members: voters.slice(0, 2)
@@ -102,57 +102,57 @@ describe("what the page knows of the nodes", () => {
     assert.deepStrictEqual(Cluster.shown(smaller, now).map(({ id }) => id), ["n1", "n2"])
   })
 
-  it("tells the roles and terms of the last minutes, with the time in which a node told nothing", () => {
-    const early = lately(leads, 5, now - 20_000)
-    const late = lately({ ...follows, term: 2, leader: "n2" }, 5)
-    const node = Cluster.learn(Cluster.learn(new Map(), "n1", early, now), "n1", late, now).get("n1")
+  it("builds a timeline of roles and terms, with gaps where samples are missing", () => {
+    const early = recentSamples(leads, 5, now - 20_000)
+    const late = recentSamples({ ...follows, term: 2, leader: "n2" }, 5)
+    const node = Cluster.addSamples(Cluster.addSamples(new Map(), "n1", early, now), "n1", late, now).get("n1")
     if (node === undefined) return assert.fail("there is no n1")
 
-    const stretches = Cluster.stretchesOf(node, now)
+    const intervals = Cluster.intervalsOf(node, now)
 
-    assert.deepStrictEqual(stretches.map(({ standing, term }) => [standing, term]), [
+    assert.deepStrictEqual(intervals.map(({ status, term }) => [status, term]), [
       ["leader", 1],
       ["gone", 1],
       ["follower", 2]
     ])
-    assert.deepStrictEqual(stretches.map(({ from, to }) => [from - now, to - now]), [
+    assert.deepStrictEqual(intervals.map(({ from, to }) => [from - now, to - now]), [
       [-24_000, -19_000],
       [-19_000, -4000],
       [-4000, 0]
     ])
   })
 
-  it("keeps what a node told before it was restarted, and nothing twice", () => {
-    const again = Cluster.learn(three(), "n1", lately(leads, 10), now)
+  it("keeps the samples from before a restart, without duplicates", () => {
+    const again = Cluster.addSamples(three(), "n1", recentSamples(leads, 10), now)
     assert.lengthOf(again.get("n1")?.samples ?? [], 10)
 
-    const restarted = Cluster.learn(three(), "n1", [{ ...follows, at: now + 5000 }], now + 5000)
+    const restarted = Cluster.addSamples(three(), "n1", [{ ...follows, at: now + 5000 }], now + 5000)
     assert.lengthOf(restarted.get("n1")?.samples ?? [], 11)
   })
 
-  it("forgets what is older than the page shows", () => {
+  it("drops samples older than the time window", () => {
     const later = now + windowMillis + 10_000
-    const nodes = Cluster.learn(three(), "n1", [{ ...leads, at: later }], later)
+    const nodes = Cluster.addSamples(three(), "n1", [{ ...leads, at: later }], later)
     assert.lengthOf(nodes.get("n1")?.samples ?? [], 1)
   })
 })
 
-describe("writes per second and their latency", () => {
+describe("write throughput and latency", () => {
   const writes = (at: number, millis: ReadonlyArray<number>): Writes => ({
     since: at - 1000,
-    counts: millis.map((each) => [Latency.placeOf(each), 1]),
+    counts: millis.map((each) => [Latency.bucketOf(each), 1]),
     slowest: Math.max(0, ...millis)
   })
 
-  it("adds up what the nodes acknowledge, whose seconds begin at different times", () => {
-    const told = (id: string, shift: number) => (nodes: Cluster.Nodes) =>
-      Cluster.learn(
+  it("sums the writes of nodes whose intervals are not aligned", () => {
+    const observed = (id: string, shift: number) => (nodes: Cluster.Nodes) =>
+      Cluster.addSamples(
         nodes,
         id,
-        lately(leads, 10, now + shift).map((sample) => ({ ...sample, writes: writes(sample.at, [2, 2, 8]) })),
+        recentSamples(leads, 10, now + shift).map((sample) => ({ ...sample, writes: writes(sample.at, [2, 2, 8]) })),
         now
       )
-    const seconds = Traffic.seconds(told("n2", 300)(told("n1", 0)(new Map())), now)
+    const seconds = Traffic.seconds(observed("n2", 300)(observed("n1", 0)(new Map())), now)
 
     const steady = seconds.slice(2, -1)
     assert.isAtLeast(steady.length, 6)
@@ -163,8 +163,8 @@ describe("writes per second and their latency", () => {
     }
   })
 
-  it("has no time for seconds without writes, and no seconds of which nobody told", () => {
-    const nodes = Cluster.learn(new Map(), "n1", [{ ...leads, at: now, writes: writes(now, []) }], now)
+  it("has no latency for seconds without writes, and omits seconds without samples", () => {
+    const nodes = Cluster.addSamples(new Map(), "n1", [{ ...leads, at: now, writes: writes(now, []) }], now)
 
     assert.deepStrictEqual(Traffic.seconds(nodes, now), [{
       at: now - 1000,
@@ -174,27 +174,27 @@ describe("writes per second and their latency", () => {
     }])
   })
 
-  it("does not take it for no writes when the leader has forgotten its own", () => {
-    const silent = lately({ ...follows, leader: "n2" }, 10).map((sample) => ({
+  it("does not report zero writes when the leader has lost its samples", () => {
+    const silent = recentSamples({ ...follows, leader: "n2" }, 10).map((sample) => ({
       ...sample,
       writes: writes(sample.at, [])
     }))
-    const nodes = Cluster.learn(new Map(), "n1", silent, now)
+    const nodes = Cluster.addSamples(new Map(), "n1", silent, now)
     assert.deepStrictEqual(Traffic.seconds(nodes, now), [])
   })
 
-  it("keeps each time within 9 % of what it was", () => {
+  it("records each latency within 9%", () => {
     for (const millis of [0.06, 1, 3.3, 47, 1500, 40_000]) {
-      const bound = Latency.boundOf(Latency.placeOf(millis))
+      const bound = Latency.boundOf(Latency.bucketOf(millis))
       assert.isTrue(bound >= millis * 0.999 && bound < millis * 1.1, `${millis} became ${bound}`)
     }
-    assert.strictEqual(Latency.placeOf(0), 0)
-    assert.strictEqual(Latency.placeOf(1e9), Latency.placeOf(1e10))
+    assert.strictEqual(Latency.bucketOf(0), 0)
+    assert.strictEqual(Latency.bucketOf(1e9), Latency.bucketOf(1e10))
   })
 })
 
-describe("figures and outlines", () => {
-  it("have units that people read", () => {
+describe("numbers and charts", () => {
+  it("use readable units", () => {
     assert.deepStrictEqual([0.347, 2.14, 48, 994, 1300, 12_400].map(Figures.duration), [
       "0.35 ms",
       "2.1 ms",
@@ -207,7 +207,7 @@ describe("figures and outlines", () => {
     assert.deepStrictEqual([0, 1, 3, 60, 200].map(Chart.roundUp), [1, 1, 5, 100, 200])
   })
 
-  it("leave a gap where nothing is known", () => {
+  it("leave a gap where there is no data", () => {
     const points = [[now - 10_000, 1], [now - 9000, 1], [now - 1000, 0], [now, 0]] as const
     const outline = Chart.line(points, (value) => value, now)
 
@@ -216,52 +216,52 @@ describe("figures and outlines", () => {
   })
 })
 
-describe("events in words", () => {
-  const told = (before: Sample | undefined, after: Sample) =>
-    Tidings.between("n1", before, after).map(({ text }) => text)
+describe("the event list", () => {
+  const observed = (before: Sample | undefined, after: Sample) =>
+    NodeEvents.between("n1", before, after).map(({ text }) => text)
   const others = (silence: number) => [{ id: "n2", behind: 0, silence }]
 
-  it("tells of elections", () => {
-    const stands = { ...follows, role: "candidate", term: 2 } as const
-    assert.deepStrictEqual(told(undefined, follows), ["n1 has started."])
-    assert.deepStrictEqual(told(follows, stands), ["n1 stands for election in term 2."])
-    assert.deepStrictEqual(told(stands, { ...leads, term: 2 }), ["n1 was elected: it leads term 2."])
-    assert.deepStrictEqual(told(leads, { ...follows, term: 2 }), ["n1 no longer leads."])
-    assert.deepStrictEqual(told(leads, leads), [])
+  it("reports elections", () => {
+    const campaigning = { ...follows, role: "candidate", term: 2 } as const
+    assert.deepStrictEqual(observed(undefined, follows), ["n1 started."])
+    assert.deepStrictEqual(observed(follows, campaigning), ["n1 started an election for term 2."])
+    assert.deepStrictEqual(observed(campaigning, { ...leads, term: 2 }), ["n1 was elected leader for term 2."])
+    assert.deepStrictEqual(observed(leads, { ...follows, term: 2 }), ["n1 stepped down."])
+    assert.deepStrictEqual(observed(leads, leads), [])
   })
 
-  it("tells of a lost node and of its return, once and by the leader alone", () => {
-    const [heard, lost] = [{ ...leads, others: others(100) }, { ...leads, others: others(2100) }]
-    assert.deepStrictEqual(told(heard, lost), ["n2 does not answer n1."])
-    assert.deepStrictEqual(told(lost, { ...leads, others: others(3100) }), [])
-    assert.deepStrictEqual(told(lost, heard), ["n2 answers again."])
-    assert.deepStrictEqual(told(heard, { ...lost, at: 9000 }), [], "n1 itself was paused")
+  it("reports the loss and return of a node once, and only on the leader", () => {
+    const [responsive, lost] = [{ ...leads, others: others(100) }, { ...leads, others: others(2100) }]
+    assert.deepStrictEqual(observed(responsive, lost), ["n2 is not responding to n1."])
+    assert.deepStrictEqual(observed(lost, { ...leads, others: others(3100) }), [])
+    assert.deepStrictEqual(observed(lost, responsive), ["n2 is responding again."])
+    assert.deepStrictEqual(observed(responsive, { ...lost, at: 9000 }), [], "n1 itself was paused")
   })
 
-  it("tells of snapshots and of members", () => {
+  it("reports snapshots and membership changes", () => {
     const joined = { ...leads, members: [...voters, { id: "n4", role: "learner" as const }] }
     const promoted = { ...leads, members: [...voters, { id: "n4", role: "voter" as const }] }
-    assert.deepStrictEqual(told(follows, { ...follows, snapshot: 12_000 }), [
+    assert.deepStrictEqual(observed(follows, { ...follows, snapshot: 12_000 }), [
       "n1 has a new snapshot, up to entry 12,000."
     ])
-    assert.deepStrictEqual(told(leads, joined), ["n4 joins as a learner."])
-    assert.deepStrictEqual(told(joined, promoted), ["n4 votes from now on."])
-    assert.deepStrictEqual(told(promoted, leads), ["n4 is no longer a member."])
+    assert.deepStrictEqual(observed(leads, joined), ["n4 joined as a learner."])
+    assert.deepStrictEqual(observed(joined, promoted), ["n4 was promoted to voter."])
+    assert.deepStrictEqual(observed(promoted, leads), ["n4 is no longer a member."])
   })
 })
 
-describe("answers about keys, in words", () => {
-  it("says what has happened, and what to do", () => {
+describe("the key client", () => {
+  it("describes the outcome and the next step for each error", () => {
     const leader = { id: "n2", http: "kv2:80" }
-    assert.include(Store.problemOf(421, { _tag: "NotLeader", leader }, false), "Open its page: http://kv2:80/")
-    assert.include(Store.problemOf(421, { _tag: "NotLeader", leader: null }, false), "no node leads now")
+    assert.include(Store.problemOf(421, { _tag: "NotLeader", leader }, false), "Open its dashboard: http://kv2:80/")
+    assert.include(Store.problemOf(421, { _tag: "NotLeader", leader: null }, false), "there is no leader")
     assert.include(Store.problemOf(504, { _tag: "Unknown" }, false), "may have happened")
-    assert.include(Store.problemOf(412, { _tag: "PreconditionFailed" }, false), "somebody else")
-    assert.include(Store.problemOf(412, { _tag: "PreconditionFailed" }, true), "exists already")
+    assert.include(Store.problemOf(412, { _tag: "PreconditionFailed" }, false), "another client")
+    assert.include(Store.problemOf(412, { _tag: "PreconditionFailed" }, true), "already exists")
     assert.include(Store.problemOf(413, { _tag: "TooLarge", detail: "a value has more than 9 bytes" }, true), "9 bytes")
   })
 
-  it("asks for any key that a browser can ask for", () => {
+  it("builds a path for every key that a browser can request", () => {
     assert.strictEqual(Store.pathOf("a/b cas?"), "/kv/a%2Fb%20cas%3F")
     assert.isUndefined(Store.pathOf(".."))
   })

@@ -8,21 +8,21 @@ import { withoutBusyWarnings } from "../../../test/printed.ts"
 import * as Capacity from "../src/Capacity.ts"
 import * as Flags from "../src/Flags.ts"
 import * as Serve from "../src/Serve.ts"
-import { ask, request, until } from "./Client.ts"
+import { requestJson, request, until } from "./Client.ts"
 import * as Program from "./Program.ts"
 
 const three = "n1=127.0.0.1:7101,n2=127.0.0.1:7102,n3=127.0.0.1:7103"
 
 const flags = { "--id": "n1", "--data": "DIR", "--http": "127.0.0.1:8101", "--cluster": three }
 
-/** `serve` with these flags instead; undefined leaves one out. */
+/** The arguments of `serve` with these flags overridden; undefined omits a flag. */
 const serve = (changes: Readonly<Record<string, string | undefined>>): ReadonlyArray<string> => [
   "serve",
   ...Object.entries({ ...flags, ...changes }).flatMap(([flag, value]) => value === undefined ? [] : [flag, value])
 ]
 
-/** Waits until the program has ended, which it should have done with one line on stderr. */
-const refusal = (...args: ReadonlyArray<string>) =>
+/** Runs the application, expecting it to exit with one line on stderr. */
+const usageErrorOf = (...args: ReadonlyArray<string>) =>
   Effect.scoped(Effect.gen(function*() {
     const program = yield* Program.run(...args)
     const code = yield* program.ended
@@ -32,14 +32,14 @@ const refusal = (...args: ReadonlyArray<string>) =>
   }))
 
 describe("the command line", () => {
-  it("is taken apart as it is documented", () => {
+  it("is parsed as documented", () => {
     const members = [1, 2, 3].map((n) => ({ id: `n${n}`, address: `127.0.0.1:710${n}` }))
     const http = { host: "127.0.0.1", port: 8101 }
     const expected = {
       _tag: "Serve",
       id: "n1",
       cluster: "kv",
-      founders: members,
+      initialMembers: members,
       address: "127.0.0.1:7101",
       listen: undefined,
       http,
@@ -76,7 +76,7 @@ describe("the command line", () => {
     })
     assert.deepStrictEqual(
       Object(Flags.parse([...serve({ "--cluster": "n1=127.0.0.1:7101" }), "--join"])).success,
-      { ...expected, founders: undefined }
+      { ...expected, initialMembers: undefined }
     )
     assert.deepStrictEqual(
       Object(Flags.parse(serve({ "--http": "0.0.0.0:8101", "--cluster": three.replaceAll(",", " , ") }))).success,
@@ -93,12 +93,12 @@ describe("the command line", () => {
   })
 
   const wrong: ReadonlyArray<readonly [ReadonlyArray<string>, string]> = [
-    [[], "say serve or start"],
-    [["stop"], "no command stop"],
-    [[...serve({}), "--verbose", "1"], "--verbose is no flag"],
+    [[], "missing command: use serve or start"],
+    [["stop"], "unknown command stop"],
+    [[...serve({}), "--verbose", "1"], "unknown flag --verbose"],
     [[...serve({}), "--id", "n1"], "--id is given twice"],
     [[...serve({ "--id": undefined }), "--id"], "--id needs a value"],
-    [["serve", "n1"], "n1 is no flag"],
+    [["serve", "n1"], "unknown flag n1"],
     [serve({ "--id": undefined }), "--id is missing"],
     [serve({ "--data": undefined }), "--data is missing"],
     [serve({ "--http": undefined }), "--http is missing"],
@@ -107,37 +107,37 @@ describe("the command line", () => {
     [serve({ "--http": "8101" }), "--http 8101 is not host:port"],
     [serve({ "--http": "127.0.0.1:99999" }), "--http 127.0.0.1:99999 is not host:port"],
     [serve({ "--listen": "7101" }), "--listen 7101 is not host:port"],
-    [serve({ "--http": "0.0.0.0:1", "--cluster": "n1=unix:/run/n1" }), "say --announce host:port"],
-    [serve({ "--tls-cert": "n1.pem" }), "--tls-cert, --tls-key and --tls-ca go together"],
+    [serve({ "--http": "0.0.0.0:1", "--cluster": "n1=unix:/run/n1" }), "set --announce host:port"],
+    [serve({ "--tls-cert": "n1.pem" }), "--tls-cert, --tls-key and --tls-ca must be given together"],
     [serve({ "--cluster": "n1=0.0.0.0:7101" }), "other nodes cannot dial 0.0.0.0:7101"],
-    [serve({ "--storage": "paper" }), "--storage is file, sqlite or memory, not paper"],
-    [serve({ "--cluster": "n1" }), `"n1" is none`],
-    [serve({ "--cluster": `,${three}` }), `"" is none`],
-    [serve({ "--cluster": "n1=nowhere" }), "is no address: write host:port"],
+    [serve({ "--storage": "paper" }), "--storage must be file, sqlite or memory, not paper"],
+    [serve({ "--cluster": "n1" }), `but got "n1"`],
+    [serve({ "--cluster": `,${three}` }), `but got ""`],
+    [serve({ "--cluster": "n1=nowhere" }), "is not a valid address: use host:port"],
     [serve({ "--cluster": "n1=127.0.0.1:0" }), "127.0.0.1:0 has no port"],
-    [serve({ "--cluster": `${three},n1=127.0.0.1:7104` }), "--cluster: two members are called n1"],
-    [serve({ "--cluster": `${three},n4=127.0.0.1:7101` }), "--cluster: two members are at 127.0.0.1:7101"],
+    [serve({ "--cluster": `${three},n1=127.0.0.1:7104` }), "--cluster: two members have the id n1"],
+    [serve({ "--cluster": `${three},n4=127.0.0.1:7101` }), "--cluster: two members have the address 127.0.0.1:7101"],
     [serve({ "--name": "ü".repeat(128) }), "--name is longer than 255 bytes"],
     [serve({ "--id": "ü".repeat(128), "--cluster": `${"ü".repeat(128)}=h:7101` }), "longer than 255 bytes"],
-    [[...serve({}), "--join"], "with --join, --cluster names this node alone"],
+    [[...serve({}), "--join"], "with --join, --cluster must list only this node"],
     [[...serve({ "--cluster": "n4=127.0.0.1:7104" }), "--join"], "--id n1 is not in --cluster"],
     [[...serve({}), "--join=yes"], "--join takes no value"],
-    [serve({ "--journal": "~/n1.journal" }), "in --journal ~/n1.journal: write the whole path"],
-    [["start", "--http-port", "0x10"], "--http-port is a port up to 65533, not 0x10"],
+    [serve({ "--journal": "~/n1.journal" }), "in --journal ~/n1.journal: use the full path"],
+    [["start", "--http-port", "0x10"], "--http-port must be a port up to 65533, not 0x10"],
     [["start", "--http-port", "7103"], "need three ports each"]
   ]
-  it.each(wrong)("%j is refused: %s", (args, sentence) => {
-    assert.include(Object(Flags.parse(args)).failure, sentence)
+  it.each(wrong)("%j is rejected: %s", (args, message) => {
+    assert.include(Object(Flags.parse(args)).failure, message)
   })
 
-  it.live("a mistake in it ends the program with 2 and a line on stderr", () =>
+  it.live("exits with 2 and one line on stderr after a usage error", () =>
     Effect.gen(function*() {
-      assert.strictEqual(yield* refusal(...serve({ "--id": "n4" })), "--id n4 is not in --cluster\n")
-      assert.strictEqual(yield* refusal("serve", "--frobnicate"), "--frobnicate is no flag of this command\n")
+      assert.strictEqual(yield* usageErrorOf(...serve({ "--id": "n4" })), "--id n4 is not in --cluster\n")
+      assert.strictEqual(yield* usageErrorOf("serve", "--frobnicate"), "unknown flag --frobnicate for this command\n")
     }))
 })
 
-/** What one node needs, on ports that are free. */
+/** The settings for a single node on free ports. */
 const alone = Effect.gen(function*() {
   const directory = yield* Program.temporaryDirectory
   const [raft = 0, http = 0] = yield* freePorts(2)
@@ -149,26 +149,24 @@ const alone = Effect.gen(function*() {
 
 const untilHealthy = (http: string) => until(request(http, "GET", "/health"), ({ status }) => status === 200)
 
-/**
- * Why the node does not start: the program without a process of its own, for to start one costs more than the question.
- */
-const refused = (changes: Readonly<Record<string, string>>) =>
+/** The error with which a node fails to start. Runs in this process, because spawning one is slow. */
+const startupErrorOf = (changes: Readonly<Record<string, string>>) =>
   Effect.gen(function*() {
     const command = Result.getOrThrow(Flags.parse(serve(changes)))
-    if (command._tag !== "Serve") return yield* Effect.die("this serves")
+    if (command._tag !== "Serve") return yield* Effect.die("expected the serve command")
     const { code, line } = yield* Effect.flip(Serve.serve(command))
     assert.strictEqual(code, 2)
     return line
   }).pipe(Effect.provideService(References.MinimumLogLevel, "None"))
 
-describe("a node as a process", () => {
-  it.live("keeps what it acknowledged when it is killed, and stops with 0 when it is told to", () =>
+describe("a node process", () => {
+  it.live("keeps acknowledged writes when it is killed, and exits with 0 on a graceful shutdown", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
       const first = yield* Program.run(...serve(flags))
       yield* untilHealthy(http)
-      yield* ask(http, "PUT", "/kv/a", "1")
-      const before = yield* ask(http, "GET", "/kv/a")
+      yield* requestJson(http, "PUT", "/kv/a", "1")
+      const before = yield* requestJson(http, "GET", "/kv/a")
       first.process.kill("SIGKILL")
       yield* first.ended
 
@@ -176,12 +174,12 @@ describe("a node as a process", () => {
       yield* untilHealthy(http)
 
       assert.strictEqual(before[0], 200)
-      assert.deepStrictEqual(yield* ask(http, "GET", "/kv/a"), before)
+      assert.deepStrictEqual(yield* requestJson(http, "GET", "/kv/a"), before)
       second.process.kill("SIGTERM")
       assert.deepStrictEqual([yield* second.ended, withoutBusyWarnings(second.stderr())], [0, ""])
     }))
 
-  it.live("ends what is under way when it is stopped, and tells no client that its disk has failed", () =>
+  it.live("finishes in-flight requests at shutdown, without reporting a disk failure to clients", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
       const node = yield* Program.run(...serve(flags))
@@ -191,9 +189,9 @@ describe("a node as a process", () => {
         Effect.gen(function*() {
           const statuses = new Set<number>()
           for (let turn = 0; node.process.exitCode === null; turn++) {
-            const answer = yield* Effect.option(request(http, "PUT", `/kv/${name}-${turn}`, { body: "x" }))
-            if (Option.isNone(answer)) break
-            statuses.add(answer.value.status)
+            const response = yield* Effect.option(request(http, "PUT", `/kv/${name}-${turn}`, { body: "x" }))
+            if (Option.isNone(response)) break
+            statuses.add(response.value.status)
             if (++written === 200) node.process.kill("SIGTERM")
           }
           return [...statuses]
@@ -205,31 +203,31 @@ describe("a node as a process", () => {
       assert.notInclude(statuses.flat(), 500)
     }))
 
-  it.live("is not started on the other kind of storage, beside its data", () =>
+  it.live("does not start on data from the other storage backend", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
-      const node = yield* Effect.forkChild(refused({ ...flags, "--storage": "sqlite" }))
+      const node = yield* Effect.forkChild(startupErrorOf({ ...flags, "--storage": "sqlite" }))
       yield* untilHealthy(http)
       yield* Fiber.interrupt(node)
 
-      assert.include(yield* refused(flags), "start the node with --storage sqlite")
+      assert.include(yield* startupErrorOf(flags), "start the node with --storage sqlite")
     }))
 
-  it.live("does not start on a disk that another process works on", () =>
+  it.live("does not start on a directory that another process is using", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
       yield* Program.run(...serve(flags))
       yield* untilHealthy(http)
       const { flags: { "--cluster": cluster, "--http": elsewhere } } = yield* alone
 
-      const line = yield* refusal(...serve({ ...flags, "--http": elsewhere, "--cluster": cluster }))
+      const line = yield* usageErrorOf(...serve({ ...flags, "--http": elsewhere, "--cluster": cluster }))
 
       assert.include(line, "in use by another process")
     }))
 })
 
-describe("clients that open more connections than the process may have", () => {
-  /** Connects, and sends nothing. */
+describe("connections beyond the file descriptor limit", () => {
+  /** Opens an idle connection. */
   const idle = (at: string) =>
     Effect.acquireRelease(
       Effect.callback<Socket>((resume) => {
@@ -240,7 +238,7 @@ describe("clients that open more connections than the process may have", () => {
       (socket) => Effect.sync(() => socket.destroy())
     )
 
-  it.live("are turned away, and the node goes on", () =>
+  it.live("are rejected, and the node keeps running", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
       yield* Program.runWithFiles(128, ...serve(flags))
@@ -250,32 +248,32 @@ describe("clients that open more connections than the process may have", () => {
       const snapshot = `POST /admin/snapshot HTTP/1.1\r\nHost: ${http}\r\nContent-Length: 0\r\n\r\n`
       const write = `PUT /kv/a HTTP/1.1\r\nHost: ${http}\r\nConnection: close\r\nContent-Length: 1\r\n\r\nx`
       first?.write(snapshot + write)
-      const answers = yield* Effect.promise(async () => `${Buffer.concat(await first?.toArray() ?? [])}`)
+      const responses = yield* Effect.promise(async () => `${Buffer.concat(await first?.toArray() ?? [])}`)
 
-      assert.lengthOf(answers.match(/HTTP\/1.1 200/g) ?? [], 2, answers)
+      assert.lengthOf(responses.match(/HTTP\/1.1 200/g) ?? [], 2, responses)
     }))
 
-  it("are as many as leave room for the disk and the other nodes", () => {
+  it("are capped to leave descriptors for the disk and the peers", () => {
     assert.deepStrictEqual([65, 128, 1024, 4096, 1e6].map(Capacity.of), [1, 64, 768, 3072, 4096])
   })
 })
 
-describe("a node that cannot work where it is told to", () => {
-  it.live("says which address is in use, or which directory it cannot have", () =>
+describe("a misconfigured node", () => {
+  it.live("reports the address that is in use, or the unusable directory", () =>
     Effect.gen(function*() {
       const { flags } = yield* alone
       const taken = `127.0.0.1:${yield* Program.takePort}`
 
-      assert.include(yield* refused({ ...flags, "--http": taken }), `${taken} is in use`)
-      assert.include(yield* refused({ ...flags, "--cluster": `n1=${taken}` }), `${taken} is in use`)
-      assert.include(yield* refused({ ...flags, "--data": "/dev/null/n1" }), "/dev/null/n1")
+      assert.include(yield* startupErrorOf({ ...flags, "--http": taken }), `${taken} is in use`)
+      assert.include(yield* startupErrorOf({ ...flags, "--cluster": `n1=${taken}` }), `${taken} is in use`)
+      assert.include(yield* startupErrorOf({ ...flags, "--data": "/dev/null/n1" }), "/dev/null/n1")
       for (const storage of ["file", "sqlite"]) {
-        assert.include(yield* refused({ ...flags, "--data": "~/kv", "--storage": storage }), "write the whole path")
+        assert.include(yield* startupErrorOf({ ...flags, "--data": "~/kv", "--storage": storage }), "use the full path")
       }
       assert.isFalse(existsSync("~"))
     }))
 
-  it.live("says it in the log if that is JSON, also where Docker has left the quotes around the word", () =>
+  it.live("reports the error as JSON if LOG_FORMAT is json, even in Docker's literal quotes", () =>
     Effect.gen(function*() {
       for (const format of ["json", `"json"`]) {
         const program = yield* Program.runWith(`LOG_FORMAT=${format}`, "serve")
@@ -284,40 +282,40 @@ describe("a node that cannot work where it is told to", () => {
       }
     }))
 
-  it.live("says that the file of its secret is none", () =>
+  it.live("reports an invalid secret file", () =>
     Effect.gen(function*() {
       const { flags } = yield* alone
       const file = join(yield* Program.temporaryDirectory, "secret")
 
-      assert.include(yield* refused({ ...flags, "--secret-file": file }), "no such file")
+      assert.include(yield* startupErrorOf({ ...flags, "--secret-file": file }), "no such file")
       writeFileSync(file, "\r\n")
-      assert.include(yield* refused({ ...flags, "--secret-file": file }), "RAFT_TCP_secret is empty")
+      assert.include(yield* startupErrorOf({ ...flags, "--secret-file": file }), "RAFT_TCP_secret is empty")
       writeFileSync(file, "drawn by lot, not thought of", "utf16le")
-      assert.include(yield* refused({ ...flags, "--secret-file": file }), "is no text in UTF-8")
+      assert.include(yield* startupErrorOf({ ...flags, "--secret-file": file }), "is not a UTF-8 text file")
     }))
 
-  it.live("says whose disk it was given", () =>
+  it.live("reports the owner of another node's directory", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
-      const node = yield* Effect.forkChild(refused(flags))
+      const node = yield* Effect.forkChild(startupErrorOf(flags))
       yield* untilHealthy(http)
       yield* Fiber.interrupt(node)
       const [raft = 0] = yield* freePorts(1)
 
-      const other = yield* refused({ ...flags, "--name": "shop" })
-      const second = yield* refused({ ...flags, "--id": "n2", "--cluster": `n2=127.0.0.1:${raft}` })
+      const other = yield* startupErrorOf({ ...flags, "--name": "shop" })
+      const second = yield* startupErrorOf({ ...flags, "--id": "n2", "--cluster": `n2=127.0.0.1:${raft}` })
 
       assert.include(other, "belongs to node n1 of cluster kv, ")
       assert.include(second, "belongs to node n1 of cluster")
     }))
 
-  it.live("keeps its data and its members when it is started with others, and says so", () =>
+  it.live("keeps its data and membership when started with different members, and warns", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone
       const [raft = 0] = yield* freePorts(1)
       const first = yield* Program.run(...serve(flags))
       yield* untilHealthy(http)
-      yield* ask(http, "PUT", "/kv/a", "1")
+      yield* requestJson(http, "PUT", "/kv/a", "1")
       first.process.kill("SIGTERM")
       yield* first.ended
 
@@ -325,13 +323,13 @@ describe("a node that cannot work where it is told to", () => {
       const second = yield* Program.run(...serve({ ...flags, "--cluster": members }))
       yield* untilHealthy(http)
 
-      assert.strictEqual((yield* ask(http, "GET", "/kv/a"))[0], 200)
+      assert.strictEqual((yield* requestJson(http, "GET", "/kv/a"))[0], 200)
       assert.match(second.stderr(), /WARN.*bootstrap has no effect.*n2 at 127/)
     }))
 })
 
 describe("start", () => {
-  it.live("runs three nodes, prints what works, and leaves nothing running", () =>
+  it.live("runs three nodes, prints commands that work, and leaves no process running", () =>
     Effect.gen(function*() {
       const directory = yield* Program.temporaryDirectory
       const [port = 0] = yield* freePorts(6)
@@ -341,17 +339,17 @@ describe("start", () => {
       const [url = ""] = /http:\/\/\S+\/kv\/greeting/.exec(program.stdout()) ?? []
       const { host, pathname } = new URL(url)
 
-      assert.strictEqual((yield* ask(host, "PUT", pathname, "hello"))[0], 200)
+      assert.strictEqual((yield* requestJson(host, "PUT", pathname, "hello"))[0], 200)
       assert.lengthOf(program.stdout().match(/^ {2}curl .*$/gm) ?? [], 3)
       const [, page = ""] = /^ {2}http:\/\/(\S+)\/$/m.exec(program.stdout()) ?? []
       assert.strictEqual((yield* request(page, "GET", "/")).status, 200)
-      assert.strictEqual((yield* refusal(...args)).split("\n").length, 2)
+      assert.strictEqual((yield* usageErrorOf(...args)).split("\n").length, 2)
 
       program.process.kill("SIGINT")
       assert.deepStrictEqual([yield* program.ended, withoutBusyWarnings(program.stderr())], [0, ""])
-      for (const place of [3, 4, 5]) {
-        const answer = yield* Effect.exit(request(`127.0.0.1:${port + place}`, "GET", "/health"))
-        assert.strictEqual(answer._tag, "Failure")
+      for (const i of [3, 4, 5]) {
+        const response = yield* Effect.exit(request(`127.0.0.1:${port + i}`, "GET", "/health"))
+        assert.strictEqual(response._tag, "Failure")
       }
     }))
 })

@@ -1,8 +1,8 @@
 /**
- * Encodes a message of Raft and its entries as fields of a Maelstrom body: the message as JSON, the entries as base64.
+ * Encodes a Raft message and its entries as a Maelstrom body: the message as JSON, the entries as base64.
  *
- * The message already has the first index, the terms and the memberships of the entries, so they are not sent twice.
- * The decoder checks that the entries fit the message, and that the message is consistent.
+ * The message already contains the entries' first index, terms and memberships, so these are sent once. The decoder
+ * checks that the message is consistent and that the entries match it.
  */
 import { Option, Schema } from "effect"
 import { Message } from "effect-raft/engine"
@@ -12,12 +12,12 @@ import type { Envelope } from "effect-raft/Transport"
 import type { Body } from "./Message.ts"
 import { Count, RaftMessage } from "./RaftMessage.ts"
 
-/** The entries in one piece, and the offset at which each of them ends. */
-const Carried = Schema.Struct({ ends: Schema.Array(Count), bytes: Schema.Uint8ArrayFromBase64 })
+/** The concatenated entries, and the end offset of each. */
+const EncodedEntries = Schema.Struct({ ends: Schema.Array(Count), bytes: Schema.Uint8ArrayFromBase64 })
 
 const Fields = Schema.Struct({
   message: RaftMessage,
-  entries: Schema.optionalKey(Carried),
+  entries: Schema.optionalKey(EncodedEntries),
   chunk: Schema.optionalKey(Schema.Uint8ArrayFromBase64)
 })
 
@@ -42,7 +42,7 @@ export const encode = ({ chunk, entries, message }: Envelope): Body =>
     ...(chunk && { chunk })
   })
 
-/** The envelope in a body; undefined if it is malformed or inconsistent. */
+/** Decodes an envelope; undefined if the body is malformed or inconsistent. */
 export const decode = (body: Body): Envelope | undefined => {
   const fields = Option.getOrUndefined(decodeFields(body))
   if (fields === undefined) return undefined
@@ -77,7 +77,7 @@ const withChunk = (
 
 const withEntries = (
   message: Extract<RaftMessage, { readonly _tag: "AppendEntries" }>,
-  { bytes, ends }: typeof Carried.Type
+  { bytes, ends }: typeof EncodedEntries.Type
 ): Envelope | undefined => {
   const { last, previous, runs } = message
   const entries: Entries = { first: previous.index + 1, runs, bytes, ends }

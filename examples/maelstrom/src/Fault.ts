@@ -1,8 +1,8 @@
 /**
- * Maelstrom's error codes, and the code for each error of Raft.
+ * Maelstrom's error codes, and the mapping from Raft errors to them.
  *
- * A definite error says that the request did not happen and never will. The indefinite errors, `timeout` and `crash`,
- * leave that open.
+ * A definite error guarantees that the request did not happen and never will. With the indefinite errors, `timeout` and
+ * `crash`, it may have.
  */
 import { Schema } from "effect"
 import type { RequestError } from "effect-raft/Replicated"
@@ -19,7 +19,7 @@ export const codes = {
   preconditionFailed: 22
 } as const
 
-/** The body of an error. */
+/** The body of an error reply. */
 export const Fault = Schema.Struct({
   type: Schema.Literal("error"),
   code: Schema.Int,
@@ -29,7 +29,7 @@ export type Fault = typeof Fault.Type
 
 export const make = (code: keyof typeof codes, text: string): Fault => ({ type: "error", code: codes[code], text })
 
-/** The answer to a client whose request failed. */
+/** The reply to a failed request. */
 export const ofError = (error: RequestError): Fault => {
   switch (error._tag) {
     case "NotLeader":
@@ -38,7 +38,7 @@ export const ofError = (error: RequestError): Fault => {
     case "Unknown":
       return make("timeout", error.message)
     case "Fatal":
-      // A command that was under way when the node stopped itself may have happened.
+      // A command that was in flight when the node stopped may have happened.
       return make("crash", error.message)
   }
 }

@@ -1,18 +1,18 @@
 /**
- * Prints a JSON value as canonical text: equal values have equal texts.
+ * Canonical JSON: equal values serialize to equal strings.
  *
- * Keys and values of the store can be any JSON, and are compared as such text. The fields of an object are in order,
- * and there are no blanks. Numbers are those of JavaScript, so integers past 2⁵³ are rounded.
+ * Keys and values can be any JSON, and are compared in this form. Object fields are sorted, and there is no whitespace.
+ * Numbers are JavaScript numbers, so integers above 2⁵³ are rounded.
  */
 import { Effect, Schema, SchemaGetter, SchemaIssue } from "effect"
 
-/** The deepest value that is accepted. Code that walks a deeper one could run out of stack. */
+/** The maximum nesting depth. Deeper values could overflow the stack. */
 export const maxDepth = 64
 
-/** The longest text that is accepted, in characters. A request must fit into one command. */
+/** The maximum serialized length, in characters. A request must fit in one command. */
 export const maxLength = 1024 * 1024
 
-/** The text of a value; undefined if the value is no JSON or too deep. */
+/** Serializes a value; undefined if it is not JSON or is nested too deeply. */
 export const print = (value: unknown, depth = maxDepth): string | undefined => {
   if (value === null || typeof value === "string" || typeof value === "boolean") return JSON.stringify(value)
   if (typeof value === "number") return Number.isFinite(value) ? JSON.stringify(value) : undefined
@@ -29,7 +29,7 @@ export const print = (value: unknown, depth = maxDepth): string | undefined => {
   return isArray ? `[${parts.join()}]` : `{${parts.join()}}`
 }
 
-/** Decodes any JSON value to its text, and encodes the text to the value. */
+/** Decodes any JSON value to its canonical string, and encodes it back. */
 export const Text = Schema.Unknown.pipe(Schema.decodeTo(Schema.String, {
   decode: SchemaGetter.transformEffect((value: unknown, options) => {
     const text = print(value)

@@ -1,11 +1,11 @@
 /**
- * The replicated service: registers with read, write and compare-and-set. Keys and values are canonical texts of
- * `Json`.
+ * The replicated service: registers with read, write and compare-and-set. Keys and values are canonical JSON strings
+ * (see `Json`).
  */
 import { HashMap, Option, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 
-/** The reply of a compare-and-set: it has written, found no such key, or found this value. */
+/** The result of a compare-and-set: swapped, key missing, or a mismatch with the actual value. */
 const Swap = Schema.TaggedUnion({
   Swapped: {},
   Missing: {},
@@ -24,7 +24,7 @@ export class Kv extends Replicated.Service<Kv>()("example/maelstrom/Kv", {
     })
   },
   queries: {
-    /** Replies null if there is no such key. */
+    /** Returns null if the key does not exist. */
     Read: Replicated.query({ payload: { key: Schema.String }, success: Schema.NullOr(Schema.String) })
   }
 }) {

@@ -1,17 +1,15 @@
-/**
- * Splits a stream of bytes into lines. A line that is longer than allowed is left out.
- */
+/** Splits a byte stream into lines. Oversized lines are dropped. */
 import { Buffer } from "node:buffer"
 
-/** The longest line, in bytes: several times the largest command, which base64 makes a third longer. */
+/** The maximum line length, in bytes: several times the largest command, which base64 inflates by a third. */
 export const maxLineBytes = 64 * 1024 * 1024
 
 const newline = 10
 
 export class Lines {
   readonly #maxBytes: number
-  /** The beginning of a line whose end has not arrived. */
-  #pieces: Array<Uint8Array> = []
+  /** The chunks of the incomplete line. */
+  #chunks: Array<Uint8Array> = []
   #size = 0
 
   constructor(maxBytes = maxLineBytes) {
@@ -22,21 +20,21 @@ export class Lines {
   push(chunk: Uint8Array, each: (line: string) => void): void {
     let start = 0
     for (let end = chunk.indexOf(newline); end >= 0; end = chunk.indexOf(newline, start)) {
-      this.#keep(chunk.subarray(start, end))
+      this.#append(chunk.subarray(start, end))
       start = end + 1
-      const line = Buffer.concat(this.#pieces).toString("utf8").trim()
-      this.#pieces = []
+      const line = Buffer.concat(this.#chunks).toString("utf8").trim()
+      this.#chunks = []
       this.#size = 0
       if (line !== "") each(line)
     }
-    this.#keep(chunk.subarray(start))
+    this.#append(chunk.subarray(start))
   }
 
-  #keep(piece: Uint8Array): void {
-    if (piece.length === 0) return
-    this.#size += piece.length
-    // Of a line that is too long nothing more is kept.
-    if (this.#size <= this.#maxBytes) this.#pieces.push(piece)
-    else this.#pieces = []
+  #append(chunk: Uint8Array): void {
+    if (chunk.length === 0) return
+    this.#size += chunk.length
+    // Discards an oversized line.
+    if (this.#size <= this.#maxBytes) this.#chunks.push(chunk)
+    else this.#chunks = []
   }
 }

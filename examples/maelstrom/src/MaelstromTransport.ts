@@ -1,8 +1,8 @@
 /**
- * A `Transport` over Maelstrom's network, with three types of messages beside those of the workload.
+ * A `Transport` over Maelstrom's network. It adds three message types to those of the workload.
  *
- * `raft_hello` connects nodes, see `Circle`. `raft` carries one message of Raft between connected nodes, see
- * `EnvelopeCodec`, and `raft_note` a note. Sending never waits.
+ * `raft_hello` is the handshake (see `PeerTable`). `raft` carries one Raft message between connected nodes (see
+ * `EnvelopeCodec`), and `raft_note` a side-channel message. Sending never blocks.
  */
 import { Clock, Effect, Layer, Option, Random, Schema } from "effect"
 import {
@@ -14,36 +14,33 @@ import {
   Transport,
   TransportError
 } from "effect-raft/Transport"
-import { Circle } from "./Circle.ts"
+import { PeerTable } from "./Circle.ts"
 import * as EnvelopeCodec from "./EnvelopeCodec.ts"
 import type { Message } from "./Message.ts"
 import { Network } from "./Network.ts"
 
-/** All times are milliseconds. */
+/** All times are in milliseconds. */
 export interface Options {
-  /** The time between two hellos to a member. */
-  readonly greetingInterval: number
-  /**
-   * The time after its last hello at which a node counts as disconnected. Longer than several hellos, as each may be
-   * lost.
-   */
+  /** The interval between hellos to a member. */
+  readonly helloInterval: number
+  /** A peer is disconnected this long after its last hello. It must span several hellos, because any may be lost. */
   readonly maxSilence: number
 }
 
-export const defaults: Options = { greetingInterval: 500, maxSilence: 2500 }
+export const defaults: Options = { helloInterval: 500, maxSilence: 2500 }
 
 /**
- * Draws a session. It differs from earlier ones of the node, also if `Random` is seeded, because the time is part of
- * it.
+ * Generates a session ID. It includes the time, so it differs from the node's earlier sessions even if `Random` is
+ * seeded.
  */
-const drawSession = Effect.map(
+const newSession = Effect.map(
   Effect.all([Clock.currentTimeMillis, Random.nextIntBetween(0, 1023)]),
-  ([now, chance]) => now * 1024 + chance
+  ([now, random]) => now * 1024 + random
 )
 
 export const make = (network: Network["Service"], options: Options = defaults): Transport["Service"] => {
   let isTaken = false
-  /** Maelstrom gives this process one name, so one node at a time can join. */
+  /** Maelstrom gives this process one ID, so only one node can join at a time. */
   const take = ({ node }: Self) =>
     Effect.acquireRelease(
       Effect.suspend(() => {
@@ -59,23 +56,23 @@ export const make = (network: Network["Service"], options: Options = defaults): 
   const join = Effect.fnUntraced(function*(self: Self, receive: (envelope: Envelope, incarnation: number) => void) {
     yield* take(self)
     const clock = yield* Clock.Clock
-    const circle = new Circle(self, {
-      session: yield* drawSession,
+    const peerTable = new PeerTable(self, {
+      session: yield* newSession,
       now: () => Number(clock.monotonicTimeNanosUnsafe() / 1_000_000n),
       maxSilence: options.maxSilence
     })
-    const seat = new Seat(network, self.node, circle)
-    yield* Effect.acquireRelease(Effect.void, () => Effect.sync(() => seat.leave()))
-    yield* network.listen("raft_hello", (message) => seat.onHello(message))
-    yield* network.listen("raft", (message) => seat.onRaft(message, receive))
-    yield* network.listen("raft_note", (message) => seat.onNote(message))
-    const greeting = Effect.andThen(Effect.sleep(options.greetingInterval), Effect.sync(() => seat.greet()))
-    yield* Effect.forkScoped(Effect.forever(greeting))
+    const endpoint = new Endpoint(network, self.node, peerTable)
+    yield* Effect.acquireRelease(Effect.void, () => Effect.sync(() => endpoint.leave()))
+    yield* network.listen("raft_hello", (message) => endpoint.onHello(message))
+    yield* network.listen("raft", (message) => endpoint.onRaft(message, receive))
+    yield* network.listen("raft_note", (message) => endpoint.onNote(message))
+    const helloTick = Effect.andThen(Effect.sleep(options.helloInterval), Effect.sync(() => endpoint.sendHellos()))
+    yield* Effect.forkScoped(Effect.forever(helloTick))
     const connection: Connection = {
-      send: (to, envelope) => seat.send(to, envelope),
-      setMembers: (members) => Effect.sync(() => seat.list(members.map(({ id }) => id))),
-      peers: Effect.sync(() => circle.peers),
-      notes: seat.notes
+      send: (to, envelope) => endpoint.send(to, envelope),
+      setMembers: (members) => Effect.sync(() => endpoint.setMembers(members.map(({ id }) => id))),
+      peers: Effect.sync(() => peerTable.peers),
+      notes: endpoint.notes
     }
     return connection
   })
@@ -92,12 +89,12 @@ const Note = Schema.Struct({ note: Schema.Uint8ArrayFromBase64 })
 const encodeNote = Schema.encodeSync(Note)
 const decodeNote = Schema.decodeUnknownOption(Note)
 
-/** A node in the network, from joining to leaving. */
-class Seat {
+/** A node's network endpoint, from joining to leaving. */
+class Endpoint {
   readonly #network: Network["Service"]
   readonly #name: string
-  readonly #circle: Circle
-  #listed: ReadonlySet<string> = new Set()
+  readonly #peerTable: PeerTable
+  #members: ReadonlySet<string> = new Set()
   #hasLeft = false
   #receiveNote: Parameters<Notes["listen"]>[0] = () => {}
 
@@ -108,41 +105,41 @@ class Seat {
     }
   }
 
-  constructor(network: Network["Service"], name: string, circle: Circle) {
+  constructor(network: Network["Service"], name: string, peerTable: PeerTable) {
     this.#network = network
     this.#name = name
-    this.#circle = circle
+    this.#peerTable = peerTable
   }
 
   leave(): void {
     this.#hasLeft = true
   }
 
-  /** Sets the members. New ones get a hello at once, and all of them at each interval. */
-  list(ids: ReadonlyArray<string>): void {
-    const before = this.#listed
-    this.#listed = new Set(ids.filter((id) => id !== this.#name))
-    for (const id of this.#listed) if (!before.has(id)) this.#sendHello(id, this.#circle.hello(id, true))
+  /** Sets the members. New members get a hello immediately, and all members get one per interval. */
+  setMembers(ids: ReadonlyArray<string>): void {
+    const before = this.#members
+    this.#members = new Set(ids.filter((id) => id !== this.#name))
+    for (const id of this.#members) if (!before.has(id)) this.#sendHello(id, this.#peerTable.hello(id, true))
   }
 
-  greet(): void {
-    for (const id of this.#listed) this.#sendHello(id, this.#circle.hello(id, true))
+  sendHellos(): void {
+    for (const id of this.#members) this.#sendHello(id, this.#peerTable.hello(id, true))
   }
 
   onHello({ body, src }: Message): void {
-    const answer = this.#circle.meet(src, body)
-    if (answer !== undefined) this.#sendHello(src, answer)
+    const reply = this.#peerTable.onHello(src, body)
+    if (reply !== undefined) this.#sendHello(src, reply)
   }
 
   onRaft({ body, src }: Message, receive: (envelope: Envelope, incarnation: number) => void): void {
-    const incarnation = this.#circle.hears(src, body)
+    const incarnation = this.#peerTable.accept(src, body)
     if (incarnation === undefined) return
     const envelope = EnvelopeCodec.decode(body)
     if (envelope !== undefined && envelope.message.from === src) receive(envelope, incarnation)
   }
 
   onNote({ body, src }: Message): void {
-    if (this.#circle.hears(src, body) === undefined) return
+    if (this.#peerTable.accept(src, body) === undefined) return
     const fields = Option.getOrUndefined(decodeNote(body))
     if (fields !== undefined) this.#receiveNote(fields.note, src, false)
   }
@@ -153,7 +150,7 @@ class Seat {
 
   /** Sends to a connected node. */
   #send(kind: "message" | "note", to: string, body: Message["body"]): boolean {
-    const address = this.#hasLeft ? undefined : this.#circle.addressOf(to)
+    const address = this.#hasLeft ? undefined : this.#peerTable.addressOf(to)
     return address !== undefined &&
       this.#network.send({ src: this.#name, dest: to, body: { ...body, ...address } }, kind)
   }

@@ -1,6 +1,6 @@
 /**
- * The messages of Maelstrom: one JSON object on each line, from `src` to `dest`. The header of a body has its type, its
- * number, and the number of the message that it answers.
+ * Maelstrom's messages: one JSON object per line, from `src` to `dest`. A body's header has its type, its ID, and the
+ * ID of the message that it replies to.
  */
 import { Option, Schema } from "effect"
 
@@ -29,7 +29,7 @@ const decodeLine = Schema.decodeUnknownOption(Line)
 const decodeHeader = Schema.decodeUnknownOption(Header)
 const decodeId = Schema.decodeUnknownOption(Schema.Struct({ msg_id: Schema.Int }))
 
-/** The message on a line; undefined if the line is none. */
+/** Parses a line; undefined if it is not a message. */
 export const parse = (line: string): Message | undefined => Option.getOrUndefined(decodeLine(line))
 
 export const print = ({ body, dest, src }: Message): string => JSON.stringify({ src, dest, body })
@@ -37,5 +37,5 @@ export const print = ({ body, dest, src }: Message): string => JSON.stringify({ 
 /** The header of a body; undefined if it is malformed. */
 export const headerOf = (body: Body): Header | undefined => Option.getOrUndefined(decodeHeader(body))
 
-/** The number of a message, which its answer repeats. It can be present although the rest of the body is malformed. */
+/** The message ID, which a reply echoes. It can be valid even if the rest of the body is malformed. */
 export const idOf = (body: Body): number | undefined => Option.getOrUndefined(decodeId(body))?.msg_id

@@ -1,11 +1,11 @@
 /**
- * Reads and writes the messages of Maelstrom's network, one on each line.
+ * Reads and writes Maelstrom messages, one per line.
  *
- *     a line ──► hear ──┬─ somebody listens ──► the listener for its type
- *                       └─ nobody does      ──► an error to the sender, if it expects an answer
+ *     a line ──► receive ──┬─ has a listener ──► the listener for its type
+ *                          └─ has none       ──► an error reply, if the sender expects a reply
  *
- * A malformed line is answered with `malformedRequest` if it has a number, and is reported otherwise. It never stops
- * the node.
+ * A malformed line gets a `malformedRequest` reply if it has a message ID, and is logged otherwise. It never stops the
+ * node.
  */
 import { Context, Effect, type Scope } from "effect"
 import * as Fault from "./Fault.ts"
@@ -14,35 +14,35 @@ import * as Request from "./Request.ts"
 
 export type Listener = (message: Message.Message) => void
 
-/** A message is sent only while so many bytes wait to be written. So notes always leave room for the others. */
+/** The output buffer limits. Side-channel messages have a lower limit, so they cannot starve other messages. */
 const maxWaitingBytes = { message: 64 * 1024 * 1024, note: 32 * 1024 * 1024 }
 
 type Kind = keyof typeof maxWaitingBytes
 
 export class Network extends Context.Service<Network, {
   /** Receives a line. Never throws. */
-  readonly hear: (line: string) => void
-  /** Sets the name of this node. Messages to other names are ignored from now on. */
+  readonly receive: (line: string) => void
+  /** Sets this node's ID. Messages to other IDs are ignored afterwards. */
   readonly claim: (name: string) => void
-  /** Calls the listener with messages of that type until the scope closes. Each type has one listener. */
+  /** Registers the listener for a message type until the scope closes. Each type has one listener. */
   readonly listen: (type: string, listener: Listener) => Effect.Effect<void, never, Scope.Scope>
-  /** Sends a message. `false` says that it was certainly not sent; `true` promises nothing. */
+  /** Sends a message. `false` means that it was not sent; `true` does not guarantee delivery. */
   readonly send: (message: Message.Message, kind?: Kind) => boolean
-  /** Answers a message, if it expects an answer. */
+  /** Replies to a message, if it expects a reply. */
   readonly reply: (to: Message.Message, body: Message.Body) => void
 }>()("example/maelstrom/Network") {}
 
 export interface Options {
-  /** Writes a line. Returns `false`, and writes nothing, if more than `maxWaitingBytes` wait before it. */
+  /** Writes a line. Returns `false` without writing if more than `maxWaitingBytes` are buffered. */
   readonly write: (line: string, maxWaitingBytes: number) => boolean
-  /** Reports a sentence to the operator. */
-  readonly complain: (sentence: string) => void
+  /** Logs a warning for the operator. */
+  readonly warn: (message: string) => void
 }
 
-/** The types that have a listener once the node runs. Until then they are answered as temporarily unavailable. */
+/** The types that have a listener once the node is running. Until then they get `temporarilyUnavailable`. */
 const expected: ReadonlyArray<string> = ["init", ...Request.types]
 
-export const make = ({ complain, write }: Options): Network["Service"] => {
+export const make = ({ warn, write }: Options): Network["Service"] => {
   const listeners = new Map<string, Listener>()
   let name: string | undefined
 
@@ -54,24 +54,24 @@ export const make = ({ complain, write }: Options): Network["Service"] => {
     if (id !== undefined) send({ src: to.dest, dest: to.src, body: { ...body, in_reply_to: id } })
   }
 
-  const hear = (line: string): void => {
+  const receive = (line: string): void => {
     const message = Message.parse(line)
-    if (message === undefined) return complain(`this is no message: ${line.slice(0, 200)}`)
-    if (name !== undefined && message.dest !== name) return complain(`${name} got a message for ${message.dest}`)
+    if (message === undefined) return warn(`invalid message: ${line.slice(0, 200)}`)
+    if (name !== undefined && message.dest !== name) return warn(`${name} received a message for ${message.dest}`)
     const header = Message.headerOf(message.body)
     if (header === undefined) {
-      return reply(message, Fault.make("malformedRequest", "a body has a type, and whole numbers"))
+      return reply(message, Fault.make("malformedRequest", "a body must have a type and integer IDs"))
     }
-    // This node asks nobody, so an answer is for an earlier one of its name.
+    // This node sends no requests, so a reply must be for an earlier process with the same ID.
     if (header.in_reply_to !== undefined) return
     const listener = listeners.get(header.type)
     if (listener !== undefined) return listener(message)
     const code = expected.includes(header.type) ? "temporarilyUnavailable" : "notSupported"
-    reply(message, Fault.make(code, `nobody listens to ${header.type} here`))
+    reply(message, Fault.make(code, `no listener for ${header.type}`))
   }
 
   return Network.of({
-    hear,
+    receive,
     claim: (claimed) => {
       name = claimed
     },

@@ -1,9 +1,8 @@
 /**
- * Runs a node. Maelstrom's `init` message names it and all others, which found the cluster. Their names are their
- * addresses.
+ * Runs a node. Maelstrom's `init` message provides its ID and the initial members, whose IDs are also their addresses.
  *
- * A node with a directory keeps its data over a restart. A node without one keeps everything in memory, and must not
- * come back under the same name.
+ * With a data directory, the node keeps its data across restarts. Without one it runs in memory, and must not restart
+ * under the same ID.
  */
 import * as FileStorage from "@effect-raft/storage/FileStorage"
 import { Cause, Context, Deferred, Effect, Layer, Option, Schema } from "effect"
@@ -20,16 +19,16 @@ import { Network } from "./Network.ts"
 import * as Server from "./Server.ts"
 
 export interface Options {
-  /** The directory in which each node has a directory of its own; undefined keeps everything in memory. */
+  /** The parent of the nodes' data directories; undefined for in-memory storage. */
   readonly directory: string | undefined
-  /** Whether to log every change of state, and not only warnings. */
+  /** Whether to log every state change, in addition to warnings. */
   readonly isVerbose: boolean
 }
 
 /**
- * Maelstrom's clients give up after one second, unless its network is made slow. A command has up to three texts of up
- * to `Json.maxLength` characters, each of which takes three bytes at most. Messages are small, for all of them pass
- * through Maelstrom as text.
+ * Maelstrom's clients time out after one second, unless its network latency is raised. A command has up to three
+ * strings of `Json.maxLength` characters, at up to three bytes each. Messages are kept small, because Maelstrom routes
+ * them all as text.
  */
 const limits = RaftConfig.layer({
   requestTimeout: 1000,
@@ -46,33 +45,33 @@ const Init = Schema.Struct({
 
 const decodeInit = Schema.decodeUnknownOption(Init)
 
-/** The names of all nodes, and the message that had them. */
-interface Naming {
+/** The node IDs, and the `init` request that contained them. */
+interface Initialization {
   readonly init: typeof Init.Type
   readonly request: Message
 }
 
-/** Waits for `init`. A second `init` with another name is refused. */
-const named = Effect.fnUntraced(function*(network: Network["Service"]) {
-  const naming = Deferred.makeUnsafe<Naming>()
+/** Waits for `init`. A second `init` is rejected. */
+const awaitInit = Effect.fnUntraced(function*(network: Network["Service"]) {
+  const initialized = Deferred.makeUnsafe<Initialization>()
   yield* network.listen("init", (request) => {
     const init = Option.getOrUndefined(decodeInit(request.body))
     if (init === undefined) {
-      network.reply(request, Fault.make("malformedRequest", "init has a node_id, which is among its node_ids"))
-    } else if (Deferred.isDoneUnsafe(naming)) {
-      network.reply(request, Fault.make("abort", "this node has its name already"))
+      network.reply(request, Fault.make("malformedRequest", "init must have a node_id that is among its node_ids"))
+    } else if (Deferred.isDoneUnsafe(initialized)) {
+      network.reply(request, Fault.make("abort", "this node is already initialized"))
     } else {
       network.claim(init.node_id)
-      Deferred.doneUnsafe(naming, Effect.succeed({ init, request }))
+      Deferred.doneUnsafe(initialized, Effect.succeed({ init, request }))
     }
   })
-  return yield* Deferred.await(naming)
+  return yield* Deferred.await(initialized)
 })
 
-/** The name of a node's directory. */
+/** The name of a node's data directory. */
 const folderOf = (id: string) => `node-${encodeURIComponent(id)}`
 
-const layerOf = ({ node_id: id, node_ids }: Naming["init"], { directory }: Options) => {
+const layerOf = ({ node_id: id, node_ids }: Initialization["init"], { directory }: Options) => {
   const members = node_ids.map((each) => ({ id: each, address: each }))
   const storage = directory === undefined
     ? MemoryStorage.layer
@@ -82,10 +81,10 @@ const layerOf = ({ node_id: id, node_ids }: Naming["init"], { directory }: Optio
   )
 }
 
-/** Runs a node until it stops itself, and fails with the reason. */
+/** Runs a node until a fatal error, and fails with that error. */
 export const run = Effect.fnUntraced(function*(options: Options) {
   const network = yield* Network
-  const { init, request } = yield* named(network)
+  const { init, request } = yield* awaitInit(network)
   const services = yield* Layer.build(layerOf(init, options)).pipe(
     Effect.tapCause((cause) => Effect.sync(() => network.reply(request, Fault.make("crash", Cause.pretty(cause)))))
   )

@@ -1,10 +1,10 @@
 /**
- * Schemas for the messages of Raft as JSON. They check each field; `EnvelopeCodec` asks the engine whether the fields
- * of an `AppendEntries` fit together. Its memberships are read from its entries, which are sent beside it.
+ * JSON schemas for Raft messages. They validate each field; `EnvelopeCodec` uses the engine to check that an
+ * `AppendEntries` is consistent, and reads its memberships from the accompanying entries.
  */
 import { Schema } from "effect"
 
-/** A term, an index or another number that is whole and not negative. */
+/** A non-negative integer, such as a term or an index. */
 export const Count = Schema.Natural
 
 const Position = Schema.Struct({ term: Count, index: Count })
@@ -25,24 +25,24 @@ interface WithRuns extends Header {
   readonly runs: ReadonlyArray<typeof Run.Type>
 }
 
-const isOfItsTime = Schema.makeFilter<WithLast>(({ last, term }) =>
-  last.term <= term ? undefined : "an entry of a later term than the message"
+const lastTermIsValid = Schema.makeFilter<WithLast>(({ last, term }) =>
+  last.term <= term ? undefined : "the last entry has a higher term than the message"
 )
 
-const haveRisen = Schema.makeFilter<WithRuns>(({ runs, term }) => {
-  const isRising = runs.every((run, place) => {
-    const before = runs[place - 1]
+const runsIncrease = Schema.makeFilter<WithRuns>(({ runs, term }) => {
+  const isRising = runs.every((run, i) => {
+    const before = runs[i - 1]
     return before === undefined || (before.start < run.start && before.term < run.term)
   })
-  return isRising && (runs.at(-1)?.term ?? 0) <= term ? undefined : "runs that do not rise to the term of the message"
+  return isRising && (runs.at(-1)?.term ?? 0) <= term ? undefined : "the runs do not increase, or exceed the term of the message"
 })
 
-const areInTheLog = Schema.makeFilter<WithRuns & { readonly last: number }>(({ last, runs }) =>
+const runsAreInLog = Schema.makeFilter<WithRuns & { readonly last: number }>(({ last, runs }) =>
   (runs.at(-1)?.start ?? 0) <= last ? undefined : "a run starts past the end of the log"
 )
 
 export const RaftMessage = Schema.Union([
-  Schema.TaggedStruct("RequestPreVote", { ...header, last: Position, round: Count }).check(isOfItsTime),
+  Schema.TaggedStruct("RequestPreVote", { ...header, last: Position, round: Count }).check(lastTermIsValid),
   Schema.TaggedStruct("PreVoteReply", {
     ...header,
     round: Count,
@@ -50,7 +50,7 @@ export const RaftMessage = Schema.Union([
     /** Encoded like the payload of an entry. */
     membership: Schema.optionalKey(Schema.Uint8ArrayFromBase64)
   }),
-  Schema.TaggedStruct("RequestVote", { ...header, last: Position, isTransfer: Schema.Boolean }).check(isOfItsTime),
+  Schema.TaggedStruct("RequestVote", { ...header, last: Position, isTransfer: Schema.Boolean }).check(lastTermIsValid),
   Schema.TaggedStruct("VoteReply", { ...header, granted: Schema.Boolean }),
   Schema.TaggedStruct("AppendEntries", {
     ...header,
@@ -59,7 +59,7 @@ export const RaftMessage = Schema.Union([
     runs: Schema.Array(Run),
     commit: Count,
     sequence: Count
-  }).check(haveRisen),
+  }).check(runsIncrease),
   Schema.TaggedStruct("AppendReply", {
     ...header,
     sequence: Count,
@@ -67,8 +67,8 @@ export const RaftMessage = Schema.Union([
     match: Count,
     last: Count,
     runs: Schema.Array(Run)
-  }).check(haveRisen, areInTheLog),
-  Schema.TaggedStruct("TimeoutNow", { ...header, last: Position }).check(isOfItsTime),
+  }).check(runsIncrease, runsAreInLog),
+  Schema.TaggedStruct("TimeoutNow", { ...header, last: Position }).check(lastTermIsValid),
   Schema.TaggedStruct("InstallSnapshot", {
     ...header,
     snapshot: Schema.Struct({
@@ -96,7 +96,7 @@ export const RaftMessage = Schema.Union([
   Schema.TaggedStruct("Disowned", {
     ...header,
     reason: Schema.Literals(["Incarnation", "Epoch"]),
-    // Null stands for undefined, which JSON does not have.
+    // Null represents undefined, which JSON lacks.
     incarnation: Schema.NullOr(Count)
   })
 ])

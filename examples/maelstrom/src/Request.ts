@@ -1,6 +1,6 @@
 /**
- * The requests and answers of the lin-kv workload. On the wire keys and values are any JSON; the store keeps them as
- * text. Maelstrom refuses answers with fields that it does not know.
+ * The requests and replies of the lin-kv workload. Keys and values are any JSON on the wire, and strings in the store.
+ * Maelstrom rejects replies with unknown fields.
  */
 import { Option, Schema } from "effect"
 import { Fault } from "./Fault.ts"
@@ -21,13 +21,13 @@ const Reply = Schema.Union([
 ])
 export type Reply = typeof Reply.Type
 
-/** The types of requests. */
+/** The request types. */
 export const types = ["read", "write", "cas"] as const satisfies ReadonlyArray<Request["type"]>
 
 const decodeRequest = Schema.decodeUnknownOption(Request)
 const encodeReply = Schema.encodeSync(Reply)
 
-/** The request in a body; undefined if it is none. */
+/** Decodes a request; undefined if the body is not one. */
 export const decode = (body: Body): Request | undefined => Option.getOrUndefined(decodeRequest(body))
 
-export const encodeAnswer = (reply: Reply): Body => encodeReply(reply)
+export const encode = (reply: Reply): Body => encodeReply(reply)

@@ -1,6 +1,4 @@
-/**
- * Answers the requests of clients, on any node.
- */
+/** Serves client requests, on any node. */
 import { Effect, FiberSet } from "effect"
 import type { RequestError } from "effect-raft/Replicated"
 import * as Fault from "./Fault.ts"
@@ -14,28 +12,28 @@ export interface Options {
   readonly kv: Kv["Service"]
 }
 
-/** The largest number of requests under way. Further ones are refused. */
-const maxUnderWay = 1024
+/** The maximum number of in-flight requests. Further requests are rejected. */
+const maxInFlight = 1024
 
-/** Answers requests until the scope closes. */
+/** Serves requests until the scope closes. */
 export const serve = Effect.fnUntraced(function*({ kv, network }: Options) {
   const run = yield* FiberSet.makeRuntime<never, void, never>()
-  let underWay = 0
+  let inFlight = 0
   const onRequest = (message: Message) => {
     const request = Request.decode(message.body)
     if (request === undefined) {
-      return network.reply(message, Fault.make("malformedRequest", "the fields are not those of the request"))
+      return network.reply(message, Fault.make("malformedRequest", "the request has missing or invalid fields"))
     }
-    if (underWay >= maxUnderWay) {
-      return network.reply(message, Fault.make("temporarilyUnavailable", "too much is under way"))
+    if (inFlight >= maxInFlight) {
+      return network.reply(message, Fault.make("temporarilyUnavailable", "too many requests in flight"))
     }
-    underWay++
+    inFlight++
     const done = () => {
-      underWay--
+      inFlight--
     }
     run(
-      answer(kv, request).pipe(
-        Effect.map((reply) => network.reply(message, Request.encodeAnswer(reply))),
+      handle(kv, request).pipe(
+        Effect.map((reply) => network.reply(message, Request.encode(reply))),
         Effect.ensuring(Effect.sync(done))
       )
     )
@@ -43,18 +41,18 @@ export const serve = Effect.fnUntraced(function*({ kv, network }: Options) {
   for (const type of Request.types) yield* network.listen(type, onRequest)
 })
 
-const answer = (kv: Kv["Service"], request: Request.Request): Effect.Effect<Request.Reply> =>
-  ask(kv, request).pipe(
+const handle = (kv: Kv["Service"], request: Request.Request): Effect.Effect<Request.Reply> =>
+  execute(kv, request).pipe(
     Effect.catch((error) => Effect.succeed(Fault.ofError(error))),
     Effect.catchDefect((defect) =>
       Effect.as(
-        Effect.logError("a request ended in a defect", defect),
-        Fault.make("crash", "a mistake in the program")
+        Effect.logError("a request failed with a defect", defect),
+        Fault.make("crash", "unexpected error; this is a bug")
       )
     )
   )
 
-const ask = (kv: Kv["Service"], request: Request.Request): Effect.Effect<Request.Reply, RequestError> => {
+const execute = (kv: Kv["Service"], request: Request.Request): Effect.Effect<Request.Reply, RequestError> => {
   switch (request.type) {
     case "read":
       return Effect.map(kv.Read(request), (value) => value === null ? missing : { type: "read_ok", value })
@@ -74,4 +72,4 @@ const ask = (kv: Kv["Service"], request: Request.Request): Effect.Effect<Request
   }
 }
 
-const missing = Fault.make("keyDoesNotExist", "there is no such key")
+const missing = Fault.make("keyDoesNotExist", "the key does not exist")

@@ -1,8 +1,7 @@
 /**
- * The program that Maelstrom starts. It reads messages from stdin, writes messages to stdout, and logs to stderr.
+ * The entry point that Maelstrom runs. It reads messages from stdin, writes messages to stdout, and logs to stderr.
  *
- * It ends with 0 when its input ends or a signal stops it, with 2 if its arguments are wrong, and with 1 when the node
- * has stopped itself.
+ * It exits with 0 at the end of its input or on a signal, with 2 for invalid arguments, and with 1 after a fatal error.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Cause, Data, Effect, Exit, References, Result, type Runtime } from "effect"
@@ -14,7 +13,7 @@ import * as Node from "./Node.ts"
 
 class Quit extends Data.TaggedError("Quit")<{ readonly line: string; readonly code: 1 | 2 }> {}
 
-const complain = (sentence: string) => void process.stderr.write(`${sentence}\n`)
+const warn = (message: string) => void process.stderr.write(`${message}\n`)
 
 const write = (line: string, maxWaitingBytes: number): boolean => {
   if (process.stdout.writableLength > maxWaitingBytes) return false
@@ -22,32 +21,32 @@ const write = (line: string, maxWaitingBytes: number): boolean => {
   return true
 }
 
-/** Calls `hear` with every line, until stdin ends or stdout is closed. */
-const readLines = (hear: (line: string) => void): Effect.Effect<void> =>
+/** Calls `receive` with every line, until stdin ends or stdout is closed. */
+const readLines = (receive: (line: string) => void): Effect.Effect<void> =>
   Effect.callback((resume) => {
     const lines = new Lines()
     const end = () => resume(Effect.void)
     process.stdout.on("error", end)
-    process.stdin.on("data", (chunk: Uint8Array) => lines.push(chunk, hear)).on("end", end).on("error", end)
+    process.stdin.on("data", (chunk: Uint8Array) => lines.push(chunk, receive)).on("end", end).on("error", end)
   })
 
 const program = Effect.gen(function*() {
   const options = yield* Effect.fromResult(
     Result.mapError(Flags.parse(process.argv.slice(2)), (line) => new Quit({ line, code: 2 }))
   )
-  const network = Network.make({ write, complain })
+  const network = Network.make({ write, warn })
   const level = options.isVerbose ? "Debug" : yield* References.MinimumLogLevel
   const node = Effect.scoped(Node.run(options)).pipe(
     Effect.provideService(Network.Network, network),
     Effect.provideService(References.MinimumLogLevel, level),
     Effect.mapError((error) => new Quit({ line: error.message, code: 1 }))
   )
-  yield* Effect.raceFirst(node, readLines(network.hear))
+  yield* Effect.raceFirst(node, readLines(network.receive))
 }).pipe(
-  Effect.tapDefect((defect) => Effect.logFatal("a mistake in the program", defect)),
+  Effect.tapDefect((defect) => Effect.logFatal("unexpected error; this is a bug", defect)),
   Effect.provide(Logging.layerConfig({ level: "Warn" })),
   Effect.mapError((error) => error instanceof Quit ? error : new Quit({ line: error.message, code: 2 })),
-  Effect.tapErrorTag("Quit", ({ line }) => Effect.sync(() => complain(line)))
+  Effect.tapErrorTag("Quit", ({ line }) => Effect.sync(() => warn(line)))
 )
 
 const teardown: Runtime.Teardown = (exit, onExit) => {

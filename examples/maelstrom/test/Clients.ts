@@ -1,8 +1,8 @@
 /**
- * Clients that read, write, and compare-and-set a few registers through any of the nodes, and write down what they saw.
+ * Clients that read, write and compare-and-set a few registers through any node, and record the history.
  *
- * They know what Maelstrom's clients know: an answer, a definite error, or nothing. Each value is written once, so that
- * whoever reads it knows who wrote it. Keys and values are JSON of many shapes.
+ * Like Maelstrom's clients, they observe a result, a definite error or an unknown outcome. Each value is written once,
+ * so a read identifies its write. Keys and values are JSON of various shapes.
  */
 import * as History from "@effect-raft/testing/History"
 import * as Linearizability from "@effect-raft/testing/Linearizability"
@@ -12,7 +12,7 @@ import { assert } from "@effect/vitest"
 import { Effect, Schedule } from "effect"
 import { type Definite, type Indefinite, type Maelstrom } from "./Maelstrom.ts"
 
-/** Keys and values as text. What is read of a key that does not exist is empty, which is no JSON. */
+/** Keys and values as JSON strings. A missing key reads as the empty string, which is not valid JSON. */
 type Action = Models.KeyValueAction<string>
 type Result = Models.RegisterResult<string>
 
@@ -20,14 +20,14 @@ const absent = ""
 
 const keys: ReadonlyArray<string> = [`0`, `"0"`, `[0]`, `{"a":[0]}`, `null`]
 
-export const tell = (outcome: Operation<Action, Result>["outcome"]) =>
+export const describeOutcome = (outcome: Operation<Action, Result>["outcome"]) =>
   outcome._tag === "Ok" ? `Ok ${typeof outcome.result === "string" ? "read" : outcome.result}` : outcome._tag
 
-/** A bar of the picture, short enough to be read. */
+/** A short label for an operation in the history diagram. */
 const label = ({ action, outcome }: Operation<Action, Result>): string => {
-  const answer = outcome._tag === "Ok" ? `${outcome.result}` : outcome._tag
-  if (action._tag === "Read") return `read ${answer}`
-  return action._tag === "Write" ? `write ${action.value} ${answer}` : `${action.from} to ${action.to} ${answer}`
+  const reply = outcome._tag === "Ok" ? `${outcome.result}` : outcome._tag
+  if (action._tag === "Read") return `read ${reply}`
+  return action._tag === "Write" ? `write ${action.value} ${reply}` : `${action.from} to ${action.to} ${reply}`
 }
 
 const classify = History.classify<Result, Definite | Indefinite, Result>({
@@ -38,7 +38,7 @@ const classify = History.classify<Result, Definite | Indefinite, Result>({
 export class Clients {
   readonly #maelstrom: Maelstrom
   readonly #history: History.Recorder<Action, Result>
-  /** The last value that anyone has seen of each key. */
+  /** The last value that any client observed for each key. */
   readonly #seen = new Map<string, string>()
   #written = 0
 
@@ -47,20 +47,20 @@ export class Clients {
     this.#history = history
   }
 
-  /** Asks without end, with short pauses. */
+  /** Sends requests forever, with short delays. */
   run(name: string): Effect.Effect<never> {
     return Effect.forever(Effect.suspend(() => {
       const node = this.#maelstrom.chance.pick(this.#maelstrom.ids)
-      return Effect.andThen(this.act(name, node, this.#draw()), Effect.sleep(this.#maelstrom.chance.between(1, 20)))
+      return Effect.andThen(this.act(name, node, this.#randomAction()), Effect.sleep(this.#maelstrom.chance.between(1, 20)))
     }))
   }
 
-  /** Does one thing by way of one node. */
+  /** Performs one action through one node. */
   act(name: string, node: string, action: Action) {
-    const asked = this.#ask(name, node, action).pipe(
-      Effect.tap((result) => Effect.sync(() => this.#learn(action, result)))
+    const attempt = this.#send(name, node, action).pipe(
+      Effect.tap((result) => Effect.sync(() => this.#remember(action, result)))
     )
-    return Effect.exit(this.#history.record(name, action, asked, classify))
+    return Effect.exit(this.#history.record(name, action, attempt, classify))
   }
 
   /** A value that was never written before. */
@@ -69,7 +69,7 @@ export class Clients {
     return [`${number}`, `"v${number}"`, `[${number},{"n":null}]`, `{"n":${number}}`][number % 4] ?? ""
   }
 
-  #draw(): Action {
+  #randomAction(): Action {
     const { chance } = this.#maelstrom
     const key = chance.pick(keys)
     const kind = chance.between(0, 10)
@@ -78,26 +78,26 @@ export class Clients {
     return { _tag: "CompareAndSet", key, from: this.#seen.get(key) ?? `"never"`, to: this.value() }
   }
 
-  #ask(name: string, node: string, action: Action): Effect.Effect<Result, Definite | Indefinite> {
+  #send(name: string, node: string, action: Action): Effect.Effect<Result, Definite | Indefinite> {
     const key: unknown = JSON.parse(action.key)
-    const ask = (body: object) => this.#maelstrom.ask(name, node, { ...body, key })
+    const send = (body: object) => this.#maelstrom.request(name, node, { ...body, key })
     switch (action._tag) {
       case "Read":
-        return ask({ type: "read" }).pipe(
-          Effect.map((answer): Result => JSON.stringify(answer["value"])),
+        return send({ type: "read" }).pipe(
+          Effect.map((reply): Result => JSON.stringify(reply["value"])),
           Effect.catchIf(({ code }) => code === 20, () => Effect.succeed<Result>(absent))
         )
       case "Write":
-        return Effect.as(ask({ type: "write", value: JSON.parse(action.value) }), true)
+        return Effect.as(send({ type: "write", value: JSON.parse(action.value) }), true)
       case "CompareAndSet":
-        return ask({ type: "cas", from: JSON.parse(action.from), to: JSON.parse(action.to) }).pipe(
+        return send({ type: "cas", from: JSON.parse(action.from), to: JSON.parse(action.to) }).pipe(
           Effect.as(true),
           Effect.catchIf(({ code }) => code === 20 || code === 22, () => Effect.succeed(false))
         )
     }
   }
 
-  #learn(action: Action, result: Result): void {
+  #remember(action: Action, result: Result): void {
     if (typeof result === "string" && result !== absent) this.#seen.set(action.key, result)
     if (action._tag === "Write") this.#seen.set(action.key, action.value)
     if (action._tag === "CompareAndSet" && result === true) this.#seen.set(action.key, action.to)
@@ -106,8 +106,8 @@ export class Clients {
 
 const names = ["c1", "c2", "c3", "c4", "c5", "c6", "c7", "c8"]
 
-/** Runs clients while `faults` goes on; then every node must serve, and the history must have an order. */
-export const judge = Effect.fnUntraced(function*(maelstrom: Maelstrom, seed: number, faults: Effect.Effect<void>) {
+/** Runs clients during `faults`, then asserts that every node serves requests and the history is linearizable. */
+export const checkLinearizable = Effect.fnUntraced(function*(maelstrom: Maelstrom, seed: number, faults: Effect.Effect<void>) {
   const history = yield* History.make<Action, Result>()
   const clients = new Clients(maelstrom, history)
   yield* settled(maelstrom)
@@ -115,8 +115,8 @@ export const judge = Effect.fnUntraced(function*(maelstrom: Maelstrom, seed: num
   maelstrom.heal()
 
   for (const node of maelstrom.ids) {
-    for (const key of keys) yield* insist(clients, node, { _tag: "Write", key, value: clients.value() })
-    for (const key of keys) yield* insist(clients, node, { _tag: "Read", key })
+    for (const key of keys) yield* retryUntilServed(clients, node, { _tag: "Write", key, value: clients.value() })
+    for (const key of keys) yield* retryUntilServed(clients, node, { _tag: "Read", key })
   }
 
   const operations = yield* history.operations
@@ -124,17 +124,17 @@ export const judge = Effect.fnUntraced(function*(maelstrom: Maelstrom, seed: num
   const found = verdict._tag === "NotLinearizable" ? `key ${verdict.key}\n${verdict.picture}` : ""
   assert.strictEqual(verdict._tag, "Linearizable", `seed ${seed}, ${found}`)
   assert.deepStrictEqual(maelstrom.violations, [])
-  assert.deepStrictEqual(maelstrom.ended, [], maelstrom.complaints.join(""))
-  return Map.groupBy(operations, ({ outcome }) => tell(outcome))
+  assert.deepStrictEqual(maelstrom.ended, [], maelstrom.stderr.join(""))
+  return Map.groupBy(operations, ({ outcome }) => describeOutcome(outcome))
 })
 
-/** Waits until some node leads. */
+/** Waits for a leader. */
 const settled = (maelstrom: Maelstrom) =>
   Effect.sleep(20).pipe(Effect.repeat({ until: () => maelstrom.leader.id !== "", times: 500 }))
 
-/** Asks until there is an answer, which must not take for ever once all is well. */
-const insist = (clients: Clients, node: string, action: Action) =>
+/** Retries until the action succeeds, which must be soon once the faults have ended. */
+const retryUntilServed = (clients: Clients, node: string, action: Action) =>
   clients.act("c9", node, action).pipe(
     Effect.repeat({ schedule: Schedule.spaced("50 millis"), until: (exit) => exit._tag === "Success", times: 200 }),
-    Effect.tap((exit) => Effect.sync(() => assert.strictEqual(exit._tag, "Success", `${node} does not serve`)))
+    Effect.tap((exit) => Effect.sync(() => assert.strictEqual(exit._tag, "Success", `${node} does not serve requests`)))
   )

@@ -1,6 +1,4 @@
-/**
- * Maelstrom's network in this process: lines go from one node to the next in a later turn, and nothing is lost.
- */
+/** An in-process Maelstrom network that delivers lines asynchronously and without loss. */
 import * as Message from "../src/Message.ts"
 import * as Network from "../src/Network.ts"
 
@@ -10,24 +8,24 @@ export class Hub {
   readonly lines: Array<string> = []
   #waiting = 0
 
-  /** The place of a node, under its name. */
-  place(name: string): Network.Network["Service"] {
+  /** The network endpoint of the named node. */
+  endpoint(name: string): Network.Network["Service"] {
     const network = Network.make({
-      write: (line, maxWaiting) => this.#waiting <= maxWaiting && this.carry(line),
-      complain: () => {}
+      write: (line, maxWaiting) => this.#waiting <= maxWaiting && this.deliver(line),
+      warn: () => {}
     })
     network.claim(name)
     this.#networks.set(name, network)
     return network
   }
 
-  /** Brings a line to whom it is for, if there is such a node. */
-  carry(line: string): true {
+  /** Delivers a line to its destination, if that node exists. */
+  deliver(line: string): true {
     this.lines.push(line)
     this.#waiting += line.length
     setImmediate(() => {
       this.#waiting -= line.length
-      this.#networks.get(Message.parse(line)?.dest ?? "")?.hear(line)
+      this.#networks.get(Message.parse(line)?.dest ?? "")?.receive(line)
     })
     return true
   }

@@ -1,10 +1,9 @@
 /**
- * Maelstrom's part, played by us: it starts the nodes, carries their lines, and is as strict as Maelstrom is.
+ * A stand-in for Maelstrom: starts the node processes, routes their messages, and validates them as strictly.
  *
- * Nodes are processes of their own. What they say is held against the protocol: a line
- * that is no message, comes in another's name, goes to nobody, or answers a client with fields that the workload does
- * not know is written down in `violations`. Between nodes the network loses, delays and repeats as it is told to, by
- * chance that has a seed; between clients and nodes it does none of these, as Maelstrom's.
+ * `violations` records every line that is not a message, has a forged sender or an unknown destination, or replies to a
+ * client with unknown fields. Messages between nodes are lost, delayed and duplicated by a seeded generator. As in
+ * Maelstrom, client messages are not.
  */
 import { Data, Effect, Option, type Scope } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
@@ -15,19 +14,19 @@ import * as Message from "../src/Message.ts"
 
 const program = programOf("maelstrom")
 
-/** How long a node may take to be ready on a machine that is busy with something else, in milliseconds. */
+/** The startup timeout for a node on a busy machine, in milliseconds. */
 export const startTime = 20_000
 
-/** An error that says that the request did not happen, and never will. */
+/** An error that guarantees that the request did not happen and never will. */
 export class Definite extends Data.TaggedError("Definite")<{ readonly code: number; readonly text: unknown }> {}
 
-/** Nobody knows: an indefinite error, or no answer in time. */
+/** An unknown outcome: an indefinite error or a timeout. */
 export class Indefinite extends Data.TaggedError("Indefinite")<{ readonly code: number }> {}
 
-/** All codes that Maelstrom knows to be definite. */
+/** Maelstrom's definite error codes. */
 const definite: ReadonlyArray<unknown> = [1, 10, 11, 12, 14, 20, 21, 22, 30]
 
-/** The fields of each answer; an answer with others is refused. An error may have any. */
+/** The allowed fields of each reply type. An error may have any fields. */
 const fields: Readonly<Record<string, ReadonlyArray<string>>> = {
   init_ok: ["in_reply_to", "type"],
   read_ok: ["in_reply_to", "type", "value"],
@@ -42,21 +41,21 @@ type Answered = (body: Message.Body) => void
 export class Maelstrom {
   readonly ids: ReadonlyArray<string>
   readonly chance: Chance
-  /** What Maelstrom would have refused. */
+  /** The lines that Maelstrom would have rejected. */
   readonly violations: Array<string> = []
-  /** What the nodes wrote to stderr. A failed test shows it. */
-  readonly complaints: Array<string> = []
-  /** How many messages of each kind went from node to node. */
-  readonly carried = new Map<unknown, number>()
-  /** How many answers to clients had each code of an error. */
+  /** The nodes' stderr, shown when a test fails. */
+  readonly stderr: Array<string> = []
+  /** The number of messages between nodes, by type. */
+  readonly delivered = new Map<unknown, number>()
+  /** The number of error replies to clients, by code. */
   readonly codes = new Map<unknown, number>()
-  /** Of messages between nodes, how many in a hundred are lost. */
+  /** The percentage of messages between nodes that are lost. */
   loss = 0
-  /** Of messages between nodes, how many in a hundred arrive twice. */
+  /** The percentage of messages between nodes that are duplicated. */
   duplication = 0
-  /** How long a message between nodes takes at most, in milliseconds. */
+  /** The maximum delay of a message between nodes, in milliseconds. */
   delay = 0
-  /** The node that last spoke as a leader, and its term. */
+  /** The node that last sent a message as leader, and its term. */
   leader = { id: "", term: 0 }
   readonly #cuts = new Set<string>()
   readonly #args: ReadonlyArray<string>
@@ -70,7 +69,7 @@ export class Maelstrom {
     this.#args = args
   }
 
-  /** A network without nodes; those that are started end with the scope. */
+  /** Creates an empty network. Its nodes are stopped when the scope closes. */
   static make(options: {
     readonly seed: number
     readonly ids: ReadonlyArray<string>
@@ -82,14 +81,14 @@ export class Maelstrom {
     )
   }
 
-  /** Starts a node and does not tell it who it is. */
+  /** Starts a node without sending `init`. */
   launch(id: string): Effect.Effect<void> {
     return Effect.sync(() => {
       const child = spawn(process.execPath, [program, ...this.#args], { stdio: ["pipe", "pipe", "pipe"] })
       const lines = new Lines()
-      child.stdout.on("data", (chunk: Uint8Array) => lines.push(chunk, (line) => this.#hear(id, line)))
-      child.stderr.setEncoding("utf8").on("data", (text: string) => void this.complaints.push(`${id}: ${text}`))
-      child.stdin.on("error", () => {}) // It has ended; what is still on its way there is lost.
+      child.stdout.on("data", (chunk: Uint8Array) => lines.push(chunk, (line) => this.#receive(id, line)))
+      child.stderr.setEncoding("utf8").on("data", (text: string) => void this.stderr.push(`${id}: ${text}`))
+      child.stdin.on("error", () => {}) // The process has exited, so messages in flight to it are lost.
       this.#children.set(id, child)
     })
   }
@@ -97,14 +96,14 @@ export class Maelstrom {
   /** Starts a node and waits until it is ready. */
   start(id: string): Effect.Effect<void> {
     const init = { type: "init", node_id: id, node_ids: this.ids }
-    return this.launch(id).pipe(Effect.andThen(this.ask("c0", id, init, startTime)), Effect.asVoid, Effect.orDie)
+    return this.launch(id).pipe(Effect.andThen(this.request("c0", id, init, startTime)), Effect.asVoid, Effect.orDie)
   }
 
   get startAll(): Effect.Effect<void> {
     return Effect.forEach(this.ids, (id) => this.start(id), { concurrency: "unbounded", discard: true })
   }
 
-  /** Ends a node, and waits until it is gone. */
+  /** Kills a node and waits until it exits. */
   kill(id: string): Effect.Effect<void> {
     return Effect.callback<void>((resume) => {
       const child = this.#children.get(id)
@@ -115,8 +114,8 @@ export class Maelstrom {
     })
   }
 
-  /** Waits for the end of a node whose input ends now: its exit code. */
-  hangUp(id: string): Effect.Effect<number | null> {
+  /** Closes a node's stdin and returns its exit code. */
+  closeInput(id: string): Effect.Effect<number | null> {
     return Effect.callback<number | null>((resume) => {
       const child = this.#children.get(id)
       this.#children.delete(id)
@@ -126,17 +125,17 @@ export class Maelstrom {
     })
   }
 
-  /** Those that have ended by themselves. */
+  /** The nodes that exited unexpectedly. */
   get ended(): ReadonlyArray<string> {
     return [...this.#children].filter(([, child]) => child.exitCode !== null).map(([id]) => id)
   }
 
-  /** What `from` says to `to` is lost from now on. */
+  /** Drops all further messages from `from` to `to`. */
   cut(from: string, to: string): void {
     this.#cuts.add(`${from} ${to}`)
   }
 
-  /** Nothing goes in or out. */
+  /** Partitions a node in both directions. */
   isolate(id: string): void {
     for (const other of this.ids) {
       this.cut(id, other)
@@ -151,20 +150,20 @@ export class Maelstrom {
     this.delay = 0
   }
 
-  /** One request of a client to a node, as Maelstrom's clients make it; only that they would wait a little less. */
-  ask(client: string, node: string, body: Message.Body, patience = 1500) {
+  /** Sends one client request like Maelstrom does, but with a slightly longer timeout. */
+  request(client: string, node: string, body: Message.Body, timeout = 1500) {
     return Effect.callback<Message.Body>((resume) => {
       const id = ++this.#lastId
       const name = `${client} ${id}`
-      this.#waiting.set(name, (answer) => resume(Effect.succeed(answer)))
+      this.#waiting.set(name, (reply) => resume(Effect.succeed(reply)))
       this.write(node, Message.print({ src: client, dest: node, body: { ...body, msg_id: id } }))
       return Effect.sync(() => this.#waiting.delete(name))
     }).pipe(
-      Effect.timeoutOption(patience),
-      Effect.flatMap((answer) => {
-        if (Option.isNone(answer)) return Effect.fail(new Indefinite({ code: 0 }))
-        const { code, text, type } = answer.value
-        if (type !== "error") return Effect.succeed(answer.value)
+      Effect.timeoutOption(timeout),
+      Effect.flatMap((reply) => {
+        if (Option.isNone(reply)) return Effect.fail(new Indefinite({ code: 0 }))
+        const { code, text, type } = reply.value
+        if (type !== "error") return Effect.succeed(reply.value)
         return Effect.fail(
           definite.includes(code) ? new Definite({ code: Number(code), text }) : new Indefinite({ code: Number(code) })
         )
@@ -172,19 +171,19 @@ export class Maelstrom {
     )
   }
 
-  /** Writes a line to a node, whatever it says. */
+  /** Writes an arbitrary line to a node. */
   write(node: string, line: string): void {
     this.#children.get(node)?.stdin?.write(`${line}\n`)
   }
 
-  #hear(id: string, line: string): void {
+  #receive(id: string, line: string): void {
     const message = Message.parse(line)
-    if (message === undefined || message.src !== id) return void this.violations.push(`${id} said: ${line}`)
-    if (this.ids.includes(message.dest)) return this.#carry(message)
+    if (message === undefined || message.src !== id) return void this.violations.push(`${id} sent: ${line}`)
+    if (this.ids.includes(message.dest)) return this.#route(message)
     const { in_reply_to, type } = message.body
     const known = typeof type === "string" ? fields[type] : undefined
     const isKnown = type === "error" || known?.join() === Object.keys(message.body).sort().join()
-    if (!/^c\d+$/.test(message.dest) || !isKnown) this.violations.push(`${id} said: ${line}`)
+    if (!/^c\d+$/.test(message.dest) || !isKnown) this.violations.push(`${id} sent: ${line}`)
     if (type === "error") count(this.codes, message.body["code"])
     const name = `${message.dest} ${in_reply_to}`
     const answered = this.#waiting.get(name)
@@ -192,7 +191,7 @@ export class Maelstrom {
     answered?.(message.body)
   }
 
-  #carry(message: Message.Message): void {
+  #route(message: Message.Message): void {
     this.#observe(message)
     if (this.chance.between(0, 100) < this.loss) return
     const copies = this.chance.between(0, 100) < this.duplication ? 2 : 1
@@ -209,7 +208,7 @@ export class Maelstrom {
   }
 
   #observe({ body, src }: Message.Message): void {
-    count(this.carried, body["type"])
+    count(this.delivered, body["type"])
     const { _tag, term }: { readonly _tag?: unknown; readonly term?: unknown } = Object(body["message"])
     if (_tag === "AppendEntries" && typeof term === "number" && term >= this.leader.term) {
       this.leader = { id: src, term }

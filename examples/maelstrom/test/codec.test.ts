@@ -9,10 +9,10 @@ import type { Body } from "../src/Message.ts"
 
 const rounds = 2000
 
-/** As it would be on the other side of the network. */
-const travelled = (envelope: Envelope): Body => JSON.parse(JSON.stringify(EnvelopeCodec.encode(envelope)))
+/** The envelope as the receiver gets it. */
+const transmitted = (envelope: Envelope): Body => JSON.parse(JSON.stringify(EnvelopeCodec.encode(envelope)))
 
-/** What kind of array the bytes came in is nobody's business. */
+/** Normalizes byte arrays, whose concrete type does not matter. */
 const plain = (envelope: Envelope | undefined) => ({
   message: envelope?.message,
   entries: envelope?.entries && { ...envelope.entries, bytes: Array.from(envelope.entries.bytes) }
@@ -20,24 +20,24 @@ const plain = (envelope: Envelope | undefined) => ({
 
 const nasty = [null, true, -1, 0, 1.5, 2 ** 53, 1e308, "", "AA==", "x", "__proto__", [], {}, [null], { term: 1 }]
 
-/** Changes one thing somewhere: a field is gone, or another, or a number is off by one. */
-const damage = (chance: Chance, value: unknown): unknown => {
+/** Applies one random mutation: removes or replaces a field, or changes a number by one. */
+const corrupt = (chance: Chance, value: unknown): unknown => {
   if (typeof value !== "object" || value === null || chance.between(0, 6) === 0) {
     return typeof value === "number" && chance.happens() ? value + chance.pick([-1, 1]) : chance.pick(nasty)
   }
   const fields = Object.entries(value)
   if (fields.length === 0) return chance.pick(nasty)
-  const place = chance.between(0, fields.length)
+  const target = chance.between(0, fields.length)
   const isGone = chance.between(0, 4) === 0
   const changed = fields.flatMap(([name, field], index) => {
-    if (index !== place) return [[name, field] as const]
-    return isGone ? [] : [[name, damage(chance, field)] as const]
+    if (index !== target) return [[name, field] as const]
+    return isGone ? [] : [[name, corrupt(chance, field)] as const]
   })
   return Array.isArray(value) ? changed.map(([, field]) => field) : Object.fromEntries(changed)
 }
 
-/** What holds of every message that was believed. */
-const assertSane = ({ entries, message }: Envelope): void => {
+/** Asserts the invariants of every accepted message. */
+const assertValid = ({ entries, message }: Envelope): void => {
   assert.isTrue(Number.isSafeInteger(message.term) && message.term >= 0 && message.from !== "")
   if (message._tag !== "AppendEntries") return assert.isUndefined(entries)
   assert.strictEqual(entries?.ends.length ?? 0, message.last - message.previous.index)
@@ -48,15 +48,15 @@ const assertSane = ({ entries, message }: Envelope): void => {
 }
 
 describe("an envelope", () => {
-  it("of any kind comes out as it went in", () => {
+  it("of any type round-trips", () => {
     const chance = new Chance(1)
     const tags = new Set<string>()
     for (let round = 0; round < rounds; round++) {
       const envelope = randomEnvelope(chance)
-      // Nothing stands before the first entry, whatever term chance gave it: the engine would not hear that either.
+      // Skips generated messages that the engine would also reject, such as one with a term before the first entry.
       if (!Message.isConsistent(envelope.message)) continue
 
-      const decoded = EnvelopeCodec.decode(travelled(envelope))
+      const decoded = EnvelopeCodec.decode(transmitted(envelope))
 
       assert.deepStrictEqual(plain(decoded), plain(envelope))
       tags.add(envelope.message._tag)
@@ -64,23 +64,23 @@ describe("an envelope", () => {
     assert.isAtLeast(tags.size, 7)
   })
 
-  it("that was damaged is sane, or is not believed", () => {
+  it("that was corrupted is either rejected or still valid", () => {
     const chance = new Chance(2)
-    let believed = 0
+    let accepted = 0
     for (let round = 0; round < rounds; round++) {
-      let body: unknown = travelled(randomEnvelope(chance))
-      for (let count = chance.between(1, 4); count > 0; count--) body = damage(chance, body)
+      let body: unknown = transmitted(randomEnvelope(chance))
+      for (let count = chance.between(1, 4); count > 0; count--) body = corrupt(chance, body)
 
       const decoded = typeof body === "object" && body !== null ? EnvelopeCodec.decode({ ...body }) : undefined
 
       if (decoded === undefined) continue
-      assertSane(decoded)
-      believed++
+      assertValid(decoded)
+      accepted++
     }
-    assert.isTrue(believed > 0 && believed < rounds)
+    assert.isTrue(accepted > 0 && accepted < rounds)
   })
 
-  it("with entries that its message does not name is not believed", () => {
+  it("whose entries do not match its message is rejected", () => {
     const none = { previous: { term: 1, index: 4 }, runs: [{ start: 5, term: 1 }], commit: 0, sequence: 0 }
     const message = { _tag: "AppendEntries", from: "n1", term: 1, last: 5, ...none }
     const one = { ends: [1], bytes: "AA==" }
@@ -94,13 +94,13 @@ describe("an envelope", () => {
     assert.isUndefined(body({ runs: [] }))
     assert.isUndefined(body({ runs: [{ start: 5, term: 2 }] }))
     assert.isUndefined(body({ runs: [{ start: 4, term: 1 }] }))
-    // Terms fall along the log.
+    // Terms decrease along the log.
     assert.isDefined(body({ term: 3, previous: { term: 2, index: 4 }, runs: [{ start: 5, term: 2 }] }))
     assert.isUndefined(body({ term: 3, previous: { term: 2, index: 4 } }))
     assert.isUndefined(body({}, { ends: [2], bytes: "AA==" }))
     assert.isUndefined(body({}, { ends: [0], bytes: "" }))
     assert.isUndefined(body({}, { ends: [1], bytes: "A" }))
-    // It says that it is a membership, and is none.
+    // The entry is tagged as a membership, but does not contain one.
     assert.isUndefined(body({}, { ends: [1], bytes: "Ag==" }))
     assert.isUndefined(EnvelopeCodec.decode({
       message: { _tag: "VoteReply", from: "n1", term: 1, granted: true },
@@ -108,16 +108,16 @@ describe("an envelope", () => {
     }))
   })
 
-  it("of a vote or a reply that contradicts itself is not believed", () => {
+  it("with an inconsistent vote or reply is rejected", () => {
     const vote = { _tag: "RequestVote", from: "n1", term: 3, isTransfer: false }
     const reply = { _tag: "AppendReply", from: "n1", term: 3, sequence: 1, accepted: false, match: 1, last: 9 }
-    const isBelieved = (message: object) => EnvelopeCodec.decode({ message }) !== undefined
+    const isAccepted = (message: object) => EnvelopeCodec.decode({ message }) !== undefined
 
-    assert.isTrue(isBelieved({ ...vote, last: { term: 3, index: 1 } }))
-    assert.isFalse(isBelieved({ ...vote, last: { term: 4, index: 1 } }))
-    assert.isTrue(isBelieved({ ...reply, runs: [{ start: 1, term: 1 }, { start: 9, term: 3 }] }))
-    assert.isFalse(isBelieved({ ...reply, runs: [{ start: 1, term: 1 }, { start: 9, term: 4 }] }))
-    assert.isFalse(isBelieved({ ...reply, runs: [{ start: 1, term: 1 }, { start: 9, term: 1 }] }))
-    assert.isFalse(isBelieved({ ...reply, runs: [{ start: 1, term: 1 }, { start: 10, term: 3 }] }))
+    assert.isTrue(isAccepted({ ...vote, last: { term: 3, index: 1 } }))
+    assert.isFalse(isAccepted({ ...vote, last: { term: 4, index: 1 } }))
+    assert.isTrue(isAccepted({ ...reply, runs: [{ start: 1, term: 1 }, { start: 9, term: 3 }] }))
+    assert.isFalse(isAccepted({ ...reply, runs: [{ start: 1, term: 1 }, { start: 9, term: 4 }] }))
+    assert.isFalse(isAccepted({ ...reply, runs: [{ start: 1, term: 1 }, { start: 9, term: 1 }] }))
+    assert.isFalse(isAccepted({ ...reply, runs: [{ start: 1, term: 1 }, { start: 10, term: 3 }] }))
   })
 })

@@ -1,19 +1,19 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { judge } from "./Clients.ts"
+import { checkLinearizable } from "./Clients.ts"
 import { Maelstrom } from "./Maelstrom.ts"
 
 const ids = ["n0", "n1", "n2"]
 
-/** Some other than the node itself. */
+/** A random node other than `id`. */
 const another = (maelstrom: Maelstrom, id: string) => maelstrom.chance.pick(ids.filter((each) => each !== id))
 
-/** What may happen to the network, for a while. */
-const troubles: ReadonlyArray<(maelstrom: Maelstrom) => void> = [
+/** The network faults to inject. */
+const faults: ReadonlyArray<(maelstrom: Maelstrom) => void> = [
   (maelstrom) => maelstrom.isolate(maelstrom.leader.id),
-  // The leader does what another asks, and cannot say so.
+  // The leader applies a follower's commands, but cannot respond.
   (maelstrom) => maelstrom.cut(maelstrom.leader.id, another(maelstrom, maelstrom.leader.id)),
-  // The leader is heard by one and does not hear it; it hears nobody; it is heard by nobody.
+  // One-way partitions of the leader: from one node, from all nodes, and to all nodes.
   (maelstrom) => maelstrom.cut(another(maelstrom, maelstrom.leader.id), maelstrom.leader.id),
   (maelstrom) => {
     for (const id of ids) maelstrom.cut(id, maelstrom.leader.id)
@@ -21,7 +21,7 @@ const troubles: ReadonlyArray<(maelstrom: Maelstrom) => void> = [
   (maelstrom) => {
     for (const id of ids) maelstrom.cut(maelstrom.leader.id, id)
   },
-  // Two that do not reach each other, and one that reaches both.
+  // A partial partition: two nodes cannot reach each other, and the third reaches both.
   (maelstrom) => {
     const [one, other] = [maelstrom.leader.id, another(maelstrom, maelstrom.leader.id)]
     maelstrom.cut(one, other)
@@ -34,38 +34,38 @@ const troubles: ReadonlyArray<(maelstrom: Maelstrom) => void> = [
   }
 ]
 
-/** Each trouble for a while, in an order that the seed says; long enough for others to lead, if they can. */
+/** Injects each fault in a seeded order, for long enough that another leader can be elected. */
 const nemesis = Effect.fnUntraced(function*(maelstrom: Maelstrom) {
-  const left = [...troubles]
+  const left = [...faults]
   while (left.length > 0) {
     yield* Effect.sleep(400)
-    const [trouble] = left.splice(maelstrom.chance.between(0, left.length), 1)
-    trouble?.(maelstrom)
+    const [fault] = left.splice(maelstrom.chance.between(0, left.length), 1)
+    fault?.(maelstrom)
     yield* Effect.sleep(maelstrom.chance.between(1100, 1500))
     maelstrom.heal()
   }
 })
 
 it.live(
-  "what clients see is linearizable while the network is parted, and loses, delays and repeats",
+  "the history is linearizable under partitions, message loss, delay and duplication",
   () =>
     Effect.gen(function*() {
       const seed = 20_261
       const maelstrom = yield* Maelstrom.make({ seed, ids })
       yield* maelstrom.startAll
 
-      const seen = yield* judge(maelstrom, seed, nemesis(maelstrom))
+      const seen = yield* checkLinearizable(maelstrom, seed, nemesis(maelstrom))
 
       const count = (outcome: string) => seen.get(outcome)?.length ?? 0
       for (const outcome of ["Ok read", "Ok true", "Ok false"]) assert.isAbove(count(outcome), 20, outcome)
-      // The leader was cut off while it was asked, so some were told that nobody knows.
+      // The leader was partitioned with requests in flight, so some outcomes are unknown.
       for (const code of [0, 22]) assert.isAbove(maelstrom.codes.get(code) ?? 0, 0, `code ${code}`)
-      assert.isAbove(maelstrom.carried.get("raft_note") ?? 0, 20, "commands were forwarded")
+      assert.isAbove(maelstrom.delivered.get("raft_note") ?? 0, 20, "commands were forwarded")
     })
 )
 
 it.live(
-  "a command counts once when every message arrives twice, and the second copy may overtake the first",
+  "a command is applied exactly once when every message is duplicated and the copies are reordered",
   () =>
     Effect.gen(function*() {
       const seed = 20_263
@@ -74,7 +74,7 @@ it.live(
       maelstrom.duplication = 100
       maelstrom.delay = 30
 
-      const seen = yield* judge(maelstrom, seed, Effect.sleep("5 seconds"))
+      const seen = yield* checkLinearizable(maelstrom, seed, Effect.sleep("5 seconds"))
 
       assert.isAbove(seen.get("Ok true")?.length ?? 0, 20)
     })

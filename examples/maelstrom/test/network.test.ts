@@ -6,17 +6,17 @@ import { Lines } from "../src/Lines.ts"
 import * as Message from "../src/Message.ts"
 import * as Network from "../src/Network.ts"
 
-/** A node's place, and what it has written. */
-const place = () => {
+/** A network endpoint, and its output. */
+const endpoint = () => {
   const written: Array<Message.Message> = []
-  const complaints: Array<string> = []
+  const warnings: Array<string> = []
   const write = (line: string): boolean => {
     const message = Message.parse(line)
     if (message !== undefined) written.push(message)
     return message !== undefined
   }
-  const network = Network.make({ write, complain: (sentence) => complaints.push(sentence) })
-  return { network, written, complaints }
+  const network = Network.make({ write, warn: (warning) => warnings.push(warning) })
+  return { network, written, warnings }
 }
 
 const from = (src: string, body: Message.Body, dest = "n1") => Message.print({ src, dest, body })
@@ -24,8 +24,8 @@ const from = (src: string, body: Message.Body, dest = "n1") => Message.print({ s
 const codes = (written: ReadonlyArray<Message.Message>) => written.map(({ body }) => body["code"])
 
 describe("a line", () => {
-  it("that is no message is complained of, and not answered", () => {
-    const { complaints, network, written } = place()
+  it("that is not a message is logged and gets no reply", () => {
+    const { warnings, network, written } = endpoint()
     const lines = [
       "",
       "x",
@@ -39,53 +39,53 @@ describe("a line", () => {
       `{"src":1,"dest":"n1","body":{}}`
     ]
 
-    for (const line of [...lines, `{"src":"c1","dest":"n1","body":[]}`, "[".repeat(300_000)]) network.hear(line)
+    for (const line of [...lines, `{"src":"c1","dest":"n1","body":[]}`, "[".repeat(300_000)]) network.receive(line)
 
     assert.deepStrictEqual(written, [])
-    assert.strictEqual(complaints.length, 12)
-    assert.isTrue(complaints.every(({ length }) => length < 300))
+    assert.strictEqual(warnings.length, 12)
+    assert.isTrue(warnings.every(({ length }) => length < 300))
   })
 
-  it("with a body that makes no sense is answered with 12 where there is a number to answer to", () => {
-    const { network, written } = place()
+  it("with a malformed body gets error 12 if it has a msg_id", () => {
+    const { network, written } = endpoint()
 
-    network.hear(from("c1", { msg_id: 1 }))
-    network.hear(from("c1", { msg_id: 2, type: 7 }))
-    network.hear(from("c1", { msg_id: 3, type: "read", in_reply_to: "x" }))
-    network.hear(from("c1", { msg_id: "4", type: "read" }))
-    network.hear(from("c1", { msg_id: 1.5, type: "read" }))
-    network.hear(from("c1", {}))
+    network.receive(from("c1", { msg_id: 1 }))
+    network.receive(from("c1", { msg_id: 2, type: 7 }))
+    network.receive(from("c1", { msg_id: 3, type: "read", in_reply_to: "x" }))
+    network.receive(from("c1", { msg_id: "4", type: "read" }))
+    network.receive(from("c1", { msg_id: 1.5, type: "read" }))
+    network.receive(from("c1", {}))
 
     assert.deepStrictEqual(codes(written), [12, 12, 12])
     assert.deepStrictEqual(written.map(({ body }) => body["in_reply_to"]), [1, 2, 3])
     assert.isTrue(written.every(({ dest, src }) => src === "n1" && dest === "c1"))
   })
 
-  it("of a kind that nobody listens to is answered with 10, or with 11 if it will be listened to", () => {
-    const { network, written } = place()
+  it("of a type without a listener gets error 10, or 11 if the listener is not registered yet", () => {
+    const { network, written } = endpoint()
 
-    for (const type of ["echo", "read", "write", "cas", "__proto__"]) network.hear(from("c1", { msg_id: 1, type }))
-    network.hear(from("c1", { type: "echo" }))
+    for (const type of ["echo", "read", "write", "cas", "__proto__"]) network.receive(from("c1", { msg_id: 1, type }))
+    network.receive(from("c1", { type: "echo" }))
 
     assert.deepStrictEqual(codes(written), [10, 11, 11, 11, 10])
   })
 
-  it.effect("for somebody else is not heard once the node has its name", () =>
+  it.effect("for another node is ignored once the node has its ID", () =>
     Effect.gen(function*() {
-      const { network } = place()
-      const heard: Array<unknown> = []
-      yield* network.listen("read", ({ body }) => heard.push(body["msg_id"]))
+      const { network } = endpoint()
+      const received: Array<unknown> = []
+      yield* network.listen("read", ({ body }) => received.push(body["msg_id"]))
 
-      network.hear(from("c1", { type: "read", msg_id: 1 }, "n2"))
+      network.receive(from("c1", { type: "read", msg_id: 1 }, "n2"))
       network.claim("n1")
-      network.hear(from("c1", { type: "read", msg_id: 2 }, "n2"))
-      network.hear(from("c1", { type: "read", msg_id: 3 }))
+      network.receive(from("c1", { type: "read", msg_id: 2 }, "n2"))
+      network.receive(from("c1", { type: "read", msg_id: 3 }))
 
-      assert.deepStrictEqual(heard, [1, 3])
+      assert.deepStrictEqual(received, [1, 3])
     }))
 
-  it("of any bytes never stops the node", () => {
-    const { network } = place()
+  it("of arbitrary bytes never crashes the node", () => {
+    const { network } = endpoint()
     const chance = new Chance(3)
     const good = from("c1", { type: "read", msg_id: 1, key: [1, { a: "b" }], in_reply_to: 2 })
     for (let round = 0; round < 5000; round++) {
@@ -94,7 +94,7 @@ describe("a line", () => {
         bytes[chance.between(0, bytes.length)] = chance.between(0, 256)
       }
 
-      network.hear(bytes.toString())
+      network.receive(bytes.toString())
     }
   })
 })
@@ -107,7 +107,7 @@ describe("bytes", () => {
     return found
   }
 
-  it("are cut into lines wherever the chunks end", () => {
+  it("are split into lines regardless of chunk boundaries", () => {
     const text = Buffer.from(`{"a":"ü"}\n\n  \r\nb\r\nc\n`).toString("latin1")
 
     for (let size = 1; size <= text.length; size++) {
@@ -120,13 +120,13 @@ describe("bytes", () => {
     assert.deepStrictEqual(cut(["a\nrest"]), ["a"])
   })
 
-  it("of a line that is too long are left out, and nothing else", () => {
+  it("of an oversized line are dropped, without affecting other lines", () => {
     assert.deepStrictEqual(cut(["1234\n12345\n123", "45\nab", "\n"], 4), ["1234", "ab"])
   })
 })
 
-describe("the text of a value", () => {
-  it("is the same for the same value, and another for another", () => {
+describe("the canonical JSON of a value", () => {
+  it("is equal exactly for equal values", () => {
     const same = [`{"a":1,"b":[{}, null]}`, `{"b": [{},null], "a": 1.0}`]
     const others = [
       `{"a":1,"b":[null,{}]}`,
@@ -137,14 +137,14 @@ describe("the text of a value", () => {
       `{}`
     ]
 
-    const texts = [...same, ...others].map((json) => Json.print(JSON.parse(json)))
+    const encodings = [...same, ...others].map((json) => Json.print(JSON.parse(json)))
 
-    assert.strictEqual(texts[0], texts[1])
-    assert.strictEqual(new Set(texts).size, 1 + others.length)
-    assert.deepStrictEqual(JSON.parse(texts[1] ?? ""), JSON.parse(same[0] ?? ""))
+    assert.strictEqual(encodings[0], encodings[1])
+    assert.strictEqual(new Set(encodings).size, 1 + others.length)
+    assert.deepStrictEqual(JSON.parse(encodings[1] ?? ""), JSON.parse(same[0] ?? ""))
   })
 
-  it("ends where values are too deep", () => {
+  it("is undefined for values that are nested too deeply", () => {
     const nested = (depth: number) => JSON.parse("[".repeat(depth) + "]".repeat(depth))
 
     assert.isDefined(Json.print(nested(Json.maxDepth)))

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { mkdtemp, rm } from "node:fs/promises"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { judge } from "./Clients.ts"
+import { checkLinearizable } from "./Clients.ts"
 import { Maelstrom } from "./Maelstrom.ts"
 
 const ids = ["n0", "n1", "n2"]
@@ -14,7 +14,7 @@ const temporaryDirectory = Effect.acquireRelease(
 )
 
 it.live(
-  "nothing that was acknowledged is lost when nodes are killed and started again on their files",
+  "no acknowledged write is lost when nodes are killed and restarted from their files",
   () =>
     Effect.gen(function*() {
       const seed = 20_262
@@ -28,7 +28,7 @@ it.live(
         yield* Effect.sleep(500)
       })
 
-      const seen = yield* judge(
+      const seen = yield* checkLinearizable(
         maelstrom,
         seed,
         Effect.gen(function*() {

@@ -3,17 +3,17 @@ import * as TransportTest from "@effect-raft/testing/TransportTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Envelope } from "effect-raft/Transport"
-import { Circle } from "../src/Circle.ts"
+import { PeerTable } from "../src/Circle.ts"
 import * as MaelstromTransport from "../src/MaelstromTransport.ts"
 import * as Message from "../src/Message.ts"
 import { Hub } from "./Hub.ts"
 
-const options = { greetingInterval: 10, maxSilence: 2000 }
+const options = { helloInterval: 10, maxSilence: 2000 }
 
-const placeOn = (hub: Hub) => (id: string) =>
-  Effect.sync(() => ({ address: id, transport: MaelstromTransport.make(hub.place(id), options) }))
+const endpointOn = (hub: Hub) => (id: string) =>
+  Effect.sync(() => ({ address: id, transport: MaelstromTransport.make(hub.endpoint(id), options) }))
 
-TransportTest.suite("MaelstromTransport", Effect.sync(() => placeOn(new Hub())))
+TransportTest.suite("MaelstromTransport", Effect.sync(() => endpointOn(new Hub())))
 
 const vote = (from: string, term = 1): Envelope => ({
   message: { _tag: "VoteReply", from, term, granted: true },
@@ -22,40 +22,40 @@ const vote = (from: string, term = 1): Envelope => ({
 
 const company = Effect.gen(function*() {
   const hub = new Hub()
-  const stage = new Stage(placeOn(hub))
+  const stage = new Stage(endpointOn(hub))
   const [a, b] = yield* stage.company("a", "b")
   yield* carry(a, b, vote("a"))
   yield* carry(b, a, vote("b"))
-  const said = hub.lines.flatMap((line) => Message.parse(line) ?? [])
-  const original = said.findLast(({ body, src }) => src === "a" && body["type"] === "raft")
-  /** Brings b what a has said, with other fields in its body. */
+  const sent = hub.lines.flatMap((line) => Message.parse(line) ?? [])
+  const original = sent.findLast(({ body, src }) => src === "a" && body["type"] === "raft")
+  /** Delivers a's message to b with some body fields replaced. */
   const forge = (fields: Message.Body) =>
-    hub.carry(Message.print({ src: "a", dest: "b", body: { ...original?.body, ...fields } }))
+    hub.deliver(Message.print({ src: "a", dest: "b", body: { ...original?.body, ...fields } }))
   return { stage, a, b, forge }
 })
 
-describe("the circle of those whom a node knows", () => {
-  const circle = (node: string, session: number, now = () => 0) =>
-    new Circle({ cluster: "test", node, incarnation: 1, attributes: {} }, { session, now, maxSilence: 100 })
+describe("the peer table", () => {
+  const table = (node: string, session: number, now = () => 0) =>
+    new PeerTable({ cluster: "test", node, incarnation: 1, attributes: {} }, { session, now, maxSilence: 100 })
 
-  it("holds nobody for connected who does not know this stay of the node", () => {
-    const [a, b, later] = [circle("a", 1), circle("b", 2), circle("a", 3)]
-    const first = b.meet("a", a.hello("b", true)) ?? {}
+  it("treats a peer as connected only if it has this node's current session", () => {
+    const [a, b, later] = [table("a", 1), table("b", 2), table("a", 3)]
+    const first = b.onHello("a", a.hello("b", true)) ?? {}
 
     assert.isUndefined(b.addressOf("a"))
-    a.meet("b", first)
+    a.onHello("b", first)
     assert.deepStrictEqual(a.addressOf("b"), { session: 1, to: 2 })
-    later.meet("b", first)
+    later.onHello("b", first)
     assert.isUndefined(later.addressOf("b"))
-    assert.isDefined(b.hears("a", a.addressOf("b") ?? {}))
+    assert.isDefined(b.accept("a", a.addressOf("b") ?? {}))
     assert.deepStrictEqual(b.addressOf("a"), { session: 2, to: 1 })
   })
 
-  it("comes to an end with greeting when all is said", () => {
-    const [a, b] = [circle("a", 1), circle("b", 2)]
+  it("stops exchanging hellos once both sessions are known", () => {
+    const [a, b] = [table("a", 1), table("b", 2)]
     let hello: Message.Body | undefined = a.hello("b", true)
     let count = 0
-    for (; hello !== undefined && count < 10; count++) hello = count % 2 === 0 ? b.meet("a", hello) : a.meet("b", hello)
+    for (; hello !== undefined && count < 10; count++) hello = count % 2 === 0 ? b.onHello("a", hello) : a.onHello("b", hello)
 
     assert.isBelow(count, 10)
     assert.isDefined(a.addressOf("b"))
@@ -64,7 +64,7 @@ describe("the circle of those whom a node knows", () => {
 })
 
 describe("a message between nodes", () => {
-  it.live("is heard when it is forged in every field as it should be", () =>
+  it.live("is accepted if every field is valid", () =>
     Effect.gen(function*() {
       const { a, b, forge } = yield* company
       const before = b.heard.length
@@ -75,7 +75,7 @@ describe("a message between nodes", () => {
       assert.isAbove(b.heard.length, before + 1)
     }))
 
-  it.live("of a former stay of its sender, or to a former stay of its receiver, is not heard", () =>
+  it.live("from or to an earlier session is ignored", () =>
     Effect.gen(function*() {
       const { a, b, forge } = yield* company
       const before = b.heard.length
@@ -88,7 +88,7 @@ describe("a message between nodes", () => {
       assert.deepStrictEqual(b.heard.slice(before).map(({ message }) => message.term), [9])
     }))
 
-  it.live("in the name of another is not heard", () =>
+  it.live("with a forged sender is ignored", () =>
     Effect.gen(function*() {
       const { a, b, forge } = yield* company
       const before = b.heard.length
@@ -99,12 +99,12 @@ describe("a message between nodes", () => {
       assert.deepStrictEqual(b.heard.slice(before).map(({ message }) => message.term), [9])
     }))
 
-  it.live("is refused while a node has not been heard of for long, and goes once it has", () =>
+  it.live("is rejected while the peer is timed out, and sent once it responds again", () =>
     Effect.gen(function*() {
       const { a, b, stage } = yield* company
 
       yield* b.leave
-      yield* eventually("a gives b up", () => !a.send("b", vote("a")))
+      yield* eventually("a disconnects from b", () => !a.send("b", vote("a")))
       const again = yield* stage.join("b")
 
       yield* carry(a, again, vote("a", 3))

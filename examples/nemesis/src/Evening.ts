@@ -1,15 +1,14 @@
 /**
- * Tests the service with `TestCluster`: what clients do, and a model that says which replies are right.
+ * The `TestCluster` workload for the service: the client actions, and a model that defines the correct results.
  *
- * The model is the same for both versions of the service: a free seat goes to the first guest that asks, and stays
- * theirs.
+ * Both implementations share the model: a free seat goes to the first guest who requests it, permanently.
  */
 import { Nemesis, TestCluster } from "@effect-raft/testing"
 import { Effect, Random } from "effect"
 import type { Replicated } from "effect-raft"
 import { Seats } from "./Seats.ts"
 
-export interface Wish {
+export interface Booking {
   readonly seat: number
   readonly guest: string
 }
@@ -22,25 +21,25 @@ type Book = (
 
 const guests = ["Ada", "Ben", "Cy", "Di", "Ed", "Flo", "Guy", "Hal"]
 
-export const evening = (book: Book) => ({
+export const workload = (book: Book) => ({
   service: Seats,
   layer: Seats.layer,
   model: {
     initial: "",
-    apply: (owner: string, { guest }: Wish): readonly [string, string] =>
+    apply: (owner: string, { guest }: Booking): readonly [string, string] =>
       owner === "" ? [guest, guest] : [owner, owner],
-    keyOf: ({ seat }: Wish) => `seat ${seat}`
+    keyOf: ({ seat }: Booking) => `seat ${seat}`
   },
   action: Effect.map(
     Effect.all([Random.nextIntBetween(1, 200), Random.nextIntBetween(0, guests.length - 1)]),
-    ([seat, place]): Wish => ({ seat: Math.ceil(seat / 4), guest: guests[place] ?? "" })
+    ([seat, guestIndex]): Booking => ({ seat: Math.ceil(seat / 4), guest: guests[guestIndex] ?? "" })
   ),
-  perform: (seats: Seats["Service"], { guest, seat }: Wish) => book(seats, seat, guest)
+  perform: (seats: Seats["Service"], { guest, seat }: Booking) => book(seats, seat, guest)
 })
 
-/** Looks for a seed with which the service fails, and for the fewest faults that it takes. `kinds` are the faults. */
+/** Searches for a failing seed, then shrinks it to a minimal set of faults. `kinds` are the faults to inject. */
 export const investigate = (book: Book, count: number, kinds = Nemesis.all) => {
-  const subject = evening(book)
+  const subject = workload(book)
   const found = TestCluster.search(subject, { seed: 1, count, clients: 8, faults: 5, kinds })
   return found.verdict === "good"
     ? found

@@ -1,18 +1,16 @@
-/**
- * A service that sells the seats of a theatre, in two versions. One of them has a bug.
- */
+/** A service that sells theatre seats, with a correct and a buggy way to book one. */
 import { Effect, HashMap, Option, Schema } from "effect"
 import { Replicated } from "effect-raft"
 
-/** The guest that has a seat; null if it is free. */
+/** The guest who holds a seat; null if it is free. */
 const Guest = Schema.NullOr(Schema.String)
 
 export class Seats extends Replicated.Service<Seats>()("example/Seats", {
   state: Schema.HashMap(Schema.Int, Schema.String),
   commands: {
-    /** Gives the seat to the guest if it is free. Replies with the guest that has it afterwards. */
+    /** Assigns the seat to the guest if it is free. Returns the seat's owner afterwards. */
     Book: Replicated.command({ payload: { seat: Schema.Int, guest: Schema.String }, success: Schema.String }),
-    /** Gives the seat to the guest, also if another guest has it. */
+    /** Assigns the seat to the guest, even if it is taken. */
     Assign: Replicated.command({ payload: { seat: Schema.Int, guest: Schema.String }, success: Schema.String })
   },
   queries: { Look: Replicated.query({ payload: { seat: Schema.Int }, success: Guest }) }
@@ -27,11 +25,11 @@ export class Seats extends Replicated.Service<Seats>()("example/Seats", {
   })
 }
 
-/** Books a seat with one command, so the first guest gets it. */
+/** Books a seat atomically with one command, so the first guest gets it. */
 export const book = (seats: Seats["Service"], seat: number, guest: string) => seats.Book({ seat, guest })
 
-/** Books a seat with a query and a command. The bug: another guest can book it in between. */
-export const bookCarelessly = (seats: Seats["Service"], seat: number, guest: string) =>
+/** Books a seat with a query and then a command. This is a race: another guest can book it in between. */
+export const bookWithRace = (seats: Seats["Service"], seat: number, guest: string) =>
   Effect.flatMap(
     seats.Look({ seat }),
     (owner) => owner === null ? seats.Assign({ seat, guest }) : Effect.succeed(owner)

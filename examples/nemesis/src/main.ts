@@ -1,16 +1,14 @@
-/**
- * Tests both versions of the service under faults, and prints what it finds.
- */
+/** Tests both implementations under fault injection and prints the results. */
 import { Console, Effect } from "effect"
 import { investigate } from "./Evening.ts"
-import { book, bookCarelessly } from "./Seats.ts"
+import { book, bookWithRace } from "./Seats.ts"
 
 const program = Effect.gen(function*() {
-  const right = investigate(book, 20)
-  yield* Console.log(`one command: ${right.verdict} after 20 evenings, ${right.operations.length} wishes on the last`)
-  const wrong = investigate(bookCarelessly, 100)
-  yield* Console.log(`look, then act: ${wrong.verdict} on evening ${wrong.seed}`)
-  yield* Console.log(wrong.why)
+  const correct = investigate(book, 20)
+  yield* Console.log(`one command: ${correct.verdict} after 20 seeds, ${correct.operations.length} operations in the last`)
+  const buggy = investigate(bookWithRace, 100)
+  yield* Console.log(`check, then act: ${buggy.verdict} with seed ${buggy.seed}`)
+  yield* Console.log(buggy.why)
 })
 
 Effect.runFork(program)

@@ -1,17 +1,17 @@
 import { Nemesis } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { investigate } from "../src/Evening.ts"
-import { book, bookCarelessly } from "../src/Seats.ts"
+import { book, bookWithRace } from "../src/Seats.ts"
 
-describe("the box office", () => {
-  it("sells each seat once when one command decides", () => {
+describe("the seat service", () => {
+  it("sells each seat once if booking is a single command", () => {
     const report = investigate(book, 3)
 
     assert.strictEqual(report.verdict, "good", report.why)
   })
 
-  it("sells a seat twice when it looks first, and the kit shows whose", () => {
-    const report = investigate(bookCarelessly, 100, [Nemesis.kill, Nemesis.isolate])
+  it("sells a seat twice if booking is check-then-act, and the report shows the clients", () => {
+    const report = investigate(bookWithRace, 100, [Nemesis.kill, Nemesis.isolate])
 
     assert.strictEqual(report.verdict, "not linearizable")
     assert.include(report.why, "client")

@@ -1,4 +1,4 @@
-/** What the runners do: a workflow for each order, a queue of parcels, and a cron job. */
+/** The runners' workload: a workflow per order, a queue of parcels, and a cron job. */
 import { Console, Cron, Effect, Layer, Schedule, Schema } from "effect"
 import { ClusterCron } from "effect/cluster"
 import { PersistedQueue } from "effect/persistence"
@@ -13,23 +13,23 @@ export const Order = Workflow.make("Order", {
 const Parcels = PersistedQueue.make({ name: "parcels", schema: Schema.String })
 
 /**
- * Stands for a payment service. A runner may die before it has stored that it has charged an order, and the next one
- * then charges it again. So the service gets the id of the order, and refuses a second charge.
+ * A stand-in for a payment service. If a runner dies before it records a charge, the next runner repeats it. A real
+ * service must therefore use the order ID as an idempotency key.
  */
 const charge = (id: string) => Console.log(`charges ${id}`)
 
-/** Charges at once, leaves the customer some seconds to cancel, and hands the parcel over to those who send it. */
+/** Charges immediately, gives the customer a few seconds to cancel, and then enqueues the parcel. */
 const orders = Order.toLayer(Effect.fnUntraced(function*({ id }) {
   const parcels = yield* Parcels
   yield* Activity.make({ name: "charge", execute: charge(id) })
   yield* DurableClock.sleep({ name: "time to cancel", duration: "5 seconds", inMemoryThreshold: 0 })
-  // While there is no leader, this fails. With its id the parcel is in the queue once, however often it is offered.
+  // Fails while there is no leader. Retries are safe, because the queue deduplicates by ID.
   const offer = Effect.retry(parcels.offer(id, { id }), Schedule.spaced("1 second"))
   yield* Activity.make({ name: "pack", execute: Effect.orDie(offer) })
   return `${id} is packed`
 }))
 
-/** Sends parcels, one at a time. A parcel whose runner dies goes to another runner. */
+/** Sends parcels one at a time. If a runner dies, its parcel goes to another runner. */
 const sending = Layer.effectDiscard(Effect.gen(function*() {
   const parcels = yield* Parcels
   yield* parcels.take((id) => Console.log(`sends ${id}`)).pipe(

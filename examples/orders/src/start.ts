@@ -1,4 +1,4 @@
-/** Starts three runners, places three orders, kills the runner of one of them, and waits until all parcels are sent. */
+/** Starts three runners, places three orders, kills one order's runner, and waits until all parcels are sent. */
 import { Effect } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
 import { mkdtempSync, rmSync } from "node:fs"
@@ -11,7 +11,7 @@ const directory = mkdtempSync(join(tmpdir(), "orders-"))
 const runners = new Map<number, ChildProcess>()
 const lines: Array<string> = []
 
-const say = (line: string) => {
+const print = (line: string) => {
   lines.push(line)
   console.log(line)
 }
@@ -24,27 +24,27 @@ const start = (number: number) => {
   child.stdout.on("data", (text) => {
     const all = `${rest}${text}`.split("\n")
     rest = all.pop() ?? ""
-    // Log lines begin with their time.
-    for (const line of all) if (/^\w/.test(line)) say(`runner ${number} ${line}`)
+    // Skips log lines, which start with a bracketed timestamp.
+    for (const line of all) if (/^\w/.test(line)) print(`runner ${number} ${line}`)
   })
 }
 
-const until = (isSo: () => boolean) => Effect.repeat(Effect.sleep(50), { until: isSo })
-const has = (words: string) => lines.some((line) => line.endsWith(words))
+const until = (condition: () => boolean) => Effect.repeat(Effect.sleep(50), { until: condition })
+const has = (suffix: string) => lines.some((line) => line.endsWith(suffix))
 
-const story = Effect.gen(function*() {
+const scenario = Effect.gen(function*() {
   for (const number of [1, 2, 3]) start(number)
   const ids = ["order-1", "order-2", "order-3"]
-  const place = (id: string) => Effect.retry(Effect.sandbox(Order.execute({ id }, { discard: true })), { times: 20 })
-  yield* Effect.forEach(ids, place, { concurrency: 3 })
+  const placeOrder = (id: string) => Effect.retry(Effect.sandbox(Order.execute({ id }, { discard: true })), { times: 20 })
+  yield* Effect.forEach(ids, placeOrder, { concurrency: 3 })
   yield* until(() => ids.every((id) => has(`charges ${id}`)))
   yield* Effect.sleep("2 seconds")
 
   const victim = Number(/runner (\d) charges/.exec(lines.join("\n"))?.[1])
-  say(`runner ${victim} is killed`)
+  print(`runner ${victim} is killed`)
   runners.get(victim)?.kill("SIGKILL")
   yield* until(() => ids.every((id) => has(`sends ${id}`)))
-  yield* Effect.forEach(ids, (id) => Effect.map(Order.execute({ id }), say))
+  yield* Effect.forEach(ids, (id) => Effect.map(Order.execute({ id }), print))
 })
 
 const stop = Effect.sync(() => {
@@ -52,5 +52,5 @@ const stop = Effect.sync(() => {
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
 })
 
-await Effect.runPromise(story.pipe(Effect.provide(layerCaller), Effect.ensuring(stop)))
+await Effect.runPromise(scenario.pipe(Effect.provide(layerCaller), Effect.ensuring(stop)))
 process.exit(0)

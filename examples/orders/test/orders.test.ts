@@ -6,7 +6,7 @@ import { promisify } from "node:util"
 import { freePorts } from "../../../test/freePorts.ts"
 
 describe("orders", () => {
-  it.live("are charged once and sent, although the runner that has charged them is killed", () =>
+  it.live("are charged once and sent, even if the runner that charged them is killed", () =>
     Effect.gen(function*() {
       const [port] = yield* freePorts(14)
       const start = join(import.meta.dirname, "../src/start.ts")

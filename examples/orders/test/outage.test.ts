@@ -1,4 +1,4 @@
-/** What becomes of orders while the queue fails, because the cluster has no leader or the node has stopped itself. */
+/** Tests orders while the queue is unavailable, as it is without a leader or after a fatal error. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Layer } from "effect"
@@ -9,18 +9,18 @@ import * as Orders from "../src/Orders.ts"
 
 const outage = new PersistedQueue.PersistedQueueError({ message: "there is no leader" })
 
-/** A runner whose queue fails for the first `millis` of the test. `takes` are the times at which a worker asked it. */
+/** A runner whose queue fails for the first `millis` of the test. `takes` records the time of each `take`. */
 const runner = (millis: number, takes: Array<number> = []) => {
-  const whenOver = <A, R>(request: Effect.Effect<A, PersistedQueue.PersistedQueueError, R>) =>
+  const afterOutage = <A, R>(request: Effect.Effect<A, PersistedQueue.PersistedQueueError, R>) =>
     Effect.flatMap(Clock.currentTimeMillis, (now) => now < millis ? Effect.fail(outage) : request)
   const queues = Layer.effect(
     PersistedQueue.PersistedQueueStore,
     Effect.map(PersistedQueue.PersistedQueueStore, (store) =>
       PersistedQueue.PersistedQueueStore.of({
         ...store,
-        offer: (element) => whenOver(store.offer(element)),
+        offer: (element) => afterOutage(store.offer(element)),
         take: (options) =>
-          Effect.andThen(Effect.map(Clock.currentTimeMillis, (now) => takes.push(now)), whenOver(store.take(options)))
+          Effect.andThen(Effect.map(Clock.currentTimeMillis, (now) => takes.push(now)), afterOutage(store.take(options)))
       }))
   )
   return Effect.provide(Orders.layer.pipe(
@@ -30,16 +30,16 @@ const runner = (millis: number, takes: Array<number> = []) => {
   ))
 }
 
-describe("while the queue fails", () => {
-  it.effect("an order that was charged waits, and is packed afterwards", () =>
+describe("while the queue is unavailable", () => {
+  it.effect("a charged order waits, and is packed after the outage", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* Orders.Order.execute({ id: "a" }), "a is packed")
       yield* Effect.sleep("5 seconds")
-      const said = yield* TestConsole.logLines
-      assert.deepStrictEqual(said.filter((line) => String(line).endsWith("a")), ["charges a", "sends a"])
+      const printed = yield* TestConsole.logLines
+      assert.deepStrictEqual(printed.filter((line) => String(line).endsWith("a")), ["charges a", "sends a"])
     }).pipe(runner(30_000)))
 
-  it.effect("a worker asks once a second", () => {
+  it.effect("a worker retries once per second", () => {
     const takes: Array<number> = []
     return Effect.gen(function*() {
       yield* Effect.sleep("10 seconds")

@@ -1,6 +1,4 @@
-/**
- * Shows what a node knows, why it is as it is, and what a visitor can do to it.
- */
+/** The details panel: a node's state, its explanation, and the actions available on it. */
 import { Describe, Explain, Log, Membership, type State } from "effect-raft/engine"
 import { button, html } from "./Html.ts"
 import { type Figure, roleOf } from "./Picture.ts"
@@ -8,17 +6,17 @@ import type { Cluster, Node } from "./Story.ts"
 
 type Act = (command: string) => void
 
-/** The first id that no node has. */
+/** The first unused node ID. */
 const newId = ({ nodes }: Cluster): string => {
   let number = nodes.size + 1
   while (nodes.has(`n${number}`)) number++
   return `n${number}`
 }
 
-/** The largest number of nodes that the picture has room for. */
+/** The maximum number of nodes that fit in the diagram. */
 const maxNodes = 7
 
-/** A change of members works through the leader, so it is offered there. */
+/** Membership changes go through the leader, so only the leader offers them. */
 const changes = (node: Node, cluster: Cluster, act: Act): ReadonlyArray<HTMLButtonElement> => {
   if (node.state.role._tag !== "Leader") return []
   const { id } = node
@@ -28,7 +26,7 @@ const changes = (node: Node, cluster: Cluster, act: Act): ReadonlyArray<HTMLButt
   return [
     ...others.flatMap((other) =>
       Membership.isVoter(membership, other)
-        ? [button(`Hand over to ${other}`, () => act(`transfer ${id} to ${other}`))]
+        ? [button(`Transfer leadership to ${other}`, () => act(`transfer ${id} to ${other}`))]
         : []
     ),
     ...others.flatMap((other) =>
@@ -43,7 +41,7 @@ const changes = (node: Node, cluster: Cluster, act: Act): ReadonlyArray<HTMLButt
   ]
 }
 
-/** Cuts the link between two nodes in both directions, or mends it. */
+/** Cuts or heals the link between two nodes, in both directions. */
 export const switchLink = ({ cut }: Cluster, one: string, other: string): string => {
   const both = `${one}→${other} ${other}→${one}`
   return cut.has(`${one}→${other}`) || cut.has(`${other}→${one}`) ? `heal ${both}` : `cut ${both}`
@@ -52,16 +50,16 @@ export const switchLink = ({ cut }: Cluster, one: string, other: string): string
 const links = ({ id }: Node, cluster: Cluster, act: Act): ReadonlyArray<HTMLButtonElement> => [
   ...[...cluster.nodes.keys()].filter((other) => other !== id).map((other) => {
     const command = switchLink(cluster, id, other)
-    return button(`${command.startsWith("cut") ? "Cut" : "Mend"} the link to ${other}`, () => act(command))
+    return button(`${command.startsWith("cut") ? "Cut" : "Heal"} the link to ${other}`, () => act(command))
   }),
   button("Cut all links", () => act(`isolate ${id}`)),
-  ...cluster.cut.size > 0 ? [button("Mend all links of all nodes", () => act("heal"))] : []
+  ...cluster.cut.size > 0 ? [button("Heal all links in the cluster", () => act("heal"))] : []
 ]
 
-const harm = ({ id, isDiskSlow }: Node, act: Act): ReadonlyArray<HTMLButtonElement> => [
+const faults = ({ id, isDiskSlow }: Node, act: Act): ReadonlyArray<HTMLButtonElement> => [
   button("Crash", () => act(`crash ${id}`)),
   isDiskSlow
-    ? button("Make its disk quick", () => act(`disk ${id} fast`))
+    ? button("Make its disk fast", () => act(`disk ${id} fast`))
     : button("Make its disk slow", () => act(`disk ${id} slow`)),
   ...isDiskSlow ? [button("Finish its writes", () => act(`persist ${id}`))] : []
 ]
@@ -86,7 +84,7 @@ const actions = (node: Node, cluster: Cluster, act: Act): ReadonlyArray<HTMLElem
   ]
   return [
     ...group("Requests", requests),
-    ...group("Node", harm(node, act)),
+    ...group("Node", faults(node, act)),
     ...group("Links", links(node, cluster, act)),
     ...group("Members", changes(node, cluster, act))
   ]
@@ -94,13 +92,13 @@ const actions = (node: Node, cluster: Cluster, act: Act): ReadonlyArray<HTMLElem
 
 const entries = (count: number): string => `${count} ${count === 1 ? "entry" : "entries"}`
 
-/** What a node knows, in words. */
+/** Describes a node's state. */
 const describe = (figure: Figure, state: State.State, now: number): ReadonlyArray<HTMLElement> => {
   const { log, members, reasons } = Explain.explain({ ...state, now: Math.max(now, state.now) })
-  // While an entry is not committed, the reasons name every member that lacks it.
+  // While an entry is uncommitted, the reasons already list every member that lacks it.
   const lags = log.last > log.commit ?
     [] :
-    members.filter(({ behind }) => behind > 0).map(({ behind, id }) => `${id} lacks ${entries(behind)}`)
+    members.filter(({ behind }) => behind > 0).map(({ behind, id }) => `${id} is ${entries(behind)} behind`)
   const held = log.last < log.first ? "Its log is empty" : `Entries ${log.first} to ${log.last}`
   return [
     html("h2", {}, `${figure.id}, ${roleOf(figure)}`),
@@ -115,7 +113,7 @@ const describe = (figure: Figure, state: State.State, now: number): ReadonlyArra
   ]
 }
 
-/** Shows a node without anything to do to it. */
+/** Shows a node without actions. */
 export const show = (into: HTMLElement, figure: Figure | undefined, now: number): void => {
   into.replaceChildren(
     ...figure?.state === undefined
@@ -124,8 +122,8 @@ export const show = (into: HTMLElement, figure: Figure | undefined, now: number)
           "p",
           {},
           figure === undefined
-            ? "Select a node to see what it knows."
-            : `The journal does not say what ${figure.id} knew.`
+            ? "Select a node to see its state."
+            : `The journal does not contain the state of ${figure.id}.`
         )
       ]
       : describe(figure, figure.state, now)

@@ -1,6 +1,4 @@
-/**
- * Makes elements. Text always stays text.
- */
+/** DOM helpers. Strings are always inserted as text, never as HTML. */
 type Attributes = Readonly<Record<string, string | number | undefined>>
 type Child = Node | string
 
@@ -24,16 +22,16 @@ export const svg = <Tag extends keyof SVGElementTagNameMap>(
   ...children: ReadonlyArray<Child>
 ): SVGElementTagNameMap[Tag] => fill(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes, children)
 
-/** A button that does something when it is clicked. */
+/** Creates a button with a click handler. */
 export const button = (label: string, onClick: () => void, attributes: Attributes = {}): HTMLButtonElement => {
-  const made = html("button", { type: "button", ...attributes }, label)
-  made.addEventListener("click", onClick)
-  return made
+  const element = html("button", { type: "button", ...attributes }, label)
+  element.addEventListener("click", onClick)
+  return element
 }
 
-/** The element with that id, which the page has. */
-export const the = <E extends Element>(id: string, kind: new () => E): E => {
+/** Returns the element with this ID, which must exist. */
+export const byId = <E extends Element>(id: string, kind: new () => E): E => {
   const found = document.getElementById(id)
-  if (!(found instanceof kind)) throw new Error(`the page has no ${kind.name} called ${id}`)
+  if (!(found instanceof kind)) throw new Error(`the page has no ${kind.name} with the id ${id}`)
   return found
 }

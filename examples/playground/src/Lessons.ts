@@ -1,6 +1,4 @@
-/**
- * The golden scripts of the engine's tests, as stories to choose from.
- */
+/** The engine's golden test scripts, offered as lessons. */
 const scripts: Readonly<Record<string, string>> = import.meta.glob("../../../packages/raft/test/scripts/*/*.txt", {
   query: "?raw",
   import: "default",

@@ -1,33 +1,31 @@
-/**
- * Shortens the names of nodes, so that each fits into its circle and still differs from the others.
- */
+/** Abbreviates node IDs so that each fits in its circle and stays unique. */
 
-/** So many characters fit. */
-const room = 9
+/** The number of characters that fit. */
+const maxLength = 9
 
-/** How many characters all names begin with together. */
-const sameIn = ([first = "", ...others]: ReadonlyArray<string>): number => {
+/** The length of the names' common prefix. */
+const commonPrefixLength = ([first = "", ...others]: ReadonlyArray<string>): number => {
   let count = 0
   while (count < first.length && others.every((name) => name[count] === first[count])) count++
   return count
 }
 
-/** What fits of a name from `start` on, with a mark where something is left out. */
-const cut = (name: string, start: number): string => {
-  if (name.length <= room) return name
-  const from = Math.min(start, name.length - room + 1)
-  const isEnd = from + room - 1 >= name.length
-  const marks = (from > 0 ? 1 : 0) + (isEnd ? 0 : 1)
-  return `${from > 0 ? "…" : ""}${name.slice(from, from + room - marks).toWellFormed()}${isEnd ? "" : "…"}`
+/** The part of a name that fits, from `start`, with an ellipsis where it is truncated. */
+const truncate = (name: string, start: number): string => {
+  if (name.length <= maxLength) return name
+  const from = Math.min(start, name.length - maxLength + 1)
+  const isEnd = from + maxLength - 1 >= name.length
+  const ellipses = (from > 0 ? 1 : 0) + (isEnd ? 0 : 1)
+  return `${from > 0 ? "…" : ""}${name.slice(from, from + maxLength - ellipses).toWellFormed()}${isEnd ? "" : "…"}`
 }
 
-/** The names as they are drawn. If they differ in too many places, they are numbered. */
+/** The display names. They are numbered if no abbreviation distinguishes them. */
 export const shorten = (names: ReadonlyArray<string>): ReadonlyArray<string> => {
-  const same = sameIn(names)
-  // The more there is before the difference, the easier a name is recognized.
-  for (let start = Math.max(0, same - room + 3); start <= same; start++) {
-    const short = names.map((name) => cut(name, start))
+  const same = commonPrefixLength(names)
+  // Keeps as much context before the first difference as possible.
+  for (let start = Math.max(0, same - maxLength + 3); start <= same; start++) {
+    const short = names.map((name) => truncate(name, start))
     if (new Set(short).size === names.length) return short
   }
-  return names.map((name, place) => name.length <= room ? name : `${cut(name, 0).slice(0, room - 4)}… ${place + 1}`)
+  return names.map((name, i) => name.length <= maxLength ? name : `${truncate(name, 0).slice(0, maxLength - 4)}… ${i + 1}`)
 }

@@ -1,6 +1,4 @@
-/**
- * Draws a cluster: nodes in a circle, the links between them, and a dot for each message on its way.
- */
+/** Draws a cluster: nodes in a circle, the links between them, and a dot for each message in flight. */
 import { Describe, Engine, Log, Membership, type Message, type State } from "effect-raft/engine"
 import { svg } from "./Html.ts"
 import * as Names from "./Names.ts"
@@ -10,14 +8,14 @@ interface Point {
   readonly y: number
 }
 
-/** A node as it is drawn. Of a node whose state is not known, only the name is. */
+/** A node to draw. If its state is unknown, only its ID is drawn. */
 export interface Figure {
   readonly id: string
   readonly isUp: boolean
   readonly state: State.State | undefined
 }
 
-/** A message between two nodes of the picture. */
+/** A message in flight between two nodes. */
 export interface Flight {
   readonly to: string
   readonly message: Message.Message
@@ -27,7 +25,7 @@ export interface Scene {
   readonly now: number
   readonly nodes: ReadonlyArray<Figure>
   readonly flights: ReadonlyArray<Flight>
-  /** The links that are cut, each in one direction: `n1→n2`. */
+  /** The cut links, one entry per direction: `n1→n2`. */
   readonly cut: ReadonlySet<string>
 }
 
@@ -35,50 +33,50 @@ const center: Point = { x: 240, y: 222 }
 const ring = 165
 const size = 46
 
-/** The first node is at the top. With an odd number no node is at the bottom, so all are moved down a little. */
-const pointOf = (place: number, count: number): Point => {
-  const angle = (2 * Math.PI * place) / count - Math.PI / 2
+/** The first node is at the top. An odd count leaves no node at the bottom, so the circle is shifted down. */
+const pointOf = (i: number, count: number): Point => {
+  const angle = (2 * Math.PI * i) / count - Math.PI / 2
   const lower = count % 2 === 0 ? 0 : (ring * (1 - Math.cos(Math.PI / count))) / 2
   return { x: center.x + ring * Math.cos(angle), y: center.y + lower + ring * Math.sin(angle) }
 }
 
-/** The point on the way from one node to another, a little to the right, so that both directions can be seen. */
-const between = (from: Point, to: Point, share: number): Point => {
+/** A point between two nodes, offset to the right so that both directions are visible. */
+const between = (from: Point, to: Point, fraction: number): Point => {
   const [dx, dy] = [to.x - from.x, to.y - from.y]
   const length = Math.hypot(dx, dy) || 1
-  const along = size / length + share * (1 - (2 * size) / length)
+  const along = size / length + fraction * (1 - (2 * size) / length)
   return { x: from.x + dx * along - (dy / length) * 9, y: from.y + dy * along + (dx / length) * 9 }
 }
 
-/** What a node is to the cluster: one that does not vote has no other role worth telling. */
+/** A node's displayed role. The Raft role is shown only for voters. */
 export const roleOf = ({ id, isUp, state }: Figure): string => {
   if (!isUp) return "down"
   if (state === undefined) return ""
   const membership = Log.membership(state.log)
-  if (!Membership.isMember(membership, id)) return "no member"
+  if (!Membership.isMember(membership, id)) return "non-member"
   return Membership.isVoter(membership, id) ? Describe.role(state.role) : "learner"
 }
 
-/** The last entries as squares: filled if they are committed, in the color of their term. */
+/** The last entries as squares, colored by term and filled if committed. */
 const logOf = ({ commit, log }: State.State): ReadonlyArray<SVGElement> => {
   const first = Math.max(log.boundary.index + 1, log.last - 6)
   const count = Math.max(0, log.last - first + 1)
-  return Array.from({ length: count }, (_, place) => {
-    const index = first + place
+  return Array.from({ length: count }, (_, i) => {
+    const index = first + i
     const term = Log.termAt(log, index)
     const kind = `entry term${typeof term === "number" ? term % 6 : 0}${index <= commit ? " committed" : ""}`
-    return svg("rect", { x: place * 10 - count * 5, y: size + 6, width: 8, height: 8, rx: 2, class: kind })
+    return svg("rect", { x: i * 10 - count * 5, y: size + 6, width: 8, height: 8, rx: 2, class: kind })
   })
 }
 
-/** How a node is drawn: where, under which short name, and whether it is selected. */
-interface Look {
+/** A node's position, display name and selection state. */
+interface Appearance {
   readonly at: Point
   readonly name: string
   readonly isSelected: boolean
 }
 
-const draw = (figure: Figure, now: number, { at, isSelected, name }: Look): SVGElement => {
+const draw = (figure: Figure, now: number, { at, isSelected, name }: Appearance): SVGElement => {
   const { id, isUp, state } = figure
   const role = roleOf(figure)
   const wait = state === undefined ? Number.POSITIVE_INFINITY : Math.max(0, Math.round(Engine.deadline(state) - now))
@@ -106,7 +104,7 @@ const draw = (figure: Figure, now: number, { at, isSelected, name }: Look): SVGE
   )
 }
 
-/** A line between two nodes, dashed if nothing gets through in at least one direction. */
+/** A line between two nodes, dashed if it is cut in either direction. */
 const linkOf = (
   scene: Scene,
   points: ReadonlyMap<string, Point>,
@@ -117,18 +115,18 @@ const linkOf = (
   if (from === undefined || to === undefined) return []
   const isCut = scene.cut.has(`${one}→${other}`) || scene.cut.has(`${other}→${one}`)
   const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y }
-  const title = svg("title", {}, `${isCut ? "Mend" : "Cut"} the link between ${one} and ${other}`)
+  const title = svg("title", {}, `${isCut ? "Heal" : "Cut"} the link between ${one} and ${other}`)
   return [
     svg("line", { ...ends, class: isCut ? "link cut" : "link" }),
-    // A wide line that is not seen is easier to hit.
+    // A wide invisible line is an easier click target.
     svg("line", { ...ends, class: "target", "data-link": `${one} ${other}` }, title)
   ]
 }
 
-const dot = (flight: Flight, points: ReadonlyMap<string, Point>, place: number): SVGElement | undefined => {
+const dot = (flight: Flight, points: ReadonlyMap<string, Point>, i: number): SVGElement | undefined => {
   const [from, to] = [points.get(flight.message.from), points.get(flight.to)]
   if (from === undefined || to === undefined) return undefined
-  const { x, y } = between(from, to, Math.min(0.8, 0.3 + 0.1 * place))
+  const { x, y } = between(from, to, Math.min(0.8, 0.3 + 0.1 * i))
   return svg(
     "circle",
     { r: 7, class: `flight ${flight.message._tag}`, style: `transform: translate(${x}px, ${y}px)` },
@@ -136,7 +134,7 @@ const dot = (flight: Flight, points: ReadonlyMap<string, Point>, place: number):
   )
 }
 
-/** Makes the letters of a name narrower, if they are too wide for its circle. */
+/** Condenses a name that is too wide for its circle. */
 const squeeze = (name: SVGTextElement): void => {
   const width = 2 * size - 14
   if (name.getComputedTextLength() <= width) return
@@ -144,43 +142,43 @@ const squeeze = (name: SVGTextElement): void => {
   name.setAttribute("lengthAdjust", "spacingAndGlyphs")
 }
 
-/** The dots by their messages, so that one can be sent on its way. */
+/** The dot of each message, so that it can be animated. */
 export type Dots = ReadonlyMap<Flight, SVGElement>
 
 const pointsOf = ({ nodes }: Scene): ReadonlyMap<string, Point> =>
-  new Map(nodes.map(({ id }, place) => [id, pointOf(place, nodes.length)] as const))
+  new Map(nodes.map(({ id }, i) => [id, pointOf(i, nodes.length)] as const))
 
 export const render = (into: SVGSVGElement, scene: Scene, selected: string | undefined): Dots => {
   const { flights, nodes, now } = scene
   const points = pointsOf(scene)
-  const links = nodes.flatMap(({ id }, place) =>
-    nodes.slice(place + 1).flatMap((other) => linkOf(scene, points, id, other.id))
+  const links = nodes.flatMap(({ id }, i) =>
+    nodes.slice(i + 1).flatMap((other) => linkOf(scene, points, id, other.id))
   )
   const dots = new Map<Flight, SVGElement>()
-  const places = new Map<string, number>()
+  const countByLink = new Map<string, number>()
   for (const flight of flights) {
     const link = `${flight.message.from}→${flight.to}`
-    const place = places.get(link) ?? 0
-    places.set(link, place + 1)
-    const made = dot(flight, points, place)
-    if (made !== undefined) dots.set(flight, made)
+    const i = countByLink.get(link) ?? 0
+    countByLink.set(link, i + 1)
+    const element = dot(flight, points, i)
+    if (element !== undefined) dots.set(flight, element)
   }
   const names = Names.shorten(nodes.map(({ id }) => id))
-  const figures = nodes.map((node, place) => {
+  const figures = nodes.map((node, i) => {
     const { id } = node
-    return draw(node, now, { at: points.get(id) ?? center, name: names[place] ?? id, isSelected: id === selected })
+    return draw(node, now, { at: points.get(id) ?? center, name: names[i] ?? id, isSelected: id === selected })
   })
   into.replaceChildren(...links, ...figures, ...dots.values())
   for (const name of into.querySelectorAll<SVGTextElement>(".id")) squeeze(name)
   return dots
 }
 
-/** Moves the dot of a message to the node that receives it. */
+/** Moves a message's dot to its receiver. */
 export const travel = (dots: Dots, flight: Flight, scene: Scene): void => {
   const points = pointsOf(scene)
   const [from, to] = [points.get(flight.message.from), points.get(flight.to)]
-  const made = dots.get(flight)
-  if (made === undefined || from === undefined || to === undefined) return
+  const element = dots.get(flight)
+  if (element === undefined || from === undefined || to === undefined) return
   const { x, y } = between(from, to, 1)
-  made.setAttribute("style", `transform: translate(${x}px, ${y}px)`)
+  element.setAttribute("style", `transform: translate(${x}px, ${y}px)`)
 }

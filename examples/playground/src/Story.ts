@@ -1,8 +1,8 @@
 /**
- * What a visitor has done so far, as a script of `@effect-raft/testing`, and the cluster that comes of it.
+ * The user's actions so far, as an `@effect-raft/testing` script, and the resulting cluster.
  *
- * Each click adds one command. The engine is a pure function, so running the script again from the start gives the same
- * cluster: that is how undo works, and a saved story is a test.
+ * Each click appends one command. The engine is deterministic, so rerunning the script reproduces the cluster. Undo
+ * relies on this, and a saved script is a test.
  */
 import type * as EngineCluster from "@effect-raft/testing/EngineCluster"
 import * as Script from "@effect-raft/testing/Script"
@@ -14,71 +14,71 @@ export type Node = EngineCluster.Node
 export type Flight = EngineCluster.Flight
 
 export interface Story {
-  /** Commands and comments that have been carried out. */
-  readonly told: ReadonlyArray<string>
-  /** What a lesson still has to tell. */
-  readonly ahead: ReadonlyArray<string>
-  /** The script with what each command printed. */
+  /** The commands and comments that have run. */
+  readonly executed: ReadonlyArray<string>
+  /** The remaining lines of the lesson. */
+  readonly remaining: ReadonlyArray<string>
+  /** The script, with each command's output. */
   readonly text: string
   readonly cluster: Cluster
 }
 
-/** The largest number of commands. Each step runs the script from the start. */
+/** The maximum number of commands. Each step reruns the script from the start. */
 export const maxCommands = 2000
 
 const isCommand = (line: string): boolean => line.startsWith("> ")
 
-const tell = (told: ReadonlyArray<string>, ahead: ReadonlyArray<string>): Story => {
-  const { cluster, text } = Script.play(told.join("\n"))
-  return { told, ahead, text, cluster }
+const play = (executed: ReadonlyArray<string>, remaining: ReadonlyArray<string>): Story => {
+  const { cluster, text } = Script.play(executed.join("\n"))
+  return { executed, remaining, text, cluster }
 }
 
-/** Begins with so many nodes that know each other. */
-export const found = (count: number): Story => {
-  const ids = Array.from({ length: count }, (_, place) => `n${place + 1}`)
-  return tell([`> node ${ids.join(" ")}`], [])
+/** Starts a cluster with `count` initial members. */
+export const bootstrap = (count: number): Story => {
+  const ids = Array.from({ length: count }, (_, position) => `n${position + 1}`)
+  return play([`> node ${ids.join(" ")}`], [])
 }
 
-/** Begins a lesson: a script whose commands are carried out one by one. */
-export const begin = (script: string): Story =>
-  advance(tell([], script.split("\n").filter((line) => isCommand(line) || line.startsWith("#"))))
+/** Starts a lesson: a script that runs one command at a time. */
+export const startLesson = (script: string): Story =>
+  advance(play([], script.split("\n").filter((line) => isCommand(line) || line.startsWith("#"))))
 
-/** Carries out the next command of the lesson, with the comments before it. */
+/** Runs the lesson's next command, with the comments before it. */
 export const advance = (story: Story): Story => {
-  const next = story.ahead.findIndex(isCommand)
-  if (next < 0) return { ...story, told: [...story.told, ...story.ahead], ahead: [] }
-  return tell([...story.told, ...story.ahead.slice(0, next + 1)], story.ahead.slice(next + 1))
+  const next = story.remaining.findIndex(isCommand)
+  if (next < 0) return { ...story, executed: [...story.executed, ...story.remaining], remaining: [] }
+  return play([...story.executed, ...story.remaining.slice(0, next + 1)], story.remaining.slice(next + 1))
 }
 
-/** Carries out a command of the visitor. It ends a lesson, because the rest may not fit any more. */
+/** Runs a user's command. This ends a lesson, because its remaining commands may no longer apply. */
 export const act = (story: Story, command: string): Story =>
-  story.told.filter(isCommand).length >= maxCommands ? story : tell([...story.told, `> ${command}`], [])
+  story.executed.filter(isCommand).length >= maxCommands ? story : play([...story.executed, `> ${command}`], [])
 
-/** Takes back the last command. The first one, which makes the nodes, stays. */
+/** Undoes the last command, except the first, which creates the nodes. */
 export const undo = (story: Story): Story => {
-  const last = story.told.findLastIndex(isCommand)
-  return last <= story.told.findIndex(isCommand) ? story : tell(story.told.slice(0, last), story.ahead)
+  const last = story.executed.findLastIndex(isCommand)
+  return last <= story.executed.findIndex(isCommand) ? story : play(story.executed.slice(0, last), story.remaining)
 }
 
-/** The comments right before the last command: what a lesson says about it. */
-export const narration = ({ ahead, told }: Story): string => {
-  const last = told.findLastIndex(isCommand)
-  const start = told.slice(0, Math.max(0, last)).findLastIndex(isCommand) + 1
-  const comments = [...told.slice(start, Math.max(0, last)), ...ahead.length === 0 ? told.slice(last + 1) : []]
+/** The lesson's comments directly before the last command. */
+export const narration = ({ remaining, executed }: Story): string => {
+  const last = executed.findLastIndex(isCommand)
+  const start = executed.slice(0, Math.max(0, last)).findLastIndex(isCommand) + 1
+  const comments = [...executed.slice(start, Math.max(0, last)), ...remaining.length === 0 ? executed.slice(last + 1) : []]
   return comments.map((line) => line.replace(/^#\s*/, "")).join(" ")
 }
 
-/** What the last command printed. */
+/** The output of the last command. */
 export const outcome = ({ text }: Story): ReadonlyArray<string> => {
   const lines = text.split("\n")
   return lines.slice(lines.findLastIndex(isCommand) + 1).filter((line) => line !== "" && !line.startsWith("#"))
 }
 
-/** The command that delivers a message: its place among those on the same link. */
+/** Identifies a message in a command: its link, and its position among the messages on that link. */
 export const deliveryOf = ({ flights }: Cluster, flight: Flight): string => {
   const { message: { from }, to } = flight
-  const place = flights.filter((each) => each.message.from === from && each.to === to).indexOf(flight) + 1
-  return `${from}→${to} ${place}`
+  const position = flights.filter((each) => each.message.from === from && each.to === to).indexOf(flight) + 1
+  return `${from}→${to} ${position}`
 }
 
 export const sceneOf = ({ cut, flights, nodes, now }: Cluster): Scene => ({
@@ -88,7 +88,7 @@ export const sceneOf = ({ cut, flights, nodes, now }: Cluster): Scene => ({
   cut
 })
 
-/** What happens next if nobody interferes: the oldest message arrives, or else the first timer fires. */
+/** The default next step: deliver the oldest message, or else fire the earliest timer. */
 export const nextOf = (cluster: Cluster): { readonly command: string; readonly flight?: Flight } | undefined => {
   const [flight] = cluster.flights
   if (flight !== undefined) return { command: `deliver ${deliveryOf(cluster, flight)}`, flight }

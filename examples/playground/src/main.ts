@@ -1,9 +1,7 @@
-/**
- * The page: a story that the visitor tells, or the journal of a real node, with a picture and what can be done next.
- */
+/** The playground page: shows an interactive scenario or a real node's journal, with a diagram and controls. */
 import { Describe } from "effect-raft/engine"
 import * as Details from "./Details.ts"
-import { button, html, the } from "./Html.ts"
+import { button, html, byId } from "./Html.ts"
 import { type Lesson, lessons } from "./Lessons.ts"
 import * as Picture from "./Picture.ts"
 import * as Replay from "./Replay.ts"
@@ -12,20 +10,20 @@ import * as Story from "./Story.ts"
 const kinds = ["deliver", "drop", "duplicate"] as const
 
 class Playground {
-  readonly #picture = the("cluster", SVGSVGElement)
-  readonly #details = the("details", HTMLElement)
-  readonly #flights = the("flights", HTMLUListElement)
-  readonly #flightsTitle = the("flights-title", HTMLHeadingElement)
-  readonly #transcript = the("transcript", HTMLPreElement)
-  readonly #narration = the("narration", HTMLParagraphElement)
-  readonly #playing = the("play", HTMLButtonElement)
-  readonly #undo = the("undo", HTMLButtonElement)
-  readonly #save = the("save", HTMLButtonElement)
-  readonly #speed = the("speed", HTMLInputElement)
-  readonly #lesson = the("lesson", HTMLSelectElement)
-  readonly #journal = the("journal", HTMLInputElement)
-  #story = Story.found(3)
-  /** The journal that is shown in the place of the story. */
+  readonly #picture = byId("cluster", SVGSVGElement)
+  readonly #details = byId("details", HTMLElement)
+  readonly #flights = byId("flights", HTMLUListElement)
+  readonly #flightsTitle = byId("flights-title", HTMLHeadingElement)
+  readonly #transcript = byId("transcript", HTMLPreElement)
+  readonly #narration = byId("narration", HTMLParagraphElement)
+  readonly #playing = byId("play", HTMLButtonElement)
+  readonly #undo = byId("undo", HTMLButtonElement)
+  readonly #save = byId("save", HTMLButtonElement)
+  readonly #speed = byId("speed", HTMLInputElement)
+  readonly #lesson = byId("lesson", HTMLSelectElement)
+  readonly #journal = byId("journal", HTMLInputElement)
+  #story = Story.bootstrap(3)
+  /** The journal being replayed, which replaces the scenario. */
   #replay: Replay.Replay | undefined
   #selected: string | undefined = "n1"
   #dots: Picture.Dots = new Map()
@@ -33,7 +31,7 @@ class Playground {
 
   start(): void {
     this.#offerStories()
-    the("step", HTMLButtonElement).addEventListener("click", () => {
+    byId("step", HTMLButtonElement).addEventListener("click", () => {
       this.#stop()
       this.#step()
     })
@@ -41,7 +39,7 @@ class Playground {
     this.#speed.addEventListener("input", () => this.#timer === undefined ? this.#show() : this.#play())
     this.#undo.addEventListener("click", () => this.#back())
     this.#save.addEventListener("click", () => this.#download())
-    the("open", HTMLButtonElement).addEventListener("click", () => this.#journal.click())
+    byId("open", HTMLButtonElement).addEventListener("click", () => this.#journal.click())
     this.#journal.addEventListener("change", () => void this.#open())
     this.#picture.addEventListener("click", ({ target }) => this.#click(target))
     this.#picture.addEventListener("keydown", (event) => {
@@ -52,7 +50,7 @@ class Playground {
     this.#show()
   }
 
-  /** The time that a message travels, in milliseconds. */
+  /** The duration of a message animation, in milliseconds. */
   get #pace(): number {
     return 1600 / 2 ** Number(this.#speed.value)
   }
@@ -61,34 +59,34 @@ class Playground {
     document.documentElement.style.setProperty("--pace", `${this.#pace}ms`)
     this.#save.disabled = this.#replay !== undefined
     this.#undo.textContent = this.#replay === undefined ? "Undo" : "Back"
-    this.#flightsTitle.textContent = this.#replay === undefined ? "On the way" : "Go to"
+    this.#flightsTitle.textContent = this.#replay === undefined ? "In flight" : "Go to"
     if (this.#replay === undefined) this.#showStory()
     else this.#showReplay(this.#replay)
   }
 
-  #tell(story: Story.Story): void {
+  #setStory(story: Story.Story): void {
     this.#story = story
     this.#show()
   }
 
   #showStory(): void {
-    const { ahead, cluster, text } = this.#story
+    const { remaining, cluster, text } = this.#story
     this.#dots = Picture.render(this.#picture, Story.sceneOf(cluster), this.#selected)
-    Details.render(this.#details, cluster, this.#selected, (command) => this.#tell(Story.act(this.#story, command)))
+    Details.render(this.#details, cluster, this.#selected, (command) => this.#setStory(Story.act(this.#story, command)))
     this.#flights.replaceChildren(...cluster.flights.map((flight) => {
       const which = Story.deliveryOf(cluster, flight)
       const choices = kinds.map((kind) =>
-        button(kind, () => this.#tell(Story.act(this.#story, `${kind} ${which}`)), { "aria-label": `${kind} ${which}` })
+        button(kind, () => this.#setStory(Story.act(this.#story, `${kind} ${which}`)), { "aria-label": `${kind} ${which}` })
       )
       const line = `${flight.message.from} → ${flight.to} ${Describe.message(flight.message)}`
       return html("li", {}, html("span", { title: line }, line), html("span", { class: "group" }, ...choices))
     }))
-    if (cluster.flights.length === 0) this.#flights.append(html("li", {}, "No message is on its way."))
+    if (cluster.flights.length === 0) this.#flights.append(html("li", {}, "No messages in flight."))
     this.#transcript.textContent = text
     this.#transcript.scrollTop = this.#transcript.scrollHeight
-    const mistake = Story.outcome(this.#story).find((line) => line.startsWith("✗"))
-    this.#narration.textContent = mistake?.slice(2) ?? (Story.narration(this.#story) ||
-      (ahead.length > 0 ? "" : "Step delivers the oldest message, or fires the first timer."))
+    const error = Story.outcome(this.#story).find((line) => line.startsWith("✗"))
+    this.#narration.textContent = error?.slice(2) ?? (Story.narration(this.#story) ||
+      (remaining.length > 0 ? "" : "Step delivers the oldest message, or fires the earliest timer."))
   }
 
   #showReplay(replay: Replay.Replay): void {
@@ -96,18 +94,18 @@ class Playground {
     this.#dots = Picture.render(this.#picture, scene, this.#selected)
     Details.show(this.#details, scene.nodes.find(({ id }) => id === this.#selected), scene.now)
     const last = replay.turns.length - 1
-    const place = html("input", {
+    const slider = html("input", {
       type: "range",
       min: 0,
       max: last,
-      value: replay.place,
-      "aria-label": "Step of the journal"
+      value: replay.position,
+      "aria-label": "Journal step"
     })
-    place.addEventListener("input", () => this.#goTo(Replay.goTo(replay, Number(place.value))))
+    slider.addEventListener("input", () => this.#goTo(Replay.goTo(replay, Number(slider.value))))
     const next = button("Next change of role, term, leader or members", () => this.#goTo(Replay.nextChange(replay)))
     const hadFocus = this.#flights.querySelector("input:focus") !== null
-    this.#flights.replaceChildren(html("li", {}, place), html("li", {}, next))
-    if (hadFocus) place.focus()
+    this.#flights.replaceChildren(html("li", {}, slider), html("li", {}, next))
+    if (hadFocus) slider.focus()
     this.#transcript.textContent = Replay.transcript(replay).join("\n")
     this.#transcript.scrollTop = 0
     this.#narration.textContent = Replay.caption(replay)
@@ -118,28 +116,28 @@ class Playground {
     this.#show()
   }
 
-  /** Carries out what comes next: the journal, the lesson, or else the oldest message or the first timer. */
+  /** Advances the journal or the lesson, or else delivers the oldest message or fires the earliest timer. */
   #step(): void {
     if (this.#replay !== undefined) {
-      if (this.#replay.place === this.#replay.turns.length - 1) this.#stop()
-      return this.#goTo(Replay.goTo(this.#replay, this.#replay.place + 1))
+      if (this.#replay.position === this.#replay.turns.length - 1) this.#stop()
+      return this.#goTo(Replay.goTo(this.#replay, this.#replay.position + 1))
     }
     const before = this.#story
-    if (before.ahead.length > 0) return this.#tell(Story.advance(before))
+    if (before.remaining.length > 0) return this.#setStory(Story.advance(before))
     const next = Story.nextOf(before.cluster)
     if (next === undefined) return this.#stop()
-    if (next.flight === undefined) return this.#tell(Story.act(before, next.command))
+    if (next.flight === undefined) return this.#setStory(Story.act(before, next.command))
     Picture.travel(this.#dots, next.flight, Story.sceneOf(before.cluster))
-    // The visitor may have done something else while the message travelled.
+    // The user may have acted during the animation.
     setTimeout(() => {
-      if (this.#story === before && this.#replay === undefined) this.#tell(Story.act(before, next.command))
+      if (this.#story === before && this.#replay === undefined) this.#setStory(Story.act(before, next.command))
     }, this.#pace)
   }
 
   #back(): void {
     this.#stop()
-    if (this.#replay === undefined) this.#tell(Story.undo(this.#story))
-    else this.#goTo(Replay.goTo(this.#replay, this.#replay.place - 1))
+    if (this.#replay === undefined) this.#setStory(Story.undo(this.#story))
+    else this.#goTo(Replay.goTo(this.#replay, this.#replay.position - 1))
   }
 
   #stop(): void {
@@ -157,12 +155,12 @@ class Playground {
     this.#step()
   }
 
-  /** Selects a node, or cuts or mends a link. */
+  /** Selects a node, or cuts or heals a link. */
   #click(target: EventTarget | null): void {
     if (!(target instanceof Element)) return
     const [one, other] = target.getAttribute("data-link")?.split(" ") ?? []
     if (one !== undefined && other !== undefined && this.#replay === undefined) {
-      return this.#tell(Story.act(this.#story, Details.switchLink(this.#story.cluster, one, other)))
+      return this.#setStory(Story.act(this.#story, Details.switchLink(this.#story.cluster, one, other)))
     }
     const id = target.closest("[data-node]")?.getAttribute("data-node") ?? undefined
     if (id === undefined) return
@@ -176,7 +174,7 @@ class Playground {
     if (file === undefined) return
     this.#stop()
     const replay = Replay.open(await file.text())
-    // The same file can be opened again.
+    // Allows the same file to be opened again.
     this.#journal.value = ""
     if (typeof replay === "string") {
       this.#narration.textContent = `${file.name} cannot be replayed: ${replay}.`
@@ -186,7 +184,7 @@ class Playground {
     this.#goTo(replay)
   }
 
-  /** Offers the story as a file. */
+  /** Downloads the scenario as a script. */
   #download(): void {
     const url = URL.createObjectURL(new Blob([`${this.#story.text}\n`], { type: "text/plain" }))
     html("a", { href: url, download: "story.txt" }).click()
@@ -195,18 +193,18 @@ class Playground {
 
   #offerStories(): void {
     const nameOf = ({ title, topic }: Lesson) => `${topic}/${title}`
-    const founding = [3, 4, 5, 6, 7].map((count) => html("option", { value: count }, `${count} new nodes`))
+    const newClusters = [3, 4, 5, 6, 7].map((count) => html("option", { value: count }, `${count} new nodes`))
     const topics = [...Map.groupBy(lessons, ({ topic }) => topic)].map(([topic, ofTopic]) =>
       html("optgroup", { label: topic }, ...ofTopic.map((each) => html("option", { value: nameOf(each) }, each.title)))
     )
-    this.#lesson.append(...founding, ...topics)
+    this.#lesson.append(...newClusters, ...topics)
     this.#lesson.addEventListener("change", () => {
       this.#stop()
       const chosen = lessons.find((each) => nameOf(each) === this.#lesson.value)
-      const next = chosen === undefined ? Story.found(Number(this.#lesson.value)) : Story.begin(chosen.script)
+      const next = chosen === undefined ? Story.bootstrap(Number(this.#lesson.value)) : Story.startLesson(chosen.script)
       this.#replay = undefined
       this.#selected = next.cluster.nodes.keys().next().value
-      this.#tell(next)
+      this.#setStory(next)
     })
   }
 }

@@ -2,12 +2,12 @@ import { Engine, type Input, Journal, Membership, Settings } from "effect-raft/e
 
 const bootstrap = Membership.make(["n1", "n2", "n3"].map((id) => ({ id, address: "" })))
 
-/** The journal of a node that is elected by n2. */
+/** The journal of a node that is elected with n2's vote. */
 export const journal = (): string => {
   const lines: Array<string> = []
   const step = Journal.recording((line) => lines.push(line) > 0)
   let [state] = Engine.start({ id: "n1", settings: Settings.defaults, seed: 1, now: 0, bootstrap })
-  const tell = (input: (now: number) => Input.Input) => {
+  const feed = (input: (now: number) => Input.Input) => {
     state = step(state, [input(state.now + 1)])[0]
   }
   const vote = (_tag: "PreVoteReply" | "VoteReply") => (now: number): Input.Input => {
@@ -20,10 +20,10 @@ export const journal = (): string => {
       message: _tag === "VoteReply" ? { _tag, ...reply } : { _tag, round, ...reply }
     }
   }
-  tell((now) => ({ _tag: "Timer", now }))
+  feed((now) => ({ _tag: "Timer", now }))
   state = step(state, [{ _tag: "Timer", now: Engine.deadline(state) }])[0]
-  tell(vote("PreVoteReply"))
-  tell((now) => ({ _tag: "Persisted", now, write: state.durability.issued }))
-  tell(vote("VoteReply"))
+  feed(vote("PreVoteReply"))
+  feed((now) => ({ _tag: "Persisted", now, write: state.durability.issued }))
+  feed(vote("VoteReply"))
   return lines.join("\n")
 }

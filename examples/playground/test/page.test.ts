@@ -15,7 +15,7 @@ const outDir = join(tmpdir(), `playground-${process.pid}`)
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 
-/** Opens the built page from the disk, as a visitor would, and closes the browser in the end. */
+/** Opens the built page from disk, and closes the browser afterwards. */
 const visit = async (visitor: (page: Page) => Promise<void>) => {
   const running = await chromium.launch({ executablePath: browser ?? "", args: ["--disable-background-networking"] })
   try {
@@ -34,7 +34,7 @@ describe.runIf(browser !== undefined)("the page in a browser", () => {
   beforeAll(() => build({ root, logLevel: "silent", build: { outDir } }))
   afterAll(() => rmSync(outDir, { recursive: true, force: true }))
 
-  it("runs the engine: a visitor's steps elect a leader, and a crashed one is shown", () =>
+  it("runs the engine: stepping elects a leader, and a crashed leader is shown as down", () =>
     visit(async (page) => {
       await page.locator("#speed").fill("4")
       for (let turn = 0; turn < 40 && await page.locator(".node.leader").count() === 0; turn++) {
@@ -48,7 +48,7 @@ describe.runIf(browser !== undefined)("the page in a browser", () => {
       assert.include(await page.locator("#transcript").textContent() ?? "", "crashes")
     }))
 
-  it("cuts and mends a link that is clicked", () =>
+  it("cuts and heals a link on click", () =>
     visit(async (page) => {
       const link = page.locator("[data-link=\"n1 n2\"]")
       await link.dispatchEvent("click")
@@ -57,12 +57,12 @@ describe.runIf(browser !== undefined)("the page in a browser", () => {
       assert.strictEqual(await page.locator(".link.cut").count(), 0)
     }))
 
-  it("shows the journal of a real node step by step, and then a story again", () =>
+  it("replays a real node's journal step by step, and then returns to a scenario", () =>
     visit(async (page) => {
       const file = { name: "n1.journal", mimeType: "text/plain", buffer: Buffer.from(journal()) }
       await page.setInputFiles("#journal", file)
       await page.locator("#narration", { hasText: "Journal of n1: step 1 of 5" }).waitFor()
-      await page.getByLabel("Step of the journal").fill("4")
+      await page.getByLabel("Journal step").fill("4")
       await page.locator(".node.leader", { hasText: "n1" }).waitFor()
       assert.strictEqual(await page.locator(".node.unknown").count(), 2)
 
@@ -70,7 +70,7 @@ describe.runIf(browser !== undefined)("the page in a browser", () => {
       assert.strictEqual(await page.locator(".node.follower").count(), 4)
     }))
 
-  it("refuses a file that is no journal", () =>
+  it("rejects a file that is not a journal", () =>
     visit(async (page) => {
       await page.setInputFiles("#journal", {
         name: "notes.txt",
@@ -80,10 +80,10 @@ describe.runIf(browser !== undefined)("the page in a browser", () => {
       await page.locator("#narration", { hasText: "notes.txt cannot be replayed: line 1" }).waitFor()
     }))
 
-  it("tells a lesson", () =>
+  it("plays a lesson", () =>
     visit(async (page) => {
       await page.selectOption("#lesson", "elections/later term wins")
 
-      assert.include(await page.locator("#narration").textContent() ?? "", "The longer log is not the better one")
+      assert.include(await page.locator("#narration").textContent() ?? "", "The log with the higher last term wins")
     }))
 })

@@ -7,8 +7,8 @@ const open = (text: string): Replay.Replay => {
   return typeof replay === "string" ? assert.fail(replay) : replay
 }
 
-describe("the journal of a real node", () => {
-  it("is shown step by step, with the messages of each and the others as far as they are known", () => {
+describe("a real node's journal", () => {
+  it("is shown step by step, with each step's messages and the known peers", () => {
     const replay = open(journal())
     const last = Replay.goTo(replay, 99)
     const scene = Replay.sceneOf(last)
@@ -36,9 +36,9 @@ describe("the journal of a real node", () => {
     assert.deepStrictEqual(roles, ["PreCandidate", "Candidate", "Leader"])
   })
 
-  it("says why it cannot be replayed, or where it ends", () => {
-    assert.strictEqual(Replay.open("# a script"), "line 1 is not from a journal, or is incomplete")
-    assert.strictEqual(Replay.open(""), "no line has a state to begin with")
-    assert.include(Replay.caption(Replay.goTo(open(`${journal()}\n{"inp`), 99)), "Here the replay ends: line 6 is not")
+  it("reports why it cannot be replayed, or where the replay stops", () => {
+    assert.strictEqual(Replay.open("# a script"), "line 1 is incomplete or not a journal line")
+    assert.strictEqual(Replay.open(""), "no line contains a state to start from")
+    assert.include(Replay.caption(Replay.goTo(open(`${journal()}\n{"inp`), 99)), "The replay stops here: line 6 is incomplete")
   })
 })

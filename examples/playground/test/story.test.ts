@@ -11,46 +11,46 @@ const script = readFileSync(
 const leaderOf = ({ cluster }: Story.Story) =>
   [...cluster.nodes.values()].find(({ state }) => state.role._tag === "Leader")
 
-/** Lets things happen until there is a leader. */
-const untilLed = (story: Story.Story): Story.Story => {
-  let led = story
-  for (let turn = 0; turn < 50 && leaderOf(led) === undefined; turn++) {
-    led = Story.act(led, Story.nextOf(led.cluster)?.command ?? "")
+/** Runs default steps until there is a leader. */
+const untilElected = (story: Story.Story): Story.Story => {
+  let elected = story
+  for (let turn = 0; turn < 50 && leaderOf(elected) === undefined; turn++) {
+    elected = Story.act(elected, Story.nextOf(elected.cluster)?.command ?? "")
   }
-  return led
+  return elected
 }
 
 describe("a story", () => {
-  it("elects a leader if nobody interferes, and can be saved as a script that goes the same way", () => {
-    const led = untilLed(Story.found(5))
+  it("elects a leader by default steps, and saves as a script that replays identically", () => {
+    const elected = untilElected(Story.bootstrap(5))
 
-    assert.strictEqual(leaderOf(led)?.state.term, 1)
-    assert.strictEqual(Script.run(led.text), led.text)
+    assert.strictEqual(leaderOf(elected)?.state.term, 1)
+    assert.strictEqual(Script.run(elected.text), elected.text)
   })
 
-  it("takes back the last command, and never the first", () => {
-    const led = untilLed(Story.found(3))
-    const crashed = Story.act(led, "crash n1")
+  it("undoes the last command, but never the first", () => {
+    const elected = untilElected(Story.bootstrap(3))
+    const crashed = Story.act(elected, "crash n1")
 
     assert.isFalse(crashed.cluster.nodes.get("n1")?.isUp)
-    assert.strictEqual(Story.undo(crashed).text, led.text)
-    const first = Story.found(3)
+    assert.strictEqual(Story.undo(crashed).text, elected.text)
+    const first = Story.bootstrap(3)
     assert.strictEqual(Story.undo(first), first)
   })
 
-  it("tells a lesson command by command, with the comment before each", () => {
-    const told = [Story.begin(script)]
-    while ((told.at(-1)?.ahead.length ?? 0) > 0) told.push(Story.advance(told.at(-1)!))
+  it("plays a lesson command by command, with the comment before each", () => {
+    const steps = [Story.startLesson(script)]
+    while ((steps.at(-1)?.remaining.length ?? 0) > 0) steps.push(Story.advance(steps.at(-1)!))
 
-    assert.include(Story.narration(told[0]!), "The longer log is not the better one")
-    assert.isTrue(told.some((story) => Story.narration(story).includes("In the other direction")))
-    assert.strictEqual(Script.run(told.at(-1)!.text), told.at(-1)!.text)
+    assert.include(Story.narration(steps[0]!), "The log with the higher last term wins")
+    assert.isTrue(steps.some((story) => Story.narration(story).includes("In the other direction")))
+    assert.strictEqual(Script.run(steps.at(-1)!.text), steps.at(-1)!.text)
   })
 
-  it("says what is wrong with a command, and goes on", () => {
-    const wrong = Story.act(Story.found(3), "crash n9")
+  it("reports an invalid command and continues", () => {
+    const wrong = Story.act(Story.bootstrap(3), "crash n9")
 
-    assert.deepStrictEqual(Story.outcome(wrong), ["✗ there is no node n9"])
+    assert.deepStrictEqual(Story.outcome(wrong), ["✗ unknown node n9"])
     assert.isTrue(Story.act(wrong, "crash n1").text.endsWith("n1 crashes"))
   })
 })

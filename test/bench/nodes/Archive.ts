@@ -1,6 +1,4 @@
-/**
- * A service with much to remember: texts of 100 characters under numbers.
- */
+/** A service with a large state: 100-character strings under integer keys. */
 import { HashMap, Schema } from "effect"
 import { Replicated } from "effect-raft"
 
@@ -9,7 +7,7 @@ const text = "x".repeat(100)
 export class Archive extends Replicated.Service<Archive>()("bench/Archive", {
   state: Schema.HashMap(Schema.Int, Schema.String),
   commands: {
-    /** Puts in so many texts at once. */
+    /** Inserts `count` strings in one command. */
     Fill: Replicated.command({ payload: { from: Schema.Int, count: Schema.Int }, success: Schema.Int }),
     Put: Replicated.command({ payload: { key: Schema.Int, text: Schema.String }, success: Schema.Int })
   },
@@ -17,7 +15,7 @@ export class Archive extends Replicated.Service<Archive>()("bench/Archive", {
 }) {
   static readonly layer = Archive.toLayer(HashMap.empty(), {
     Fill: (state, { count, from }) => {
-      const added = Array.from({ length: count }, (_, place) => [from + place, text] as const)
+      const added = Array.from({ length: count }, (_, i) => [from + i, text] as const)
       const next = HashMap.setMany(state, added)
       return [next, HashMap.size(next)]
     },

@@ -1,4 +1,4 @@
-/** What the runners of Effect Cluster do in the table `stores`: an account that counts, and a workflow of two steps. */
+/** The Effect Cluster workload of the `stores` table: an account entity and a two-step workflow. */
 import { Effect, Layer, Schema } from "effect"
 import { ClusterSchema, Entity } from "effect/cluster"
 import { Rpc } from "effect/rpc"

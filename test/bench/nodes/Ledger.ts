@@ -1,15 +1,15 @@
 /**
- * The service that is measured: as little to do for each command as there can be, so that what is seen is the way that
- * commands take, with their schemas.
+ * The benchmark service. Its handlers do minimal work, so the results show the cost of the command path, including
+ * schemas.
  *
- * A command is kept as JSON: `["Add",{"by":1}]` has 16 bytes, and `Note` as many as are asked for.
+ * Commands are stored as JSON: `["Add",{"by":1}]` is 16 bytes, and `Note` can be padded to a given size.
  */
 import { Schema } from "effect"
 import { Replicated } from "effect-raft"
 
 const State = Schema.Struct({ total: Schema.Int, note: Schema.String })
 
-export class Ledger extends Replicated.Service<Ledger>()("bench/Ledger", {
+export class Counter extends Replicated.Service<Counter>()("bench/Ledger", {
   state: State,
   commands: {
     Add: Replicated.command({ payload: { by: Schema.Int }, success: Schema.Int }),
@@ -17,7 +17,7 @@ export class Ledger extends Replicated.Service<Ledger>()("bench/Ledger", {
   },
   queries: { Total: Replicated.query({ success: Schema.Int }) }
 }) {
-  static readonly layer = Ledger.toLayer(
+  static readonly layer = Counter.toLayer(
     { total: 0, note: "" },
     {
       Add: ({ note, total }, { by }) => [{ total: total + by, note }, total + by],
@@ -27,13 +27,13 @@ export class Ledger extends Replicated.Service<Ledger>()("bench/Ledger", {
   )
 }
 
-/** A command of exactly so many bytes in the log. */
-export const commandOf = (ledger: Ledger["Service"], bytes: number) => {
-  const shortest = Ledger.encodeCommand("Note", { text: "" }).length
+/** A command whose log payload is exactly `bytes` long. */
+export const commandOf = (service: Counter["Service"], bytes: number) => {
+  const shortest = Counter.encodeCommand("Note", { text: "" }).length
   const text = "x".repeat(Math.max(0, bytes - shortest))
   const [encoded, command] = bytes < shortest
-    ? [Ledger.encodeCommand("Add", { by: 1 }), ledger.Add({ by: 1 })]
-    : [Ledger.encodeCommand("Note", { text }), ledger.Note({ text })]
-  if (encoded.length !== bytes) throw new Error(`there is no command of ${bytes} bytes: 16 and ${shortest} or more`)
+    ? [Counter.encodeCommand("Add", { by: 1 }), service.Add({ by: 1 })]
+    : [Counter.encodeCommand("Note", { text }), service.Note({ text })]
+  if (encoded.length !== bytes) throw new Error(`no command has ${bytes} bytes: use 16, or at least ${shortest}`)
   return command
 }

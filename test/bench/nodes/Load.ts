@@ -1,13 +1,11 @@
-/**
- * Clients inside the leader's process: fibers, each of which does its next call once the last one is answered.
- */
+/** A closed-loop load generator in the node's process: each client is a fiber that makes one call at a time. */
 import { Effect } from "effect"
 
-/** What so many clients got done. Latencies are in microseconds. */
+/** The result of one load run. Latencies are in microseconds. */
 export interface Load {
   readonly clients: number
   readonly operations: number
-  /** With those of the warm-up. */
+  /** The number of operations, including the warm-up. */
   readonly all: number
   readonly seconds: number
   readonly p50: number
@@ -15,18 +13,18 @@ export interface Load {
   readonly worst: number
 }
 
-/** Latencies are counted by the microsecond, up to a second. */
+/** The latency histogram has one bin per microsecond, up to one second. */
 const bins = 1_000_000
 
-const quantile = (counts: Uint32Array, operations: number, share: number): number => {
+const quantile = (counts: Uint32Array, operations: number, fraction: number): number => {
   let seen = 0
   return counts.findIndex((count) => {
     seen += count
-    return seen >= operations * share
+    return seen >= operations * fraction
   })
 }
 
-/** Calls with so many clients for so many milliseconds, after a warm-up that is a quarter of that. */
+/** Runs `clients` clients for `milliseconds`, after a warm-up of a quarter of that. */
 export const run = Effect.fnUntraced(function*<E, R>(
   clients: number,
   milliseconds: number,
@@ -34,8 +32,8 @@ export const run = Effect.fnUntraced(function*<E, R>(
 ) {
   const counts = new Uint32Array(bins)
   let [all, operations, worst] = [0, 0, 0]
-  const begin = performance.now() + milliseconds / 4
-  const end = begin + milliseconds
+  const start = performance.now() + milliseconds / 4
+  const end = start + milliseconds
   const client = Effect.gen(function*() {
     let now = performance.now()
     while (now < end) {
@@ -43,7 +41,7 @@ export const run = Effect.fnUntraced(function*<E, R>(
       yield* call
       all++
       now = performance.now()
-      if (now < begin || now >= end) continue
+      if (now < start || now >= end) continue
       const latency = Math.min(bins - 1, Math.floor((now - sent) * 1000))
       counts[latency] = (counts[latency] ?? 0) + 1
       worst = Math.max(worst, latency)
@@ -63,7 +61,7 @@ export const run = Effect.fnUntraced(function*<E, R>(
   return load
 })
 
-/** Calls so many times, with so many clients. */
+/** Makes `count` calls with `clients` concurrent clients. */
 export const times = <E, R>(count: number, clients: number, call: Effect.Effect<unknown, E, R>) => {
   let left = count
   const client = Effect.whileLoop({

@@ -1,25 +1,25 @@
 /**
- * Watches how long the event loop is held at a time, and how much memory the process takes.
+ * Measures event loop stalls and peak memory.
  *
- * A turn is the processor time of the main thread between two calls of a timer. So other processes do not count, and a
- * result is up to two milliseconds too high. V8 collects garbage inside of turns. It says when it does, but not how
- * much of a turn that takes. So turns with a collection are counted apart from all others.
+ * A turn is the main thread's CPU time between two timer callbacks, so other processes do not affect it, and it
+ * overestimates by up to two milliseconds. V8 reports when it collects garbage, but not the collection's share of a
+ * turn, so turns with a collection are reported separately.
  */
 import { Effect, Predicate } from "effect"
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks"
 
-export interface Held {
-  /** The longest turn without a collection of garbage, in milliseconds: what our own code takes. */
+export interface Stalls {
+  /** The longest turn without garbage collection, in milliseconds. */
   readonly longest: number
-  /** The longest turn in which garbage was collected, in milliseconds. */
+  /** The longest turn with garbage collection, in milliseconds. */
   readonly collecting: number
-  /** The most memory of the process so far, in MiB. */
+  /** The peak memory of the process, in MiB. */
   readonly memory: number
 }
 
-/** A time on the clock of `performance`. */
+/** An interval on the `performance` clock. */
 interface Span {
-  readonly begin: number
+  readonly start: number
   readonly end: number
 }
 
@@ -27,7 +27,7 @@ interface Turn extends Span {
   readonly used: number
 }
 
-/** Shorter turns are not kept, in milliseconds. */
+/** Turns shorter than this many milliseconds are ignored. */
 const shortest = 2
 
 const used = (): number => {
@@ -35,11 +35,11 @@ const used = (): number => {
   return (system + user) / 1000
 }
 
-/** The type of a collection. Node's own types do not have it. */
+/** The kind of a garbage collection, which Node's type definitions omit. */
 const kindOf = (entry: PerformanceEntry): unknown =>
   Predicate.hasProperty(entry, "detail") && Predicate.hasProperty(entry.detail, "kind") ? entry.detail.kind : undefined
 
-/** When V8 collected garbage. It marks it before a major collection, a few milliseconds at a time. */
+/** Tracks garbage collection intervals. A major collection includes the incremental marking before it. */
 const collections = (): () => ReadonlyArray<Span> => {
   let spans: Array<Span> = []
   let markingSince: number | undefined
@@ -49,43 +49,43 @@ const collections = (): () => ReadonlyArray<Span> => {
       const kind = kindOf(entry)
       if (kind === constants.NODE_PERFORMANCE_GC_INCREMENTAL) markingSince ??= startTime
       const isMajor = kind === constants.NODE_PERFORMANCE_GC_MAJOR
-      spans.push({ begin: isMajor ? markingSince ?? startTime : startTime, end: startTime + duration })
+      spans.push({ start: isMajor ? markingSince ?? startTime : startTime, end: startTime + duration })
       if (isMajor) markingSince = undefined
     }
   }).observe({ entryTypes: ["gc"] })
   return () => {
-    const found = markingSince === undefined ? spans : [...spans, { begin: markingSince, end: performance.now() }]
+    const found = markingSince === undefined ? spans : [...spans, { start: markingSince, end: performance.now() }]
     spans = []
     return found
   }
 }
 
-/** Starts to watch. The returned effect gives what was found since it last ran. */
-export const watch = (): Effect.Effect<Held> => {
+/** Starts monitoring. The returned effect yields the measurements since it last ran. */
+export const watch = (): Effect.Effect<Stalls> => {
   const collected = collections()
   let turns: Array<Turn> = []
   let last = { at: performance.now(), used: used() }
-  const look = () => {
+  const sample = () => {
     const now = { at: performance.now(), used: used() }
-    const turn = { begin: last.at, end: now.at, used: now.used - last.used }
+    const turn = { start: last.at, end: now.at, used: now.used - last.used }
     if (turn.used >= shortest) turns.push(turn)
     last = now
   }
-  setInterval(look, 1).unref()
-  // Node tells of a collection some turns later.
+  setInterval(sample, 1).unref()
+  // Node reports a collection a few turns later.
   return Effect.map(Effect.sleep("50 millis"), () => {
-    look()
+    sample()
     const spans = collected()
-    const isCollecting = (turn: Turn) => spans.some(({ begin, end }) => begin <= turn.end && end >= turn.begin)
+    const isCollecting = (turn: Turn) => spans.some(({ start, end }) => start <= turn.end && end >= turn.start)
     const longestFirst = turns.sort((left, right) => right.used - left.used)
-    const held = {
+    const stalls = {
       longest: longestFirst.find((turn) => !isCollecting(turn))?.used ?? 0,
       collecting: longestFirst.find(isCollecting)?.used ?? 0,
       memory: process.resourceUsage().maxRSS / 1024
     }
     turns = []
-    // What this has taken does not count.
+    // Excludes the time of this computation.
     last = { at: performance.now(), used: used() }
-    return held
+    return stalls
   })
 }

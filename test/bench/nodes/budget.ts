@@ -1,23 +1,23 @@
 /**
- * What a command costs a node in memory, as a multiple of what a fiber costs that only waits and is resumed: the least
- * that anything behind an Effect can cost.
+ * Measures the CPU cost of a command on an in-memory node, as a multiple of the cost of suspending and resuming a
+ * fiber, the minimum for any asynchronous effect.
  *
- * Wall time says little on a shared machine. The processor time of two loads that take turns stays within a tenth, also
- * while other programs want the same cores. Prints a line of JSON for each number of callers.
+ * Wall time is unreliable on a shared machine. The CPU time ratio of two interleaved loads stays within 10%, even under
+ * contention. Prints one JSON line per number of callers.
  */
 import { Effect, Exit, Layer, Schedule } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
-import { commandOf, Ledger } from "./Ledger.ts"
+import { commandOf, Counter } from "./Ledger.ts"
 import * as Load from "./Load.ts"
 
-/** How many calls a turn has, by the number of callers. */
+/** The number of calls per measurement, by number of callers. */
 const loads = [[256, 15_000], [1, 2000]] as const
 
-/** V8 optimizes a function after some thousand calls. */
+/** V8 optimizes a function after a few thousand calls. */
 const warmUp = 15
-const turns = 25
+const rounds = 25
 
-const node = Ledger.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
+const node = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
   Layer.provide([MemoryStorage.layer, MemoryNetwork.layerTransport]),
   Layer.provide(MemoryNetwork.layer())
 )
@@ -34,7 +34,7 @@ const wait = Effect.callback<void>((resume) => {
   if (waiting.push(resume) === 1) setImmediate(resumeAll)
 })
 
-/** How many microseconds of the main thread so many calls take. */
+/** The main thread's CPU time for `count` calls, in microseconds. */
 const costOf = <E>(count: number, callers: number, call: Effect.Effect<unknown, E>) =>
   Effect.suspend(() => {
     const before = process.threadCpuUsage()
@@ -45,15 +45,15 @@ const costOf = <E>(count: number, callers: number, call: Effect.Effect<unknown, 
   })
 
 const program = Effect.gen(function*() {
-  const command = commandOf(yield* Ledger, 16)
+  const command = commandOf(yield* Counter, 16)
   yield* Effect.retry(command, { times: 100, schedule: Schedule.spaced("50 millis") })
   for (const [callers, count] of loads) {
     const ratios: Array<number> = []
-    for (let turn = 0; turn < warmUp + turns; turn++) {
-      const least = yield* costOf(count, callers, wait)
-      ratios.push((yield* costOf(count, callers, command)) / least)
+    for (let round = 0; round < warmUp + rounds; round++) {
+      const baseline = yield* costOf(count, callers, wait)
+      ratios.push((yield* costOf(count, callers, command)) / baseline)
     }
-    const ratio = ratios.slice(warmUp).toSorted((left, right) => left - right)[turns >> 1]
+    const ratio = ratios.slice(warmUp).toSorted((left, right) => left - right)[rounds >> 1]
     console.log(JSON.stringify({ callers, ratio }))
   }
 })

@@ -1,5 +1,5 @@
 /**
- * Asks the runners of Effect Cluster on order: a request, or a workflow.
+ * The load generator for Effect Cluster: sends entity requests or runs workflows.
  *
  *     node caller.ts <port,port,port> [url of PostgreSQL]
  */
@@ -10,7 +10,7 @@ import * as Sharded from "./sharded.ts"
 
 const [ports = "", url] = process.argv.slice(2)
 
-/** After their start, the runners share the shards out. That is over by then. */
+/** Long enough for the runners to balance their shards after startup. */
 const settling = "8 seconds"
 
 const program = Effect.gen(function*() {
@@ -23,10 +23,10 @@ const program = Effect.gen(function*() {
   })
   const order = Effect.suspend(() => Order.execute({ id: `${run}-${calls++}` }))
 
-  // The runners may not be there yet.
+  // The runners may not have started yet.
   yield* Effect.retry(Effect.sandbox(deposit), Schedule.spaced("500 millis"))
   yield* Effect.sleep(settling)
-  yield* Orders.sayReady
+  yield* Orders.signalReady
   yield* Orders.serve({ request: deposit, workflow: order })
 })
 

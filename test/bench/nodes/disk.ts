@@ -1,10 +1,9 @@
 /**
- * What a data sync costs by itself: 128 B are added to a file and synced, again and again.
+ * Measures raw fsync latency: repeatedly appends 128 B to a file and calls `fdatasync`.
  *
  *     node disk.ts <directory> <milliseconds>
  *
- * Once in a file that grows, and once in one that was filled with zeros before: a file that keeps its size has nothing
- * to tell the file system's journal.
+ * It runs on a growing file, and on a zero-filled one, whose constant size avoids a file system journal write.
  */
 import { closeSync, fdatasyncSync, fsyncSync, openSync, writeSync } from "node:fs"
 import { join } from "node:path"
@@ -12,7 +11,7 @@ import { join } from "node:path"
 const [directory = "", milliseconds = ""] = process.argv.slice(2)
 const record = new Uint8Array(128).fill(0x78)
 
-/** The median, in microseconds, in a file that has so many zeros to begin with. */
+/** The median latency in microseconds, on a file prefilled with `zeros` zero bytes. */
 const measure = (name: string, zeros: number): number => {
   const file = openSync(join(directory, name), "w")
   writeSync(file, new Uint8Array(zeros))
@@ -20,10 +19,10 @@ const measure = (name: string, zeros: number): number => {
   const times: Array<number> = []
   const end = performance.now() + Number(milliseconds)
   for (let offset = 0; performance.now() < end; offset += record.length) {
-    const begin = performance.now()
+    const start = performance.now()
     writeSync(file, record, 0, record.length, offset)
     fdatasyncSync(file)
-    times.push(performance.now() - begin)
+    times.push(performance.now() - start)
   }
   closeSync(file)
   times.sort((left, right) => left - right)

@@ -1,19 +1,19 @@
 /**
- * A node whose clients write on order. It says that it is ready once it leads.
+ * A node whose in-process clients write in bursts. It signals readiness once it is the leader.
  *
  *     node durable.ts <id> <directory> <port,port,port> <command bytes>
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect } from "effect"
-import { commandOf, Ledger } from "./Ledger.ts"
+import { commandOf, Counter } from "./Ledger.ts"
 import * as Member from "./member.ts"
 import * as Orders from "./Orders.ts"
 
-const [place, [bytes = ""]] = Member.place()
+const [nodeArgs, [bytes = ""]] = Member.parseArguments()
 
 const program = Effect.gen(function*() {
-  yield* Effect.forkChild(Effect.andThen(Member.leads, Orders.sayReady))
-  yield* Orders.serve({ write: commandOf(yield* Ledger, Number(bytes)) })
+  yield* Effect.forkChild(Effect.andThen(Member.untilLeader, Orders.signalReady))
+  yield* Orders.serve({ write: commandOf(yield* Counter, Number(bytes)) })
 })
 
-NodeRuntime.runMain(Effect.provide(program, Member.layer(place, Ledger.layer)))
+NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, Counter.layer)))

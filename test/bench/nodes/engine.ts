@@ -1,10 +1,10 @@
 /**
- * Our engine by itself: nodes in one thread, each a state and what waits for it, without any I/O.
+ * Benchmarks the engine alone: several nodes in one thread, without I/O.
  *
- *     node engine.ts <proposals per round> <milliseconds> [nodes] [entries to begin with]
+ *     node engine.ts <proposals per round> <milliseconds> [nodes] [initial entries]
  *
- * As in the driver, a node takes all that has come for it in one step: what its disk and its state machine have done
- * meanwhile, which are two numbers, and what others said. Both are done at once here. Payloads never enter the engine.
+ * As in the driver, one step handles all of a node's pending inputs: the progress of its disk and state machine, and
+ * the received messages. Writes and applies complete instantly here. Payloads never enter the engine.
  */
 import { Engine, type Input, Membership, type Message, type Output, Settings, type State } from "effect-raft/engine"
 
@@ -12,16 +12,16 @@ const commandBytes = 16
 
 interface Node {
   state: State.State
-  /** What wakes it. */
+  /** The pending inputs. */
   inputs: Array<Input.Input>
-  /** The newest write that is durable, entry that is applied, and snapshot that is taken: 0 if it has heard of them. */
+  /** The latest durable write, applied index and snapshot index; 0 once reported to the engine. */
   written: number
   applied: number
   taken: number
 }
 
 const [perRound = 1, milliseconds = 1000, members = 3, entries = 0] = process.argv.slice(2).map(Number)
-const ids = Array.from({ length: members }, (_, place) => `n${place + 1}`)
+const ids = Array.from({ length: members }, (_, i) => `n${i + 1}`)
 const nodes = new Map<string, Node>()
 let now = 0
 let committed = 0
@@ -39,7 +39,7 @@ const perform = (node: Node, output: Output.Output): void => {
       node.written = output.write
       return
     case "Send":
-      // What waits for the disk may go: the disk is done.
+      // Writes are instantly durable, so no message has to wait for one.
       return deliver(output.to, output.message)
     case "Apply":
       node.applied = output.to
@@ -52,7 +52,7 @@ const perform = (node: Node, output: Output.Output): void => {
   }
 }
 
-/** Everything that has come since the last step, in the order in which it must be heard. */
+/** All inputs since the last step, in the order that the engine requires. */
 const gather = (node: Node): ReadonlyArray<Input.Input> => {
   const inputs: Array<Input.Input> = []
   if (node.written > 0) inputs.push({ _tag: "Persisted", now, write: node.written })
@@ -74,7 +74,7 @@ const step = (node: Node): void => {
   for (const output of outputs) perform(node, output)
 }
 
-/** Until nobody has anything to say. */
+/** Steps the nodes until no messages are pending. */
 const settle = (): void => {
   let isQuiet = false
   while (!isQuiet) {
@@ -88,14 +88,14 @@ const settle = (): void => {
 }
 
 const bootstrap = Membership.make(ids.map((id) => ({ id, address: id })))
-ids.forEach((id, place) => {
-  const [state, outputs] = Engine.start({ id, settings: Settings.defaults, seed: place + 1, now, bootstrap })
+ids.forEach((id, i) => {
+  const [state, outputs] = Engine.start({ id, settings: Settings.defaults, seed: i + 1, now, bootstrap })
   const node: Node = { state, inputs: [], written: 0, applied: 0, taken: 0 }
   nodes.set(id, node)
   for (const output of outputs) perform(node, output)
 })
 
-/** Wakes everyone whose time has come, until one leads and has said so. */
+/** Fires due timers until a leader has committed its log. */
 const elect = (): Node => {
   while (true) {
     now += 10
@@ -116,10 +116,10 @@ const round = (count = perRound): void => {
   settle()
 }
 
-/** How many rounds there are between two looks at the clock. */
-const stretch = Math.max(1, Math.floor(4096 / perRound))
+/** The number of rounds between clock reads. */
+const roundsPerCheck = Math.max(1, Math.floor(4096 / perRound))
 
-/** Proposals per second of this thread's processor time, which neighbours cannot take from it. */
+/** Proposals per second of this thread's CPU time, which other processes do not affect. */
 const runFor = (length: number): number => {
   const elapsed = () => {
     const { system, user } = process.threadCpuUsage(start)
@@ -127,7 +127,7 @@ const runFor = (length: number): number => {
   }
   const start = process.threadCpuUsage()
   const before = committed
-  while (elapsed() < length) for (let count = 0; count < stretch; count++) round()
+  while (elapsed() < length) for (let count = 0; count < roundsPerCheck; count++) round()
   return 1000 * (committed - before) / elapsed()
 }
 

@@ -1,21 +1,21 @@
 /**
- * A node that says when it first follows a leader. It writes as soon as it leads, and says when that was acknowledged.
+ * A node that reports when it first follows a leader, and that writes as soon as it becomes the leader.
  *
  *     node failover.ts <id> <directory> <port,port,port>
  *
- * A line of JSON for the first leader, and one each time that the node comes to lead, with the time in milliseconds
- * since 1970.
+ * It prints one JSON line for the first leader, and one per election that it wins, with the Unix time in milliseconds
+ * at which the write was acknowledged.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect, Stream } from "effect"
 import { Raft } from "effect-raft"
-import { Ledger } from "./Ledger.ts"
+import { Counter } from "./Ledger.ts"
 import * as Member from "./member.ts"
 
-const [place] = Member.place()
+const [nodeArgs] = Member.parseArguments()
 
 const program = Effect.gen(function*() {
-  const ledger = yield* Ledger
+  const service = yield* Counter
   const raft = yield* Raft.Raft
   yield* raft.changes.pipe(
     Stream.filter(({ leader, role }) => role !== "leader" && leader !== undefined),
@@ -25,16 +25,16 @@ const program = Effect.gen(function*() {
   )
   yield* Stream.runForEach(raft.changes, ({ role }) =>
     role === "leader"
-      ? ledger.Add({ by: 1 }).pipe(
+      ? service.Add({ by: 1 }).pipe(
         Effect.andThen(
           Effect.suspend(() =>
             Console.log(JSON.stringify({ acknowledged: performance.timeOrigin + performance.now() }))
           )
         ),
-        // It led for so short a time that another will have to say it.
+        // The node lost its leadership too soon. The next leader reports instead.
         Effect.ignore
       )
       : Effect.void)
 })
 
-NodeRuntime.runMain(Effect.provide(program, Member.layer(place, Ledger.layer)))
+NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, Counter.layer)))

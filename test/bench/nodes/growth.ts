@@ -1,24 +1,24 @@
 /**
- * A node whose clients write more and more.
+ * A node that measures its write throughput as the log grows.
  *
  *     node growth.ts <id> <directory> <port,port,port> <milliseconds> <writes,writes,...>
  *
- * Each time that so many writes are behind it, a line of JSON says how fast it is by then.
+ * It prints one JSON line after each given number of writes.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect } from "effect"
 import { Raft } from "effect-raft"
-import { commandOf, Ledger } from "./Ledger.ts"
+import { commandOf, Counter } from "./Ledger.ts"
 import * as Load from "./Load.ts"
 import * as Member from "./member.ts"
 
-const [place, [milliseconds = "", writes = ""]] = Member.place()
+const [nodeArgs, [milliseconds = "", writes = ""]] = Member.parseArguments()
 const clients = 256
 
 const program = Effect.gen(function*() {
-  yield* Member.leads
+  yield* Member.untilLeader
   const raft = yield* Raft.Raft
-  const command = commandOf(yield* Ledger, 16)
+  const command = commandOf(yield* Counter, 16)
   for (const count of writes.split(",")) {
     const { last } = yield* raft.status
     yield* Load.times(Number(count) - last, clients, command)
@@ -27,4 +27,4 @@ const program = Effect.gen(function*() {
   return yield* Effect.never
 })
 
-NodeRuntime.runMain(Effect.provide(program, Member.layer(place, Ledger.layer)))
+NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, Counter.layer)))

@@ -1,9 +1,9 @@
 /**
- * One node of ours as a process: files and TCP below it, everything else as it is by default.
+ * The common setup of an effect-raft benchmark node: file storage, TCP and default settings.
  *
  *     node member.ts <id> <directory> <port,port,port>
  *
- * The programs beside this one start from here and differ in what the leader does.
+ * The other scripts in this folder build on it, and differ in the leader's workload.
  */
 import { FileStorage } from "@effect-raft/storage"
 import { TcpTransport } from "@effect-raft/transport"
@@ -12,28 +12,28 @@ import { Raft, type Replicated } from "effect-raft"
 
 export const cluster = "bench"
 
-export const idOf = (place: number): string => `n${place + 1}`
+export const idOf = (index: number): string => `n${index + 1}`
 
-/** What every node of the benchmark is told. */
+/** The arguments of every benchmark node. */
 export interface NodeArguments {
   readonly id: string
   readonly directory: string
   readonly ports: ReadonlyArray<number>
 }
 
-/** Reads the first arguments of the program; the rest is for the program itself. */
-export const place = (): readonly [NodeArguments, ReadonlyArray<string>] => {
+/** Parses the common arguments, and returns the rest for the script. */
+export const parseArguments = (): readonly [NodeArguments, ReadonlyArray<string>] => {
   const [number = "", directory = "", ports = "", ...rest] = process.argv.slice(2)
   return [{ id: `n${number}`, directory, ports: ports.split(",").map(Number) }, rest]
 }
 
-/** Where all members listen, and where this one does. */
+/** The addresses of all members, and this node's listen address. */
 export const addresses = ({ id, ports }: Pick<NodeArguments, "id" | "ports">) => {
   const members = ports.map((port, index) => ({ id: idOf(index), address: `127.0.0.1:${port}` }))
   return { members, listen: members.find((member) => member.id === id)?.address ?? "" }
 }
 
-/** A node of the service, on the disk and the network that it would have anywhere. */
+/** A node of the service, on real storage and a real network. */
 export const layer = <Self>(
   node: NodeArguments,
   service: Replicated.NodeLayer<Self>,
@@ -46,8 +46,8 @@ export const layer = <Self>(
   )
 }
 
-/** Waits until this node leads. */
-export const leads = Effect.gen(function*() {
+/** Waits until this node is the leader. */
+export const untilLeader = Effect.gen(function*() {
   const raft = yield* Raft.Raft
   const { role } = yield* raft.status
   return yield* role === "leader" ? Effect.void : Effect.fail("not yet")

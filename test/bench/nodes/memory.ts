@@ -1,20 +1,20 @@
 /**
- * A node that says how much memory it uses before so many writes, and after them.
+ * A node that reports its memory use before and after a number of writes.
  *
  *     node --expose-gc memory.ts <id> <directory> <port,port,port> <command bytes> <writes>
  *
- * The one that leads says so, gives whoever started it the time to kill another, and then says the rest.
+ * The leader identifies itself, waits for the runner to kill a follower, and then reports.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect } from "effect"
-import { commandOf, Ledger } from "./Ledger.ts"
+import { commandOf, Counter } from "./Ledger.ts"
 import * as Load from "./Load.ts"
 import * as Member from "./member.ts"
 
-const [place, [bytes = "", writes = ""]] = Member.place()
+const [nodeArgs, [bytes = "", writes = ""]] = Member.parseArguments()
 const clients = 256
 
-/** What is in use and not merely not yet collected, in bytes; and what the system counts. */
+/** The live memory after a garbage collection, and the resident set size, in bytes. */
 const used = Effect.promise(async () => {
   if (globalThis.gc === undefined) throw new Error("this needs --expose-gc")
   await globalThis.gc({ execution: "async", type: "major" })
@@ -23,11 +23,11 @@ const used = Effect.promise(async () => {
 })
 
 const program = Effect.gen(function*() {
-  yield* Member.leads
-  const command = commandOf(yield* Ledger, Number(bytes))
+  yield* Member.untilLeader
+  const command = commandOf(yield* Counter, Number(bytes))
   yield* Console.log(JSON.stringify({ leads: true }))
   yield* Effect.sleep("2 seconds")
-  // Once everything has been used, what remains is what grows.
+  // Warms up first, so that any later increase is real growth.
   yield* Load.times(10_000, clients, command)
   yield* Console.log(JSON.stringify(yield* used))
   yield* Load.times(Number(writes), clients, command)
@@ -35,4 +35,4 @@ const program = Effect.gen(function*() {
   return yield* Effect.never
 })
 
-NodeRuntime.runMain(Effect.provide(program, Member.layer(place, Ledger.layer)))
+NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, Counter.layer)))

@@ -1,20 +1,20 @@
 /**
- * Measures nodes with little to do, in memory: three that serve one caller, three that serve nobody, and one that is
- * started after a load. Prints a line of JSON for each figure.
+ * Measures lightly loaded in-memory nodes: three with one caller, three idle, and one that restarts after a load.
+ * Prints one JSON line per result.
  */
 import { Effect, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, RaftConfig } from "effect-raft"
-import { measure, named, say, Store, upTo } from "./Store.ts"
+import { measure, named, report, Store, upTo } from "./Store.ts"
 
 const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
-/** How long idle nodes are watched, in milliseconds. */
+/** How long idle nodes are measured, in milliseconds. */
 const idle = 3000
 
-/** How many callers there are during a load. */
+/** The number of concurrent callers during a load. */
 const callers = 256
 
-const together = (size: number) =>
+const threeNodes = (size: number) =>
   Effect.gen(function*() {
     const network = MemoryNetwork.make()
     const node = (id: string) =>
@@ -29,12 +29,12 @@ const together = (size: number) =>
     const [first] = yield* Effect.forEach(members, ({ id }) => node(id), { concurrency: "unbounded" })
     if (first === undefined) return
     const { Put } = yield* Effect.provide(Store, first)
-    yield* measure(`a lone caller of 3 nodes, map of ${named(size)} members`, (key) => Put({ key }))
+    yield* measure(`1 caller on 3 nodes, map of ${named(size)} keys`, (key) => Put({ key }))
     yield* Effect.sleep(500)
     const before = process.cpuUsage()
     yield* Effect.sleep(idle)
     const { system, user } = process.cpuUsage(before)
-    say(`3 idle nodes, map of ${named(size)} members`, "% of a core", (system + user) / idle / 10)
+    report(`3 idle nodes, map of ${named(size)} keys`, "% of a core", (system + user) / idle / 10)
   })
 
 const restarted = (size: number) =>
@@ -51,14 +51,14 @@ const restarted = (size: number) =>
       const { Put } = yield* Store
       yield* Effect.forEach(upTo(size), (key) => Put({ key }), { concurrency: callers, discard: true })
       const { applied, snapshot } = yield* (yield* Raft.Raft).status
-      say(`start after ${named(size)} commands`, "entries to apply", applied - snapshot)
+      report(`start after ${named(size)} commands`, "entries to apply", applied - snapshot)
     })
     yield* Effect.provide(load, node)
     const before = performance.now()
     yield* Effect.provide(Effect.flatMap(Store, ({ Get }) => Get({ key: 1 })), node)
-    say(`start after ${named(size)} commands`, "ms until it answers", performance.now() - before)
+    report(`start after ${named(size)} commands`, "ms to first response", performance.now() - before)
   })
 
-for (const size of [10_000, 100_000]) await Effect.runPromise(Effect.scoped(together(size)))
+for (const size of [10_000, 100_000]) await Effect.runPromise(Effect.scoped(threeNodes(size)))
 for (const size of [100_000, 1_000_000]) await Effect.runPromise(restarted(size))
 process.exit(0)

@@ -1,32 +1,31 @@
 /**
- * A node whose clients write, and then read in each of the ways in which one can.
+ * A node whose clients write, and then read at each consistency level.
  *
  *     node reads.ts <id> <directory> <port,port,port> <milliseconds> <clients>
  *
- * A line of JSON for each way, from whichever node leads. It tries all ways three times before, so that V8 has compiled
- * them.
+ * The leader prints one JSON line per workload, after three warm-up passes for the JIT compiler.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect } from "effect"
-import { commandOf, Ledger } from "./Ledger.ts"
+import { commandOf, Counter } from "./Ledger.ts"
 import * as Load from "./Load.ts"
 import * as Member from "./member.ts"
 
-const [place, [milliseconds = "", clients = ""]] = Member.place()
+const [nodeArgs, [milliseconds = "", clients = ""]] = Member.parseArguments()
 
 const warmUps = 3
 
 const program = Effect.gen(function*() {
-  yield* Member.leads
-  const ledger = yield* Ledger
-  const ways = {
-    writes: commandOf(ledger, 16),
-    ReadIndex: ledger.Total(),
-    lease: ledger.Total({}, { consistency: "lease" }),
-    stale: ledger.Total({}, { consistency: "stale" })
+  yield* Member.untilLeader
+  const service = yield* Counter
+  const workloads = {
+    writes: commandOf(service, 16),
+    ReadIndex: service.Total(),
+    lease: service.Total({}, { consistency: "lease" }),
+    stale: service.Total({}, { consistency: "stale" })
   }
   for (let round = 0; round <= warmUps; round++) {
-    for (const [way, call] of Object.entries(ways)) {
+    for (const [way, call] of Object.entries(workloads)) {
       const load = yield* Load.run(Number(clients), Number(milliseconds), call)
       if (round === warmUps) yield* Console.log(JSON.stringify({ ...load, way }))
     }
@@ -34,4 +33,4 @@ const program = Effect.gen(function*() {
   return yield* Effect.never
 })
 
-NodeRuntime.runMain(Effect.provide(program, Member.layer(place, Ledger.layer)))
+NodeRuntime.runMain(Effect.provide(program, Member.layer(nodeArgs, Counter.layer)))

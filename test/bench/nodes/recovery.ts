@@ -1,11 +1,11 @@
 /**
- * A long log on a disk: written, opened again as a node does when it starts, or merely read.
+ * Writes a long log, opens it as a starting node would, or reads its files as a baseline.
  *
  *     node recovery.ts fill <directory> <MiB>
  *     node recovery.ts open <directory>
  *     node recovery.ts read <directory>
  *
- * Answers with a line of JSON: how long it took, and how much memory at most.
+ * Prints a JSON line with the duration and the peak memory.
  */
 import { FileStorage } from "@effect-raft/storage"
 import { Effect } from "effect"
@@ -26,9 +26,9 @@ const fill = (directory: string, mebibytes: number) =>
     const total = mebibytes * 1024 * 1024 / (command.length + 1)
     let next = 1
     while (next <= total) {
-      const writes = Array.from({ length: writesPerSync }, (_, place) => {
-        const hardState = next === 1 && place === 0 ? { term: 1, votedFor: undefined } : undefined
-        const first = next + place * entriesPerWrite
+      const writes = Array.from({ length: writesPerSync }, (_, i) => {
+        const hardState = next === 1 && i === 0 ? { term: 1, votedFor: undefined } : undefined
+        const first = next + i * entriesPerWrite
         const entries = Entries.commands(first, 1, Array.from({ length: entriesPerWrite }, () => command))
         return { hardState, truncateAfter: undefined, boundary: undefined, entries }
       })
@@ -40,7 +40,7 @@ const fill = (directory: string, mebibytes: number) =>
 const open = (directory: string) =>
   Effect.scoped(Effect.flatMap(FileStorage.make({ directory }), (storage) => storage.open(identity)))
 
-/** Every byte, and a checksum of it: what nobody who checks can do without. */
+/** Reads and checksums every byte: the minimum work to verify a log. */
 const read = (directory: string) =>
   Effect.sync(() => {
     const buffer = new Uint8Array(1024 * 1024)
@@ -57,7 +57,7 @@ const read = (directory: string) =>
 
 const [task, directory = "", mebibytes = ""] = process.argv.slice(2)
 const work = task === "fill" ? fill(directory, Number(mebibytes)) : task === "open" ? open(directory) : read(directory)
-const begin = performance.now()
+const start = performance.now()
 await Effect.runPromise(work)
-const milliseconds = performance.now() - begin
+const milliseconds = performance.now() - start
 console.log(JSON.stringify({ milliseconds, mebibytes: process.resourceUsage().maxRSS / 1024 }))

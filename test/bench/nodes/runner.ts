@@ -1,5 +1,5 @@
 /**
- * A runner of Effect Cluster.
+ * An Effect Cluster runner.
  *
  *     node runner.ts <id> <directory> <port,port,port> <port of the runner> [url of PostgreSQL]
  */
@@ -9,6 +9,6 @@ import * as Errands from "./Errands.ts"
 import * as Member from "./member.ts"
 import * as Sharded from "./sharded.ts"
 
-const [node, [port, url]] = Member.place()
+const [node, [port, url]] = Member.parseArguments()
 
 Errands.layer.pipe(Layer.provide(Sharded.layerRunner(node, Number(port), url)), Layer.launch, NodeRuntime.runMain)

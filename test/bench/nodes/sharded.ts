@@ -1,4 +1,4 @@
-/** What a runner of Effect Cluster stands on, and who asks the runners: with the stores, or with PostgreSQL. */
+/** The layers of Effect Cluster runners and clients, on either the Raft stores or PostgreSQL. */
 import { FileStorage } from "@effect-raft/storage"
 import * as Stores from "@effect-raft/stores"
 import { TcpTransport } from "@effect-raft/transport"
@@ -9,7 +9,7 @@ import { ClusterWorkflowEngine, RunnerAddress, type Sharding } from "effect/clus
 import type { WorkflowEngine } from "effect/workflow"
 import * as Member from "./member.ts"
 
-/** The locks last as long as the guide recommends. Everything else is as it is by default. */
+/** The lock expiration that the guide recommends. All other settings are defaults. */
 const lockExpiration = "12 seconds"
 
 type Sharded = Layer.Layer<Sharding.Sharding | WorkflowEngine.WorkflowEngine, unknown>
@@ -27,7 +27,7 @@ const withPostgres = (url: string, port: number, clientOnly: boolean): Sharded =
   )
 
 /**
- * A runner that listens on `port`. Without the `url` of a database it is a member of the cluster that has the stores.
+ * A runner that listens on `port`. Without a database `url`, it is also a member of the Raft cluster for the stores.
  */
 export const layerRunner = (node: Member.NodeArguments, port: number, url: string | undefined): Sharded => {
   if (url !== undefined) return withPostgres(url, port, false)
@@ -41,7 +41,7 @@ export const layerRunner = (node: Member.NodeArguments, port: number, url: strin
   )
 }
 
-/** A program that runs no entities itself. */
+/** A client that runs no entities. */
 export const layerCaller = (ports: ReadonlyArray<number>, url: string | undefined): Sharded => {
   if (url !== undefined) return withPostgres(url, 0, true)
   const { members } = Member.addresses({ id: "", ports })

@@ -1,9 +1,9 @@
 /**
- * A member without clients, and a client without members, in one process: what each spends on a command and on a query.
+ * Measures the CPU time of a remote command and query separately for the member and the client, in one process.
  *
  *     node sides.ts
  *
- * For each side, each operation and each number of them in a request one endpoints of JSON.
+ * Prints one JSON line per side, operation and batch size.
  */
 import { Console, Context, Effect, Layer } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft, Replicated } from "effect-raft"
@@ -11,24 +11,24 @@ import type { Endpoints } from "../../../packages/raft/src/internal/remote/clien
 import * as Client from "../../../packages/raft/src/internal/remote/client/remoteClient.ts"
 import { readRequest, write } from "../../../packages/raft/src/internal/remote/protocol/clientMessages.ts"
 import * as Registry from "../../../packages/raft/src/internal/service/registry.ts"
-import { Ledger } from "./Ledger.ts"
+import { Counter } from "./Ledger.ts"
 
-/** How many operations are done for each endpoints, after as many to warm up. */
+/** The number of operations per measurement by batch size, after as many for warm-up. */
 const operations = { 1: 10_000, 256: 200_000 }
 
 const sizes = [1, 256] as const
 
-/** Measures the processor time of an effect that does `size` operations. */
+/** Measures the CPU time of an effect that performs `size` operations. */
 const measure = Effect.fnUntraced(function*<E, R>(what: string, size: 1 | 256, effect: Effect.Effect<unknown, E, R>) {
   const all = Effect.repeat(effect, { times: Math.floor(operations[size] / size) })
   yield* all
-  const begin = process.cpuUsage()
+  const start = process.cpuUsage()
   yield* all
-  const { system, user } = process.cpuUsage(begin)
+  const { system, user } = process.cpuUsage(start)
   yield* Console.log(JSON.stringify({ what, size, micros: (system + user) / operations[size] }))
 })
 
-const node = Ledger.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
+const node = Counter.layer({ id: "n1", bootstrap: { members: [{ id: "n1", address: "" }] } }).pipe(
   Layer.provide(MemoryStorage.layer),
   Layer.provide(MemoryNetwork.layerTransport),
   Layer.provide(MemoryNetwork.layer())
@@ -40,22 +40,22 @@ const times = <A>(size: number, one: A): ReadonlyArray<A> => Array.from({ length
 
 const member = Effect.gen(function*() {
   const raft = yield* Raft.Raft
-  const answer = (request: Parameters<typeof write>[0]) =>
+  const respond = (request: Parameters<typeof write>[0]) =>
     Effect.provideService(Replicated.answer(write(request)), Raft.Raft, raft)
   let first = 1
   for (const size of sizes) {
     const [see, ...more] = times(size, ["bench/Ledger", "Total", {}] as const)
-    if (see !== undefined) yield* measure("member, a query", size, answer({ see, more, seen: 0, wait: 1000 }))
+    if (see !== undefined) yield* measure("member, query", size, respond({ see, more, seen: 0, wait: 1000 }))
     const command = Effect.suspend(() => {
       const request = { do: times(size, ["bench/Ledger", "Add", { by: 1 }] as const), key, first, wait: 1000 }
       first += size
-      return answer(request)
+      return respond(request)
     })
-    yield* measure("member, a command", size, command)
+    yield* measure("member, command", size, command)
   }
 })
 
-/** Answers at once, as if a member had done everything. */
+/** A stub that responds immediately with success. */
 const endpoints: Endpoints = {
   members: () => ["n1"],
   request: (_, text) =>
@@ -67,25 +67,25 @@ const endpoints: Endpoints = {
     })
 }
 
-const together = (size: number, call: Effect.Effect<unknown, unknown>) =>
+const concurrently = (size: number, call: Effect.Effect<unknown, unknown>) =>
   size === 1 ? call : Effect.all(times(size, call), { concurrency: "unbounded", discard: true })
 
 const client = Effect.gen(function*() {
-  const { Add, Total } = (yield* Client.make(endpoints, 5000))(Registry.find(Ledger))
+  const { Add, Total } = (yield* Client.make(endpoints, 5000))(Registry.find(Counter))
   if (Add === undefined || Total === undefined) return
   for (const size of sizes) {
-    yield* measure("client, a query", size, together(size, Total()))
-    yield* measure("client, a command", size, together(size, Add({ by: 1 })))
+    yield* measure("client, query", size, concurrently(size, Total()))
+    yield* measure("client, command", size, concurrently(size, Add({ by: 1 })))
   }
 })
 
 const program = Effect.gen(function*() {
   const context = yield* Layer.build(node)
-  const ledger = Context.get(context, Ledger)
-  yield* ledger.Add({ by: 1 })
+  const service = Context.get(context, Counter)
+  yield* service.Add({ by: 1 })
   for (const size of sizes) {
-    yield* measure("node, a query of its own", size, together(size, ledger.Total()))
-    yield* measure("node, a command of its own", size, together(size, ledger.Add({ by: 1 })))
+    yield* measure("node, local query", size, concurrently(size, service.Total()))
+    yield* measure("node, local command", size, concurrently(size, service.Add({ by: 1 })))
   }
   yield* Effect.provide(member, context)
   yield* client

@@ -1,10 +1,10 @@
 /**
- * A node with a large state, which writes while a snapshot of it is taken.
+ * A node with a large state that keeps writing while it takes a snapshot.
  *
- *     node snapshot.ts <id> <directory> <port,port,port> <texts> <milliseconds>
+ *     node snapshot.ts <id> <directory> <port,port,port> <strings> <milliseconds>
  *
- * The leader has a line of JSON for its writes without a snapshot, and one for those beside it. Every other node says
- * when it has got a snapshot from the leader and restored its state.
+ * The leader prints one JSON line for its writes without a snapshot, and one for those during it. The other nodes
+ * report when they have restored a snapshot from the leader.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Clock, Console, Effect, Fiber, Layer, Schedule } from "effect"
@@ -14,41 +14,41 @@ import * as Load from "./Load.ts"
 import * as Member from "./member.ts"
 import { watch } from "./Turns.ts"
 
-const [place, [texts = "", milliseconds = ""]] = Member.place()
+const [nodeArgs, [strings = "", milliseconds = ""]] = Member.parseArguments()
 const clients = 16
 const perCommand = 1000
-const held = watch()
+const stalls = watch()
 
-/** For as long as it takes, and at least as long as the load. */
-const taking = Effect.gen(function*() {
+/** Takes a snapshot, and returns its duration in milliseconds. */
+const takeSnapshot = Effect.gen(function*() {
   const raft = yield* Raft.Raft
-  const begin = yield* Clock.currentTimeMillis
+  const start = yield* Clock.currentTimeMillis
   yield* raft.snapshot
-  return (yield* Clock.currentTimeMillis) - begin
+  return (yield* Clock.currentTimeMillis) - start
 })
 
-/** For a node that no longer leads. */
-const explained = Effect.gen(function*() {
+/** Prints diagnostics for a node that lost its leadership. */
+const printDiagnostics = Effect.gen(function*() {
   const { reasons, state } = yield* (yield* Raft.Raft).explain()
   yield* Console.error([state, ...reasons].join("\n"))
 })
 
 const leading = Effect.gen(function*() {
-  yield* Member.leads
+  yield* Member.untilLeader
   const archive = yield* Archive
   yield* Console.log(JSON.stringify({ leads: true }))
-  for (let from = 0; from < Number(texts); from += perCommand) {
-    yield* Effect.tapError(archive.Fill({ from, count: perCommand }), () => explained)
+  for (let from = 0; from < Number(strings); from += perCommand) {
+    yield* Effect.tapError(archive.Fill({ from, count: perCommand }), () => printDiagnostics)
   }
   const load = Load.run(clients, Number(milliseconds), archive.Put({ key: 0, text: "y" }))
-  // The first writes do not count: their code is not compiled yet.
+  // Warm-up for the JIT compiler.
   yield* load
-  yield* held
-  yield* Console.log(JSON.stringify({ way: "without a snapshot", ...(yield* load), ...(yield* held) }))
-  const snapshot = yield* Effect.forkChild(Effect.delay(taking, Number(milliseconds) / 4))
-  const beside = yield* load
+  yield* stalls
+  yield* Console.log(JSON.stringify({ way: "without a snapshot", ...(yield* load), ...(yield* stalls) }))
+  const snapshot = yield* Effect.forkChild(Effect.delay(takeSnapshot, Number(milliseconds) / 4))
+  const during = yield* load
   const taken = yield* Fiber.join(snapshot)
-  yield* Console.log(JSON.stringify({ way: "beside a snapshot", ...beside, taken, ...(yield* held) }))
+  yield* Console.log(JSON.stringify({ way: "during a snapshot", ...during, taken, ...(yield* stalls) }))
 })
 
 const following = Effect.gen(function*() {
@@ -57,26 +57,26 @@ const following = Effect.gen(function*() {
   return yield* role === "follower" && snapshot > 0 && applied >= snapshot ? Effect.void : Effect.fail("not yet")
 }).pipe(
   Effect.retry(Schedule.spaced("10 millis")),
-  Effect.andThen(held),
+  Effect.andThen(stalls),
   Effect.andThen((found) => Console.log(JSON.stringify({ restored: true, ...found })))
 )
 
-// What the start of the process has taken does not count.
-const program = held.pipe(
+// Discards the stalls from process startup.
+const program = stalls.pipe(
   Effect.andThen(Effect.all([leading, following], { concurrency: "unbounded" })),
   Effect.andThen(Effect.never)
 )
 
 /**
- * Nothing of the log stays for those who were away: they need the snapshot.
+ * The log is fully compacted, so a lagging node needs the snapshot.
  *
- * Three nodes and the threads of their garbage collectors share one machine. So a node may wait for a processor for
- * seconds, the longer the larger its state is. Nobody stands for election then.
+ * Three nodes and their garbage collector threads share one machine, so a node with a large state can wait seconds for
+ * a core. The long election timeout prevents elections then.
  */
 const limits = RaftConfig.layer({
   entriesKept: 1,
   requestTimeout: 600_000,
-  electionTimeout: Math.max(5000, Number(texts) / 200)
+  electionTimeout: Math.max(5000, Number(strings) / 200)
 })
 
-NodeRuntime.runMain(Effect.provide(program, Layer.provide(Member.layer(place, Archive.layer), limits)))
+NodeRuntime.runMain(Effect.provide(program, Layer.provide(Member.layer(nodeArgs, Archive.layer), limits)))

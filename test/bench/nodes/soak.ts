@@ -1,25 +1,25 @@
 /**
- * A node that writes at a steady pace for as long as it leads, with small files and frequent snapshots.
+ * A node that writes at a steady rate while it is the leader, with small WAL segments and frequent snapshots.
  *
  *     node soak.ts <id> <directory> <port,port,port> <writes per second>
  *
- * Every second in which it leads, a line of JSON says how many writes were acknowledged.
+ * The leader prints the number of acknowledged writes as a JSON line every second.
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect, Layer } from "effect"
 import { RaftConfig } from "effect-raft"
-import { commandOf, Ledger } from "./Ledger.ts"
+import { commandOf, Counter } from "./Ledger.ts"
 import * as Member from "./member.ts"
 
-const [place, [pace = ""]] = Member.place()
+const [nodeArgs, [rate = ""]] = Member.parseArguments()
 const clients = 10
 
 const program = Effect.gen(function*() {
-  const command = commandOf(yield* Ledger, 1024)
+  const command = commandOf(yield* Counter, 1024)
   let acknowledged = 0
   const client = command.pipe(
     Effect.andThen(Effect.sync(() => void acknowledged++)),
-    Effect.andThen(Effect.sleep(1000 * clients / Number(pace))),
+    Effect.andThen(Effect.sleep(1000 * clients / Number(rate))),
     Effect.forever
   )
   const report = Effect.suspend(() => {
@@ -34,11 +34,11 @@ const program = Effect.gen(function*() {
     concurrency: "unbounded",
     discard: true
   })
-  // Whatever went wrong, it begins anew when this node leads again.
-  return yield* Effect.forever(Effect.ignore(Effect.andThen(Member.leads, working)))
+  // After any error, resumes when this node is the leader again.
+  return yield* Effect.forever(Effect.ignore(Effect.andThen(Member.untilLeader, working)))
 })
 
 const limits = RaftConfig.layer({ snapshotEntries: 5000, entriesKept: 1000 })
-const node = Member.layer(place, Ledger.layer, { segmentBytes: 1024 * 1024 })
+const node = Member.layer(nodeArgs, Counter.layer, { segmentBytes: 1024 * 1024 })
 
 NodeRuntime.runMain(Effect.provide(program, Layer.provide(node, limits)))

@@ -1,5 +1,5 @@
 /**
- * A node with a SQL database. The leader has callers in its process, which work on order.
+ * A node with a SQL database. Callers in the leader's process run bursts on request.
  *
  *     node sql.ts <id> <directory> <port,port,port>
  */
@@ -12,19 +12,19 @@ import { join } from "node:path"
 import * as Member from "./member.ts"
 import * as Work from "./sqlWork.ts"
 
-const [place] = Member.place()
-const { listen, members } = Member.addresses(place)
+const [nodeArgs] = Member.parseArguments()
+const { listen, members } = Member.addresses(nodeArgs)
 
 const node = Sql.layer({
-  id: place.id,
+  id: nodeArgs.id,
   cluster: Member.cluster,
   bootstrap: { members },
-  file: join(place.directory, "app.db")
+  file: join(nodeArgs.directory, "app.db")
 }).pipe(
-  Layer.provide(FileStorage.layer({ directory: join(place.directory, "raft") })),
+  Layer.provide(FileStorage.layer({ directory: join(nodeArgs.directory, "raft") })),
   Layer.provide(TcpTransport.layer({ listen }))
 )
 
-const program = Effect.andThen(Member.leads, Work.serve)
+const program = Effect.andThen(Member.untilLeader, Work.serve)
 
 NodeRuntime.runMain(Effect.provide(program, node))

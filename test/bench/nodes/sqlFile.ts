@@ -1,11 +1,11 @@
 /**
- * SQLite alone: one copy, one caller, and a data sync for each write.
+ * The plain SQLite baseline: one copy, one caller, and an fsync per write.
  *
  *     node sqlFile.ts <directory> <milliseconds>
  */
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
-import { draw } from "./sqlWork.ts"
+import { randomAccount } from "./sqlWork.ts"
 
 const [directory = "", milliseconds] = process.argv.slice(2)
 
@@ -21,20 +21,20 @@ const select = database.prepare("SELECT balance FROM accounts WHERE id = ?")
 const update = database.prepare("UPDATE accounts SET balance = balance + ? WHERE id = ?")
 
 const transfer = () => {
-  const from = draw()
+  const from = randomAccount()
   database.exec("BEGIN IMMEDIATE")
   select.get(from)
   update.run(-1, from)
-  update.run(1, draw())
+  update.run(1, randomAccount())
   database.exec("COMMIT")
 }
 
-for (const [name, work] of [["inserts", () => insert.run(draw())], ["transactions", transfer]] as const) {
-  const [begin, before] = [performance.now(), process.cpuUsage()]
+for (const [name, work] of [["inserts", () => insert.run(randomAccount())], ["transactions", transfer]] as const) {
+  const [start, before] = [performance.now(), process.cpuUsage()]
   let count = 0
-  for (; performance.now() < begin + Number(milliseconds); count++) work()
+  for (; performance.now() < start + Number(milliseconds); count++) work()
   const { system, user } = process.cpuUsage(before)
   const what = `${name}, 1 caller`
-  console.log(JSON.stringify({ what, unit: "per second", value: 1000 * count / (performance.now() - begin) }))
-  console.log(JSON.stringify({ what, unit: "processor µs", value: (system + user) / count }))
+  console.log(JSON.stringify({ what, unit: "per second", value: 1000 * count / (performance.now() - start) }))
+  console.log(JSON.stringify({ what, unit: "CPU µs", value: (system + user) / count }))
 }

@@ -1,5 +1,5 @@
 /**
- * The callers of a PostgreSQL server, in a process of their own. They work on order.
+ * The load generator for a PostgreSQL server, in its own process. It runs bursts on request.
  *
  *     node sqlPostgres.ts <url>
  */

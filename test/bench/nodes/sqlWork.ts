@@ -1,4 +1,4 @@
-/** What callers do with a SQL database: inserts, and transactions that read a row and change two. */
+/** The SQL workloads: inserts, and transactions that read one row and update two. */
 import { Array as Arr, Effect } from "effect"
 import { SqlClient, type SqlError } from "effect/sql"
 import * as Orders from "./Orders.ts"
@@ -16,28 +16,27 @@ const prepare = Effect.gen(function*() {
   yield* sql`INSERT INTO accounts ${sql.insert(Arr.makeBy(accounts, (id) => ({ id, balance: 100 })))}`
 })
 
-export const draw = (): number => Math.floor(Math.random() * accounts)
+export const randomAccount = (): number => Math.floor(Math.random() * accounts)
 
-const insert = (sql: SqlClient.SqlClient) => sql`INSERT INTO items (name, amount) VALUES ('an item', ${draw()})`
+const insert = (sql: SqlClient.SqlClient) => sql`INSERT INTO items (name, amount) VALUES ('an item', ${randomAccount()})`
 
 const transfer = (sql: SqlClient.SqlClient) =>
   sql.withTransaction(Effect.gen(function*() {
-    const [from, to] = [draw(), draw()]
+    const [from, to] = [randomAccount(), randomAccount()]
     const [row] = yield* sql<{ balance: number }>`SELECT balance FROM accounts WHERE id = ${from}`
     yield* sql`UPDATE accounts SET balance = ${(row?.balance ?? 0) - 1} WHERE id = ${from}`
     yield* sql`UPDATE accounts SET balance = balance + 1 WHERE id = ${to}`
   }))
 
 /**
- * PostgreSQL ends one of two transactions that wait for each other's rows. It runs again, as one of ours does that has
- * lost.
+ * PostgreSQL aborts one of two deadlocked transactions. It is retried, as effect-raft retries a serialization conflict.
  */
 const isDeadlock = ({ reason }: SqlError.SqlError): boolean => reason._tag === "DeadlockError"
 
 export const serve = Effect.gen(function*() {
   const sql = yield* SqlClient.SqlClient
   yield* prepare
-  yield* Orders.sayReady
+  yield* Orders.signalReady
   yield* Orders.serve({
     inserts: Effect.suspend(() => insert(sql)),
     transactions: Effect.retry(transfer(sql), { while: isDeadlock })

@@ -1,6 +1,4 @@
-/**
- * Measures what a command costs as its state grows, on one node in memory. Prints a line of JSON for each figure.
- */
+/** Measures the cost of a command as the state grows, on one in-memory node. Prints one JSON line per result. */
 import { DateTime, Effect, Layer, Option, Schema, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage, RaftConfig, Replicated, SortedMap } from "effect-raft"
 import { measure, named, Store, upTo } from "./Store.ts"
@@ -34,11 +32,11 @@ const memory = Layer.mergeAll(
 )
 
 for (const size of [3000, 30_000]) {
-  const program = Effect.flatMap(Slides, ({ Put }) => measure(`newest ${named(size)} records`, (key) => Put({ key })))
+  const program = Effect.flatMap(Slides, ({ Put }) => measure(`sliding window of ${named(size)} records`, (key) => Put({ key })))
   await Effect.runPromise(Effect.provide(program, slides(size)(node).pipe(Layer.provide(memory))))
 }
 for (const size of [20_000, 200_000]) {
-  const program = Effect.flatMap(Due, ({ Put }) => measure(`${named(size)} times that are due`, (key) => Put({ key })))
+  const program = Effect.flatMap(Due, ({ Put }) => measure(`${named(size)} scheduled times`, (key) => Put({ key })))
   await Effect.runPromise(Effect.provide(program, due(size)(node).pipe(Layer.provide(memory))))
 }
 for (const size of [100_000, 1_000_000]) {
@@ -48,8 +46,8 @@ for (const size of [100_000, 1_000_000]) {
       Effect.provide(Effect.flatMap(Store, ({ Put }) => measure(what, (key) => Put({ key }))), layer)
     )
   }
-  await run(`map of ${named(size)} members`, {})
-  await run(`map of ${named(size)} members, snapshots every 100 entries`, { snapshotEntries: 100 })
+  await run(`map of ${named(size)} keys`, {})
+  await run(`map of ${named(size)} keys, snapshots every 100 entries`, { snapshotEntries: 100 })
 }
 for (const count of [500, 5000]) {
   const program = Effect.gen(function*() {

@@ -1,10 +1,10 @@
-// Shared by the programs in Rust: rounds for so long, and how many proposals were committed in a second of the thread's
-// processor time.
+// Shared by the Rust harnesses: runs rounds for a given time, and reports the committed proposals per second of the
+// thread's CPU time.
 
 use std::fs::read_to_string;
 
 fn processor_seconds() -> f64 {
-    let text = read_to_string("/proc/thread-self/schedstat").expect("the scheduler's figures");
+    let text = read_to_string("/proc/thread-self/schedstat").expect("scheduler statistics");
     text.split(' ').next().unwrap().parse::<f64>().unwrap() / 1e9
 }
 
@@ -21,7 +21,7 @@ fn run_for(seconds: f64, per_round: u64, round: &mut impl FnMut()) -> f64 {
     (rounds * per_round) as f64 / (processor_seconds() - begin)
 }
 
-/// `<proposals per round> <milliseconds>`, as all engines take them.
+/// Parses `<proposals per round> <milliseconds>`, the arguments of every engine harness.
 pub fn arguments() -> (u64, f64) {
     let numbers: Vec<u64> = std::env::args().skip(1).map(|text| text.parse().expect("a number")).collect();
     (numbers[0], numbers[1] as f64 / 1000.0)

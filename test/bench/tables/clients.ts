@@ -1,6 +1,4 @@
-/**
- * Clients in a process of their own, beside etcd.
- */
+/** Remote clients in a separate process, compared with etcd. */
 import { spawnSync } from "node:child_process"
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
@@ -18,14 +16,14 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => {
   return {
     warmUps: stages.toReversed().map((stage) => ({ ...stage, seconds: isQuick ? 3 : 10 })),
     stages,
-    turns: isQuick ? 3 : 10,
+    bursts: isQuick ? 3 : 10,
     length: 500,
     figures: (totals) =>
-      totals.flatMap(({ p50, perSecond, processor, work }) => {
+      totals.flatMap(({ p50, perSecond, cpuTime, work }) => {
         const what = work === "write" ? "writes" : "linearizable reads"
         return [
           { what, unit: "/s", value: perSecond },
-          { what, unit: "processor µs", value: processor },
+          { what, unit: "CPU µs", value: cpuTime },
           { what, unit: "p50 µs", value: p50 }
         ]
       })
@@ -34,11 +32,11 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => {
 
 const enterOurs: Bursts.Enter = ({ nodes }, body) =>
   Cluster.enter(
-    (place) => Program.node(join(nodes, "durable.ts"), [...place, "16"]),
+    (nodeArgs) => Program.node(join(nodes, "durable.ts"), [...nodeArgs, "16"]),
     ({ processes }, { ports }) => Bursts.callers(Program.node(join(nodes, "outside.ts"), [ports]), processes, body)
   )
 
-/** How etcd starts a member. The port for its peers is 1,000 above that for clients or, if there is none, below. */
+/** Starts an etcd member. Its peer port is 1,000 above its client port, or below it if that is out of range. */
 const launchEtcd: Cluster.Launch = ([id = "", directory = "", ports = ""]) => {
   const peerOf = (port: string) =>
     `http://127.0.0.1:${Number(port) > 64_000 ? Number(port) - 1000 : Number(port) + 1000}`
@@ -52,7 +50,7 @@ const launchEtcd: Cluster.Launch = ([id = "", directory = "", ports = ""]) => {
     ["--advertise-client-urls", client],
     ["--listen-peer-urls", peerOf(own)],
     ["--initial-advertise-peer-urls", peerOf(own)],
-    ["--initial-cluster", all.map((port, place) => `n${place + 1}=${peerOf(port)}`).join(",")],
+    ["--initial-cluster", all.map((port, i) => `n${i + 1}=${peerOf(port)}`).join(",")],
     ["--log-level", "error"]
   ]
   return { program: etcd, args: args.flat() }
@@ -67,7 +65,7 @@ const enterEtcd: Bursts.Enter = (_, body) =>
     return Bursts.callers({ program: Peers.programOf("etcd-client"), args: [addresses] }, cluster.processes, body)
   })
 
-/** Says why etcd does not take part, if it cannot. */
+/** Returns the reason if etcd must be skipped. */
 const prepareEtcd = async (): Promise<string | undefined> =>
   spawnSync(etcd, ["--version"]).error === undefined ? Peers.build("etcd-client") : "`etcd` is not installed"
 
@@ -75,14 +73,10 @@ const goal = (what: string): Goal => ({ what, unit: "/s", against: etcd, must: 1
 
 export const clients: Table = {
   name: "clients",
-  title: "Clients in another process",
+  title: "Remote clients",
   conditions: (options) =>
-    `Three processes on loopback, and ${
-      options.flags["clients"]
-    } clients in one more process; each asks again once it has `
-    + `its answer. Writes of 16 B are on the disks of a majority before they are answered. ${
-      Bursts.describe(plan(options))
-    }`,
+    `Three nodes on loopback, and ${options.flags["clients"]} clients in a fourth process, each with one request in `
+    + `flight. Writes are 16 B and fsynced by a quorum. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   flags: { clients: "256" },
   plan,
@@ -91,7 +85,7 @@ export const clients: Table = {
     { name: ours, settings: "`Replicated.client` and `FileStorage`, all defaults", enter: enterOurs },
     {
       name: etcd,
-      settings: "the server of Debian, all defaults, and its Go client 3.5",
+      settings: "Debian's server package, all defaults, with the Go client 3.5",
       prepare: prepareEtcd,
       enter: enterEtcd
     }

@@ -1,6 +1,4 @@
-/**
- * Writes that count once a majority has them on disk: three processes, loopback TCP, clients inside the leader.
- */
+/** Writes fsynced by a quorum: three processes on loopback TCP, with clients in the leader's process. */
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -11,7 +9,7 @@ import { type Goal, ours } from "../Figures.ts"
 import type { Load } from "../nodes/Load.ts"
 import * as Peers from "../Peers.ts"
 import { line, node } from "../Program.ts"
-import type { Contestant, Measured, Options, Table } from "../Table.ts"
+import type { Subject, Measured, Options, Table } from "../Table.ts"
 
 const diskProgram = join(import.meta.dirname, "../nodes/disk.ts")
 
@@ -22,56 +20,56 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => ({
     { work: "write", callers: 1, seconds: isQuick ? 3 : 20 }
   ],
   stages: (flags["clients"] ?? "").split(",").map((callers) => ({ work: "write", callers: Number(callers) })),
-  turns: isQuick ? 2 : 8,
+  bursts: isQuick ? 2 : 8,
   length: 400,
   figures: (totals) =>
-    totals.flatMap(({ callers, p50, p99, perSecond, processor }) => {
+    totals.flatMap(({ callers, p50, p99, perSecond, cpuTime }) => {
       const what = Bursts.counted(callers, "client")
       return [
         { what, unit: "writes/s", value: perSecond },
-        { what, unit: "processor µs", value: processor },
+        { what, unit: "CPU µs", value: cpuTime },
         { what, unit: "p50 µs", value: p50 },
         { what, unit: "p99 µs", value: p99 }
       ]
     })
 })
 
-const peer = (name: string, title: string, settings: string): Contestant => ({
+const peer = (name: string, title: string, settings: string): Subject => ({
   name: title,
   settings,
   prepare: () => Peers.build(name),
   enter: ({ flags }, body) =>
-    Cluster.enter((place) => ({ program: Peers.programOf(name), args: [...place, flags["bytes"] ?? ""] }), body)
+    Cluster.enter((nodeArgs) => ({ program: Peers.programOf(name), args: [...nodeArgs, flags["bytes"] ?? ""] }), body)
 })
 
-/** Afterwards the disks must have all that was acknowledged. */
+/** Afterwards, verifies that the disks contain every acknowledged write. */
 const enterOurs: Bursts.Enter = ({ flags, nodes }, body) =>
   Cluster.enter(
-    (place) => node(join(nodes, "durable.ts"), [...place, flags["bytes"] ?? ""]),
-    async (entrant, cluster) => {
+    (nodeArgs) => node(join(nodes, "durable.ts"), [...nodeArgs, flags["bytes"] ?? ""]),
+    async (subject, cluster) => {
       let acknowledged = 0
-      const ask = async (order: string, work: string) => {
-        const said = await entrant.ask(order, work)
-        const { all }: Load = JSON.parse(said)
+      const request = async (line: string, work: string) => {
+        const output = await subject.request(line, work)
+        const { all }: Load = JSON.parse(output)
         acknowledged += all
-        return said
+        return output
       }
-      const result = await body({ ...entrant, ask })
+      const result = await body({ ...subject, request })
       await cluster.stopAll()
       await Contents.verify(cluster.directories, "bench", acknowledged)
       return result
     }
   )
 
-/** What nobody here can do without. */
+/** Measures raw fsync latency, the lower bound for every subject. */
 const measureDisk = async (): Promise<Measured> => {
   const directory = mkdtempSync(join(tmpdir(), "effect-raft-bench-"))
   try {
-    const said = await line(node(diskProgram, [directory, "300"]), 30_000)
-    const { growing, zeroed }: { readonly growing: number; readonly zeroed: number } = JSON.parse(said)
+    const output = await line(node(diskProgram, [directory, "300"]), 30_000)
+    const { growing, zeroed }: { readonly growing: number; readonly zeroed: number } = JSON.parse(output)
     return [
-      { what: "a data sync of a growing file", unit: "p50 µs", value: growing },
-      { what: "a data sync of a zeroed file", unit: "p50 µs", value: zeroed }
+      { what: "fsync of a growing file", unit: "p50 µs", value: growing },
+      { what: "fsync of a zero-filled file", unit: "p50 µs", value: zeroed }
     ]
   } finally {
     rmSync(directory, { recursive: true, force: true })
@@ -96,9 +94,9 @@ export const durable: Table = {
   name: "durable",
   title: "Durable writes",
   conditions: (options) =>
-    `Three processes on loopback TCP, ${options.flags["bytes"]} B commands, data synced by a majority before a write `
-    + `counts. Each client is inside the leader's process and sends its next command when the last one is answered. `
-    + `${Bursts.describe(plan(options))} After each round our directories are opened again and compared.`,
+    `Three processes on loopback TCP. Commands are ${options.flags["bytes"]} B and fsynced by a quorum. `
+    + `The clients run in the leader's process, each with one command in flight. `
+    + `${Bursts.describe(plan(options))} After each round, effect-raft's logs are reopened and compared.`,
   rounds: { full: 3, quick: 1 },
   flags: { bytes: "16", clients: "1,16,256,1024" },
   plan,
@@ -112,14 +110,14 @@ export const durable: Table = {
     peer(
       "canonical-raft",
       canonical,
-      "`raft_uv`, direct I/O, its own TCP, pre-vote; a snapshot each 50,000 entries, 10,000 kept"
+      "`raft_uv`, direct I/O, its own TCP transport, pre-vote; a snapshot every 50,000 entries, 10,000 retained"
     ),
     peer(
       "hashicorp-raft",
       hashicorp,
-      "1.7, `raft-boltdb` synced, without its list of free pages, its own TCP, batched applying, 1024 entries a message, a cache of 16,384 entries; "
-        + "a snapshot each 50,000 entries, 10,000 kept"
+      "1.7, `raft-boltdb` with fsync and without freelist sync, its own TCP transport, batched apply, 1024 entries per message, a log cache of 16,384 entries; "
+        + "a snapshot every 50,000 entries, 10,000 retained"
     ),
-    { name: "the disk alone", settings: "128 B are added and synced, one after the other", measure: measureDisk }
+    { name: "raw disk", settings: "sequential 128 B appends, each fsynced", measure: measureDisk }
   ]
 }

@@ -1,11 +1,9 @@
-/**
- * The protocol by itself: three nodes in one thread, without a disk or a network.
- */
+/** The protocol alone: three nodes in one thread, without a disk or a network. */
 import { join } from "node:path"
 import { type Goal, ours } from "../Figures.ts"
 import * as Peers from "../Peers.ts"
 import { type Command, line, node } from "../Program.ts"
-import type { Contestant, Measured, Options, Table } from "../Table.ts"
+import type { Subject, Measured, Options, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/engine.ts")
 const batches = [1, 64, 1024]
@@ -16,14 +14,14 @@ const measure = async (options: Options, command: (args: ReadonlyArray<string>) 
   const length = lengthOf(options)
   const measured: Array<Measured[number]> = []
   for (const perRound of batches) {
-    const said = await line(command([String(perRound), String(length)]), 20_000 + 20 * length)
-    const { perSecond }: { readonly perSecond: number } = JSON.parse(said)
+    const output = await line(command([String(perRound), String(length)]), 20_000 + 20 * length)
+    const { perSecond }: { readonly perSecond: number } = JSON.parse(output)
     measured.push({ what: `${perRound} per round`, unit: "proposals/s", value: perSecond })
   }
   return measured
 }
 
-const peer = (name: string, title: string, settings: string): Contestant => ({
+const peer = (name: string, title: string, settings: string): Subject => ({
   name: title,
   settings,
   prepare: () => Peers.build(name),
@@ -45,12 +43,10 @@ const etcd = "etcd raft (Go)"
 
 export const engine: Table = {
   name: "engine",
-  title: "The engine by itself",
+  title: "Engine throughput without I/O",
   conditions: (options) =>
-    `Three nodes in one thread, no I/O, 16 B commands. A round proposes so many at the leader and delivers messages until `
-    + `nobody has anything to say; what is written is durable at once. ${
-      lengthOf(options)
-    } ms of processor time, after half of that to warm up.`,
+    `Three nodes in one thread, no I/O, 16 B commands. A round proposes a batch on the leader and delivers messages until `
+    + `none are left; writes are instantly durable. Measured for ${lengthOf(options)} ms of CPU time, after a warm-up of half that.`,
   rounds: { full: 5, quick: 2 },
   goals: [
     goal(1, noraft, 0.4, 1),
@@ -62,16 +58,16 @@ export const engine: Table = {
   contestants: [
     {
       name: ours,
-      settings: "`Engine.stepAll` as the driver calls it, invariants on, one proposal of many commands",
+      settings: "`Engine.stepAll` as the driver calls it, invariants on, one batched proposal per round",
       measure: (options) => measure(options, (args) => node(program, args))
     },
-    peer("noraft", noraft, "0.7, formerly raftbare; it has no payloads and no bounds"),
-    peer("raft-io", raftIo, "0.3, its log in memory, up to 1024 entries a message"),
-    peer("yggr-core", yggr, "0.1, one batch of proposals a round"),
+    peer("noraft", noraft, "0.7, formerly raftbare; no payloads and no limits"),
+    peer("raft-io", raftIo, "0.3, in-memory log, up to 1024 entries per message"),
+    peer("yggr-core", yggr, "0.1, one batch of proposals per round"),
     peer(
       "etcd-raft",
       etcd,
-      "3.6, `RawNode` with `MemoryStorage`, a round is one message of proposals, nothing is split"
+      "3.6, `RawNode` with `MemoryStorage`, one proposal message per round, no message splitting"
     )
   ]
 }

@@ -1,6 +1,4 @@
-/**
- * How the cost of a write grows with everything that can grow.
- */
+/** How write throughput scales with log length, cluster size, concurrency, command size and state size. */
 import { execFile } from "node:child_process"
 import { join } from "node:path"
 import { promisify } from "node:util"
@@ -12,7 +10,7 @@ import { line, node } from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const programOf = (name: string): string => join(import.meta.dirname, `../nodes/${name}.ts`)
-const patience = 300_000
+const timeout = 300_000
 const run = promisify(execFile)
 
 const engine = "engine alone, proposals/s"
@@ -34,14 +32,14 @@ const ofBytes = (count: number): string => `${named(count)} B commands`
 
 const lengthOf = ({ isQuick }: Options): number => isQuick ? 300 : 1000
 
-/** Those that a quick run has time for. */
+/** Limits the values in a quick run. */
 const some = (values: ReadonlyArray<number>, { isQuick }: Options): ReadonlyArray<number> =>
   isQuick ? values.slice(0, 3) : values
 
 const engineAt = async (what: string, options: Options, nodes: number, before: number): Promise<Measured> => {
   const args = [64, lengthOf(options), nodes, before].map(String)
   const { perSecond }: { readonly perSecond: number } = JSON.parse(
-    await line(node(programOf("engine"), args), patience)
+    await line(node(programOf("engine"), args), timeout)
   )
   return [{ what, unit: engine, value: perSecond }]
 }
@@ -51,24 +49,24 @@ const rateIn = (what: string, text: string): Measured[number] => {
   return { what, unit: durable, value: operations / seconds }
 }
 
-/** A cluster whose leader says a line after so many writes. */
+/** Measures throughput after each given number of writes. */
 const afterAll = async (written: ReadonlyArray<number>, length: string): Promise<Measured> => {
-  const launch: Cluster.Launch = (place) => node(programOf("growth"), [...place, length, written.join()])
-  const lines = await Cluster.lines(launch, written.length, patience)
-  return lines.map((text, place) => rateIn(afterWrites(written[place] ?? 0), text))
+  const launch: Cluster.Launch = (nodeArgs) => node(programOf("growth"), [...nodeArgs, length, written.join()])
+  const lines = await Cluster.lines(launch, written.length, timeout)
+  return lines.map((text, i) => rateIn(afterWrites(written[i] ?? 0), text))
 }
 
-/** A cluster in whose leader so many clients write. */
-const durableAt = (bytes: number, length: string, asking: ReadonlyArray<number>, name: (count: number) => string) =>
-  Cluster.enter((place) => node(programOf("durable"), [...place, String(bytes)]), async ({ ask }) => {
+/** Measures throughput for each given number of clients in the leader's process. */
+const durableAt = (bytes: number, length: string, clientCounts: ReadonlyArray<number>, name: (count: number) => string) =>
+  Cluster.enter((nodeArgs) => node(programOf("durable"), [...nodeArgs, String(bytes)]), async ({ request }) => {
     const measured: Array<Measured[number]> = []
-    for (const count of asking) measured.push(rateIn(name(count), await ask(`write ${count} ${length}`, "write")))
+    for (const count of clientCounts) measured.push(rateIn(name(count), await request(`write ${count} ${length}`, "write")))
     return measured
   })
 
-/** What a program measures in memory, in a process of its own. */
+/** Runs an in-memory benchmark script in its own process. */
 const inMemory = async (program: string): Promise<Measured> => {
-  const { stdout } = await run(process.execPath, [programOf(program)], { timeout: patience })
+  const { stdout } = await run(process.execPath, [programOf(program)], { timeout })
   return stdout.split("\n").filter((text) => text.startsWith("{")).map((text): Measured[number] => JSON.parse(text))
 }
 
@@ -80,7 +78,7 @@ const measure = async (options: Options): Promise<Measured> => {
   measured.push(...await afterAll(some(writes, options), length))
   measured.push(...await durableAt(16, length, some(clients, options), withClients))
   for (const size of some(sizes, options)) measured.push(...await durableAt(size, length, [64], () => ofBytes(size)))
-  // What a command costs with larger and larger states, and what nodes cost that have little to do.
+  // The cost of a command as the state grows, and the cost of lightly loaded nodes.
   measured.push(...await inMemory("states"), ...await inMemory("quiet"))
   return measured
 }
@@ -88,33 +86,33 @@ const measure = async (options: Options): Promise<Measured> => {
 const chart = (
   name: string,
   title: string,
-  along: string,
+  xLabel: string,
   unit: string,
   values: ReadonlyArray<number>,
   label: (value: number) => string
 ): Chart => ({
   name: `growth-${name}`,
   title,
-  along,
+  xLabel,
   unit,
-  places: Object.fromEntries(values.map((value) => [label(value), value]))
+  xValues: Object.fromEntries(values.map((value) => [label(value), value]))
 })
 
 export const growth: Table = {
   name: "growth",
-  title: "How the cost of a write grows",
+  title: "Scaling",
   conditions: (options) =>
-    `The engine alone with 64 proposals a round, as in the table about it. The rest are writes of three processes, as in `
-    + `the table about those: 16 B and 256 clients unless said otherwise, 64 clients where the size of commands changes. `
-    + `Each for ${lengthOf(options)} ms.`,
+    `The engine rows use 64 proposals per round, as in the engine benchmark. The other rows are durable writes on three `
+    + `processes: 16 B and 256 clients unless stated otherwise, and 64 clients where the command size varies. `
+    + `Each is measured for ${lengthOf(options)} ms.`,
   rounds: { full: 3, quick: 1 },
   goals: [],
   charts: [
-    chart("entries", "The engine after so many entries", "entries", engine, entries, afterEntries),
-    chart("nodes", "The engine with so many nodes", "nodes", engine, members, withMembers),
-    chart("writes", "Durable writes after so many", "writes before", durable, writes, afterWrites),
-    chart("clients", "Durable writes of so many clients", "clients", durable, clients, withClients),
-    chart("bytes", "Durable writes of so many bytes", "bytes of a command", durable, sizes, ofBytes)
+    chart("entries", "Engine throughput by log length", "entries", engine, entries, afterEntries),
+    chart("nodes", "Engine throughput by cluster size", "nodes", engine, members, withMembers),
+    chart("writes", "Write throughput by log length", "preceding writes", durable, writes, afterWrites),
+    chart("clients", "Write throughput by number of clients", "clients", durable, clients, withClients),
+    chart("bytes", "Write throughput by command size", "command size in bytes", durable, sizes, ofBytes)
   ],
   contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
 }

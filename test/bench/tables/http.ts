@@ -1,6 +1,4 @@
-/**
- * The key-value store of the examples over HTTP, beside a server that answers at once.
- */
+/** The example key-value store over HTTP, compared with a server that responds immediately. */
 import { Effect } from "effect"
 import { join } from "node:path"
 import { KvCluster } from "../../KvCluster.ts"
@@ -17,17 +15,14 @@ const requests: ReadonlyArray<HttpLoad.Request> = [
 
 const lengthOf = ({ isQuick }: Options): number => isQuick ? 1500 : 3000
 
-/**
- * Each request is asked for twice, and the first time does not count: a server runs for weeks, and is compiled while it
- * does.
- */
+/** Runs each workload twice. The first run is a warm-up for the JIT compiler, because a real server runs for weeks. */
 const measureAt = async (address: string, options: Options): Promise<Measured> => {
   const measured: Array<Measured[number]> = []
-  const ask = (request: HttpLoad.Request) =>
+  const run = (request: HttpLoad.Request) =>
     HttpLoad.run(address, request, Number(options.flags["clients"]), lengthOf(options))
-  for (const request of requests) await ask(request)
+  for (const request of requests) await run(request)
   for (const request of requests) {
-    const { p50, perSecond } = await ask(request)
+    const { p50, perSecond } = await run(request)
     measured.push({ what: request.method, unit: "requests/s", value: perSecond })
     measured.push({ what: request.method, unit: "p50 µs", value: p50 })
   }
@@ -50,7 +45,7 @@ const measureBare = async (options: Options): Promise<Measured> => {
   const server = Program.start(Program.node(join(import.meta.dirname, "../nodes/bare.ts"), []), listen)
   try {
     const line = await Promise.race([listening, server.ended])
-    if (line === undefined) throw new Error(`the server has ended: ${server.complaint()}`)
+    if (line === undefined) throw new Error(`the server exited: ${server.diagnostics()}`)
     const { port }: { readonly port: number } = JSON.parse(line)
     return await measureAt(`127.0.0.1:${port}`, options)
   } finally {
@@ -62,19 +57,17 @@ const goal = (what: string): Goal => ({ what, unit: "requests/s", against: bare,
 
 export const http: Table = {
   name: "http",
-  title: "The key-value store over HTTP",
+  title: "Key-value store over HTTP",
   conditions: (options) =>
-    `${options.flags["clients"]} connections that stay open, from one more process to the leader; each asks again once `
-    + `it has its answer. Each request for ${
-      lengthOf(options)
-    } ms after a quarter of that to warm up, and all that after a `
-    + `first time that does not count, so that just-in-time compilers have done their work. A \`PUT\` of 16 B is on the disks of `
-    + `a majority before it is answered, and a \`GET\` is linearizable.`,
+    `${options.flags["clients"]} keep-alive connections from a separate process to the leader, each with one request in `
+    + `flight. Each method is measured for ${lengthOf(options)} ms after a warm-up of a quarter of that, and after `
+    + `one unmeasured pass for the JIT compiler. A \`PUT\` is 16 B and fsynced by a quorum, `
+    + `and a \`GET\` is linearizable.`,
   rounds: { full: 5, quick: 2 },
   flags: { clients: "64" },
   goals: [goal("PUT"), goal("GET")],
   contestants: [
     { name: ours, settings: "`examples/kv`, three processes, all defaults", measure: measureOurs },
-    { name: bare, settings: "one process; reads the request and answers with 51 B", measure: measureBare }
+    { name: bare, settings: "one process; reads the request and responds with 51 B", measure: measureBare }
   ]
 }

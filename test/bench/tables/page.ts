@@ -1,6 +1,4 @@
-/**
- * What a browser loads for a page that uses a service.
- */
+/** The bundle size of a browser client of a service. */
 import { join } from "node:path"
 import { gzipSync } from "node:zlib"
 import { build } from "vite"
@@ -16,31 +14,31 @@ const measure = async (): Promise<Measured> => {
     build: { write: false, minify: true, target: "es2022", rolldownOptions: { input: entry } }
   })
   const outputs = Array.isArray(built) ? built.flatMap((each) => each.output) : "output" in built ? built.output : []
-  // A page never loads the files of a node.
+  // A browser never loads the node's chunks.
   const all = outputs.flatMap((each) =>
     each.type === "chunk" && !each.moduleIds.some((id) => id.endsWith("/node/driver.ts")) ? [each] : []
   )
-  // The compiler of schemas is loaded later, and a page works without it.
+  // The schema compiler is loaded lazily, and the client works without it.
   const size = (isFirst: boolean) =>
     all.filter(({ isEntry }) => isEntry === isFirst).reduce((sum, { code }) => sum + gzipSync(code).length, 0) / 1024
   return [
-    { what: "the page", unit: "KiB", value: size(true) },
-    { what: "what it loads later", unit: "KiB", value: size(false) },
-    { what: "the page, at most", unit: "KiB", value: 97 }
+    { what: "initial bundle", unit: "KiB", value: size(true) },
+    { what: "lazily loaded", unit: "KiB", value: size(false) },
+    { what: "initial bundle, limit", unit: "KiB", value: 97 }
   ]
 }
 
 export const page: Table = {
   name: "page",
-  title: "A page with a service",
+  title: "Browser bundle size",
   conditions: () =>
-    "The JavaScript of a page that shows the answer of a query and sends a command, built by Vite, minified and gzipped.",
+    "The JavaScript of a web page that shows a query result and sends a command, built by Vite, minified and gzipped.",
   rounds: { full: 1, quick: 1 },
   goals: [{
-    what: "the page",
+    what: "initial bundle",
     unit: "KiB",
     against: ours,
-    reference: { what: "the page, at most", unit: "KiB" },
+    reference: { what: "initial bundle, limit", unit: "KiB" },
     must: 1,
     aim: 0.5
   }],

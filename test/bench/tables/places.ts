@@ -1,6 +1,4 @@
-/**
- * The same writes from three places: inside the leader, inside a follower, and from another process.
- */
+/** The same writes from three locations: the leader's process, a follower's process, and a remote client. */
 import { join } from "node:path"
 import * as Bursts from "../Bursts.ts"
 import * as Cluster from "../Cluster.ts"
@@ -10,22 +8,22 @@ import type { Measured, Options, Table } from "../Table.ts"
 
 const names = { leader: "on the leader", follower: "on a follower", outside: "from another process" }
 
-/** How much longer than on the leader a write may take, in microseconds. */
+/** The allowed write latency above that on the leader, in microseconds. */
 const allowed = { "on a follower": 500, "from another process": 150 }
 
 const stagesOf = (callers: number) => Object.keys(names).map((work) => ({ work, callers }))
 
 const figures = (totals: ReadonlyArray<Bursts.Total>): Measured => {
-  const samples = Object.entries(names).flatMap(([name, place]) =>
-    totals.filter(({ work }) => work === name).flatMap(({ callers, p50, perSecond, processor }) => {
-      const what = `${place}, ${Bursts.counted(callers, "client")}`
+  const samples = Object.entries(names).flatMap(([name, location]) =>
+    totals.filter(({ work }) => work === name).flatMap(({ callers, p50, perSecond, cpuTime }) => {
+      const what = `${location}, ${Bursts.counted(callers, "client")}`
       const first = callers === 1 ? { what, unit: "p50 µs", value: p50 } : { what, unit: "/s", value: perSecond }
-      return [first, { what, unit: "processor µs", value: processor }]
+      return [first, { what, unit: "CPU µs", value: cpuTime }]
     })
   )
   const alone = samples[0]?.value ?? Number.NaN
-  const limits = Object.entries(allowed).map(([place, more]) => (
-    { what: `${place}, 1 client, at most`, unit: "p50 µs", value: alone + more }
+  const limits = Object.entries(allowed).map(([location, extra]) => (
+    { what: `${location}, 1 client, limit`, unit: "p50 µs", value: alone + extra }
   ))
   return [...samples, ...limits]
 }
@@ -36,42 +34,42 @@ const plan = ({ isQuick }: Options): Bursts.Plan => ({
     ...stagesOf(1).map((stage) => ({ ...stage, seconds: isQuick ? 3 : 20 }))
   ],
   stages: [...stagesOf(1), ...stagesOf(1024)],
-  turns: isQuick ? 2 : 8,
+  bursts: isQuick ? 2 : 8,
   length: 400,
   figures
 })
 
-/** The kind of work says where the clients are. */
+/** The workload name selects the location of the clients. */
 const enter: Bursts.Enter = ({ nodes }, body) =>
-  Cluster.use((place) => Program.node(join(nodes, "durable.ts"), [...place, "16"]), async (cluster) => {
-    const leader = await cluster.startForOrders()
+  Cluster.use((nodeArgs) => Program.node(join(nodes, "durable.ts"), [...nodeArgs, "16"]), async (cluster) => {
+    const leader = await cluster.startAndAwaitLeader()
     const command = Program.node(join(nodes, "outside.ts"), [cluster.ports])
     return Bursts.callers(command, cluster.processes, (outside) => {
-      const ask = (line: string, work: string) => {
-        const order = line.replace(work, "write")
-        if (work === "outside") return outside.ask(order, work)
-        return cluster.ask(work === "leader" ? leader : leader === "1" ? "2" : "1", order)
+      const request = (line: string, work: string) => {
+        const writeLine = line.replace(work, "write")
+        if (work === "outside") return outside.request(writeLine, work)
+        return cluster.request(work === "leader" ? leader : leader === "1" ? "2" : "1", writeLine)
       }
-      return body({ ...outside, ask })
+      return body({ ...outside, request })
     })
   })
 
-const latency = (place: string): Goal => ({
-  what: `${place}, 1 client`,
+const latency = (location: string): Goal => ({
+  what: `${location}, 1 client`,
   unit: "p50 µs",
   against: ours,
-  reference: { what: `${place}, 1 client, at most`, unit: "p50 µs" },
+  reference: { what: `${location}, 1 client, limit`, unit: "p50 µs" },
   must: 1,
   aim: 0.8
 })
 
 export const places: Table = {
   name: "places",
-  title: "Writes from the leader, a follower and another process",
+  title: "Writes by client location",
   conditions: (options) =>
-    "Three processes on loopback TCP. Clients write 16 B inside the leader's process, inside that of a follower, and in "
-    + "one more process. Each asks again once it has its answer. A write may take 500 µs longer on a follower than on the "
-    + `leader, and 150 µs longer from another process. ${Bursts.describe(plan(options))}`,
+    "Three processes on loopback TCP. Clients write 16 B from the leader's process, a follower's process or a fourth "
+    + "process, each with one request in flight. The latency limit is that of the leader plus 500 µs on a follower, and "
+    + `plus 150 µs from another process. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan,
   goals: [

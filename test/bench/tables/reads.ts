@@ -1,6 +1,4 @@
-/**
- * Reads on the leader, beside writes of the same cluster.
- */
+/** Reads on the leader, compared with writes on the same cluster. */
 import { join } from "node:path"
 import * as Cluster from "../Cluster.ts"
 import { type Goal, ours } from "../Figures.ts"
@@ -9,14 +7,14 @@ import { node } from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/reads.ts")
-const ways = 4
+const workloads = 4
 
 const lengthOf = ({ isQuick }: Options): number => isQuick ? 1000 : 2000
 
 const measure = async (options: Options): Promise<Measured> => {
   const length = lengthOf(options)
   const args = [String(length), options.flags["clients"] ?? ""]
-  const lines = await Cluster.lines((place) => node(program, [...place, ...args]), ways, 30_000 + ways * length * 12)
+  const lines = await Cluster.lines((nodeArgs) => node(program, [...nodeArgs, ...args]), workloads, 30_000 + workloads * length * 12)
   return lines.flatMap((line) => {
     const { operations, p50, seconds, way }: Load & { readonly way: string } = JSON.parse(line)
     return [{ what: way, unit: "/s", value: operations / seconds }, { what: way, unit: "p50 µs", value: p50 }]
@@ -30,12 +28,12 @@ const goal = (what: string, must: number, aim: number): Goal => {
 
 export const reads: Table = {
   name: "reads",
-  title: "Reads on the leader, beside writes",
+  title: "Reads on the leader",
   conditions: (options) =>
-    `Three processes on loopback TCP, ${options.flags["clients"]} clients inside the leader's process, each way for `
-    + `${lengthOf(options)} ms after a quarter of that to warm up, and all that after three times that do not count. `
-    + `Writes have 16 B and are on the disks of a majority; `
-    + `a query answers with a number.`,
+    `Three processes on loopback TCP, with ${options.flags["clients"]} clients in the leader's process. Each workload is `
+    + `measured for ${lengthOf(options)} ms after a warm-up of a quarter of that, and after three unmeasured passes. `
+    + `Writes, shown for comparison, are 16 B and fsynced by a quorum. `
+    + `A query returns a number.`,
   rounds: { full: 5, quick: 1 },
   flags: { clients: "256" },
   goals: [goal("ReadIndex", 2, 4), goal("lease", 4, 10)],

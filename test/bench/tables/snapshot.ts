@@ -1,71 +1,69 @@
-/**
- * What a snapshot of a large state costs those who write meanwhile, and how long another node takes to get it.
- */
+/** The effect of a large snapshot on concurrent writes, and the time for a lagging node to restore it. */
 import { join } from "node:path"
 import * as Cluster from "../Cluster.ts"
 import { ours } from "../Figures.ts"
 import type { Load } from "../nodes/Load.ts"
-import type { Held } from "../nodes/Turns.ts"
+import type { Stalls } from "../nodes/Turns.ts"
 import { node } from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/snapshot.ts")
-const textsOf = ({ flags }: Options): number => Number(flags["texts"])
+const stringsOf = ({ flags }: Options): number => Number(flags["texts"])
 
-/** Two minutes, and half a millisecond for each text. */
-const patienceOf = (options: Options): number => 120_000 + textsOf(options) / 2
+/** Two minutes, plus half a millisecond per string. */
+const timeoutOf = (options: Options): number => 120_000 + stringsOf(options) / 2
 
 const lengthOf = ({ isQuick }: Options): number => isQuick ? 2000 : 5000
 
-/** Fails when another node than `leader` leads: then the figures of two leaders would be mixed, or some missing. */
-const deposed = (cluster: Cluster.Cluster, leader: string | undefined): Promise<never> =>
+/** Fails if the leader changes, because the results would then be mixed or incomplete. */
+const failOnLeaderChange = (cluster: Cluster.Cluster, leader: string | undefined): Promise<never> =>
   new Promise((_, reject) =>
     cluster.listen(({ id, text }) => {
       if (id === leader || !text.includes("leads")) return
-      reject(new Error(`node ${id} leads instead of node ${leader}. Is something else running on this machine?`))
+      reject(new Error(`node ${id} replaced node ${leader} as the leader. Is something else running on this machine?`))
     })
   )
 
 const measure = (options: Options): Promise<Measured> =>
   Cluster.use(
-    (place) => node(program, [...place, String(textsOf(options)), String(lengthOf(options))]),
+    (nodeArgs) => node(program, [...nodeArgs, String(stringsOf(options)), String(lengthOf(options))]),
     async (cluster) => {
-      const patience = patienceOf(options)
-      const leading = cluster.hear(1, patience, ({ text }) => text.includes("leads"))
+      const timeout = timeoutOf(options)
+      const leading = cluster.nextLines(1, timeout, ({ text }) => text.includes("leads"))
       cluster.startAll()
       const [leader] = await leading
-      const away = leader?.id === "1" ? "2" : "1"
-      const loads = cluster.hear(2, patience, ({ text }) => text.includes("way"))
-      const changed = deposed(cluster, leader?.id)
-      await cluster.kill(away)
+      const lagging = leader?.id === "1" ? "2" : "1"
+      const loads = cluster.nextLines(2, timeout, ({ text }) => text.includes("way"))
+      const changed = failOnLeaderChange(cluster, leader?.id)
+      await cluster.kill(lagging)
       const measured = (await Promise.race([loads, changed])).flatMap(({ text }): Measured => {
-        const told: Load & Held & { readonly way: string; readonly taken?: number } = JSON.parse(text)
-        const { p50, p99, taken, way, worst } = told
+        const result: Load & Stalls & { readonly way: string; readonly taken?: number } = JSON.parse(text)
+        const { p50, p99, taken, way, worst } = result
         return [
           { what: way, unit: "p50 µs", value: p50 },
           { what: way, unit: "p99 µs", value: p99 },
           { what: way, unit: "worst µs", value: worst },
-          ...heldIn(way, told),
-          ...(taken === undefined ? [] : [{ what: "until it is taken", unit: "ms", value: taken }])
+          ...stallResults(way, result),
+          ...(taken === undefined ? [] : [{ what: "time to take a snapshot", unit: "ms", value: taken }])
         ]
       })
-      const restored = cluster.hear(1, patience, ({ id, text }) => id === away && text.includes("restored"))
-      const begin = performance.now()
-      cluster.start(away)
-      const [teller] = await restored
-      const value = performance.now() - begin
+      const restored = cluster.nextLines(1, timeout, ({ id, text }) => id === lagging && text.includes("restored"))
+      const start = performance.now()
+      cluster.start(lagging)
+      const [restoredLine] = await restored
+      const value = performance.now() - start
       return [
         ...measured,
-        { what: "until a node that was away has it", unit: "ms", value },
-        ...heldIn("on that node", JSON.parse(teller?.text ?? ""))
+        { what: "time for a lagging node to restore it", unit: "ms", value },
+        ...stallResults("on the lagging node", JSON.parse(restoredLine?.text ?? ""))
       ]
     }
   )
 
-/** How long the event loop was held at a time, and the most memory so far. */
-const heldIn = (what: string, { collecting, longest, memory }: Held): Measured => [
-  { what, unit: "longest turn of our code in ms", value: longest },
-  { what, unit: "longest turn with a collection of garbage in ms", value: collecting },
+/** The longest event loop stalls, and the peak memory. */
+const stallResults = (what: string, { collecting, longest, memory }: Stalls): Measured => [
+  { what, unit: "longest stall without GC in ms", value: longest },
+  { what, unit: "longest stall with GC in ms", value: collecting },
   { what, unit: "MiB", value: memory }
 ]
 
@@ -73,14 +71,14 @@ export const snapshot: Table = {
   name: "snapshot",
   title: "Snapshots of a large state",
   conditions: (options) =>
-    `A state of ${textsOf(options).toLocaleString("en-US")} texts of 100 characters, 16 clients that write inside the `
-    + `leader's process for ${lengthOf(options)} ms, and one node that was away and whose process starts anew.`,
+    `A state of ${stringsOf(options).toLocaleString("en-US")} strings of 100 characters. 16 clients write in the `
+    + `leader's process for ${lengthOf(options)} ms. One node is down meanwhile, and is then restarted.`,
   rounds: { full: 3, quick: 1 },
   flags: { texts: "50000" },
   goals: [],
   contestants: [{
     name: ours,
-    settings: "defaults, but no entries are kept behind a snapshot, and elections begin late",
+    settings: "defaults, except that no entries are retained after a snapshot, and the election timeout is longer",
     measure
   }]
 }

@@ -1,4 +1,4 @@
-/** A SQL database on three nodes, beside PostgreSQL and a file of SQLite. */
+/** Replicated SQLite on three nodes, compared with PostgreSQL and plain SQLite. */
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
@@ -11,26 +11,26 @@ import type { Measured, Options, Table } from "../Table.ts"
 
 const postgres = "PostgreSQL"
 
-const works = ["inserts", "transactions"]
+const workloads = ["inserts", "transactions"]
 
 const plan = ({ isQuick }: Options): Bursts.Plan => ({
-  // A lone caller runs other code, because it waits for threads that sleep.
-  warmUps: works.flatMap((work) => [
+  // A single caller takes different code paths, because it waits for sleeping threads.
+  warmUps: workloads.flatMap((work) => [
     { work, callers: 64, calls: isQuick ? 5000 : 15_000 },
     { work, callers: 1, seconds: isQuick ? 2 : 10 }
   ]),
-  stages: works.flatMap((work) => [1, 16, 64].map((callers) => ({ work, callers }))),
-  turns: isQuick ? 2 : 6,
+  stages: workloads.flatMap((work) => [1, 16, 64].map((callers) => ({ work, callers }))),
+  bursts: isQuick ? 2 : 6,
   length: 500,
   figures: (totals) =>
-    totals.flatMap(({ callers, perSecond, processor, work }) => {
+    totals.flatMap(({ callers, perSecond, cpuTime, work }) => {
       const what = `${work}, ${Bursts.counted(callers, "caller")}`
-      return [{ what, unit: "per second", value: perSecond }, { what, unit: "processor µs", value: processor }]
+      return [{ what, unit: "per second", value: perSecond }, { what, unit: "CPU µs", value: cpuTime }]
     })
 })
 
 const enterOurs: Bursts.Enter = ({ nodes }, body) =>
-  Cluster.enter((place) => Program.node(join(nodes, "sql.ts"), place), body)
+  Cluster.enter((nodeArgs) => Program.node(join(nodes, "sql.ts"), nodeArgs), body)
 
 const enterPostgres: Bursts.Enter = ({ nodes }, body) =>
   Postgres.use((url, server) => Bursts.callers(Program.node(join(nodes, "sqlPostgres.ts"), [url]), [server], body))
@@ -39,13 +39,13 @@ const measureFile = async ({ isQuick, nodes }: Options): Promise<Measured> => {
   const directory = mkdtempSync(join(tmpdir(), "effect-raft-bench-"))
   try {
     const command = Program.node(join(nodes, "sqlFile.ts"), [directory, isQuick ? "1000" : "3000"])
-    return (await Program.lines(command, 4, Bursts.patience)).map((line): Measured[number] => JSON.parse(line))
+    return (await Program.lines(command, 4, Bursts.timeout)).map((line): Measured[number] => JSON.parse(line))
   } finally {
     rmSync(directory, { recursive: true, force: true })
   }
 }
 
-/** What the prototype has reached, of what PostgreSQL did in the same round. */
+/** The ratios to PostgreSQL that the prototype reached. */
 const goals: ReadonlyArray<Goal> = [
   { what: "inserts, 1 caller", must: 0.18, aim: 0.3 },
   { what: "inserts, 16 callers", must: 0.6, aim: 1 },
@@ -57,10 +57,10 @@ const goals: ReadonlyArray<Goal> = [
 
 export const sql: Table = {
   name: "sql",
-  title: "A SQL database on every node",
+  title: "Replicated SQLite",
   conditions: (options) =>
-    "Three processes on loopback TCP, and the callers in that of the leader. A transaction reads a row and changes "
-    + "two, of 1,000. Ours are serializable, and on the disks of a majority before they count. PostgreSQL has one copy, "
+    "Three processes on loopback TCP, with the callers in the leader's process. A transaction reads one of 1,000 rows and "
+    + "updates two. In effect-raft, transactions are serializable and fsynced by a quorum. PostgreSQL has one copy, "
     + `and its transactions are READ COMMITTED. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan,
@@ -73,13 +73,13 @@ export const sql: Table = {
     },
     {
       name: postgres,
-      settings: "the server of Debian and `@effect/sql-pg`, all defaults, 64 connections",
-      prepare: () => Promise.resolve(Postgres.absence()),
+      settings: "Debian's server package and `@effect/sql-pg`, all defaults, 64 connections",
+      prepare: () => Promise.resolve(Postgres.unavailableReason()),
       enter: enterPostgres
     },
     {
-      name: "a file of SQLite",
-      settings: "`node:sqlite` without Effect, `synchronous = FULL`: one copy, one caller, after the others",
+      name: "plain SQLite",
+      settings: "`node:sqlite` without Effect, `synchronous = FULL`: one copy, one caller, measured after the others",
       measure: measureFile
     }
   ]

@@ -1,6 +1,4 @@
-/**
- * Effect Cluster and its workflows on the stores, beside PostgreSQL.
- */
+/** Effect Cluster and its workflows on the Raft stores, compared with PostgreSQL. */
 import { Effect } from "effect"
 import { join } from "node:path"
 import { freePorts } from "../../freePorts.ts"
@@ -20,24 +18,24 @@ const plan = ({ isQuick }: Options): Bursts.Plan => ({
     { work: "request", callers: 1, seconds: isQuick ? 3 : 20 }
   ],
   stages: [{ work: "request", callers: 1 }, { work: "workflow", callers: 1 }, { work: "request", callers: 64 }],
-  turns: isQuick ? 2 : 8,
+  bursts: isQuick ? 2 : 8,
   length: 800,
   figures: (totals) =>
-    totals.flatMap(({ callers, p50, perSecond, processor, work }) => {
-      const who = callers === 1 ? "one caller" : `${callers} callers`
-      const what = `${work === "request" ? "a request" : "a workflow of two steps"}, ${who}`
+    totals.flatMap(({ callers, p50, perSecond, cpuTime, work }) => {
+      const who = callers === 1 ? "1 caller" : `${callers} callers`
+      const what = `${work === "request" ? "request" : "two-step workflow"}, ${who}`
       return [
         callers === 1 ? { what, unit: "p50 ms", value: p50 / 1000 } : { what, unit: "per second", value: perSecond },
-        { what, unit: "processor ms", value: processor / 1000 }
+        { what, unit: "CPU ms", value: cpuTime / 1000 }
       ]
     })
 })
 
-/** Starts three runners and the caller. `url` has that of a database, and `others` its processes. */
+/** Starts three runners and the load generator. `url` holds the database URL, if any, and `others` its processes. */
 const enter = (url: ReadonlyArray<string>, others: ReadonlyArray<number>): Bursts.Enter => async ({ nodes }, body) => {
   const runners = await Effect.runPromise(freePorts(3))
-  const launch: Cluster.Launch = (place) =>
-    Program.node(join(nodes, "runner.ts"), [...place, String(runners[Number(place[0]) - 1]), ...url])
+  const launch: Cluster.Launch = (nodeArgs) =>
+    Program.node(join(nodes, "runner.ts"), [...nodeArgs, String(runners[Number(nodeArgs[0]) - 1]), ...url])
   return Cluster.use(launch, (cluster) => {
     cluster.startAll()
     const caller = Program.node(join(nodes, "caller.ts"), [cluster.ports, ...url])
@@ -45,21 +43,21 @@ const enter = (url: ReadonlyArray<string>, others: ReadonlyArray<number>): Burst
   })
 }
 
-const wait = (what: string): Goal => ({ what, unit: "p50 ms", against: postgres, must: 1, aim: 0.8 })
+const latencyGoal = (what: string): Goal => ({ what, unit: "p50 ms", against: postgres, must: 1, aim: 0.8 })
 
 export const stores: Table = {
   name: "stores",
   title: "Effect Cluster without a database",
   conditions: (options) =>
-    "Three runners, and the caller in one more process. A request goes to an entity and has a primary key, so it and its "
-    + "reply are stored. A workflow stores two activities besides. The stores are on the disks of three members, which "
-    + `are the runners themselves; PostgreSQL has one copy. ${Bursts.describe(plan(options))}`,
+    "Three runners, with the caller in a fourth process. A request goes to an entity and has a primary key, so the request "
+    + "and its reply are stored. A workflow also stores two activities. The stores are replicated on the disks of the three "
+    + `runners; PostgreSQL has one copy. ${Bursts.describe(plan(options))}`,
   rounds: { full: 3, quick: 1 },
   plan,
   goals: [
-    wait("a request, one caller"),
-    wait("a workflow of two steps, one caller"),
-    { what: "a request, 64 callers", unit: "processor ms", against: postgres, must: 0.25, aim: 0.2 }
+    latencyGoal("request, 1 caller"),
+    latencyGoal("two-step workflow, 1 caller"),
+    { what: "request, 64 callers", unit: "CPU ms", against: postgres, must: 0.25, aim: 0.2 }
   ],
   contestants: [
     {
@@ -69,8 +67,8 @@ export const stores: Table = {
     },
     {
       name: postgres,
-      settings: "the server of Debian and `@effect/sql-pg`, all defaults",
-      prepare: () => Promise.resolve(Postgres.absence()),
+      settings: "Debian's server package and `@effect/sql-pg`, all defaults",
+      prepare: () => Promise.resolve(Postgres.unavailableReason()),
       enter: (options, body) => Postgres.use((url, server) => enter([url], [server])(options, body))
     }
   ]

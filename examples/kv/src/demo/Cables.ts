@@ -1,8 +1,8 @@
 /**
- * The network between the nodes of the demo: every connection goes through this process, which can cut a node off.
+ * A TCP proxy between the demo's nodes, which can partition a node from the others.
  *
- * Each node listens on a socket file of its own, and the others find it at its address, where this process answers. The
- * first message of a connection says who opens it.
+ * Each node listens on a Unix socket, and the proxy listens on the node's Raft address. The handshake identifies the
+ * node that opened a connection.
  */
 import type { Address } from "@effect-raft/transport/Address"
 import { FrameDecoder } from "@effect-raft/transport/Frame"
@@ -12,28 +12,28 @@ import type { Buffer } from "node:buffer"
 import { connect, createServer, type Server, type Socket } from "node:net"
 import { ListenError, print } from "../Listener.ts"
 
-export interface End {
+export interface Endpoint {
   readonly id: string
-  /** Where the others find the node. */
+  /** The node's Raft address, on which the proxy listens. */
   readonly address: Address
-  /** The path of the socket file on which it listens. */
+  /** The Unix socket on which the node listens. */
   readonly file: string
 }
 
-/** A connection, which is cut off as soon as one of its two nodes is. */
-interface Cable {
+/** A proxied connection. It is closed when either of its nodes is partitioned. */
+interface Link {
   readonly ids: ReadonlyArray<string>
   readonly sockets: ReadonlyArray<Socket>
 }
 
 const maxConnections = 64
 
-/** The time in which a caller must introduce itself, in milliseconds. */
-const patience = 5000
+/** In milliseconds. */
+const handshakeTimeout = 5000
 
-export class Cables {
+export class PartitionProxy {
   readonly #cut = new Set<string>()
-  readonly #cables = new Set<Cable>()
+  readonly #links = new Set<Link>()
   readonly #sockets = new Set<Socket>()
 
   isCut(id: string): boolean {
@@ -42,22 +42,22 @@ export class Cables {
 
   cut(id: string): void {
     this.#cut.add(id)
-    for (const { ids, sockets } of this.#cables) {
+    for (const { ids, sockets } of this.#links) {
       if (ids.includes(id)) { for (const socket of sockets) socket.destroy() }
     }
   }
 
-  mend(id: string): void {
+  heal(id: string): void {
     this.#cut.delete(id)
   }
 
-  /** Answers for a node at its address until the scope closes. */
-  listen(end: End): Effect.Effect<void, ListenError, Scope.Scope> {
+  /** Proxies a node's address until the scope closes. */
+  listen(endpoint: Endpoint): Effect.Effect<void, ListenError, Scope.Scope> {
     const open = Effect.callback<Server, ListenError>((resume) => {
-      const server = createServer((socket) => this.#meet(end, socket))
+      const server = createServer((socket) => this.#accept(endpoint, socket))
       server.maxConnections = maxConnections
-      server.once("error", (cause) => resume(Effect.fail(new ListenError({ address: print(end.address), cause }))))
-      server.listen(end.address, () => resume(Effect.succeed(server)))
+      server.once("error", (cause) => resume(Effect.fail(new ListenError({ address: print(endpoint.address), cause }))))
+      server.listen(endpoint.address, () => resume(Effect.succeed(server)))
     })
     const close = (server: Server) =>
       Effect.sync(() => {
@@ -67,50 +67,50 @@ export class Cables {
     return Effect.asVoid(Effect.acquireRelease(open, close))
   }
 
-  /** Waits until it is known who opens the connection. */
-  #meet(end: End, caller: Socket): void {
-    this.#keep(caller)
-    caller.setTimeout(patience, () => caller.destroy())
+  /** Buffers a new connection until the handshake identifies the caller. */
+  #accept(endpoint: Endpoint, caller: Socket): void {
+    this.#track(caller)
+    caller.setTimeout(handshakeTimeout, () => caller.destroy())
     const decoder = new FrameDecoder(Handshake.maxHandshakeBytes)
-    const heard: Array<Buffer> = []
+    const buffered: Array<Buffer> = []
     const onHello = (from: string) => {
       caller.setTimeout(0)
       caller.off("data", listen)
-      this.#join(from, caller, end, heard)
+      this.#join(from, caller, endpoint, buffered)
     }
     const listen = (bytes: Buffer) => {
-      heard.push(bytes)
+      buffered.push(bytes)
       const error = decoder.push(bytes, (_, payload) => {
         const hello = Handshake.decodeHello(payload)
         if (Result.isSuccess(hello)) onHello(hello.success.node)
         return Result.isSuccess(hello) ? undefined : hello.failure
       })
-      // The caller does not speak the protocol of nodes.
+      // The caller is not using the Raft wire protocol.
       if (error !== undefined) caller.destroy()
     }
     caller.on("data", listen)
   }
 
-  /** Connects two nodes, unless one of them is cut off. */
-  #join(from: string, caller: Socket, { file, id }: End, heard: ReadonlyArray<Buffer>): void {
+  /** Connects two nodes, unless either is partitioned. */
+  #join(from: string, caller: Socket, { file, id }: Endpoint, buffered: ReadonlyArray<Buffer>): void {
     if (this.#cut.has(from) || this.#cut.has(id)) return void caller.destroy()
     const node = connect(file)
-    this.#keep(node)
-    const cable = { ids: [from, id], sockets: [caller, node] }
-    this.#cables.add(cable)
+    this.#track(node)
+    const link = { ids: [from, id], sockets: [caller, node] }
+    this.#links.add(link)
     caller.once("close", () => node.destroy())
     node.once("close", () => {
       caller.destroy()
-      this.#cables.delete(cable)
+      this.#links.delete(link)
     })
-    for (const part of heard) node.write(part)
+    for (const chunk of buffered) node.write(chunk)
     caller.pipe(node).pipe(caller)
   }
 
-  #keep(socket: Socket): void {
+  #track(socket: Socket): void {
     this.#sockets.add(socket)
     socket.setNoDelay(true)
-    // Whatever goes wrong, the socket closes, and the nodes open another connection.
+    // Any error closes the socket, and the nodes reconnect.
     socket.on("error", () => {})
     socket.once("close", () => this.#sockets.delete(socket))
   }

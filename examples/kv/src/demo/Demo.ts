@@ -1,69 +1,69 @@
 /**
- * The page of the demo: the live page, with buttons that harm the nodes. Only `start` serves it.
+ * The demo server: the dashboard, with buttons that inject faults. Only `start` runs it.
  *
- * It is a server of its own, so it answers whatever happens to the nodes. Requests for keys go on to a node.
+ * It is a separate server, so it stays available when nodes fail. Key requests are proxied to a node.
  */
 import { Clock, Effect, Schedule, type Scope, Stream } from "effect"
 import * as Answer from "../Answer.ts"
 import * as Guard from "../Guard.ts"
-import { type Exchange, Intake } from "../Intake.ts"
+import { type Exchange, BodyReader } from "../Intake.ts"
 import { maxCasBytes } from "../Keys.ts"
 import type { Listener } from "../Listener.ts"
 import * as Page from "../Page.ts"
-import type { NodeAddress, Tiding } from "../page/Sample.ts"
-import { type Action, type Demo as Told, paces } from "../page/Told.ts"
+import type { NodeAddress, NodeEvent } from "../page/Sample.ts"
+import { type Action, type Demo as DemoState, paces } from "../page/Told.ts"
 import { Recent } from "../Recent.ts"
 import { event, Watchers } from "../Watchers.ts"
-import type { Cables } from "./Cables.ts"
+import type { PartitionProxy } from "./Cables.ts"
 import { DemoClient } from "./DemoClient.ts"
-import { Door } from "./Door.ts"
+import { FailoverClient } from "./Door.ts"
 import type { NodeProcess } from "./NodeProcess.ts"
 
-const maxTidings = 100
+const maxEvents = 100
 
-export interface Parts {
+export interface Components {
   readonly listener: Listener
   readonly nodes: ReadonlyArray<NodeAddress>
   readonly processes: ReadonlyArray<NodeProcess>
-  readonly cables: Cables
+  readonly network: PartitionProxy
 }
 
-/** What each button does, and how the page tells of it. */
-const deeds: Readonly<
-  Record<Action, readonly [(process: NodeProcess, cables: Cables) => void, (id: string) => string]>
+/** The effect of each button, and the event that reports it. */
+const actions: Readonly<
+  Record<Action, readonly [(process: NodeProcess, network: PartitionProxy) => void, (id: string) => string]>
 > = {
   kill: [(process) => process.kill(), (id) => `${id} was killed.`],
-  restart: [(process) => process.restart(), (id) => `${id} is started again.`],
+  restart: [(process) => process.restart(), (id) => `${id} was restarted.`],
   pause: [(process) => process.pause(), (id) => `${id} was paused.`],
   resume: [(process) => process.resume(), (id) => `${id} was resumed.`],
-  cut: [({ id }, cables) => cables.cut(id), (id) => `${id} was cut off from the other nodes.`],
-  mend: [({ id }, cables) => cables.mend(id), (id) => `${id} was connected again.`]
+  cut: [({ id }, network) => network.cut(id), (id) => `${id} was partitioned from the other nodes.`],
+  mend: [({ id }, network) => network.heal(id), (id) => `${id} was reconnected.`]
 }
 
-const isAction = (name: string): name is Action => Object.hasOwn(deeds, name)
+const isAction = (name: string): name is Action => Object.hasOwn(actions, name)
 
 class Demo {
-  readonly #parts: Parts
-  readonly #door: Door
-  readonly #tidings = new Recent<Tiding>()
+  readonly #components: Components
+  readonly #store: FailoverClient
+  readonly #events = new Recent<NodeEvent>()
   readonly #watchers = new Watchers()
-  readonly #intake = new Intake(8 * maxCasBytes)
+  readonly #bodyReader = new BodyReader(8 * maxCasBytes)
   readonly client: DemoClient
 
-  constructor(parts: Parts) {
-    this.#parts = parts
-    this.#door = new Door(parts.nodes.map(({ http }) => http))
-    const tell = (text: string) => this.#tell({ kind: "trouble", text })
-    // Clients and visitors find the leader each for themselves.
-    this.client = new DemoClient(new Door(parts.nodes.map(({ http }) => http)), () => this.#watchers.count > 0, tell)
+  constructor(components: Components) {
+    this.#components = components
+    this.#store = new FailoverClient(components.nodes.map(({ http }) => http))
+    const report = (text: string) => this.#report({ kind: "trouble", text })
+    // The demo client and the dashboard fail over independently.
+    this.client = new DemoClient(new FailoverClient(components.nodes.map(({ http }) => http)), () => this.#watchers.count > 0, report)
   }
 
-  /** Answers a request. It never fails. */
+  /** Handles a request. Never fails. */
   handle(exchange: Exchange): Effect.Effect<Answer.Answer> {
     const { method = "", url = "" } = exchange.request
     const [path = ""] = url.split("?")
     const isRead = method === "GET" || method === "HEAD"
-    if (path.startsWith("/kv/") || path === "/page/keys") return this.#pass(exchange, isRead)
+    if (path.startsWith("/kv/") || path === "/page/keys") return this.#proxy(exchange, isRead)
     if (path.startsWith("/demo/")) {
       return method === "POST" ? this.#act(path) : Effect.succeed(Answer.methodNotAllowed(["POST"]))
     }
@@ -73,27 +73,27 @@ class Demo {
     return path.startsWith("/page/") ? Page.answer(path.slice("/page/".length)) : Effect.succeed(Answer.notFound)
   }
 
-  #tell(event: Omit<Tiding, "at">): Effect.Effect<void> {
+  #report(event: Omit<NodeEvent, "at">): Effect.Effect<void> {
     return Effect.map(Clock.currentTimeMillis, (at) => {
-      this.#tidings.add({ at, ...event })
-      this.#tidings.forget((_, count) => count > maxTidings)
+      this.#events.add({ at, ...event })
+      this.#events.evict((_, count) => count > maxEvents)
     })
   }
 
-  /** Takes a request for keys to a node. */
-  #pass(exchange: Exchange, isRead: boolean): Effect.Effect<Answer.Answer> {
+  /** Proxies a key request to a node. */
+  #proxy(exchange: Exchange, isRead: boolean): Effect.Effect<Answer.Answer> {
     const { headers, method = "", url = "" } = exchange.request
     const conditions = ["if-match", "if-none-match"].flatMap((name) => {
       const value = headers[name]
       return typeof value === "string" ? [[name, value]] : []
     })
     return Effect.gen({ self: this }, function*() {
-      const body = isRead ? undefined : yield* this.#intake.read(exchange, maxCasBytes)
+      const body = isRead ? undefined : yield* this.#bodyReader.read(exchange, maxCasBytes)
       const request = { method, path: url, headers: Object.fromEntries(conditions), body }
-      const reply = yield* (isRead ? this.#door.repeat(request) : this.#door.once(request))
+      const reply = yield* (isRead ? this.#store.retry(request) : this.#store.once(request))
       if (reply === undefined) return Answer.unknown
       const { etag, status } = reply
-      return Answer.passed(status, reply.body, etag === undefined ? {} : { ETag: etag })
+      return Answer.proxied(status, reply.body, etag === undefined ? {} : { ETag: etag })
     }).pipe(Effect.catch(({ answer }) => Effect.succeed(answer)))
   }
 
@@ -104,48 +104,48 @@ class Demo {
       this.client.pace = pace
       return Effect.succeed(Answer.json({}))
     }
-    const process = kind === "nodes" ? this.#parts.processes.find(({ id }) => id === name) : undefined
+    const process = kind === "nodes" ? this.#components.processes.find(({ id }) => id === name) : undefined
     if (process === undefined || !isAction(action)) return Effect.succeed(Answer.notFound)
-    const [act, describe] = deeds[action]
-    act(process, this.#parts.cables)
-    return Effect.as(this.#tell({ kind: "note", text: describe(process.id) }), Answer.json({}))
+    const [act, describe] = actions[action]
+    act(process, this.#components.network)
+    return Effect.as(this.#report({ kind: "note", text: describe(process.id) }), Answer.json({}))
   }
 
-  get #state(): Told {
-    const processes = this.#parts.processes.map(({ id, state }) => ({ id, state, isCut: this.#parts.cables.isCut(id) }))
+  get #state(): DemoState {
+    const processes = this.#components.processes.map(({ id, state }) => ({ id, state, isCut: this.#components.network.isCut(id) }))
     return { processes, pace: this.client.pace }
   }
 
-  /** Tells the page where the nodes are, what was done to them, and what the client notices. */
-  readonly #watch: Effect.Effect<Answer.Answer, Answer.Refusal> = Effect.suspend(() => {
-    const seen = { seconds: 0, tidings: 0 }
-    const often = Stream.fromSchedule(Schedule.spaced("100 millis"))
+  /** Streams the node addresses, the injected faults and the demo client's latency to the dashboard. */
+  readonly #watch: Effect.Effect<Answer.Answer, Answer.Rejection> = Effect.suspend(() => {
+    const seen = { seconds: 0, events: 0 }
+    const ticks = Stream.fromSchedule(Schedule.spaced("100 millis"))
     const hello = Effect.map(
       Clock.currentTimeMillis,
-      (now) => event("hello", JSON.stringify({ id: null, now })) + event("nodes", JSON.stringify(this.#parts.nodes))
+      (now) => event("hello", JSON.stringify({ id: null, now })) + event("nodes", JSON.stringify(this.#components.nodes))
     )
-    const states = Stream.changes(Stream.map(often, () => event("demo", JSON.stringify(this.#state))))
-    const news = Stream.map(often, () => {
+    const states = Stream.changes(Stream.map(ticks, () => event("demo", JSON.stringify(this.#state))))
+    const updates = Stream.map(ticks, () => {
       const seconds = this.client.seconds.since(seen.seconds)
-      const tidings = this.#tidings.since(seen.tidings)
+      const events = this.#events.since(seen.events)
       seen.seconds = this.client.seconds.end
-      seen.tidings = this.#tidings.end
+      seen.events = this.#events.end
       return (seconds.length === 0 ? "" : event("client", JSON.stringify(seconds)))
-        + (tidings.length === 0 ? "" : event("tidings", JSON.stringify(tidings)))
+        + (events.length === 0 ? "" : event("tidings", JSON.stringify(events)))
     })
-    const told = Stream.filter(Stream.merge(states, news), (text) => text !== "")
-    return this.#watchers.answer(Stream.concat(Stream.fromEffect(hello), told))
+    const output = Stream.filter(Stream.merge(states, updates), (text) => text !== "")
+    return this.#watchers.answer(Stream.concat(Stream.fromEffect(hello), output))
   })
 }
 
-/** Serves the page until the scope closes. */
-export const serve = (parts: Parts): Effect.Effect<void, never, Scope.Scope> =>
+/** Serves the dashboard until the scope closes. */
+export const serve = (components: Components): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const demo = new Demo(parts)
-    const guard = Guard.make(parts.listener.address, [])
+    const demo = new Demo(components)
+    const guard = Guard.make(components.listener.address, [])
     yield* Effect.forkScoped(demo.client.run)
-    yield* parts.listener.serve((exchange) => {
-      const refused = guard(exchange.request)
-      return refused === undefined ? demo.handle(exchange) : Effect.succeed(refused)
+    yield* components.listener.serve((exchange) => {
+      const rejection = guard(exchange.request)
+      return rejection === undefined ? demo.handle(exchange) : Effect.succeed(rejection)
     })
   })

@@ -1,11 +1,9 @@
-/**
- * Takes requests to the store to a node that answers them, as a client would that knows all nodes.
- */
+/** An HTTP client for the store that fails over between nodes. */
 import { Clock, Effect } from "effect"
 
 export interface Request {
   readonly method: string
-  /** With the query. */
+  /** Includes the query string. */
   readonly path: string
   readonly headers: Readonly<Record<string, string>>
   readonly body: string | undefined
@@ -17,14 +15,14 @@ export interface Reply {
   readonly body: string
 }
 
-/** How long it looks for an answer, and how long it waits for a single node, in milliseconds. */
-const patience = 5000
-const patienceOfOne = 1000
-const patienceOfStatus = 500
+/** The overall timeout, and the timeouts for one attempt and for a status request, in milliseconds. */
+const totalTimeout = 5000
+const attemptTimeout = 1000
+const statusTimeout = 500
 
-const pause = "50 millis"
+const retryDelay = "50 millis"
 
-/** `Unsent`: the node was not reached. `Silent`: nobody knows whether it has carried out the request. */
+/** `Unsent`: the node was not reached. `Silent`: there was no response, so the outcome is unknown. */
 type Attempt = Reply | "Unsent" | "Silent"
 
 const isRefused = (error: unknown): boolean =>
@@ -51,59 +49,59 @@ const status: Request = { method: "GET", path: "/status", headers: {}, body: und
 const readStatus = (reply: Attempt): { readonly role?: string; readonly term?: number } =>
   typeof reply === "string" ? {} : JSON.parse(reply.body)
 
-const nobodyLeads: Reply = { status: 421, etag: undefined, body: `{"_tag":"NotLeader","leader":null}` }
+const noLeader: Reply = { status: 421, etag: undefined, body: `{"_tag":"NotLeader","leader":null}` }
 
-export class Door {
+export class FailoverClient {
   readonly #nodes: ReadonlyArray<string>
-  /** The place of the node that answered last. */
-  #place = 0
+  /** The index of the node that last responded. */
+  #current = 0
 
   /** `nodes` are HTTP addresses. */
   constructor(nodes: ReadonlyArray<string>) {
     this.#nodes = nodes
   }
 
-  /** Asks one node after the other until one answers. Only for requests that may be carried out twice. */
-  repeat(request: Request): Effect.Effect<Reply | undefined> {
+  /** Tries the nodes in turn until one responds. Only for idempotent requests. */
+  retry(request: Request): Effect.Effect<Reply | undefined> {
     return Effect.gen({ self: this }, function*() {
-      const begun = yield* Clock.currentTimeMillis
+      const startedAt = yield* Clock.currentTimeMillis
       let last: Reply | undefined
-      while ((yield* Clock.currentTimeMillis) - begun < patience) {
-        const place = this.#place
-        const reply = yield* attempt(this.#nodes[place] ?? "", request, patienceOfOne)
+      while ((yield* Clock.currentTimeMillis) - startedAt < totalTimeout) {
+        const current = this.#current
+        const reply = yield* attempt(this.#nodes[current] ?? "", request, attemptTimeout)
         if (typeof reply !== "string") {
           if (reply.status !== 421 && reply.status !== 503) return reply
           last = reply
         }
-        // Another request may have found the way already.
-        if (this.#place === place) this.#place = (place + 1) % this.#nodes.length
-        yield* Effect.sleep(pause)
+        // A concurrent request may already have failed over.
+        if (this.#current === current) this.#current = (current + 1) % this.#nodes.length
+        yield* Effect.sleep(retryDelay)
       }
       return last
     })
   }
 
   /**
-   * Sends a request once, to the node that leads. A node without a leader would keep it for a while, in the hope of
-   * one. Undefined: nobody knows whether it was carried out.
+   * Sends a request at most once, to the leader. Another node would hold it while waiting for a leader. Returns
+   * undefined if the outcome is unknown.
    */
   once(request: Request): Effect.Effect<Reply | undefined> {
     return Effect.gen({ self: this }, function*() {
-      const begun = yield* Clock.currentTimeMillis
-      while ((yield* Clock.currentTimeMillis) - begun < patience) {
+      const startedAt = yield* Clock.currentTimeMillis
+      while ((yield* Clock.currentTimeMillis) - startedAt < totalTimeout) {
         const leader = yield* this.#leader
-        const reply = leader === undefined ? "Unsent" : yield* attempt(leader, request, patience)
+        const reply = leader === undefined ? "Unsent" : yield* attempt(leader, request, totalTimeout)
         if (reply !== "Unsent") return reply === "Silent" ? undefined : reply
-        yield* Effect.sleep(pause)
+        yield* Effect.sleep(retryDelay)
       }
-      return nobodyLeads
+      return noLeader
     })
   }
 
-  /** The node that leads the newest term. */
+  /** The leader with the highest term. */
   readonly #leader = Effect.suspend(() =>
     Effect.map(
-      Effect.forEach(this.#nodes, (http) => Effect.map(attempt(http, status, patienceOfStatus), readStatus), {
+      Effect.forEach(this.#nodes, (http) => Effect.map(attempt(http, status, statusTimeout), readStatus), {
         concurrency: "unbounded"
       }),
       (statuses) => {

@@ -1,6 +1,4 @@
-/**
- * A node of the demo as a process that can be killed, started again, paused and resumed.
- */
+/** A demo node's process, which can be killed, restarted, paused and resumed. */
 import { Deferred, Effect, Scope } from "effect"
 import * as Child from "../Child.ts"
 import type { Process } from "../page/Told.ts"
@@ -8,7 +6,7 @@ import type { Process } from "../page/Told.ts"
 export class NodeProcess {
   readonly id: string
   state: Process["state"] = "running"
-  /** Whether somebody has killed it on the page. */
+  /** Whether it was killed from the dashboard. */
   isKilled = false
   #child: Child.Child
   readonly #start: Effect.Effect<Child.Child>
@@ -20,18 +18,18 @@ export class NodeProcess {
     this.#child = child
   }
 
-  /** Starts a node, which ends with the scope. */
+  /** Starts a node that runs until the scope closes. */
   static readonly make = Effect.fnUntraced(function*(id: string, args: ReadonlyArray<string>) {
     const start = Effect.provideService(Child.start(id, args), Scope.Scope, yield* Effect.scope)
     return new NodeProcess(start, yield* start)
   })
 
-  /** The process that runs now, or has run last. */
+  /** The current or most recent process. */
   get child(): Child.Child {
     return this.#child
   }
 
-  /** Tells whenever the process has ended, and starts it again when somebody asks for that. */
+  /** Calls `onEnd` each time the process exits, and starts it again after `restart`. */
   watch<E>(onEnd: (end: Child.Ended) => Effect.Effect<void, E>): Effect.Effect<never, E> {
     return Effect.gen({ self: this }, function*() {
       while (true) {

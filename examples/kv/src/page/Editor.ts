@@ -1,5 +1,6 @@
 /**
- * The dialog in which one key is read, changed or deleted. It overwrites nothing that its user has not seen.
+ * The dialog for viewing, editing or deleting a key. Its writes are conditional, so it never overwrites a value that
+ * the user has not seen.
  */
 import { button, html, write } from "./Html.ts"
 import * as LineEnds from "./LineEnds.ts"
@@ -13,7 +14,7 @@ export class Editor {
   readonly #save = html("button", { type: "submit", class: "main" }, "Save")
   readonly #title = html("h2", { id: "editor-title" })
   readonly #onChange: () => void
-  /** The key that is open, which its field may show otherwise; undefined for a new one. */
+  /** The open key, which the input field may display differently; undefined for a new key. */
   #opened: string | undefined
   #seen: Store.Seen = { value: "", tag: undefined }
   readonly element: HTMLDialogElement
@@ -39,19 +40,19 @@ export class Editor {
     this.element = html("dialog", { "aria-labelledby": "editor-title" }, form)
   }
 
-  /** Asks for a new key. */
+  /** Opens the dialog for a new key. */
   create(): void {
     this.#show("New key", undefined, { value: "", tag: undefined })
     this.#key.focus()
   }
 
-  /** Shows a key with the value that it has now. */
+  /** Opens the dialog with the key's current value. */
   async open(key: string): Promise<void> {
     const seen = await Store.get(key)
-    if ("value" in seen) this.#show("Change a key", key, seen.value)
+    if ("value" in seen) this.#show("Edit key", key, seen.value)
     else {
-      this.#show("Change a key", key, { value: "", tag: "" })
-      this.#refuse(seen.problem)
+      this.#show("Edit key", key, { value: "", tag: "" })
+      this.#showError(seen.problem)
       this.#save.disabled = this.#delete.disabled = true
     }
     this.#value.focus()
@@ -61,17 +62,17 @@ export class Editor {
     this.#title.textContent = title
     this.#opened = key
     this.#seen = seen
-    // The field would leave out the ends of lines.
+    // The input field would drop line breaks.
     this.#key.value = key?.replaceAll(/\r\n|\r|\n/g, "↵") ?? ""
     this.#key.readOnly = key !== undefined
     this.#value.value = seen.value
     this.#delete.hidden = key === undefined
     this.#save.disabled = this.#delete.disabled = false
-    this.#refuse("")
+    this.#showError("")
     this.element.showModal()
   }
 
-  #refuse(problem: string): void {
+  #showError(problem: string): void {
     write(this.#problem, problem)
   }
 
@@ -81,7 +82,7 @@ export class Editor {
     this.#save.disabled = this.#delete.disabled = true
     const outcome = await Store.change(key, value, this.#seen.tag)
     this.#save.disabled = this.#delete.disabled = false
-    if ("problem" in outcome) return this.#refuse(outcome.problem)
+    if ("problem" in outcome) return this.#showError(outcome.problem)
     this.element.close()
     this.#onChange()
   }

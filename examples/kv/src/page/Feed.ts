@@ -1,12 +1,12 @@
 /**
- * Listens to server-sent events for as long as the page is seen. A browser opens few connections to one address, so a
- * page in the background gives its own up; the server tells later what it missed.
+ * A server-sent event subscription that is open only while the tab is visible. Browsers limit connections per host, so
+ * a background tab disconnects; the server resends the missed history later.
  */
-import type { Told } from "./Told.ts"
+import type { ServerEvents } from "./Told.ts"
 
-export type Handlers = { readonly [Name in keyof Told]?: (told: Told[Name]) => void }
+export type Handlers = { readonly [Name in keyof ServerEvents]?: (data: ServerEvents[Name]) => void }
 
-/** A browser tries again after most failures, and gives up after some. */
+/** `EventSource` reconnects by itself after most failures. This delay is for the rest. */
 const retryMillis = 1000
 
 export class Feed {

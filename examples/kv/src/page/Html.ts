@@ -1,6 +1,4 @@
-/**
- * Makes elements. Text always stays text.
- */
+/** DOM helpers. Strings are always inserted as text, never as HTML. */
 type Attributes = Readonly<Record<string, string>>
 
 export const html = <Tag extends keyof HTMLElementTagNameMap>(
@@ -15,26 +13,26 @@ export const html = <Tag extends keyof HTMLElementTagNameMap>(
 }
 
 export const button = (label: string, onClick: () => void, attributes: Attributes = {}): HTMLButtonElement => {
-  const made = html("button", { type: "button", ...attributes }, label)
-  made.addEventListener("click", onClick)
-  return made
+  const element = html("button", { type: "button", ...attributes }, label)
+  element.addEventListener("click", onClick)
+  return element
 }
 
-/** The element of the page with that id. */
-export const the = <E extends Element>(id: string, kind: new () => E): E => {
+/** Returns the element with this ID. */
+export const byId = <E extends Element>(id: string, kind: new () => E): E => {
   const found = document.getElementById(id)
-  if (!(found instanceof kind)) throw new Error(`the page has no ${kind.name} called ${id}`)
+  if (!(found instanceof kind)) throw new Error(`the page has no ${kind.name} with the id ${id}`)
   return found
 }
 
-/** Writes a text if it is a new one: a screen reader would read the same text again. */
+/** Sets the text only if it changed, so that screen readers do not repeat it. */
 export const write = (element: Element, text: string): void => {
   if (element.textContent !== text) element.textContent = text
 }
 
 const svgNamespace = "http://www.w3.org/2000/svg"
 
-/** A chart with one path for each name, stretched to the size that the style gives it. */
+/** An SVG chart with one path per class name, scaled to its CSS size. */
 export const chart = (...names: ReadonlyArray<string>) => {
   const element = document.createElementNS(svgNamespace, "svg")
   for (const [name, value] of Object.entries({
@@ -53,6 +51,6 @@ export const chart = (...names: ReadonlyArray<string>) => {
   return {
     element,
     draw: (...outlines: ReadonlyArray<string>) =>
-      paths.forEach((path, place) => path.setAttribute("d", outlines[place] ?? ""))
+      paths.forEach((path, i) => path.setAttribute("d", outlines[i] ?? ""))
   }
 }

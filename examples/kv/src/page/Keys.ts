@@ -1,36 +1,34 @@
-/**
- * The list of keys, and the dialog in which one is read and changed.
- */
+/** The key list and its editor dialog. */
 import { Editor } from "./Editor.ts"
 import * as Figures from "./Figures.ts"
 import { button, html, write } from "./Html.ts"
 import { type Listed, maxListed } from "./Listed.ts"
 import * as Store from "./Store.ts"
 
-/** The list is asked for anew so often, and less often if that takes long. */
+/** The minimum refresh interval. It grows if requests are slow. */
 const refreshMillis = 2000
 
-const share = 20
+const intervalFactor = 20
 
 export class Keys {
   readonly #prefix = html("input", {
     type: "search",
-    placeholder: "Keys that begin with …",
-    "aria-label": "Keys that begin with"
+    placeholder: "Filter by prefix …",
+    "aria-label": "Filter by prefix"
   })
   readonly #rows = html("ul", { class: "rows" })
   readonly #count = html("span", { class: "dim", role: "status" }, " ")
-  readonly #first = button("First", () => this.#turn(""))
-  readonly #next = button("Next", () => this.#turn(this.#listed.entries.at(-1)?.key ?? ""))
+  readonly #first = button("First", () => this.#goTo(""))
+  readonly #next = button("Next", () => this.#goTo(this.#listed.entries.at(-1)?.key ?? ""))
   readonly #editor = new Editor(() => void this.#refresh())
   #listed: Listed = { entries: [], hasMore: false, total: 0 }
   #after = ""
-  #asked = 0
+  #requestId = 0
   #drawn = ""
 
   constructor(into: HTMLElement) {
     const add = button("New key", () => this.#editor.create(), { class: "main" })
-    this.#prefix.addEventListener("input", () => this.#turn(""))
+    this.#prefix.addEventListener("input", () => this.#goTo(""))
     into.append(
       html("div", { class: "toolbar" }, this.#prefix, add),
       this.#rows,
@@ -39,30 +37,30 @@ export class Keys {
     )
   }
 
-  /** Shows the keys from now on. */
+  /** Draws the list and starts refreshing it. */
   start(): void {
     this.#draw()
     void this.#keepFresh()
   }
 
-  #turn(after: string): void {
+  #goTo(after: string): void {
     this.#after = after
     void this.#refresh()
   }
 
   async #keepFresh(): Promise<void> {
-    const begun = performance.now()
+    const startedAt = performance.now()
     if (!document.hidden) await this.#refresh()
-    const took = performance.now() - begun
-    setTimeout(() => void this.#keepFresh(), Math.max(refreshMillis, share * took))
+    const took = performance.now() - startedAt
+    setTimeout(() => void this.#keepFresh(), Math.max(refreshMillis, intervalFactor * took))
   }
 
   async #refresh(): Promise<void> {
-    const asked = ++this.#asked
+    const requestId = ++this.#requestId
     const outcome = await Store.list(this.#prefix.value, this.#after)
-    // An answer to an earlier question would be of another page.
-    if (asked !== this.#asked) return
-    if ("problem" in outcome) return write(this.#count, "The keys cannot be read now.")
+    // Ignores the response to a superseded request.
+    if (requestId !== this.#requestId) return
+    if ("problem" in outcome) return write(this.#count, "The keys are currently unavailable.")
     this.#listed = outcome.value
     this.#draw()
   }
@@ -87,9 +85,9 @@ export class Keys {
     return html("li", {}, row)
   }
 
-  /** Empty rows keep the height of the list. */
+  /** Empty rows keep the list's height constant. */
   #blanks(count: number): ReadonlyArray<HTMLLIElement> {
-    const first = html("li", { class: "blank" }, count === 0 ? "No key is here yet." : "")
+    const first = html("li", { class: "blank" }, count === 0 ? "No keys yet." : "")
     const others = Array.from({ length: Math.max(0, maxListed - count - 1) }, () => html("li", { class: "blank" }))
     return count === maxListed ? [] : [first, ...others]
   }

@@ -1,33 +1,31 @@
-/**
- * Counts how long requests took, in classes that are 9 % wide: a few numbers for any number of requests.
- */
+/** A latency histogram with logarithmic buckets, each 9% wide. */
 
-/** Pairs of a class and the number of requests in it. */
-export type Counts = ReadonlyArray<readonly [place: number, count: number]>
+/** Pairs of a bucket index and its request count. */
+export type Counts = ReadonlyArray<readonly [bucket: number, count: number]>
 
-const classesPerDoubling = 8
+const bucketsPerDoubling = 8
 
-/** Everything shorter is in the first class. */
-const shortest = 0.05
+/** Lower latencies fall into the first bucket. */
+const minMillis = 0.05
 
-/** Everything longer than a minute is in the last class. */
-const classes = 1 + Math.ceil(classesPerDoubling * Math.log2(60_000 / shortest))
+/** Latencies above one minute fall into the last bucket. */
+const lastBucket = 1 + Math.ceil(bucketsPerDoubling * Math.log2(60_000 / minMillis))
 
-export const placeOf = (millis: number): number =>
-  Math.min(classes, Math.max(0, Math.ceil(classesPerDoubling * Math.log2(millis / shortest))))
+export const bucketOf = (millis: number): number =>
+  Math.min(lastBucket, Math.max(0, Math.ceil(bucketsPerDoubling * Math.log2(millis / minMillis))))
 
-/** The longest time of a class, in milliseconds. */
-export const boundOf = (place: number): number => shortest * 2 ** (place / classesPerDoubling)
+/** The upper bound of a bucket, in milliseconds. */
+export const boundOf = (bucket: number): number => minMillis * 2 ** (bucket / bucketsPerDoubling)
 
 export const total = (counts: Counts): number => counts.reduce((sum, [, count]) => sum + count, 0)
 
-/** The time within which half of the requests were answered; undefined if there was none. */
+/** The median latency; undefined if there are no requests. */
 export const median = (counts: Counts): number | undefined => {
   const half = total(counts) / 2
   let seen = 0
-  for (const [place, count] of counts.toSorted(([left], [right]) => left - right)) {
+  for (const [bucket, count] of counts.toSorted(([left], [right]) => left - right)) {
     seen += count
-    if (seen >= half) return boundOf(place)
+    if (seen >= half) return boundOf(bucket)
   }
   return undefined
 }

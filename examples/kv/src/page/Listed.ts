@@ -1,25 +1,23 @@
-/**
- * A page of the list of keys.
- */
+/** One page of the key list. */
 
-/** So many keys are listed at once. */
+/** The number of keys per page. */
 export const maxListed = 10
 
-/** So many characters of a value are shown in the list. */
+/** The number of characters of a value that the list shows. */
 export const maxShown = 200
 
 export interface Listed {
-  /** In order. `index` is the entry of the log that wrote the value. */
+  /** Sorted by key. `index` is the log entry that wrote the value. */
   readonly entries: ReadonlyArray<{
     readonly key: string
-    /** The value, or the beginning of a long one. */
+    /** The value, truncated if it is long. */
     readonly start: string
-    /** How many characters the whole value has. */
+    /** The length of the full value, in characters. */
     readonly length: number
     readonly index: number
   }>
   /** Whether more keys follow. */
   readonly hasMore: boolean
-  /** How many keys the store has, whatever is asked for. */
+  /** The number of keys in the store, regardless of the filter. */
   readonly total: number
 }

@@ -1,51 +1,50 @@
 /**
- * Listens to every node of the cluster. Any of them tells where the others are, so the page goes on when one goes away.
+ * Subscribes to every node. Each node reports the addresses of the others, so the dashboard survives the loss of any
+ * one.
  */
 import * as Cluster from "./Cluster.ts"
 import { Feed } from "./Feed.ts"
 import type { NodeAddress, Sample } from "./Sample.ts"
 
-/** Moves what another clock has dated to the time of this one. */
-export const shift = <A extends { readonly at: number }>(told: ReadonlyArray<A>, by: number): ReadonlyArray<A> =>
-  told.map((each) => ({ ...each, at: each.at + by }))
+/** Shifts remote timestamps to the local clock. */
+export const shift = <A extends { readonly at: number }>(items: ReadonlyArray<A>, by: number): ReadonlyArray<A> =>
+  items.map((each) => ({ ...each, at: each.at + by }))
 
 const shiftSamples = (samples: ReadonlyArray<Sample>, by: number): ReadonlyArray<Sample> =>
   shift(samples, by).map((sample) =>
     sample.writes === null ? sample : { ...sample, writes: { ...sample.writes, since: sample.writes.since + by } }
   )
 
-export class Listening {
+export class Subscriptions {
   nodes: Cluster.Nodes = new Map()
   readonly #feeds = new Map<string, { readonly http: string; readonly feed: Feed }>()
-  readonly #onNews: () => void
+  readonly #onUpdate: () => void
 
-  constructor(onNews: () => void) {
-    this.#onNews = onNews
+  constructor(onUpdate: () => void) {
+    this.#onUpdate = onUpdate
   }
 
-  /**
-   * Listens to a node, unless it does so already. `url` is that of its events, if they are not found by its address.
-   */
-  meet({ http, id }: NodeAddress, url = `http://${http}/page/live`): void {
-    this.nodes = Cluster.meet(this.nodes, { http, id })
+  /** Subscribes to a node, unless already subscribed. `url` overrides the URL of its event stream. */
+  subscribe({ http, id }: NodeAddress, url = `http://${http}/page/live`): void {
+    this.nodes = Cluster.setAddress(this.nodes, { http, id })
     const known = this.#feeds.get(id)
     if (known?.http === http) return
     known?.feed.close()
-    let ahead = 0
-    const learn = (change: (nodes: Cluster.Nodes) => Cluster.Nodes) => {
+    let clockOffset = 0
+    const update = (change: (nodes: Cluster.Nodes) => Cluster.Nodes) => {
       this.nodes = change(this.nodes)
-      this.#onNews()
+      this.#onUpdate()
     }
     const feed = new Feed(url, {
       hello: ({ now }) => {
-        ahead = Date.now() - now
+        clockOffset = Date.now() - now
       },
-      nodes: (places) => {
-        for (const place of places) this.meet(place)
+      nodes: (addresses) => {
+        for (const address of addresses) this.subscribe(address)
       },
-      samples: (samples) => learn((nodes) => Cluster.learn(nodes, id, shiftSamples(samples, ahead), Date.now())),
-      tidings: (tidings) => learn((nodes) => Cluster.tell(nodes, id, shift(tidings, ahead)))
-    }, () => learn((nodes) => Cluster.lose(nodes, id)))
+      samples: (samples) => update((nodes) => Cluster.addSamples(nodes, id, shiftSamples(samples, clockOffset), Date.now())),
+      tidings: (events) => update((nodes) => Cluster.addEvents(nodes, id, shift(events, clockOffset)))
+    }, () => update((nodes) => Cluster.disconnect(nodes, id)))
     this.#feeds.set(id, { http, feed })
   }
 }

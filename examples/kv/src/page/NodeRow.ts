@@ -1,6 +1,4 @@
-/**
- * One node: what it is now, and its role, term and lag over the last minutes.
- */
+/** A node's row: its current status, and a timeline of its role, term and lag. */
 import * as Chart from "./Chart.ts"
 import * as Cluster from "./Cluster.ts"
 import * as Figures from "./Figures.ts"
@@ -8,14 +6,14 @@ import { chart, html, write } from "./Html.ts"
 
 const percent = (share: number): string => `${(100 * share).toFixed(2)}%`
 
-const describe = ({ from, standing, term, to }: Cluster.Stretch): string =>
-  `${Cluster.words[standing]}${standing === "gone" ? "" : ` in term ${term}`} for ${
+const describe = ({ from, status, term, to }: Cluster.Interval): string =>
+  `${Cluster.labels[status]}${status === "gone" ? "" : ` in term ${term}`} for ${
     Figures.duration(Math.max(1000, to - from))
   }`
 
 export class NodeRow {
   readonly element: HTMLElement
-  /** Where the demo puts its buttons. */
+  /** The container for the demo's buttons. */
   readonly actions = html("div", { class: "actions" })
   readonly #role = html("span", { class: "role" })
   readonly #link = html("a", { class: "dim" })
@@ -24,8 +22,8 @@ export class NodeRow {
   readonly #lag = html("dd")
   readonly #strip = html("div", { class: "strip", role: "img" })
   readonly #lags = chart("area", "line")
-  /** Says what the height of the curve stands for. */
-  readonly #most = html("span", { "aria-hidden": "true" })
+  /** The label of the lag chart's maximum. */
+  readonly #maxLag = html("span", { "aria-hidden": "true" })
 
   constructor(id: string) {
     const figure = (name: string, value: HTMLElement) => html("div", {}, html("dt", {}, name), value)
@@ -33,7 +31,7 @@ export class NodeRow {
       "article",
       { "aria-label": `Node ${id}` },
       html("div", { class: "who" }, html("h3", {}, id), this.#role, this.#link),
-      html("div", { class: "past" }, this.#strip, html("div", { class: "lag" }, this.#most, this.#lags.element)),
+      html("div", { class: "past" }, this.#strip, html("div", { class: "lag" }, this.#maxLag, this.#lags.element)),
       html(
         "dl",
         {},
@@ -46,43 +44,43 @@ export class NodeRow {
   }
 
   show(node: Cluster.Node, nodes: Cluster.Nodes, now: number): void {
-    const standing = Cluster.standingOf(nodes, node, now)
+    const status = Cluster.statusOf(nodes, node, now)
     const sample = node.samples.at(-1)
     const lag = Cluster.lagOf(nodes, node.id, now)
-    this.element.className = `node ${standing}`
-    write(this.#role, Cluster.words[standing])
+    this.element.className = `node ${status}`
+    write(this.#role, Cluster.labels[status])
     write(this.#link, node.http ?? "")
     if (node.http !== undefined) this.#link.href = `http://${node.http}/`
     write(this.#term, sample === undefined ? "–" : Figures.count(sample.term))
     write(this.#last, sample === undefined ? "–" : Figures.count(sample.last))
     write(this.#lag, lag === undefined ? "–" : Figures.counted(lag, "entry", "entries"))
-    this.#drawPast(Cluster.stretchesOf(node, now), now)
+    this.#drawTimeline(Cluster.intervalsOf(node, now), now)
     this.#drawLag(Cluster.lagsOf(nodes, node.id, now), now)
   }
 
   #drawLag(lags: ReadonlyArray<Cluster.Point>, now: number): void {
-    const most = Chart.roundUp(Math.max(100, ...lags.map(([, value]) => value)))
-    write(this.#most, `${Figures.count(most)} entries behind`)
-    const scale = Chart.logarithmic(1, most + 1)
+    const maxLag = Chart.roundUp(Math.max(100, ...lags.map(([, value]) => value)))
+    write(this.#maxLag, `${Figures.count(maxLag)} entries behind`)
+    const scale = Chart.logarithmic(1, maxLag + 1)
     const points = lags.map(([at, value]): Cluster.Point => [at, value + 1])
     this.#lags.draw(Chart.area(points, scale, now), Chart.line(points, scale, now))
   }
 
-  #drawPast(stretches: ReadonlyArray<Cluster.Stretch>, now: number): void {
-    const missing = stretches.length - this.#strip.childElementCount
+  #drawTimeline(intervals: ReadonlyArray<Cluster.Interval>, now: number): void {
+    const missing = intervals.length - this.#strip.childElementCount
     for (let count = 0; count < missing; count++) this.#strip.append(html("span"))
     for (let count = 0; count < -missing; count++) this.#strip.lastElementChild?.remove()
-    for (const [place, stretch] of stretches.entries()) {
-      const { from, standing, term, to } = stretch
-      const part = this.#strip.children[place]
+    for (const [i, interval] of intervals.entries()) {
+      const { from, status, term, to } = interval
+      const part = this.#strip.children[i]
       if (!(part instanceof HTMLElement)) continue
-      part.className = standing
-      part.style.left = percent(Chart.across(from, now) / Chart.width)
-      part.style.width = percent((Chart.across(to, now) - Chart.across(from, now)) / Chart.width)
-      part.title = describe(stretch)
-      write(part, standing === "gone" ? "" : `term ${term}`)
+      part.className = status
+      part.style.left = percent(Chart.xOf(from, now) / Chart.width)
+      part.style.width = percent((Chart.xOf(to, now) - Chart.xOf(from, now)) / Chart.width)
+      part.title = describe(interval)
+      write(part, status === "gone" ? "" : `term ${term}`)
     }
-    // The picture in words, for those who cannot see it.
-    this.#strip.setAttribute("aria-label", `The last minutes: ${stretches.map(describe).join(", ")}`)
+    // The accessible description, for screen readers.
+    this.#strip.setAttribute("aria-label", `Recent history: ${intervals.map(describe).join(", ")}`)
   }
 }

@@ -1,16 +1,14 @@
-/**
- * The charts of the writes: how many there are, and how long they take.
- */
+/** The write throughput and latency charts. */
 import * as Chart from "./Chart.ts"
 import type { Nodes, Point } from "./Cluster.ts"
 import * as Figures from "./Figures.ts"
 import { chart, html, write } from "./Html.ts"
 import * as Traffic from "./Traffic.ts"
 
-/** From the quickest to the slowest time that the charts of latency show, in milliseconds, and the lines between. */
-export const times = { least: 0.1, most: 10_000, marks: [1, 10, 100, 1000] } as const
+/** The range and grid lines of the latency charts, in milliseconds. */
+export const times = { min: 0.1, max: 10_000, marks: [1, 10, 100, 1000] } as const
 
-/** A chart with a title, a figure in large type and a sentence. */
+/** A chart with a title, a headline figure and a caption. */
 export class Panel {
   readonly element: HTMLElement
   readonly #figure = html("strong", {}, "–")
@@ -36,7 +34,7 @@ export class Panel {
     )
   }
 
-  say(figure: string, unit: string, detail: string): void {
+  setText(figure: string, unit: string, detail: string): void {
     write(this.#figure, figure)
     write(this.#unit, unit)
     write(this.#detail, detail)
@@ -46,7 +44,7 @@ export class Panel {
     this.#chart.draw(...outlines)
   }
 
-  /** Names heights of the chart; each is from 0 at the bottom to 1 at the top. */
+  /** Labels the y axis. Heights range from 0 at the bottom to 1 at the top. */
   mark(marks: ReadonlyArray<readonly [height: number, name: string]>): void {
     const drawn = JSON.stringify(marks)
     if (this.#marks.dataset["drawn"] === drawn) return
@@ -59,11 +57,11 @@ export class Panel {
   }
 }
 
-export const timeScale = Chart.logarithmic(times.least, times.most)
+export const timeScale = Chart.logarithmic(times.min, times.max)
 
 export const timeMarks = times.marks.map((mark) => [timeScale(mark), Figures.duration(mark)] as const)
 
-/** The figures in large type are those of the last seconds together, so that they can be read. In milliseconds. */
+/** The headline figures are averaged over this many milliseconds, so that they are stable enough to read. */
 const recent = 6000
 
 const average = (values: ReadonlyArray<number>): number =>
@@ -71,7 +69,7 @@ const average = (values: ReadonlyArray<number>): number =>
 
 export class WritePanels {
   readonly #rate = new Panel("Writes", ["area", "line"])
-  readonly #times = new Panel("Time for a write", ["line faint", "line"])
+  readonly #times = new Panel("Write latency", ["line faint", "line"])
   readonly elements = [this.#rate.element, this.#times.element]
 
   constructor() {
@@ -82,14 +80,14 @@ export class WritePanels {
     const seconds = Traffic.seconds(nodes, now)
     const last = seconds.filter(({ at }) => at > now - recent)
     const rates = seconds.map(({ at, perSecond }): Point => [at, perSecond])
-    const most = Math.max(1, ...rates.map(([, rate]) => rate))
-    const scale = Chart.linear(most)
-    this.#rate.say(
+    const peak = Math.max(1, ...rates.map(([, rate]) => rate))
+    const scale = Chart.linear(peak)
+    this.#rate.setText(
       last.length === 0 ? "–" : Figures.rate(average(last.map(({ perSecond }) => perSecond))),
       "per second",
-      `At most ${Figures.rate(most)} per second in 3 minutes`
+      `Peak over the last 3 minutes: ${Figures.rate(peak)} per second`
     )
-    this.#rate.mark([[0, "0"], [1, Figures.count(Chart.roundUp(most))]])
+    this.#rate.mark([[0, "0"], [1, Figures.count(Chart.roundUp(peak))]])
     this.#rate.draw(Chart.area(rates, scale, now), Chart.line(rates, scale, now))
     this.#showTimes(seconds, last, now)
   }
@@ -101,10 +99,10 @@ export class WritePanels {
     const slowest = points("slowest")
     const [figure = "–", unit = ""] = medians.length === 0 ? [] : Figures.duration(average(medians)).split(" ")
     const worst = Math.max(0, ...slowest.map(([, millis]) => millis))
-    this.#times.say(
+    this.#times.setText(
       figure,
-      unit === "" ? "" : `${unit} typical`,
-      worst === 0 ? "No write in 3 minutes" : `The slowest in 3 minutes: ${Figures.duration(worst)}`
+      unit === "" ? "" : `${unit} median`,
+      worst === 0 ? "No writes in the last 3 minutes" : `Maximum over the last 3 minutes: ${Figures.duration(worst)}`
     )
     this.#times.draw(Chart.line(slowest, timeScale, now), Chart.line(points("median"), timeScale, now))
   }

@@ -1,42 +1,42 @@
 /**
- * What the page is told: the samples in which a node describes itself, and its events in words.
+ * The samples and events that a node sends to the dashboard.
  *
- * All times are milliseconds, and moments are counted from 1970 by the clock of the node that names them.
+ * Durations are in milliseconds. Timestamps are Unix milliseconds on the sending node's clock.
  */
 import type { Counts } from "./Latency.ts"
 
-/** How long a node keeps its samples, and how much of the past the page draws. */
+/** How long a node retains its samples, and the time range of the dashboard. */
 export const windowMillis = 180_000
 
-/** A node that has been silent for so long counts as lost. */
+/** A node that has not responded for this long is considered lost. */
 export const lostMillis = 2000
 
 export interface Sample {
   readonly at: number
   readonly role: "follower" | "pre-candidate" | "candidate" | "leader"
   readonly term: number
-  /** The leader of the term, if the node knows it. */
+  /** The current leader, if known. */
   readonly leader: string | null
-  /** The newest entry of its log. */
+  /** The last log index. */
   readonly last: number
-  /** The last entry that its newest snapshot covers; 0 without one. */
+  /** The last index covered by the latest snapshot; 0 if there is none. */
   readonly snapshot: number
   readonly members: ReadonlyArray<{ readonly id: string; readonly role: "voter" | "learner" }>
-  /** What a leader knows of the other members: how many entries each lacks, and how long ago it last answered. */
+  /** On a leader: each other member's lag in entries, and the time since its last response. */
   readonly others: ReadonlyArray<{ readonly id: string; readonly behind: number; readonly silence: number }>
-  /** The writes that the node has acknowledged since `since`. Samples between two seconds have none. */
+  /** The writes acknowledged since `since`. Null in samples triggered by a state change. */
   readonly writes: Writes | null
 }
 
 export interface Writes {
   readonly since: number
   readonly counts: Counts
-  /** The time that the slowest of them took. */
+  /** The maximum latency. */
   readonly slowest: number
 }
 
-/** What happened, in a sentence. */
-export interface Tiding {
+/** A human-readable event. */
+export interface NodeEvent {
   readonly at: number
   readonly kind: "change" | "trouble" | "note"
   readonly text: string

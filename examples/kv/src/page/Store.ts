@@ -1,9 +1,7 @@
-/**
- * Reads and changes keys over HTTP, and says in words what an answer means.
- */
+/** Reads and writes keys over HTTP, and maps error responses to messages for the user. */
 import type { Listed } from "./Listed.ts"
 
-/** A value as the page has seen it. `tag` names the write that it comes from; undefined if the key has no value. */
+/** A value as the dashboard last read it. `tag` is its ETag; undefined if the key has no value. */
 export interface Seen {
   readonly value: string
   readonly tag: string | undefined
@@ -18,37 +16,37 @@ interface Body {
   readonly leader?: { readonly id: string; readonly http: string } | null
 }
 
-/** `/kv/{key}`; undefined for the two keys that a browser cannot ask for, because it takes them for folders. */
+/** `/kv/{key}`; undefined for `.` and `..`, which browsers resolve as path segments. */
 export const pathOf = (key: string): string | undefined =>
   key === "." || key === ".." ? undefined : `/kv/${encodeURIComponent(key)}`
 
-/** What an answer that is no success means to somebody who wanted to see or change a key. */
+/** The message to show for an error response. */
 export const problemOf = (status: number, { _tag, detail, leader }: Body, isNew: boolean): string => {
   switch (_tag) {
     case "NotLeader":
       return leader
-        ? `Nothing has changed: only ${leader.id} takes changes now. Open its page: http://${leader.http}/`
-        : "Nothing has changed: no node leads now. Try again in a moment."
+        ? `Nothing was changed: only ${leader.id} accepts writes now. Open its dashboard: http://${leader.http}/`
+        : "Nothing was changed: there is no leader. Try again in a moment."
     case "Busy":
-      return "Nothing has changed: the store is busy. Try again in a moment."
+      return "Nothing was changed: the store is busy. Try again in a moment."
     case "Unknown":
-      return "The store did not answer in time. The change may have happened, or may still happen."
+      return "The store did not respond in time. The change may have happened, or may still happen."
     case "PreconditionFailed":
       return isNew
-        ? "Nothing has changed: this key exists already. Close this, and open the key in the list."
-        : "Nothing has changed: somebody else has changed this key meanwhile. Close this, and open the key again."
+        ? "Nothing was changed: this key already exists. Close this dialog and open the key from the list."
+        : "Nothing was changed: another client has modified this key. Close this dialog and open the key again."
     case "KeyNotFound":
-      return "This key has no value any more."
+      return "This key no longer exists."
     default:
-      return `The store refused this${detail === undefined ? ` (status ${status})` : `: ${detail}`}.`
+      return `The store rejected the request${detail === undefined ? ` (status ${status})` : `: ${detail}`}.`
   }
 }
 
-const unreachable = "There was no answer. If you have changed something, it may or may not have happened."
+const unreachable = "There was no response. If you made a change, it may or may not have happened."
 
-const unaskable = "A browser cannot ask for a key with this name. Use another client."
+const unaddressable = "A browser cannot request a key with this name. Use another client."
 
-const ask = async <A>(
+const request = async <A>(
   path: string,
   init: RequestInit & { readonly headers?: Readonly<Record<string, string>> },
   read: (body: string, tag: string | undefined) => A
@@ -65,7 +63,7 @@ const ask = async <A>(
 }
 
 export const list = (prefix: string, after: string): Promise<Outcome<Listed>> =>
-  ask(
+  request(
     `/page/keys?prefix=${encodeURIComponent(prefix)}&after=${encodeURIComponent(after)}`,
     {},
     (text) => JSON.parse(text)
@@ -73,17 +71,17 @@ export const list = (prefix: string, after: string): Promise<Outcome<Listed>> =>
 
 export const get = async (key: string): Promise<Outcome<Seen>> => {
   const path = pathOf(key)
-  if (path === undefined) return { problem: unaskable }
-  return ask(`${path}?consistency=linearizable`, {}, (text, tag) => {
+  if (path === undefined) return { problem: unaddressable }
+  return request(`${path}?consistency=linearizable`, {}, (text, tag) => {
     const { value = "" }: Body = JSON.parse(text)
     return { value, tag }
   })
 }
 
-/** Writes only if the key is still as it was seen, or still has no value. Null deletes it. */
+/** Writes only if the key is unchanged since it was read, or still absent. Null deletes it. */
 export const change = async (key: string, value: string | null, tag: string | undefined): Promise<Outcome<void>> => {
   const path = pathOf(key)
-  if (path === undefined) return { problem: unaskable }
+  if (path === undefined) return { problem: unaddressable }
   const headers: Record<string, string> = tag === undefined ? { "If-None-Match": "*" } : { "If-Match": tag }
-  return ask(path, { method: value === null ? "DELETE" : "PUT", headers, body: value }, () => undefined)
+  return request(path, { method: value === null ? "DELETE" : "PUT", headers, body: value }, () => undefined)
 }

@@ -1,19 +1,17 @@
-/**
- * The events that a node, or the demo, sends to the page.
- */
-import type { NodeAddress, Sample, Tiding } from "./Sample.ts"
+/** The server-sent events that a node or the demo server sends to the dashboard. */
+import type { NodeAddress, Sample, NodeEvent } from "./Sample.ts"
 
-export interface Told {
-  /** The first one: who speaks, and what time it is there. The demo is no node, and has no id. */
+export interface ServerEvents {
+  /** The first event: the sender's ID and current time. The demo server has no ID. */
   readonly hello: { readonly id: string | null; readonly now: number }
   readonly nodes: ReadonlyArray<NodeAddress>
   readonly samples: ReadonlyArray<Sample>
-  readonly tidings: ReadonlyArray<Tiding>
+  readonly tidings: ReadonlyArray<NodeEvent>
   readonly demo: Demo
   readonly client: ReadonlyArray<ClientSecond>
 }
 
-/** The processes of the demo, and how busy its client is. */
+/** The demo's processes and its client's write rate. */
 export interface Demo {
   readonly processes: ReadonlyArray<Process>
   readonly pace: Pace
@@ -22,22 +20,22 @@ export interface Demo {
 export interface Process {
   readonly id: string
   readonly state: "running" | "paused" | "ended"
-  /** Whether no other node reaches it. */
+  /** Whether the node is partitioned from the others. */
   readonly isCut: boolean
 }
 
 export const paces = ["none", "slow", "fast"] as const
 
-/** How many writes the demo client sends. */
+/** The demo client's write rate. */
 export type Pace = typeof paces[number]
 
-/** What the demo client has noticed in one second. */
+/** The demo client's statistics for one second. */
 export interface ClientSecond {
   readonly at: number
   readonly answered: number
-  /** How long the slowest answer of this second took, or how long the client has waited for one in vain. */
+  /** The maximum latency in this second, including requests still in flight. */
   readonly slowest: number
 }
 
-/** What a button of the demo does to a node. */
+/** The action of a demo button on a node. */
 export type Action = "kill" | "restart" | "pause" | "resume" | "cut" | "mend"

@@ -1,6 +1,4 @@
-/**
- * The writes of all nodes together, second by second.
- */
+/** Aggregates the writes of all nodes per second. */
 import type { Nodes } from "./Cluster.ts"
 import * as Latency from "./Latency.ts"
 import { windowMillis } from "./Sample.ts"
@@ -8,7 +6,7 @@ import { windowMillis } from "./Sample.ts"
 export interface Second {
   readonly at: number
   readonly perSecond: number
-  /** The time within which half of the writes were acknowledged, and that of the slowest; undefined without writes. */
+  /** The median and maximum write latency; undefined if there were no writes. */
   readonly median: number | undefined
   readonly slowest: number | undefined
 }
@@ -17,27 +15,27 @@ const second = 1000
 
 const add = (left: Latency.Counts, right: Latency.Counts): Latency.Counts => {
   const sum = new Map(left)
-  for (const [place, count] of right) sum.set(place, (sum.get(place) ?? 0) + count)
+  for (const [i, count] of right) sum.set(i, (sum.get(i) ?? 0) + count)
   return [...sum]
 }
 
-/** What is known of one second. */
+/** The accumulator for one second. */
 class Sum {
   perSecond = 0
   counts: Latency.Counts = []
   slowest = 0
-  /** The nodes that have counted in it, and the leaders that the nodes knew. */
+  /** The nodes that reported this second, and the leaders in their samples. */
   readonly counted = new Set<string>()
   readonly leaders = new Set<string>()
 
-  /** A leader that was restarted has forgotten what it counted. Then nobody knows how many writes there were. */
+  /** A restarted leader has lost its samples, so the write count is unknown. */
   get isKnown(): boolean {
     return this.counted.size > 0 && [...this.leaders].every((leader) => this.counted.has(leader))
   }
 
   result(at: number): Second {
     const median = Latency.median(this.counts)
-    // A class may reach beyond the slowest write in it.
+    // A bucket's upper bound can exceed the slowest write in it.
     return median === undefined
       ? { at, perSecond: this.perSecond, median, slowest: undefined }
       : { at, perSecond: this.perSecond, median: Math.min(median, this.slowest), slowest: this.slowest }
@@ -45,8 +43,8 @@ class Sum {
 }
 
 /**
- * Every node counts over times of its own, of about a second. Each moment belongs to one such time of each node, and
- * has the sum of their rates.
+ * Each node reports its own intervals of about one second. The rate at any time is the sum of the rates of the
+ * intervals that contain it.
  */
 export const seconds = (nodes: Nodes, now: number): ReadonlyArray<Second> => {
   const start = Math.ceil((now - windowMillis) / second) * second
@@ -62,12 +60,13 @@ export const seconds = (nodes: Nodes, now: number): ReadonlyArray<Second> => {
         sum.counted.add(id)
         if (leader !== null) sum.leaders.add(leader)
       }
-      // A node that was paused counts over a long time, and its writes have ended after that.
+      // Latencies go to the interval's last second: on a paused node, the writes complete at the end of a long
+      // interval.
       const end = sums[last]
       if (end === undefined) continue
       end.counts = add(end.counts, writes.counts)
       end.slowest = Math.max(end.slowest, writes.slowest)
     }
   }
-  return sums.flatMap((sum, place) => sum.isKnown ? [sum.result(start + place * second)] : [])
+  return sums.flatMap((sum, i) => sum.isKnown ? [sum.result(start + i * second)] : [])
 }

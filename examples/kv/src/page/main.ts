@@ -1,31 +1,30 @@
 /**
- * The live page: listens to all nodes, and shows what follows from it once a second and whenever a node tells
- * something.
+ * The dashboard: subscribes to all nodes, and renders once per second and on every update.
  *
- * The server that this page comes from is asked first. It is a node, or the demo, which adds its buttons.
+ * It first connects to the server that served the page: a node, or the demo server, which adds its buttons.
  */
 import * as Cluster from "./Cluster.ts"
 import { DemoPanel } from "./DemoPanel.ts"
 import { Feed } from "./Feed.ts"
 import * as Figures from "./Figures.ts"
-import { html, the, write } from "./Html.ts"
+import { html, byId, write } from "./Html.ts"
 import { Keys } from "./Keys.ts"
-import { Listening, shift } from "./Listening.ts"
+import { Subscriptions, shift } from "./Listening.ts"
 import { NodeRow } from "./NodeRow.ts"
 import { WritePanels } from "./Panels.ts"
 
-/** How long the page waits for the nodes before it shows what it has, in milliseconds. */
-const patience = 3000
+/** How long to wait for the nodes before showing the page anyway, in milliseconds. */
+const revealTimeout = 3000
 
 class LivePage {
-  readonly #listening = new Listening(() => this.#showSoon())
+  readonly #subscriptions = new Subscriptions(() => this.#showSoon())
   readonly #rows = new Map<string, NodeRow>()
-  readonly #summary = the("summary", HTMLParagraphElement)
-  readonly #list = the("nodes", HTMLDivElement)
-  readonly #events = the("events", HTMLOListElement)
-  readonly #charts = the("charts", HTMLDivElement)
+  readonly #summary = byId("summary", HTMLParagraphElement)
+  readonly #list = byId("nodes", HTMLDivElement)
+  readonly #events = byId("events", HTMLOListElement)
+  readonly #charts = byId("charts", HTMLDivElement)
   readonly #writes = new WritePanels()
-  readonly #keys = new Keys(the("keys", HTMLDivElement))
+  readonly #keys = new Keys(byId("keys", HTMLDivElement))
   #demo: DemoPanel | undefined
   #isWaiting = false
   #drawnEvents = ""
@@ -33,48 +32,48 @@ class LivePage {
   start(): void {
     this.#charts.append(...this.#writes.elements)
     this.#keys.start()
-    this.#begin()
+    this.#connect()
     setInterval(() => this.#showSoon(), 1000)
-    // Keys can be read without any news of the nodes.
-    setTimeout(() => this.#reveal(), patience)
+    // The key list works without any node's event stream.
+    setTimeout(() => this.#reveal(), revealTimeout)
   }
 
   #reveal(): void {
     document.body.classList.remove("waiting")
   }
 
-  /** Asks the server of this page. A node is then listened to like the others, and the demo goes on telling. */
-  #begin(): void {
+  /** Connects to the page's own server. A node is then subscribed to like any other; the demo's stream stays open. */
+  #connect(): void {
     let self: string | null = null
-    let ahead = 0
+    let clockOffset = 0
     const feed: Feed = new Feed("/page/live", {
       hello: ({ id, now }) => {
         self = id
-        ahead = Date.now() - now
+        clockOffset = Date.now() - now
         if (id !== null) return
-        this.#equip()
+        this.#enableDemo()
         if (this.#demo !== undefined) this.#demo.isLost = false
       },
-      nodes: (places) => {
+      nodes: (addresses) => {
         if (self !== null) feed.close()
-        for (const place of places) this.#listening.meet(place, place.id === self ? "/page/live" : undefined)
+        for (const node of addresses) this.#subscriptions.subscribe(node, node.id === self ? "/page/live" : undefined)
       },
-      demo: (demo) => this.#demo?.learn(demo),
-      client: (seconds) => this.#demo?.notice(shift(seconds, ahead)),
-      tidings: (tidings) => {
-        if (self === null) this.#demo?.tell(shift(tidings, ahead))
+      demo: (demo) => this.#demo?.update(demo),
+      client: (seconds) => this.#demo?.addSeconds(shift(seconds, clockOffset)),
+      tidings: (events) => {
+        if (self === null) this.#demo?.addEvents(shift(events, clockOffset))
       }
     }, () => {
       if (this.#demo !== undefined) this.#demo.isLost = true
     })
   }
 
-  #equip(): void {
+  #enableDemo(): void {
     if (this.#demo !== undefined) return
     this.#demo = new DemoPanel()
     this.#charts.append(this.#demo.element)
     document.body.classList.add("demo")
-    for (const [id, row] of this.#rows) this.#demo.equip(id, row.actions)
+    for (const [id, row] of this.#rows) this.#demo.addButtons(id, row.actions)
   }
 
   #rowOf(id: string): NodeRow {
@@ -82,11 +81,11 @@ class LivePage {
     if (known !== undefined) return known
     const row = new NodeRow(id)
     this.#rows.set(id, row)
-    this.#demo?.equip(id, row.actions)
+    this.#demo?.addButtons(id, row.actions)
     return row
   }
 
-  /** Several nodes tell something at about the same time, and one look at it all is enough. */
+  /** Coalesces updates from several nodes into one render. */
   #showSoon(): void {
     if (this.#isWaiting) return
     this.#isWaiting = true
@@ -98,7 +97,7 @@ class LivePage {
 
   #show(): void {
     const now = Date.now()
-    const { nodes } = this.#listening
+    const { nodes } = this.#subscriptions
     const shown = Cluster.shown(nodes, now)
     if (shown.some(({ samples }) => samples.length > 0)) this.#reveal()
     write(this.#summary, Cluster.summary(nodes, now))
@@ -108,7 +107,7 @@ class LivePage {
       return row.element
     })
     const { children } = this.#list
-    if (rows.length !== children.length || rows.some((row, place) => row !== children[place])) {
+    if (rows.length !== children.length || rows.some((row, i) => row !== children[i])) {
       this.#list.replaceChildren(...rows)
     }
     this.#writes.show(nodes, now)
@@ -117,8 +116,8 @@ class LivePage {
   }
 
   #showEvents(nodes: Cluster.Nodes): void {
-    const told = [...nodes.values()].map(({ tidings }) => tidings)
-    const events = Cluster.tidingsOf([...told, this.#demo?.tidings ?? []])
+    const perNode = [...nodes.values()].map(({ events }) => events)
+    const events = Cluster.eventsOf([...perNode, this.#demo?.events ?? []])
     const drawn = JSON.stringify(events)
     if (drawn === this.#drawnEvents) return
     this.#drawnEvents = drawn

@@ -1,10 +1,10 @@
 /*
- * One node of the C library `raft` (Canonical), with its own disk and network code, and clients inside the leader.
+ * One node of the C library `raft` (Canonical), with its own disk and network code, and in-process clients.
  *
  *     program <id> <directory> <port,port,port> <command bytes>
  *
- * Every client sends its next command when the last one is applied. The leader says that it is ready, and
- * then takes orders: see Bursts.ts.
+ * Each client has one command in flight. The leader signals readiness, and
+ * then serves burst requests: see Bursts.ts.
  */
 #include <raft.h>
 #include <raft/uv.h>
@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 #define MAX_CLIENTS 4096
-/* Latencies are counted by the microsecond, up to a second. */
+/* The latency histogram has one bin per microsecond, up to one second. */
 #define BINS 1000000
 
 struct client
@@ -94,7 +94,7 @@ static void report(void)
 
 static void submit(struct client *client);
 
-/* An order comes only after the answer to the one before, so one read has all of it. */
+/* Burst requests are never pipelined, so one read returns a whole request. */
 static void onOrder(uv_poll_t *handle, int status, int events)
 {
     char line[64] = {0};
@@ -106,7 +106,7 @@ static void onOrder(uv_poll_t *handle, int status, int events)
     memset(bins, 0, sizeof bins);
     operations = all = 0;
     busy = asking;
-    /* The first quarter warms up. */
+    /* The first quarter is a warm-up. */
     begin = uv_hrtime() + milliseconds * 250000ull;
     end = begin + milliseconds * 1000000ull;
     for (int place = 0; place < asking; place++) submit(&clients[place]);

@@ -1,8 +1,8 @@
-// Clients of etcd in one process: each does its next request once the last one is answered.
+// Closed-loop etcd clients in one process, each with one request in flight.
 //
 //	etcd-client <host:port,...>
 //
-// On order they write 16 bytes, or make linearizable reads: see Bursts.ts.
+// They run bursts of 16-byte writes or linearizable reads: see Bursts.ts.
 package main
 
 import (

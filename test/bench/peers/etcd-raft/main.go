@@ -15,7 +15,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Of the processor time only that of this thread counts, as for everyone else.
+// Only this thread's CPU time is measured, as for the other subjects.
 func init() { runtime.LockOSThread() }
 
 type node struct {
@@ -42,7 +42,7 @@ func main() {
 	nodes := make([]node, 3)
 	for place := range nodes {
 		storage := raft.NewMemoryStorage()
-		check(storage.ApplySnapshot(founding()))
+		check(storage.ApplySnapshot(initialSnapshot()))
 		nodes[place] = node{must(raft.NewRawNode(&raft.Config{
 			ID: uint64(place + 1), ElectionTick: 10, HeartbeatTick: 1, Storage: storage, Applied: 1,
 			MaxSizePerMsg: math.MaxUint64, MaxInflightMsgs: 4096,
@@ -58,7 +58,7 @@ func main() {
 		}
 		check(nodes[0].Step(pb.Message{Type: pb.MsgProp, From: 1, Entries: entries}))
 		settle(nodes)
-		// What is applied everywhere is no longer needed.
+		// Compacts the entries that every node has applied.
 		if last := must(nodes[0].log.LastIndex()); last%65536 < uint64(perRound) {
 			for _, each := range nodes {
 				check(each.log.Compact(each.BasicStatus().Applied))
@@ -69,12 +69,12 @@ func main() {
 	fmt.Printf("{\"perSecond\":%.0f}\n", runFor(seconds, perRound, round))
 }
 
-// founding is the snapshot with which all begin: who belongs to the cluster, and nothing else.
-func founding() pb.Snapshot {
+// initialSnapshot is the initial snapshot, which contains only the membership.
+func initialSnapshot() pb.Snapshot {
 	return pb.Snapshot{Metadata: pb.SnapshotMetadata{Index: 1, Term: 1, ConfState: pb.ConfState{Voters: []uint64{1, 2, 3}}}}
 }
 
-// settle delivers messages until nobody has anything to say. What is to be written is durable at once.
+// settle delivers messages until none are left. Writes are instantly durable.
 func settle(nodes []node) {
 	for isQuiet := false; !isQuiet; {
 		isQuiet = true
@@ -101,7 +101,7 @@ func processorSeconds() float64 {
 	return must(strconv.ParseFloat(strings.Split(text, " ")[0], 64)) / 1e9
 }
 
-// runFor answers with the proposals per second of the thread's processor time.
+// runFor returns the proposals per second of the thread's CPU time.
 func runFor(seconds float64, perRound int, round func()) float64 {
 	stretch := max(1, 4096/perRound)
 	begin := processorSeconds()

@@ -1,9 +1,9 @@
-// One node of hashicorp/raft with its own TCP transport and raft-boltdb, and clients inside the leader.
+// One node of hashicorp/raft with its own TCP transport and raft-boltdb, and in-process clients.
 //
 //	program <id> <directory> <port,port,port> <command bytes>
 //
-// Every client sends its next command when the last one is applied. The leader says that it is ready, and
-// then takes orders: see Bursts.ts.
+// Each client has one command in flight. The leader signals readiness, and
+// then serves burst requests: see Bursts.ts.
 package main
 
 import (
@@ -23,7 +23,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// counter is all the state there is: what is measured is the log.
+// counter is a minimal state machine, so that the benchmark measures the log.
 type counter struct{ applied int }
 
 func (c *counter) Apply(*raft.Log) any { c.applied++; return nil }
@@ -72,7 +72,7 @@ func start(id int, directory string, ports []string) *raft.Raft {
 	config.MaxAppendEntries = 1024
 	config.SnapshotThreshold = 50_000
 	config.TrailingLogs = 10_000
-	// It writes less so, and nothing less safe: what is free is found again when the file is opened.
+	// Fewer writes at no cost in safety: the freelist is rebuilt when the file is opened.
 	files := bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}
 	store := must(boltdb.New(boltdb.Options{Path: filepath.Join(directory, "raft.db"), BoltOptions: &files}))
 	cache := must(raft.NewLogCache(16_384, store))
@@ -89,7 +89,7 @@ func start(id int, directory string, ports []string) *raft.Raft {
 	return must(raft.NewRaft(config, &counter{}, cache, store, snapshots, transport))
 }
 
-// measure runs so many clients. The first quarter warms up.
+// measure runs one burst. The first quarter is a warm-up.
 func measure(node *raft.Raft, clients int, size int, length time.Duration) {
 	begin := time.Now().Add(length / 4)
 	end := begin.Add(length)

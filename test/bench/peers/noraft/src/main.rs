@@ -12,7 +12,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// What is to be written is durable at once.
+    /// Writes are instantly durable.
     fn perform(&mut self, place: usize) {
         while let Some(action) = self.nodes[place].actions_mut().next() {
             match action {

@@ -29,7 +29,7 @@ impl Cluster {
 
 fn main() {
     let (per_round, seconds) = measure::arguments();
-    // The first node's time comes long before that of the others.
+    // The first node's election timeout fires long before the others'.
     let nodes = (0..3)
         .map(|id| {
             let timeout = if id == 0 { 10 } else { 1_000_000 };

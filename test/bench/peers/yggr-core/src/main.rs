@@ -14,7 +14,7 @@ struct Cluster {
 }
 
 impl Cluster {
-    /// What is to be written is durable at once.
+    /// Writes are instantly durable.
     fn step(&mut self, place: usize, event: Event<Command>) {
         let from = self.nodes[place].id();
         for action in self.nodes[place].step(event) {
@@ -38,7 +38,7 @@ fn incoming(from: NodeId, message: Message<Command>) -> Incoming<Command> {
 fn main() {
     let (per_round, seconds) = measure::arguments();
     let ids: Vec<NodeId> = (1..=3).filter_map(NodeId::new).collect();
-    // The first node's time comes long before that of the others.
+    // The first node's election timeout fires long before the others'.
     let nodes = ids
         .iter()
         .map(|id| {
