@@ -73,10 +73,10 @@ describe.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)("one re
     (work) =>
       Effect.gen(function*() {
         const { count, sql } = yield* make("propose", way)
-        const isRejected = way.startsWith("is refused")
+        const isRejected = way.startsWith("is rejected")
         assert.deepStrictEqual(yield* observe(works[work](sql)), isRejected ? didNotHappen : unknown)
         // Work executed ahead of the log must not leak into another command.
-        const before = way === "loses its answer" ? 1 : 0
+        const before = way === "loses its response" ? 1 : 0
         yield* insert(sql)
         assert.strictEqual(count(), before + 1)
         yield* works[work](sql)

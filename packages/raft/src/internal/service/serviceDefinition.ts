@@ -142,6 +142,12 @@ export type { RequestError }
 /** Consistency options for a query; see `Raft.ReadOptions`. */
 export type QueryOptions<Time extends Duration.Input = number> = Raft.ReadOptions<Time>
 
+/** Declared as methods, whose parameters are bivariant, so that a mock may accept `maxAge` only as a number. */
+interface QueryMethods<Payload, Reply> {
+  optionalPayload(payload?: Payload, options?: QueryOptions<Duration.Input>): Effect.Effect<Reply, RequestError>
+  requiredPayload(payload: Payload, options?: QueryOptions<Duration.Input>): Effect.Effect<Reply, RequestError>
+}
+
 /**
  * The typed client of a service, with one function per command and query. A payload without required fields may be
  * omitted.
@@ -159,14 +165,9 @@ export type Client<D extends Definition> =
       ) => Effect.Effect<ReplyOf<D["commands"][T]>, RequestError | ErrorOf<D["commands"][T]>>
   }
   & {
-    readonly [T in keyof D["queries"]]: {} extends PayloadOf<D["queries"][T]> ? (
-        payload?: PayloadOf<D["queries"][T]>,
-        options?: QueryOptions<Duration.Input>
-      ) => Effect.Effect<ReplyOf<D["queries"][T]>, RequestError>
-      : (
-        payload: PayloadOf<D["queries"][T]>,
-        options?: QueryOptions<Duration.Input>
-      ) => Effect.Effect<ReplyOf<D["queries"][T]>, RequestError>
+    readonly [T in keyof D["queries"]]: {} extends PayloadOf<D["queries"][T]>
+      ? QueryMethods<PayloadOf<D["queries"][T]>, ReplyOf<D["queries"][T]>>["optionalPayload"]
+      : QueryMethods<PayloadOf<D["queries"][T]>, ReplyOf<D["queries"][T]>>["requiredPayload"]
   }
 
 /**
