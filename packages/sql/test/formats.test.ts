@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Database } from "../src/internal/database/database.ts"
 import { MemoryStore } from "../src/internal/database/memoryStore.ts"
-import { decode, encode, isSupported } from "../src/internal/protocol/commandCodec.ts"
+import { decode, encode, encodeV2, isSupported } from "../src/internal/protocol/commandCodec.ts"
 import { digest } from "../src/internal/protocol/resultDigest.ts"
 import type { Command } from "../src/internal/protocol/statement.ts"
 import { command, request } from "./OneDatabase.ts"
@@ -26,7 +26,22 @@ it("decoding a truncated command throws", () => {
 
 it("a change to any of the first three bytes marks a command as unsupported", () => {
   assert.isTrue(isSupported(stored))
-  for (const offset of [0, 1, 2]) assert.isFalse(isSupported(stored.with(offset, 2)))
+  for (const offset of [0, 1, 2]) assert.isFalse(isSupported(stored.with(offset, 3)))
+})
+
+it("version 2 commands match the golden values", () => {
+  const commands = [
+    [{ ...sent, id: "c" }, `db0201000163${stored.subarray(3).toString("hex")}`],
+    [{ kind: "upgrade" }, "db02000100"]
+  ] as const
+  for (const [each, hex] of commands) {
+    const bytes = Buffer.from(hex, "hex")
+    assert.isTrue(bytes.equals(encodeV2(each)))
+    assert.deepStrictEqual(decode(bytes), each)
+    assert.isTrue(isSupported(bytes))
+    assert.isFalse(isSupported(bytes.with(3, 200)))
+    assert.isUndefined(decode(bytes.with(3, 200)))
+  }
 })
 
 it("result digests match the golden values", () => {

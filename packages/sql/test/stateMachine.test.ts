@@ -105,7 +105,7 @@ it.effect("invalid commands bypass the pipeline, and there is no sample directly
     yield* apply(1, encode(command(request("CREATE TABLE t (n)"))))
     assert.lengthOf([...machine.keep?.()?.bytes() ?? []], 1)
     assert.instanceOf((yield* apply(2, Text.encode("of another program")))[0], StateMachine.CommandFailed)
-    assert.instanceOf((yield* apply(3, Uint8Array.of(0xdb, 2)))[0], StateMachine.CommandUnsupported)
+    assert.instanceOf((yield* apply(3, Uint8Array.of(0xdb, 3)))[0], StateMachine.CommandUnsupported)
 
     const snapshot = Buffer.concat(yield* Stream.runCollect(yield* machine.snapshot))
     yield* machine.restore(Stream.succeed(snapshot))

@@ -7,7 +7,9 @@ import * as Schedule from "effect/Schedule"
 import type { Scope } from "effect/Scope"
 import type { Database } from "../database/database.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
+import { encode, encodeV2 } from "../protocol/commandCodec.ts"
 import type { Command, Outcome, Reply, Request } from "../protocol/statement.ts"
+import * as FormatUpgrade from "../replica/formatUpgrade.ts"
 import { OptimisticExecution, orBusy } from "../transactions/optimisticExecution.ts"
 import { SpeculativeExecution } from "../transactions/speculativeExecution.ts"
 import { Pending } from "../workers/applyPipeline.ts"
@@ -42,14 +44,18 @@ export const make = (
   raft: Pick<Raft["Service"], "peers" | "propose" | "read">,
   call: Call<Database>,
   readers: Readers,
-  { maxCommandBytes }: Pick<RaftConfig.Options, "maxCommandBytes">
+  { maxCommandBytes }: Pick<RaftConfig.Options, "maxCommandBytes">,
+  format: FormatUpgrade.FormatUpgrade = FormatUpgrade.fixed(1)
 ): Backend => {
   const optimistic = new OptimisticExecution(call, maxCommandBytes)
   const warn = SqliteVersions.make(raft)
   const catchUp = (options: ReadOptions): Effect.Effect<void, Failure> =>
     Effect.suspend(() => {
       readers.flush?.()
-      return Effect.asVoid(Effect.retry(raft.read(undefined, options), {
+      const read = raft.read(undefined, options)
+      // A stale read must not wait for a leader.
+      const isReady = format.version === 2 || options.consistency === "stale"
+      return Effect.asVoid(Effect.retry(isReady ? read : Effect.andThen(read, format.ensure), {
         // Retry if the leader changed. A stale read is not retried, because the state only gets older.
         while: (error) => error._tag === "NotLeader" && error.leader !== undefined && options.consistency !== "stale",
         ...readRetry
@@ -58,7 +64,10 @@ export const make = (
   const speculative = new SpeculativeExecution(call, maxCommandBytes)
   const propose = (bytes: Uint8Array) => raft.propose(bytes)
   const send = (command: Command): Effect.Effect<Reply, Failure> => {
-    const sent = Effect.flatMap(speculative.send(command, propose), replyOf)
+    const sent = Effect.flatMap(format.ensure, () => {
+      const bytes = format.version === 2 ? encodeV2(command) : encode(command)
+      return Effect.flatMap(speculative.send(command, bytes, propose), replyOf)
+    })
     return command instanceof Transaction ? Effect.andThen(optimistic.groupCommit.wait, sent) : sent
   }
   return {

@@ -72,7 +72,7 @@ export class AppliedIndex {
     const { index, term } = this.#now
     const { hash, second } = this.#sampled
     this.#connection.control(
-      `INSERT OR REPLACE INTO ${ownTable} VALUES (0, ?, ?, ?, ?, ?)`,
+      `INSERT OR REPLACE INTO ${ownTable} (id, term, position, log, second, sample) VALUES (0, ?, ?, ?, ?, ?)`,
       term,
       index,
       this.#log,

@@ -7,7 +7,7 @@
 import type { DatabaseSync } from "node:sqlite"
 import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
-import type { Outcome, Reply, Request } from "../protocol/statement.ts"
+import type { FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
 import type { Sampled } from "./appliedIndex.ts"
 import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
 import { Conflict, OpenTransaction, type TransactionState } from "./openTransaction.ts"
@@ -79,6 +79,11 @@ export class Database {
     return this.#executor.appliedIndex.index > 0
   }
 
+  /** The format version of the database, and whether it has applied no command. */
+  format(): { readonly version: FormatVersion; readonly isEmpty: boolean } {
+    return { version: this.#executor.version, isEmpty: this.#executor.appliedIndex.index === 0 }
+  }
+
   /** Marks a diverged database so that its content is deleted at the next startup. */
   markForDiscard(): void {
     this.#executor.rollBack()
@@ -95,9 +100,9 @@ export class Database {
       const command = index <= this.#executor.appliedIndex.index
         ? { alreadyApplied: true } as const
         : decodeCommand(bytes)
-      results.push("steps" in command ? { resultSets: [] } : command)
+      results.push(isCommand(command) ? { resultSets: [] } : command)
       if ("unsupported" in command) break
-      if (!("steps" in command)) continue
+      if (!isCommand(command)) continue
       entries.push({ term: terms[at] ?? 0, index, now: times[at] ?? 0, command, bytes })
       offsets.push(at)
     }
@@ -154,10 +159,10 @@ export class Database {
     }
   }
 
-  /** Pins the current state for a snapshot. Returns its log position and a handle for `copy`. */
-  pin(): { readonly term: number; readonly index: number; readonly pin: number } {
+  /** Pins the current state for a snapshot. Returns its log position, its version and a handle for `copy`. */
+  pin(): { readonly term: number; readonly index: number; readonly version: FormatVersion; readonly pin: number } {
     this.#executor.rollBack()
-    return { ...this.#executor.appliedIndex.now, pin: this.#store.pin(this.#database) }
+    return { ...this.#executor.appliedIndex.now, version: this.#executor.version, pin: this.#store.pin(this.#database) }
   }
 
   copy(pin: number): Copy | Promise<Copy> {
@@ -216,6 +221,8 @@ export class Database {
     return transaction
   }
 }
+
+const isCommand = (decoded: LogCommand | Result): decoded is LogCommand => "steps" in decoded || "kind" in decoded
 
 const decodeCommand = (
   bytes: Uint8Array

@@ -15,8 +15,20 @@ import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { ContentSample } from "../divergence/contentSample.ts"
 import { kindOf } from "../parsing/statementKind.ts"
+import { versionOf } from "../protocol/commandCodec.ts"
 import { digest } from "../protocol/resultDigest.ts"
-import type { Command, Outcome, Reply, Request, ResultSet, Step } from "../protocol/statement.ts"
+import type {
+  Command,
+  ControlCommand,
+  ControlKind,
+  FormatVersion,
+  LogCommand,
+  Outcome,
+  Reply,
+  Request,
+  ResultSet,
+  Step
+} from "../protocol/statement.ts"
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
 import { defersWork } from "./catalog.ts"
 import { Conflict, describeStatement, type OpenTransaction } from "./openTransaction.ts"
@@ -24,7 +36,7 @@ import { SqliteConnection } from "./sqliteConnection.ts"
 
 /** A command and its encoding in the log. */
 export interface EncodedCommand {
-  readonly command: Command
+  readonly command: LogCommand
   readonly bytes: Uint8Array
 }
 
@@ -53,10 +65,11 @@ export interface Executed {
 
 /**
  * A schema change needs its own SQLite transaction, so that later commands get the same query plans on all nodes.
- * Detecting it from the SQL avoids executing the preceding commands twice.
+ * Detecting it from the SQL avoids executing the preceding commands twice. Control commands are never batched or
+ * executed speculatively, so they run exactly once.
  */
-const needsOwnTransaction = ({ ignoresForeignKeys, steps }: Command): boolean =>
-  ignoresForeignKeys || steps.some(({ sql }) => kindOf(sql) === "schema")
+const needsOwnTransaction = (command: LogCommand): boolean =>
+  "kind" in command || command.ignoresForeignKeys || command.steps.some(({ sql }) => kindOf(sql) === "schema")
 
 const noBytes = new Uint8Array()
 
@@ -79,12 +92,22 @@ export class Executor {
   #loaded: OpenTransaction | undefined
   #speculated: { readonly commands: ReadonlyArray<EncodedCommand>; readonly replies: ReadonlyArray<Reply> } | undefined
 
+  /** Applies each kind of control command, inside a SQLite transaction. `index` is the command's log index. */
+  readonly #controls: { readonly [Kind in ControlKind]: (command: ControlCommand<Kind>, index: number) => Reply } = {
+    // `#applyAlone` has already upgraded the database.
+    upgrade: () => ({ resultSets: [] })
+  }
+
   constructor(database: DatabaseSync) {
     this.#connection = new SqliteConnection(database)
     this.appliedIndex = new AppliedIndex(this.#connection)
     this.#sample = new ContentSample(this.#connection)
     this.#changed = this.appliedIndex.index
     this.#defersWork = defersWork(database)
+  }
+
+  get version(): FormatVersion {
+    return this.#connection.version
   }
 
   get #isTransaction(): boolean {
@@ -176,7 +199,7 @@ export class Executor {
   speculate(commands: ReadonlyArray<EncodedCommand>): ReadonlyArray<Reply> | undefined {
     const { index } = this.appliedIndex
     // A client has seen entries that this node has not applied yet.
-    if (commands.some(({ command }) => command.base > index)) return undefined
+    if (commands.some(({ command }) => "base" in command && command.base > index)) return undefined
     this.rollBack()
     this.#connection.touched = new Set()
     const before = this.#changed
@@ -230,7 +253,9 @@ export class Executor {
   /** The replies to the first entries, if the open SQLite transaction contains exactly their changes. */
   #repliesAhead(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
     const [first] = entries
-    if (first !== undefined && this.#isFinal && this.#loaded?.is(first.command) === true) return [{ resultSets: [] }]
+    const isLoaded = first !== undefined && "steps" in first.command && !this.#upgrades(first) &&
+      this.#isFinal && this.#loaded?.is(first.command) === true
+    if (isLoaded) return [{ resultSets: [] }]
     const { replies = [], commands = [] } = this.#speculated ?? {}
     const isNext = ({ bytes }: EncodedCommand, appliedIndex: number) =>
       Buffer.compare(bytes, entries[appliedIndex]?.bytes ?? noBytes) === 0
@@ -245,7 +270,9 @@ export class Executor {
     all: ReadonlyArray<A>,
     executeCommand: (each: A) => Reply
   ): ReadonlyArray<Reply> | undefined {
-    if (this.#defersWork || all.some(({ command }) => needsOwnTransaction(command))) return undefined
+    if (this.#defersWork || all.some((each) => needsOwnTransaction(each.command) || this.#upgrades(each))) {
+      return undefined
+    }
     const before = this.#changed
     this.#connection.control("BEGIN IMMEDIATE")
     const replies: Array<Reply> = []
@@ -261,9 +288,23 @@ export class Executor {
     return replies
   }
 
+  /** Whether the command is the first in version 2. */
+  #upgrades({ bytes }: EncodedCommand): boolean {
+    return versionOf(bytes) > this.version
+  }
+
   /** Applies an entry in its own SQLite transaction. */
   #applyAlone(entry: Entry): Reply {
-    const { ignoresForeignKeys } = entry.command
+    if (this.#upgrades(entry)) {
+      // Open transactions have version 1 results, so they must be validated.
+      this.#changed = entry.index
+      const rejected = this.#connection.upgrade()
+      if (rejected !== undefined) {
+        this.appliedIndex.move({ term: entry.term, index: entry.index })
+        return rejected
+      }
+    }
+    const ignoresForeignKeys = "steps" in entry.command && entry.command.ignoresForeignKeys
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = OFF")
     this.#connection.control("BEGIN IMMEDIATE")
     const reply = this.#applyEntry(entry)
@@ -289,10 +330,15 @@ export class Executor {
     return this.#executeAt(index, command)
   }
 
-  #executeAt(index: number, command: Command): Reply {
+  #executeAt(index: number, command: LogCommand): Reply {
+    if ("kind" in command) return this.#executeControl(command, index)
     const reply = this.#executeCommand(command)
     if (!("conflict" in reply)) this.#changed = index
     return reply
+  }
+
+  #executeControl<Kind extends ControlKind>(command: ControlCommand<Kind>, index: number): Reply {
+    return this.#controls[command.kind](command, index)
   }
 
   #executeCommand({ base, steps }: Command): Reply {

@@ -62,7 +62,9 @@ export class ReadConnections {
       this.#generation = generation
     }
     this.#current ??= new SqliteConnection(this.#open())
-    return this.#current.run(request, "query")
+    const outcome = this.#current.run(request, "query")
+    // Checked afterwards, because the write connection may upgrade the database at any time.
+    return this.#current.refreshVersion() ? this.#current.run(request, "query") : outcome
   }
 
   /** Opens a view of the current state under this ID. */
@@ -72,6 +74,7 @@ export class ReadConnections {
     connection.control("BEGIN")
     // SQLite fixes a transaction's snapshot at its first read.
     connection.rowsOf("SELECT 1 FROM sqlite_schema LIMIT 1")
+    connection.refreshVersion()
   }
 
   readView(view: number, request: Request): Outcome {

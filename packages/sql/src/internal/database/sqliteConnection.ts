@@ -7,8 +7,9 @@ import { TimeAndSeed } from "../determinism/timeAndSeed.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { dependsOnTime } from "../parsing/timeDependentSchema.ts"
 import { isEmpty, tokenize } from "../parsing/tokenizer.ts"
-import type { Outcome, Rejection, Request, ResultSet, Row, Value } from "../protocol/statement.ts"
+import type { FormatVersion, Outcome, Rejection, Request, ResultSet, Row, Value } from "../protocol/statement.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "./catalog.ts"
+import { storedVersion, upgradeContent } from "./formatVersion.ts"
 import { type Chunk, take } from "./rowChunks.ts"
 
 interface Prepared {
@@ -39,6 +40,7 @@ const returningSavepoint = "effect_raft_statement"
 
 export class SqliteConnection {
   readonly database: DatabaseSync
+  #version: FormatVersion
   #timeAndSeed = new TimeAndSeed(internalRequest)
   readonly #prepared = { log: new Map<string, Prepared>(), query: new Map<string, Prepared>() }
   readonly #controls = new Map<string, StatementSync>()
@@ -54,6 +56,7 @@ export class SqliteConnection {
 
   constructor(database: DatabaseSync) {
     this.database = database
+    this.#version = storedVersion(database)
     // Prevents writes to the shadow tables of virtual tables. Available since Node 24.12.
     if ("enableDefensive" in database) database.enableDefensive(true)
     install(database, () => this.#timeAndSeed)
@@ -71,6 +74,35 @@ export class SqliteConnection {
       }
       return constants.SQLITE_OK
     })
+  }
+
+  /** The format version whose semantics statements have. */
+  get version(): FormatVersion {
+    return this.#version
+  }
+
+  /** Adopts an upgrade by the write connection. Returns whether the version has changed. */
+  refreshVersion(): boolean {
+    if (this.#version === 2) return false
+    this.#version = storedVersion(this.database)
+    return this.#version === 2
+  }
+
+  /** Upgrades the database to version 2 in its own SQLite transaction. Returns the error if the data prevents that. */
+  upgrade(): { readonly rejection: Rejection } | undefined {
+    this.control("BEGIN IMMEDIATE")
+    try {
+      upgradeContent(this.database)
+      this.control("COMMIT")
+      return undefined
+    } catch (error) {
+      return { rejection: this.rejectionOf(error) }
+    } finally {
+      if (this.database.isTransaction) this.control("ROLLBACK")
+      this.#hasChangedPlans = true
+      this.restorePlans()
+      this.refreshVersion()
+    }
   }
 
   /** Runs an internal statement. */

@@ -1,15 +1,16 @@
 /**
- * The log encoding of a command, version 1:
+ * The log encoding of a command:
  *
- *     0xDB · version · flags · base · statement count · per statement: flags · SQL · parameters · time · seed · digest
+ *     version 1: 0xDB · 1 · flags · statements
+ *     version 2: 0xDB · 2 · flags · kind · ID · statements, or the fields of a control command
+ *     statements: base · count · per statement: flags · SQL · parameters · time · seed · digest
  *
- * The first two bytes are never the start of valid UTF-8.
+ * The first two bytes are never the start of valid UTF-8. An empty ID means none.
  */
-import type { Command, Form, Step, Value } from "./statement.ts"
+import type { Command, ControlCommand, ControlKind, Form, FormatVersion, LogCommand, Step, Value } from "./statement.ts"
 import { Reader, type Writer, written } from "./valueCodec.ts"
 
 const magic = 0xdb
-const version = 1
 
 const forms: ReadonlyArray<Form> = ["rows", "values", "raw"]
 
@@ -19,14 +20,53 @@ const [hasBigints, hasDigest] = [4, 8] as const
 /** Command flag. */
 const ignoresKeys = 1
 
-export const encode = ({ base, ignoresForeignKeys, steps }: Command): Uint8Array<ArrayBuffer> =>
+/** The kind byte of a command with statements. */
+const statementsCode = 0
+
+interface ControlCodec<Kind extends ControlKind> {
+  /** The kind byte. */
+  readonly code: number
+  readonly write: (writer: Writer, command: ControlCommand<Kind>) => void
+  readonly read: (reader: Reader) => ControlCommand<Kind>
+}
+
+const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
+  upgrade: { code: 1, write: () => {}, read: () => ({ kind: "upgrade" }) }
+}
+
+const controlsByCode = new Map(Object.values(controls).map((codec) => [codec.code, codec]))
+
+const writeHeader = (writer: Writer, version: FormatVersion, ignoresForeignKeys: boolean): void => {
+  writer.byte(magic)
+  writer.byte(version)
+  writer.byte(ignoresForeignKeys ? ignoresKeys : 0)
+}
+
+const writeStatements = (writer: Writer, { base, steps }: Command): void => {
+  writer.natural(base)
+  writer.natural(steps.length)
+  for (const step of steps) writeStep(writer, step)
+}
+
+const writeControl = <Kind extends ControlKind>(writer: Writer, command: ControlCommand<Kind>): void =>
+  controls[command.kind].write(writer, command)
+
+/** Encodes a command in version 1, which every member can read and which never upgrades a database. */
+export const encode = (command: Command): Uint8Array<ArrayBuffer> =>
   written((writer) => {
-    writer.byte(magic)
-    writer.byte(version)
-    writer.byte(ignoresForeignKeys ? ignoresKeys : 0)
-    writer.natural(base)
-    writer.natural(steps.length)
-    for (const step of steps) writeStep(writer, step)
+    writeHeader(writer, 1, command.ignoresForeignKeys)
+    writeStatements(writer, command)
+  }).slice()
+
+/** Encodes a command in version 2. Older members stall on it, so check `FormatUpgrade.version` before proposing it. */
+export const encodeV2 = (command: LogCommand): Uint8Array<ArrayBuffer> =>
+  written((writer) => {
+    const isControl = "kind" in command
+    writeHeader(writer, 2, !isControl && command.ignoresForeignKeys)
+    writer.byte(isControl ? controls[command.kind].code : statementsCode)
+    writer.text(command.id ?? "")
+    if (isControl) writeControl(writer, command)
+    else writeStatements(writer, command)
   }).slice()
 
 export const writeStep = (writer: Writer, { at, bigints, form, params, resultDigest, seed, sql }: Step): void => {
@@ -39,20 +79,35 @@ export const writeStep = (writer: Writer, { at, bigints, form, params, resultDig
   if (resultDigest !== undefined) writer.text(resultDigest)
 }
 
+/** The format version of a supported command. */
+export const versionOf = (bytes: Uint8Array): FormatVersion => bytes[1] === 2 ? 2 : 1
+
 /** Whether the header is that of a command that this version supports. */
-export const isSupported = (bytes: Uint8Array): boolean =>
-  bytes[0] === magic && bytes[1] === version && (bytes[2] ?? 255) <= ignoresKeys
+export const isSupported = (bytes: Uint8Array): boolean => {
+  if (bytes[0] !== magic || (bytes[2] ?? 255) > ignoresKeys) return false
+  return bytes[1] === 1 || bytes[1] === 2 && (bytes[3] === statementsCode || controlsByCode.has(bytes[3] ?? 255))
+}
 
 /** Returns undefined for a newer format. Throws a `RangeError` if the bytes are not a command. */
-export const decode = (bytes: Uint8Array): Command | undefined => {
+export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   const reader = new Reader(bytes)
   if (reader.byte() !== magic) throw new RangeError("the bytes are not an @effect-raft/sql command")
-  if (reader.byte() !== version) return undefined
+  const version = reader.byte()
+  if (version !== 1 && version !== 2) return undefined
   const flags = reader.byte()
   if (flags > ignoresKeys) return undefined
+  if (version === 1) return readStatements(reader, flags)
+  const code = reader.byte()
+  const control = controlsByCode.get(code)
+  if (control === undefined && code !== statementsCode) return undefined
+  const id = reader.text()
+  const command = control === undefined ? readStatements(reader, flags) : control.read(reader)
+  return id === "" ? command : { ...command, id }
+}
+
+const readStatements = (reader: Reader, flags: number): Command => {
   const base = reader.natural()
-  const steps = reader.list(readStep)
-  return { base, ignoresForeignKeys: flags === ignoresKeys, steps }
+  return { base, ignoresForeignKeys: flags === ignoresKeys, steps: reader.list(readStep) }
 }
 
 const readValue = (reader: Reader): Value => reader.value()

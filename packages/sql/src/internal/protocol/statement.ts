@@ -59,7 +59,27 @@ export interface Command {
   readonly base: number
   /** Whether foreign key enforcement is off for this command. */
   readonly ignoresForeignKeys: boolean
+  /** Identifies the command for deduplication. Format version 1 does not store it. */
+  readonly id?: string | undefined
 }
+
+/** The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and in `executor.ts`. */
+export interface ControlFields {
+  /** Upgrades the database to format version 2, as every version 2 command does, and has no other effect. */
+  readonly upgrade: unknown
+}
+
+export type ControlKind = keyof ControlFields
+
+/** A log command that has no statements. It needs format version 2. */
+export type ControlCommand<Kind extends ControlKind = ControlKind> = {
+  [Each in Kind]: { readonly kind: Each; readonly id?: string | undefined } & ControlFields[Each]
+}[Kind]
+
+export type LogCommand = Command | ControlCommand
+
+/** The format version of a database, a command or a snapshot. See `database/formatVersion.ts`. */
+export type FormatVersion = 1 | 2
 
 /** The outcome of a command. */
 export type Reply =

@@ -11,23 +11,24 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import { createReadStream } from "node:fs"
-import { type Sampled, secondOf } from "../database/appliedIndex.ts"
+import { type Position, type Sampled, secondOf } from "../database/appliedIndex.ts"
 import type { Applied, Batch, Result } from "../database/database.ts"
 import type { Copy } from "../database/store.ts"
 import { isSupported } from "../protocol/commandCodec.ts"
 import { pack } from "../protocol/packedCommands.ts"
+import type { FormatVersion } from "../protocol/statement.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Replica } from "./replica.ts"
 
 // A snapshot is a 24-byte header followed by the database file. The header holds `RAFTSQL`, the format version, and the
-// term and index of the last applied command.
+// term and index of the last applied command. The version is that of the database, so older members can restore a
+// snapshot until the database is upgraded.
 
-const version = 1
 const magic = new TextEncoder().encode("RAFTSQL")
 
 const headBytes = 24
 
-const headOf = ({ index, term }: { readonly term: number; readonly index: number }): Uint8Array => {
+const headOf = ({ index, term }: Position, version: FormatVersion): Uint8Array => {
   const head = new Uint8Array(headBytes)
   head.set(magic)
   head[magic.length] = version
@@ -40,7 +41,7 @@ const headOf = ({ index, term }: { readonly term: number; readonly index: number
 /** Returns the index in a snapshot header, or undefined if the format is unsupported. */
 const indexIn = (head: Uint8Array): number | undefined => {
   const isOurs = head.length === headBytes && magic.every((byte, offset) => head[offset] === byte)
-  if (!isOurs || head[magic.length] !== version) return undefined
+  if (!isOurs || head[magic.length] !== 1 && head[magic.length] !== 2) return undefined
   return new DataView(head.buffer, head.byteOffset).getFloat64(16)
 }
 
@@ -149,9 +150,9 @@ export const make = (
     },
     // Queries bypass the state machine. Clients use this no-op read only to wait until the node has caught up.
     read: () => Effect.void,
-    snapshot: Effect.map(call("pin"), ({ index, pin, term }) => {
+    snapshot: Effect.map(call("pin"), ({ index, pin, term, version }) => {
       const copy = withKeepalive(call("copy", pin))
-      const head = Stream.succeed(headOf({ term, index }))
+      const head = Stream.succeed(headOf({ term, index }, version))
       return Stream.ensuring(Stream.concat(head, copy), call("unpin", pin))
     }),
     restore: (snapshot) =>

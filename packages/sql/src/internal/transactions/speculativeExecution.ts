@@ -19,7 +19,6 @@ import * as Latch from "effect/Latch"
 import type { SchedulerDispatcher } from "effect/Scheduler"
 import { Transaction } from "../client/backend.ts"
 import type { Database, Speculation } from "../database/database.ts"
-import { encode } from "../protocol/commandCodec.ts"
 import { pack } from "../protocol/packedCommands.ts"
 import type { Command } from "../protocol/statement.ts"
 import { Pending } from "../workers/applyPipeline.ts"
@@ -63,10 +62,13 @@ export class SpeculativeExecution {
     this.#maxBytes = maxBytes
   }
 
-  /** Proposes a command. A `Pending` reply is replaced with the speculative reply if that is valid. */
-  send<E>(command: Command, propose: (bytes: Uint8Array) => Effect.Effect<unknown, E>): Effect.Effect<unknown, E> {
+  /** Proposes a command, encoded as `bytes`. A `Pending` reply is replaced with the speculative reply if that is valid. */
+  send<E>(
+    command: Command,
+    bytes: Uint8Array,
+    propose: (bytes: Uint8Array) => Effect.Effect<unknown, E>
+  ): Effect.Effect<unknown, E> {
     return Effect.withFiber(({ currentDispatcher }) => {
-      const bytes = encode(command)
       const group = this.#open ?? this.#begin(command, currentDispatcher)
       const offset = group.commands.push(bytes) - 1
       this.#inFlight++
