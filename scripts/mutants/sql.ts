@@ -5,7 +5,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "transaction-counts-whatever-it-saw",
     file: "sql/executor.ts",
-    find: "return isUnchanged || digest(outcome) === step.resultDigest",
+    find: "return isUnchanged || this.#digest(outcome) === step.resultDigest",
     replace: "return isUnchanged || step.resultDigest !== undefined",
     removes: "compares what a transaction saw with what it would see at its place in the log",
     test: "packages/sql/test/engines.test.ts"
@@ -75,10 +75,50 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/crashes.test.ts"
   },
   {
+    name: "failed-statement-keeps-rows",
+    file: "sql/atomicWrite.ts",
+    find: "isTransaction() && !isResolved(error)) control(undo)",
+    replace: "false) control(undo)",
+    removes: "undoes the rows that a failed statement has written",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
+    name: "digest-omits-the-error-message",
+    file: "sql/resultDigest.ts",
+    find: " ${shortHash(message)}",
+    replace: "",
+    removes: "detects that a handled error names another constraint",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
+    name: "row-indexed-by-the-clock",
+    file: "sql/clockGuard.ts",
+    find: "if (guarded.length === 0) return run()",
+    replace: "if (guarded.length >= 0) return run()",
+    removes: "rejects a row that makes an index read the clock",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
+    name: "rebuild-deletes-child-rows",
+    file: "sql/foreignKeys.ts",
+    find: "      return isKey\n",
+    replace: "      return false\n",
+    removes: "suppresses cascading actions while foreign keys are off",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
+    name: "upgrade-keeps-old-indexes",
+    file: "sql/formatVersion.ts",
+    find: "callsChangedFunction(String(sql))",
+    replace: "sql === null",
+    removes: "rebuilds indexes on changed functions in the format upgrade",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
     name: "index-depends-on-the-time",
-    file: "sql/sqliteConnection.ts",
-    find: "isSchema && dependsOnTime(sql)",
-    replace: "false",
+    file: "sql/textRules.ts",
+    find: "dependsOnTime(sql) ?",
+    replace: "false ?",
     removes: "refuses an index that depends on the time of a statement",
     test: "packages/sql/test/commands.test.ts"
   },

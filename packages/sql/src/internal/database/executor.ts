@@ -32,7 +32,8 @@ import type {
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
 import { defersWork } from "./catalog.ts"
 import { Conflict, describeStatement, type OpenTransaction } from "./openTransaction.ts"
-import { SqliteConnection } from "./sqliteConnection.ts"
+import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./rowChunks.ts"
+import { rolledBack, SqliteConnection } from "./sqliteConnection.ts"
 
 /** A command and its encoding in the log. */
 export interface EncodedCommand {
@@ -49,7 +50,7 @@ export interface Entry extends EncodedCommand {
 
 export interface Applied {
   readonly replies: ReadonlyArray<Reply>
-  /** The tables that may have changed. */
+  /** The tables that may have changed and the views on them, each as it was defined and in lower case. */
   readonly tables: ReadonlyArray<string>
 }
 
@@ -155,10 +156,19 @@ export class Executor {
     // The results may come from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
-      if (isUnchanged && kindOf(step.sql) === "read") continue // Quicker: the result is unchanged.
-      const outcome = this.#connection.run(step, "log")
-      if (!isUnchanged && digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
+      if (isUnchanged && this.#connection.kindOf(step.sql) === "read") continue // Quicker: the result is unchanged.
+      const outcome = this.#runOptimistically(step)
+      if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
+  }
+
+  /** Runs a statement that is not in the log, unless an earlier one has ended SQLite's transaction. */
+  #runOptimistically(request: Request): Outcome {
+    return this.#isTransaction ? this.#connection.run(request, "log") : rolledBack
+  }
+
+  #digest(outcome: Outcome): string {
+    return digest(outcome, this.version)
   }
 
   /** Rolls back earlier uncommitted work. Interleaved transactions reuse one SQLite transaction. */
@@ -177,8 +187,8 @@ export class Executor {
   /** Executes a statement in a transaction. Some statements, such as `INSERT OR ROLLBACK`, end the transaction. */
   execute(transaction: OpenTransaction, request: Request): Executed {
     this.resume(transaction)
-    const outcome = this.#connection.run(request, "log")
-    const resultDigest = digest(outcome)
+    const outcome = this.#runOptimistically(request)
+    const resultDigest = this.#digest(outcome)
     transaction.steps.push({ ...request, resultDigest })
     return { outcome, resultDigest, hasEnded: !this.#isTransaction, isFinal: this.#isFinal }
   }
@@ -230,7 +240,7 @@ export class Executor {
     const batched = remaining.length === 0 ? [] : this.#executeBatch(remaining, (entry) => this.#applyEntry(entry))
     if (this.#isTransaction) this.#connection.control("COMMIT")
     const replies = batched ?? remaining.map((entry) => this.#applyAlone(entry))
-    return { replies: [...reused, ...replies], tables: [...this.#connection.touched] }
+    return { replies: [...reused, ...replies], tables: this.#connection.schema.withViews(this.#connection.touched) }
   }
 
   /**
@@ -345,8 +355,8 @@ export class Executor {
     const [first] = steps
     if (first === undefined) return { resultSets: [] }
     if (steps.length > 1 || first.resultDigest !== undefined) return this.#executeAtomically(base, steps)
-    if (kindOf(first.sql) === "savepoint") return needsTransaction
-    const outcome = this.#connection.run(first, "log")
+    if (this.#connection.kindOf(first.sql) === "savepoint") return needsTransaction
+    const outcome = this.#connection.run(first, "log", true)
     return "rejection" in outcome ? outcome : { resultSets: [outcome] }
   }
 
@@ -355,9 +365,12 @@ export class Executor {
     this.#connection.control(`SAVEPOINT ${ownTable}`)
     const isUnchanged = base >= this.#changed
     const resultSets: Array<ResultSet> = []
+    let bytes = 0
     for (const step of steps) {
-      if (isUnchanged && step.resultDigest !== undefined && kindOf(step.sql) === "read") continue
-      const reply = this.#step(step, isUnchanged)
+      if (isUnchanged && step.resultDigest !== undefined && this.#connection.kindOf(step.sql) === "read") continue
+      let reply = this.#step(step, isUnchanged)
+      if ("rows" in reply && this.version === 2) bytes += memoryOfRows(reply.rows)
+      if (bytes > maxResultBytes) reply = { rejection: this.#connection.rejectionOf(new ResultTooLarge()) }
       if ("rows" in reply) {
         if (step.resultDigest === undefined) resultSets.push(reply)
         continue
@@ -376,6 +389,10 @@ export class Executor {
   #step(step: Step, isUnchanged: boolean): Outcome | { readonly conflict: string } {
     const outcome = this.#connection.run(step, "log")
     if (step.resultDigest === undefined) return outcome
-    return isUnchanged || digest(outcome) === step.resultDigest ? { rows: [] } : { conflict: describeStatement(step) }
+    // A client can handle an error, but it cannot commit a transaction that the error has rolled back.
+    if (this.version === 2 && !this.#isTransaction) return { conflict: describeStatement(step) }
+    return isUnchanged || this.#digest(outcome) === step.resultDigest
+      ? { rows: [] }
+      : { conflict: describeStatement(step) }
   }
 }

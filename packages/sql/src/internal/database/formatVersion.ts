@@ -10,7 +10,10 @@
  */
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
+import { changedFunctions } from "../determinism/sqlFunctions.ts"
+import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
+import { quote } from "./catalog.ts"
 
 /** Reads the version of a database. */
 export const storedVersion = (database: DatabaseSync): FormatVersion =>
@@ -21,7 +24,25 @@ const version2Schema: ReadonlyArray<string> = [
   `ALTER TABLE ${ownTable} ADD COLUMN format INTEGER DEFAULT 2`
 ]
 
-/** Upgrades the content of a version 1 database. The caller provides the SQLite transaction. */
+const callsChangedFunction = (sql: string): boolean =>
+  tokensOf(sql).some((token, at, tokens) => tokens[at + 1]?.word === "(" && changedFunctions.includes(unquoted(token)))
+
+/** The tables whose indexes may contain the result of a changed function, also through a generated column. */
+const tablesToReindex = (database: DatabaseSync): ReadonlySet<string> =>
+  new Set(
+    database.prepare("SELECT tbl_name, sql FROM sqlite_schema WHERE rootpage > 0 AND sql NOT NULL ORDER BY name").all()
+      .filter(({ sql }) => callsChangedFunction(String(sql))).map(({ tbl_name }) => String(tbl_name))
+  )
+
+/**
+ * Upgrades the content of a version 1 database. The caller provides the SQLite transaction and the functions of
+ * version 2.
+ */
 export const upgradeContent = (database: DatabaseSync): void => {
   for (const sql of version2Schema) database.exec(sql)
+  for (const table of tablesToReindex(database)) database.exec(`REINDEX main.${quote(table)}`)
+  // Version 1 accepted `CREATE TABLE temp.t`. Such objects exist only on the nodes that have not restarted since.
+  for (const { name, type } of database.prepare("SELECT name, type FROM sqlite_temp_schema").all()) {
+    if (!String(name).startsWith("sqlite_")) database.exec(`DROP ${type} IF EXISTS temp.${quote(String(name))}`)
+  }
 }

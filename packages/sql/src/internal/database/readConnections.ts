@@ -62,19 +62,20 @@ export class ReadConnections {
       this.#generation = generation
     }
     this.#current ??= new SqliteConnection(this.#open())
-    const outcome = this.#current.run(request, "query")
-    // Checked afterwards, because the write connection may upgrade the database at any time.
-    return this.#current.refreshVersion() ? this.#current.run(request, "query") : outcome
+    const connection = this.#current
+    try {
+      connection.beginRead()
+      return connection.run(request, "query")
+    } finally {
+      if (connection.database.isTransaction) connection.control("ROLLBACK")
+    }
   }
 
   /** Opens a view of the current state under this ID. */
   openView(view: number): void {
     const connection = new SqliteConnection(this.#open())
     this.#views.set(view, { connection, streamed: new Map() })
-    connection.control("BEGIN")
-    // SQLite fixes a transaction's snapshot at its first read.
-    connection.rowsOf("SELECT 1 FROM sqlite_schema LIMIT 1")
-    connection.refreshVersion()
+    connection.beginRead()
   }
 
   readView(view: number, request: Request): Outcome {

@@ -1,25 +1,27 @@
 /** A SQLite connection that executes application statements deterministically. */
 import { constants, type DatabaseSync, type StatementSync } from "node:sqlite"
-import { denialOf, isModuleProbe, ownTable, readOnlyDenial, type Source } from "../determinism/authorizer.ts"
-import { rejectionOf } from "../determinism/errorClassification.ts"
+import {
+  type Action,
+  denialInVersion1,
+  denialOf,
+  isModuleProbe,
+  ownTable,
+  readOnlyDenial,
+  type Source
+} from "../determinism/authorizer.ts"
+import { indexedClock, rejectionOf } from "../determinism/errorClassification.ts"
 import { install } from "../determinism/sqlFunctions.ts"
 import { TimeAndSeed } from "../determinism/timeAndSeed.ts"
-import { kindOf } from "../parsing/statementKind.ts"
-import { dependsOnTime } from "../parsing/timeDependentSchema.ts"
-import { isEmpty, tokenize } from "../parsing/tokenizer.ts"
-import type { FormatVersion, Outcome, Rejection, Request, ResultSet, Row, Value } from "../protocol/statement.ts"
+import { kindAt, type StatementKind } from "../parsing/statementKind.ts"
+import type { FormatVersion, Outcome, Rejection, Request, Row, Value } from "../protocol/statement.ts"
+import { LoggedStatements } from "../semantics/loggedStatements.ts"
+import { SchemaCache } from "../semantics/schemaCache.ts"
+import { isExplain, rejectText } from "../semantics/textRules.ts"
 import { definitions, hasContentOption, hasStatistics, quote, virtualTables } from "./catalog.ts"
 import { storedVersion, upgradeContent } from "./formatVersion.ts"
-import { type Chunk, take } from "./rowChunks.ts"
-
-interface Prepared {
-  readonly statement: StatementSync
-  readonly hasColumns: boolean
-  /** The tables that the statement may change, including through triggers and foreign keys. */
-  readonly tables: ReadonlySet<string>
-  /** Whether the statement may change the schema or the query planner's statistics. */
-  readonly changesPlans: boolean
-}
+import { PreparedStatement } from "./preparedStatement.ts"
+import { type Chunk, maxResultBytes, take } from "./rowChunks.ts"
+import { StatementAccess } from "./statementAccess.ts"
 
 /** The time and seed of internal statements. */
 const internalRequest = { at: 0, seed: "" }
@@ -27,53 +29,82 @@ const internalRequest = { at: 0, seed: "" }
 /** The size of each prepared statement cache. */
 const maxPrepared = 500
 
-const changing = new Set([constants.SQLITE_INSERT, constants.SQLITE_UPDATE, constants.SQLITE_DELETE])
-
-/** `EXPLAIN` output includes the schema version and how often the connection has loaded the schema. */
-const explainDenial = "EXPLAIN output differs between nodes: use EXPLAIN QUERY PLAN, or run it outside a transaction"
-
 /** Increments the schema version and changes nothing else. */
 const changeSchema = `CREATE VIEW ${ownTable}_version AS SELECT 1; DROP VIEW ${ownTable}_version`
 
-/** The savepoint around a statement with `RETURNING`. */
+/** The savepoint around a statement with `RETURNING` in format version 1. */
 const returningSavepoint = "effect_raft_statement"
+
+export const rolledBack: { readonly rejection: Rejection } = {
+  rejection: { errcode: 1, message: "an earlier statement has rolled back the transaction" }
+}
 
 export class SqliteConnection {
   readonly database: DatabaseSync
   #version: FormatVersion
+  /** The schema version that a read connection's caches belong to. */
+  #schemaVersion: Value | undefined
   #timeAndSeed = new TimeAndSeed(internalRequest)
-  readonly #prepared = { log: new Map<string, Prepared>(), query: new Map<string, Prepared>() }
+  readonly #prepared = { log: new Map<string, PreparedStatement>(), query: new Map<string, PreparedStatement>() }
   readonly #controls = new Map<string, StatementSync>()
   #source: Source = "node"
   #denial: string | undefined
   /** The running statement. Anything that SQLite compiles meanwhile usually comes from a virtual table module. */
-  #running: Prepared | undefined
-  #tables = new Set<string>()
-  #writesStatistics = false
+  #running: PreparedStatement | undefined
+  #compiling: StatementAccess | undefined
   #hasChangedPlans = false
   /** The tables that statements have changed. */
   touched = new Set<string>()
+  /** Runs internal SQL, also in the middle of an application statement. */
+  readonly #internal = {
+    rows: (sql: string, ...values: ReadonlyArray<Value>) =>
+      this.#asNode(() => this.#prepareInternal(sql).all(...values)),
+    exec: (sql: string) => this.#asNode(() => this.database.exec(sql)),
+    control: (sql: string) => this.#asNode(() => this.control(sql)),
+    isTransaction: () => this.database.isTransaction
+  }
+  readonly schema = new SchemaCache(this.#internal)
+  readonly #logged = new LoggedStatements(this.#internal, this.schema)
 
   constructor(database: DatabaseSync) {
     this.database = database
     this.#version = storedVersion(database)
     // Prevents writes to the shadow tables of virtual tables. Available since Node 24.12.
     if ("enableDefensive" in database) database.enableDefensive(true)
-    install(database, () => this.#timeAndSeed)
-    database.setAuthorizer((action, first, second) => {
-      if (this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
-      const denial = denialOf(this.#source, action, first, second)
-      if (denial !== undefined) {
-        this.#denial = denial
-        return constants.SQLITE_DENY
-      }
-      if (action === constants.SQLITE_ANALYZE) this.#writesStatistics = true
-      if (changing.has(action) && first !== null) {
-        if (first.startsWith("sqlite_stat")) this.#writesStatistics = true
-        if (!first.startsWith("sqlite_")) this.#tables.add(first)
-      }
-      return constants.SQLITE_OK
-    })
+    this.#installFunctions(this.#version)
+    database.setAuthorizer((action, first, second, schema, trigger) =>
+      this.#authorize({ action, first, second, schema, trigger })
+    )
+  }
+
+  #installFunctions(version: FormatVersion): void {
+    install(this.database, version, () => this.#timeAndSeed)
+  }
+
+  #authorize(compiled: Action): number {
+    const { action, first, second } = compiled
+    const source = this.#source
+    if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
+    // A query is not in the log, so it gets the current rules at any version.
+    const denial = this.#version === 1 && source !== "query"
+      ? denialInVersion1(source, action, first, second)
+      : denialOf(source, compiled)
+    if (denial !== undefined) {
+      this.#denial = denial
+      return constants.SQLITE_DENY
+    }
+    this.#compiling?.record(compiled)
+    return this.#logged.ignores(compiled) ? constants.SQLITE_IGNORE : constants.SQLITE_OK
+  }
+
+  #asNode<A>(work: () => A): A {
+    const source = this.#source
+    this.#source = "node"
+    try {
+      return work()
+    } finally {
+      this.#source = source
+    }
   }
 
   /** The format version whose semantics statements have. */
@@ -81,17 +112,38 @@ export class SqliteConnection {
     return this.#version
   }
 
-  /** Adopts an upgrade by the write connection. Returns whether the version has changed. */
-  refreshVersion(): boolean {
-    if (this.#version === 2) return false
+  /** The kind with which this database applies a statement. */
+  kindOf(sql: string): StatementKind {
+    return kindAt(this.#version, sql)
+  }
+
+  /**
+   * Starts a read transaction, and adopts the write connection's schema changes and format upgrade. SQLite checks for
+   * schema changes only when it runs a statement that reads a table, which is too late for pragmas and column names.
+   */
+  beginRead(): void {
+    this.control("BEGIN")
+    const schemaVersion = this.#prepareInternal("PRAGMA schema_version").get()?.["schema_version"]
+    if (schemaVersion === this.#schemaVersion) return
+    this.#forgetSchema()
+    this.control("SELECT 1 FROM sqlite_schema LIMIT 1")
     this.#version = storedVersion(this.database)
-    return this.#version === 2
+    this.#installFunctions(this.#version)
+    this.#schemaVersion = schemaVersion
+  }
+
+  #forgetSchema(): void {
+    this.#prepared.log.clear()
+    this.#prepared.query.clear()
+    this.schema.clear()
   }
 
   /** Upgrades the database to version 2 in its own SQLite transaction. Returns the error if the data prevents that. */
   upgrade(): { readonly rejection: Rejection } | undefined {
     this.control("BEGIN IMMEDIATE")
     try {
+      this.#timeAndSeed = new TimeAndSeed(internalRequest)
+      this.#installFunctions(2)
       upgradeContent(this.database)
       this.control("COMMIT")
       return undefined
@@ -101,7 +153,8 @@ export class SqliteConnection {
       if (this.database.isTransaction) this.control("ROLLBACK")
       this.#hasChangedPlans = true
       this.restorePlans()
-      this.refreshVersion()
+      this.#version = storedVersion(this.database)
+      this.#installFunctions(this.#version)
     }
   }
 
@@ -111,7 +164,10 @@ export class SqliteConnection {
   }
 
   #prepareInternal(sql: string): StatementSync {
-    const statement = this.#controls.get(sql) ?? this.database.prepare(sql)
+    const cached = this.#controls.get(sql)
+    if (cached !== undefined) return cached
+    if (this.#controls.size >= maxPrepared) this.#controls.clear()
+    const statement = this.database.prepare(sql)
     this.#controls.set(sql, statement)
     return statement
   }
@@ -131,7 +187,8 @@ export class SqliteConnection {
     // Reloads the schema and the statistics.
     this.database.exec("PRAGMA writable_schema = RESET")
     // The cached table sets may reflect a trigger that was rolled back.
-    this.#prepared.log.clear()
+    this.#forgetSchema()
+    this.#logged.endTransaction()
     this.#hasChangedPlans = false
   }
 
@@ -161,16 +218,66 @@ export class SqliteConnection {
     }
   }
 
-  /** Runs an application statement. Throws on a node-local error. */
-  run(request: Request, source: "log" | "query"): Outcome {
-    const effective = source === "log" && kindOf(request.sql) === "read" ? "transactionRead" : source
-    return this.#during(new TimeAndSeed(request), effective, () => {
-      const prepared = this.#prepare(request.sql, source)
-      for (const table of prepared.tables) this.touched.add(table)
-      if (prepared.changesPlans) this.#hasChangedPlans = true
-      this.#running = prepared
-      return this.#execute(prepared, request)
+  /**
+   * Runs an application statement. `isAlone` means that it is not part of a transaction or a batch. Throws on a
+   * node-local error.
+   */
+  run(request: Request, source: "log" | "query", isAlone = false): Outcome {
+    const { sql } = request
+    if (source === "query") {
+      return this.#query(new TimeAndSeed(request), () => this.#start(sql, source, true).execute(request, true))
+    }
+    if (this.#version === 1) return this.#runInVersion1(request)
+    // In autocommit mode, the statement would be stored on this node alone.
+    if (!this.database.isTransaction) return rolledBack
+    const kind = this.kindOf(sql)
+    return this.#during(new TimeAndSeed(request), kind === "read" ? "transactionRead" : "log", () =>
+      this.#logged.run({
+        request,
+        kind,
+        isAlone,
+        prepare: (isCached) => this.#start(sql, source, isAlone, isCached),
+        restart: () => this.#timeAndSeed = new TimeAndSeed(request)
+      }))
+  }
+
+  /** Prepares a statement and marks it as running. */
+  #start(sql: string, source: "log" | "query", isAlone: boolean, isCached = true): PreparedStatement {
+    const prepared = this.#prepare(sql, source, isCached)
+    const { altered, previousStatementFunction, tables } = prepared.access
+    if (isAlone && previousStatementFunction !== undefined) {
+      throw new Error(
+        `${previousStatementFunction}() works only within a transaction or a batch: use RETURNING or .raw`
+      )
+    }
+    for (const table of tables) this.touched.add(table)
+    for (const table of altered) this.touched.add(table)
+    if (prepared.changesPlans && source === "log") this.#hasChangedPlans = true
+    this.#running = prepared
+    return prepared
+  }
+
+  #runInVersion1(request: Request): Outcome {
+    const source = this.kindOf(request.sql) === "read" ? "transactionRead" : "log"
+    const outcome = this.#during(new TimeAndSeed(request), source, () => {
+      const prepared = this.#start(request.sql, "log", false)
+      const execute = () => prepared.execute(request, false)
+      return prepared.kind === "change" && prepared.hasColumns ? this.#returning(execute) : execute()
     })
+    // Older versions stop at this error. No savepoint can undo the statement here.
+    if ("rejection" in outcome && outcome.rejection === indexedClock) this.control("ROLLBACK")
+    return outcome
+  }
+
+  /** Runs a query. Where Node supports limits, SQLite rejects a single value above the cap before allocating it. */
+  #query(timeAndSeed: TimeAndSeed, work: () => Outcome): Outcome {
+    const limits: DatabaseSync["limits"] | undefined = this.database.limits
+    if (limits !== undefined) limits.length = maxResultBytes
+    try {
+      return this.#during(timeAndSeed, "query", work)
+    } finally {
+      if (limits !== undefined) limits.length = Number.POSITIVE_INFINITY
+    }
   }
 
   /** Starts a chunked query. Each call of the returned function yields the next chunk. */
@@ -180,8 +287,8 @@ export class SqliteConnection {
     let isLast = false
     return () => {
       // Other statements may run between chunks.
-      const outcome = this.#during(timeAndSeed, "query", () => {
-        rows ??= this.#iterate(request)
+      const outcome = this.#query(timeAndSeed, () => {
+        rows ??= this.#start(request.sql, "query", true, false).iterate(request)
         const chunk = take(rows)
         isLast = chunk.isLast
         return chunk.outcome
@@ -215,54 +322,46 @@ export class SqliteConnection {
     }
   }
 
-  #iterate({ bigints, form, params, sql }: Request): Iterator<Row> {
-    const statement = this.database.prepare(sql)
-    statement.setReadBigInts(bigints)
-    statement.setReturnArrays(form === "values")
-    return statement.iterate(...params)
-  }
-
   /** Converts a deterministic error to a `Rejection`. Rethrows node-local errors. */
   rejectionOf(error: unknown): Rejection {
-    return rejectionOf(error, this.database, { denial: this.#denial, changed: this.#running?.tables ?? new Set() })
+    const changed = this.#running?.access.tables ?? new Set<string>()
+    const mayHaveIndexedClock = () =>
+      this.#timeAndSeed.hasReadClock && [...changed].some((name) => this.schema.table(name).rowFunctions.length > 0)
+    return rejectionOf(error, this.database, { denial: this.#denial, changed, mayHaveIndexedClock })
   }
 
-  #prepare(sql: string, source: "log" | "query"): Prepared {
+  #prepare(sql: string, source: "log" | "query", isCached: boolean): PreparedStatement {
     const cache = this.#prepared[source]
-    const cached = cache.get(sql)
+    const cached = isCached ? cache.get(sql) : undefined
     if (cached !== undefined) return cached
-    const kind = kindOf(sql)
-    const isSchema = kind === "schema"
-    if (isSchema && dependsOnTime(sql)) {
-      throw new Error("an index, a generated column or a CHECK may not depend on the time of a statement")
-    }
-    // Some Node versions compile this to a statement that fails as if the database were closed.
-    if (isSchema && isEmpty(sql)) throw new Error("the SQL string has no statement")
-    const tokens = tokenize(sql)
-    const isExplained = tokens.next().value === "explain"
-    if (isExplained) {
-      if (source === "log" && tokens.next().value !== "query") throw new Error(explainDenial)
-      // SQLite checks for schema changes when it runs a statement, but not when it explains one.
-      this.control("SELECT 1 FROM sqlite_schema LIMIT 1")
-    }
-    this.#tables = new Set()
-    this.#writesStatistics = false
-    const statement = this.database.prepare(sql)
-    // Copy, because SQLite compiles other statements later.
-    const tables = new Set(this.#tables)
-    if (kind === "change") this.#rejectContentOption(tables)
-    const hasColumns = statement.columns().length > 0
-    const made = { statement, hasColumns, tables, changesPlans: isSchema || this.#writesStatistics }
-    if (isSchema || kind === "savepoint" && this.#hasChangedPlans) {
+    const version = source === "query" ? 2 : this.#version
+    const kind = kindAt(version, sql)
+    rejectText(sql, version, source)
+    const isExplained = isExplain(sql)
+    // SQLite checks for schema changes when it runs a statement, but not when it explains one.
+    if (isExplained) this.#internal.control("SELECT 1 FROM sqlite_schema LIMIT 1")
+    const made = this.#compile(sql, kind)
+    if (kind === "change") this.#rejectContentOption(made.access.tables)
+    if (kind === "schema" || kind === "savepoint" && this.#hasChangedPlans) {
       // Do not cache: the effect of IF EXISTS depends on the schema. Also clear the cache, because triggers determine
       // which tables other statements change. Rolling back to a savepoint can change the schema too.
-      cache.clear()
+      this.#forgetSchema()
       return made
     }
-    if (isExplained) return made
+    if (isExplained || !isCached) return made
     if (cache.size >= maxPrepared) cache.clear()
     cache.set(sql, made)
     return made
+  }
+
+  #compile(sql: string, kind: StatementKind): PreparedStatement {
+    const access = new StatementAccess()
+    this.#compiling = access
+    try {
+      return new PreparedStatement(this.database.prepare(sql), kind, access)
+    } finally {
+      this.#compiling = undefined
+    }
   }
 
   /**
@@ -270,38 +369,19 @@ export class SqliteConnection {
    * inconsistent. Which statement then fails depends on what the connection has read before.
    */
   #rejectContentOption(tables: ReadonlySet<string>): void {
-    for (const { name, sql } of this.#prepareInternal(definitions).all()) {
+    for (const { name, sql } of this.#internal.rows(definitions)) {
       if (!tables.has(String(name)) || !hasContentOption(String(sql))) continue
       throw new Error(`${name} could diverge between nodes: create this FTS5 table without the content option`)
     }
   }
 
-  #execute({ hasColumns, statement }: Prepared, { bigints, form, params, sql }: Request): ResultSet {
-    statement.setReadBigInts(bigints)
-    statement.setReturnArrays(form === "values")
-    const kind = kindOf(sql)
-    if (hasColumns) {
-      const read = () => statement.all(...params)
-      return { rows: kind === "change" ? this.#returning(read) : read() }
-    }
-    const { changes, lastInsertRowid } = statement.run(...params)
-    if (form !== "raw") return { rows: [] }
-    // For a statement that changes no rows, SQLite reports the previous statement's count.
-    return { rows: [], written: { changes: kind === "change" ? changes : 0, lastInsertRowid } }
-  }
-
   /**
-   * Runs a statement with `RETURNING`. If a returned integer is too large for JavaScript, the statement fails and its
+   * Runs a version 1 statement with `RETURNING`. If a returned integer is too large for JavaScript, the statement fails and its
    * changes are rolled back.
    */
   #returning<A>(run: () => A): A {
     const { database } = this
-    const source = this.#source
-    const control = (sql: string) => {
-      this.#source = "node"
-      this.control(sql)
-      this.#source = source
-    }
+    const { control } = this.#internal
     control(`SAVEPOINT ${returningSavepoint}`)
     try {
       const rows = run()

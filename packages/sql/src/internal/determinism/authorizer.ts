@@ -1,5 +1,6 @@
 /** The SQLite authorizer policy: denies nondeterministic and node-local operations, with a reason for each. */
 import { constants } from "node:sqlite"
+import { isAssignment } from "../parsing/pragma.ts"
 
 /**
  * The source of a statement.
@@ -14,6 +15,9 @@ export type Source = "node" | "log" | "query" | "transactionRead"
 /** The internal table that stores the applied index. */
 export const ownTable = "effect_raft"
 
+/** An internal SQL function that bars date functions from the clock. See `semantics/clockGuard.ts`. */
+export const clockSwitch = `${ownTable}_clock`
+
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
 
 /** Pragmas that behave identically on all nodes. */
@@ -24,8 +28,9 @@ const deterministicPragmas = words(
 
 /** Pragmas whose result depends on the node. */
 const localPragmas = words(
-  "compile_options data_version database_list freelist_count function_list journal_mode module_list page_count " +
-    "pragma_list schema_version synchronous"
+  "auto_vacuum busy_timeout cache_size compile_options data_version database_list freelist_count function_list " +
+    "journal_mode journal_size_limit legacy_alter_table locking_mode mmap_size module_list page_count pragma_list " +
+    "recursive_triggers schema_version synchronous temp_store wal_autocheckpoint"
 )
 
 const localFunctions = words(
@@ -53,14 +58,28 @@ const pragma = (name: string, value: string | null, source: Source): string | un
   return isOff ? "foreign keys are always enforced: see Sql.withoutForeignKeys" : undefined
 }
 
+/** Returns the reason why a statement in the log may not call this function. */
+export const functionDenial = (name: string): string | undefined => {
+  if (name === "fts3_tokenizer") {
+    return "fts3_tokenizer() is not allowed, because it accepts and returns memory addresses"
+  }
+  return localFunctions.has(name) ? `${name}() may return a different result on each node` : undefined
+}
+
+/** Returns the reason why a statement in the log may not read this table. */
+export const tableDenial = (name: string): string | undefined =>
+  localTables.has(name) ? `the table ${name} is different on each node` : undefined
+
+const temporaryDenial = "temporary tables are not supported, because a transaction may continue on another node"
+
 export const readOnlyDenial = "cannot write in a read-only query"
 
 /** Full-text search checks `data_version` for writes by other connections. Applications never see the result. */
 export const isModuleProbe = (action: number, first: string | null): boolean =>
   action === constants.SQLITE_PRAGMA && first === "data_version"
 
-/** Returns the reason to deny an action, or undefined to allow it. The arguments are those of `setAuthorizer`. */
-export const denialOf = (
+/** Returns the reason to deny an action in format version 1, or undefined to allow it. */
+export const denialInVersion1 = (
   source: Source,
   action: number,
   first: string | null,
@@ -68,21 +87,14 @@ export const denialOf = (
 ): string | undefined => {
   if (source === "node") return undefined
   if (source === "transactionRead") {
-    return denialOf("log", action, first, second) ?? denialOf("query", action, first, second)
+    return denialInVersion1("log", action, first, second) ?? denialInVersion1("query", action, first, second)
   }
   const name = first?.toLowerCase() ?? ""
   if (action === constants.SQLITE_PRAGMA) return pragma(name, second, source)
   if (action === constants.SQLITE_FUNCTION) {
-    if (second === "fts3_tokenizer") {
-      return "fts3_tokenizer() is not allowed, because it accepts and returns memory addresses"
-    }
-    if (source === "query" || !localFunctions.has(second ?? "")) return undefined
-    return `${second}() may return a different result on each node`
+    return source === "query" && second !== "fts3_tokenizer" ? undefined : functionDenial(second ?? "")
   }
-  if (reading.has(action)) {
-    const isLocal = source === "log" && localTables.has(name)
-    return isLocal ? `the table ${name} is different on each node` : undefined
-  }
+  if (reading.has(action)) return source === "log" ? tableDenial(name) : undefined
   if (action === constants.SQLITE_CREATE_VTABLE && localTables.has(second?.toLowerCase() ?? "")) {
     return `a ${second?.toLowerCase()} table is different on each node`
   }
@@ -90,12 +102,47 @@ export const denialOf = (
   if (action === constants.SQLITE_ATTACH || action === constants.SQLITE_DETACH) {
     return "a node has one database and cannot attach others"
   }
-  if (temporary.has(action)) {
-    return "temporary tables are not supported, because a transaction may continue on another node"
-  }
+  if (temporary.has(action)) return temporaryDenial
   if (source === "query") return readOnlyDenial
   // ANALYZE reads every table, including the internal one.
   if (action === constants.SQLITE_ANALYZE) return undefined
   const isReserved = [first, second].some((each) => each?.toLowerCase().startsWith(ownTable) === true)
   return isReserved ? `names that start with ${ownTable} are reserved for @effect-raft/sql` : undefined
+}
+
+/** An action that SQLite is compiling, with the arguments of `setAuthorizer`. */
+export interface Action {
+  readonly action: number
+  readonly first: string | null
+  readonly second: string | null
+  readonly schema: string | null
+  /** The innermost trigger or view that the action belongs to. */
+  readonly trigger: string | null
+}
+
+/** Pragmas that last until the end of the transaction. See `semantics/foreignKeys.ts`. */
+const transactionPragmas = words("defer_foreign_keys foreign_keys")
+
+const pragmaDenial = (source: Source, { action, first, schema, second }: Action): string | undefined => {
+  const name = first?.toLowerCase() ?? ""
+  const isSet = isAssignment({ name, argument: second ?? undefined })
+  if (isSet && schema?.toLowerCase() === "temp") return temporaryDenial
+  const denial = transactionPragmas.has(name) ? undefined : denialInVersion1(source, action, first, second)
+  return denial ?? (isSet && source !== "log" ? readOnlyDenial : undefined)
+}
+
+/** Returns the reason to deny an action, or undefined to allow it. */
+export const denialOf = (source: Source, compiled: Action): string | undefined => {
+  const { action, first, schema, second, trigger } = compiled
+  if (source === "node") return undefined
+  if (action === constants.SQLITE_PRAGMA) return pragmaDenial(source, compiled)
+  // SQLite reports `CREATE TABLE temp.t` as an ordinary table, but every definition inserts into the schema table.
+  if (action === constants.SQLITE_INSERT && schema === "temp") return temporaryDenial
+  if (action === constants.SQLITE_FUNCTION) {
+    const isForeign = second === clockSwitch && trigger?.startsWith(clockSwitch) !== true
+    if (isForeign) return `${clockSwitch}() is reserved for @effect-raft/sql`
+    // This function of FTS3 and FTS4 rewrites the index.
+    if (second === "optimize" && source !== "log") return readOnlyDenial
+  }
+  return denialInVersion1(source, action, first, second)
 }

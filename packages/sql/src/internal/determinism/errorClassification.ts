@@ -18,25 +18,44 @@ const full = 13
  */
 const virtualTableCodes = new Set([267, 518])
 
+/** `SQLITE_CORRUPT_INDEX`. */
+const missingIndexEntry = 779
+
+/** Format version 1 accepted such rows. */
+export const indexedClock: Rejection = {
+  errcode: 1,
+  message: "an index on a date function contains a value such as 'now': drop the index, then change the row"
+}
+
+/** Whether Node failed for a reason other than the statement: the database is closed, or memory is exhausted. */
+const isLocalToNode = (error: Error): boolean =>
+  "code" in error && (error.code === "ERR_INVALID_STATE" || error.code === "ERR_MEMORY_ALLOCATION_FAILED") ||
+  error.message === "Array buffer allocation failed"
+
 /** Context about the failed statement. */
 export interface StatementContext {
   /** Why the authorizer denied the statement. */
   readonly denial: string | undefined
   /** The tables that the statement may change. */
   readonly changed: ReadonlySet<string>
+  /** Whether it has read the clock while changing a table that has an index on a date function. */
+  readonly mayHaveIndexedClock: () => boolean
 }
 
 /** Converts a deterministic error to a `Rejection`. Rethrows node-local errors. */
 export const rejectionOf = (error: unknown, database: DatabaseSync, context: StatementContext): Rejection => {
-  if (!(error instanceof Error) || "code" in error && error.code === "ERR_INVALID_STATE") throw error
+  if (!(error instanceof Error) || isLocalToNode(error)) throw error
   const { message } = error
   // Errors thrown by SQL functions and out-of-range values have no code.
   if (!("errcode" in error) || typeof error.errcode !== "number") return { errcode: 1, message }
   const { errcode } = error
   if (errcode === unauthorized) return { errcode: forbidden, message: context.denial ?? message }
+  // SQLite reports a denied function as an ordinary error.
+  if (message.startsWith("not authorized to use function")) return { errcode, message: context.denial ?? message }
   if (errcode === full && hasNoRowIdLeft(database, context.changed)) {
     return { errcode: 1, message: `an AUTOINCREMENT table has reached the maximum row id, ${largestRowId}` }
   }
+  if (errcode === missingIndexEntry && context.mayHaveIndexedClock()) return indexedClock
   if (localCodes.has(errcode & 0xff) && !virtualTableCodes.has(errcode)) throw error
   return { errcode, message }
 }

@@ -1,8 +1,13 @@
 /**
  * Deterministic replacements for SQLite's time, random and math functions. They also apply in defaults, triggers and
  * indexes.
+ *
+ * Format version 1 passes every integer as a real and differs from SQLite in some edge cases. Version 2 has SQLite's
+ * types and results.
  */
 import { DatabaseSync, type SQLInputValue, type SQLOutputValue, type StatementSync } from "node:sqlite"
+import type { FormatVersion } from "../protocol/statement.ts"
+import { clockSwitch } from "./authorizer.ts"
 import type { TimeAndSeed } from "./timeAndSeed.ts"
 
 /** The maximum size of a `randomblob`, in bytes. */
@@ -13,13 +18,14 @@ class BuiltIn {
   readonly #database = new DatabaseSync(":memory:")
   readonly #prepared = new Map<string, StatementSync>()
 
-  call(name: string, args: ReadonlyArray<SQLInputValue>): SQLOutputValue {
+  call(name: string, args: ReadonlyArray<SQLInputValue>, bigints: boolean): SQLOutputValue {
     const sql = `SELECT ${name}(${args.map(() => "?").join()}) AS value`
     let statement = this.#prepared.get(sql)
     if (statement === undefined) {
       statement = this.#database.prepare(sql)
       this.#prepared.set(sql, statement)
     }
+    statement.setReadBigInts(bigints)
     return statement.get(...args)?.["value"] ?? null
   }
 }
@@ -32,8 +38,8 @@ const isWord = (value: SQLOutputValue, ...words: ReadonlyArray<string>): boolean
   return typeof text === "string" && words.includes(text.slice(0, 16).toLowerCase().split("\0")[0] ?? "")
 }
 
-/** Substitutes `now` wherever SQLite would read the local clock. */
-const withTime = (
+/** Version 1 also substitutes `now` in the format of `strftime`. */
+const withTimeInVersion1 = (
   name: string,
   args: ReadonlyArray<SQLOutputValue>,
   now: () => string
@@ -49,7 +55,45 @@ const withTime = (
   })
 }
 
-const times = ["datetime", "date", "time", "julianday", "unixepoch", "strftime", "timediff"]
+export const dateFunctions = ["datetime", "date", "time", "julianday", "unixepoch", "strftime", "timediff"]
+
+/** The offsets of a date function's time values. Modifiers follow them. */
+export const timeArguments = (name: string): ReadonlyArray<number> =>
+  name === "timediff" ? [0, 1] : name === "strftime" ? [1] : [0]
+
+export const timeZoneDenial = (name: string): string =>
+  `${name}: the localtime and utc modifiers are not supported, because time zones may differ`
+
+/** Calls SQLite's own function, with the statement's time wherever SQLite would read the local clock. */
+const callDate = (name: string, args: ReadonlyArray<SQLOutputValue>, statement: TimeAndSeed): SQLOutputValue => {
+  const now = () => {
+    if (statement.barredFunctions.includes(name)) {
+      throw new Error(`non-deterministic use of ${name}() in an index, a generated column or a CHECK constraint`)
+    }
+    statement.hasReadClock = true
+    return statement.now
+  }
+  const times = timeArguments(name)
+  if (args.slice(Math.max(...times) + 1).some((arg) => isWord(arg, "localtime", "utc"))) {
+    throw new Error(timeZoneDenial(name))
+  }
+  const given = args.length === times[0] && name !== "timediff" ? [...args, "now"] : args
+  const explicit = given.flatMap((arg, offset): ReadonlyArray<SQLInputValue> => {
+    if (!times.includes(offset) || !isWord(arg, "now", "subsec", "subsecond")) return [arg]
+    // As a time value, `subsec` means now with milliseconds. `timediff` takes no modifiers.
+    return isWord(arg, "now") || name === "timediff" ? [now()] : [now(), arg]
+  })
+  return builtIn.call(name, explicit, true)
+}
+
+const callDateInVersion1: typeof callDate = (name, args, statement) => {
+  if (args.some((arg) => isWord(arg, "localtime", "utc"))) throw new Error(timeZoneDenial(name))
+  const now = () => {
+    statement.hasReadClock = true
+    return statement.now
+  }
+  return builtIn.call(name, withTimeInVersion1(name, args, now), false)
+}
 
 /**
  * Unary math functions. Each platform's math library may round the last digit differently, whereas Node bundles the
@@ -90,35 +134,63 @@ const numberOf = (value: SQLOutputValue): number => {
   return typeof value === "string" && isNumber.test(value) ? Number(value) : Number.NaN
 }
 
-const installMath = (database: DatabaseSync): void => {
-  const options = { deterministic: true }
+/** Coerces any value as `CAST(… AS REAL)` does: a string counts up to its first character that is not numeric. */
+const realOf = (value: SQLOutputValue): number => {
+  const text = value instanceof Uint8Array ? Buffer.from(value).toString() : value
+  return typeof text === "string" ? Number.parseFloat(text.replace("Infinity", "")) || 0 : Number(text)
+}
+
+/** Calls a binary function with the edge cases of SQLite and C. */
+const callBinary = (name: string, first: SQLOutputValue, second: SQLOutputValue): number => {
+  const [x, y] = [numberOf(first), name === "log" ? realOf(second) : numberOf(second)]
+  if (Number.isNaN(x) || Number.isNaN(y)) return Number.NaN
+  if (name.startsWith("pow") && Math.abs(x) === 1 && !Number.isFinite(y)) return 1
+  return binaryMath[name]?.(x, y) ?? Number.NaN
+}
+
+const installMath = (database: DatabaseSync, isVersion2: boolean): void => {
+  const options = { deterministic: true, useBigIntArguments: isVersion2 }
   const orNull = (value: number) => Number.isNaN(value) ? null : value
   for (const [name, compute] of Object.entries({ ...unaryMath, log: unaryMath["log10"] ?? Math.log10 })) {
     database.function(name, options, (value) => orNull(compute(numberOf(value))))
   }
   for (const [name, compute] of Object.entries(binaryMath)) {
-    database.function(name, options, (first, second) => orNull(compute(numberOf(first), numberOf(second))))
+    database.function(
+      name,
+      options,
+      (first, second) =>
+        orNull(isVersion2 ? callBinary(name, first, second) : compute(numberOf(first), numberOf(second)))
+    )
   }
 }
 
-/** Installs the replacements on a connection. `current` returns the time and seed of the running statement. */
-export const install = (database: DatabaseSync, current: () => TimeAndSeed): void => {
+/** The functions whose results differ between the format versions, so that indexes on them must be rebuilt. */
+export const changedFunctions: ReadonlyArray<string> = [...dateFunctions, ...Object.keys(binaryMath)]
+
+/**
+ * Installs the replacements on a connection, or replaces those of another version. `current` returns the time and seed
+ * of the running statement.
+ */
+export const install = (database: DatabaseSync, version: FormatVersion, current: () => TimeAndSeed): void => {
+  const isVersion2 = version === 2
   database.function("random", () => current().bytes(8).readBigInt64LE())
-  database.function("randomblob", (size) => {
-    const length = Math.max(1, Number(size))
+  database.function("randomblob", { useBigIntArguments: isVersion2 }, (size) => {
+    const length = Math.max(1, isVersion2 ? Math.trunc(realOf(size)) : Number(size))
     if (length > maxRandomBytes) throw new Error(`randomblob: the maximum size is ${maxRandomBytes} bytes`)
     return Uint8Array.from(current().bytes(length))
   })
   database.function("current_timestamp", () => current().now.slice(0, 19))
   database.function("current_date", () => current().now.slice(0, 10))
   database.function("current_time", () => current().now.slice(11, 19))
-  for (const name of times) {
-    database.function(name, { varargs: true, deterministic: true }, (...args) => {
-      if (args.some((arg) => isWord(arg, "localtime", "utc"))) {
-        throw new Error(`${name}: the localtime and utc modifiers are not supported, because time zones may differ`)
-      }
-      return builtIn.call(name, withTime(name, args, () => current().now))
-    })
+  const call = isVersion2 ? callDate : callDateInVersion1
+  for (const name of dateFunctions) {
+    const options = { varargs: true, deterministic: true, useBigIntArguments: isVersion2 }
+    database.function(name, options, (...args) => call(name, args, current()))
   }
-  installMath(database)
+  installMath(database, isVersion2)
+  if (!isVersion2) return
+  database.function(clockSwitch, (isAllowed) => {
+    current().barredFunctions = isAllowed === 1 ? [] : dateFunctions
+    return null
+  })
 }

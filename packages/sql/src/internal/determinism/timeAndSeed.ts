@@ -9,6 +9,10 @@ export class TimeAndSeed {
   readonly #seed: string
   #blocks = 0
   #rest = none
+  /** The date functions that must not read the clock. See `semantics/clockGuard.ts`. */
+  barredFunctions: ReadonlyArray<string> = []
+  /** Whether a date function has read the clock. */
+  hasReadClock = false
 
   constructor({ at, seed }: Pick<Request, "at" | "seed">) {
     this.#at = at

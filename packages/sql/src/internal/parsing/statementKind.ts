@@ -1,4 +1,10 @@
-/** Classifies a statement by its SQL. The authorizer is the backstop: it rejects a `read` that would write. */
+/**
+ * Predicts a statement's kind from its SQL, so that a client without a database can route it. SQLite has the last word:
+ * the authorizer rejects a `read` that would change anything, however it is spelled.
+ */
+import type { FormatVersion } from "../protocol/statement.ts"
+import { isAssignment, pragmaOf } from "./pragma.ts"
+import { scan, tokensOf } from "./scanner.ts"
 import { tokenize } from "./tokenizer.ts"
 
 /**
@@ -39,13 +45,26 @@ const afterWith = (tokens: Iterable<string>): StatementKind => {
 /** Pragmas that are stored in the database. A value may follow `=` or be in parentheses. */
 const isStored = /^(?:application_id|encoding|user_version)$/
 
-const find = (sql: string): StatementKind => {
+const findInVersion1 = (sql: string): StatementKind => {
   const tokens = tokenize(sql)
   const { value: word = "" } = tokens.next()
   if (word === "with") return afterWith(tokens)
   if (word !== "pragma") return kinds[word] ?? "schema"
   const rest = [...tokens]
   return rest.includes("=") || rest.includes("(") && rest.some((token) => isStored.test(token)) ? "schema" : "read"
+}
+
+function* wordsOf(sql: string): Generator<string, void> {
+  for (const { word } of scan(sql)) if (word !== ";") yield word
+}
+
+const find = (sql: string): StatementKind => {
+  const words = wordsOf(sql)
+  const { value: word = "" } = words.next()
+  if (word === "with") return afterWith(words)
+  const pragma = word === "pragma" ? pragmaOf(tokensOf(sql)) : undefined
+  if (pragma !== undefined) return isAssignment(pragma) ? "schema" : "read"
+  return (Object.hasOwn(kinds, word) ? kinds[word] : undefined) ?? "schema"
 }
 
 /** Memoizes a function of a SQL string. Long strings are rare and are not cached. */
@@ -63,3 +82,9 @@ export const memoize = <A>(find: (sql: string) => A): (sql: string) => A => {
 }
 
 export const kindOf = memoize(find)
+
+const kindInVersion1 = memoize(findInVersion1)
+
+/** The kind with which a database of this version applies a statement. Version 1 overlooks some spellings. */
+export const kindAt = (version: FormatVersion, sql: string): StatementKind =>
+  version === 1 ? kindInVersion1(sql) : kindOf(sql)

@@ -1,6 +1,6 @@
 /**
- * Detects time-dependent expressions in indexes, generated columns and `CHECK` constraints. SQLite rejects these for
- * its built-in date functions, but cannot detect them for the replacements in `sqlFunctions.ts`.
+ * Format version 1's detection of time-dependent indexes, generated columns and `CHECK` constraints. Old log entries
+ * depend on its exact results. Version 2 uses `semantics/dateExpressions.ts`.
  */
 import { tokenize } from "./tokenizer.ts"
 

@@ -1,19 +1,32 @@
 /** The result digest, which validates optimistic transactions and feeds the content sample. */
 import { hash } from "node:crypto"
-import type { Outcome, Value } from "./statement.ts"
+import type { FormatVersion, Outcome, Value } from "./statement.ts"
 import { written as bytesOf } from "./valueCodec.ts"
 
-/** Hashes a statement's outcome. Values are hashed only as SQLite returns them, and errors only by their code. */
-export const digest = (outcome: Outcome): string => {
-  if ("rejection" in outcome) return `!${outcome.rejection.errcode}`
+const shortHash = (data: Uint8Array | string): string => hash("sha256", data, "base64url").slice(0, 22)
+
+/** SQLite numbers the columns of a view or subquery that share a name, and from the sixth on at random. */
+const withoutNumbers = (text: string): string => text.includes(":") ? text.replaceAll(/:\d+\b/g, ":") : text
+
+/**
+ * Hashes a statement's outcome. Values are hashed only as SQLite returns them. Format version 1 hashes an error only by
+ * its code, although an application also sees the message.
+ */
+export const digest = (outcome: Outcome, version: FormatVersion = 1): string => {
+  if ("rejection" in outcome) {
+    const { errcode, message } = outcome.rejection
+    return version === 1 ? `!${errcode}` : `!${errcode} ${shortHash(message)}`
+  }
   const { rows, written } = outcome
   const [first] = rows
   if (first === undefined && written === undefined) return ""
   const bytes = bytesOf((writer) => {
     // All rows of a result set have the same column names.
-    if (first !== undefined && !Array.isArray(first)) { for (const name of Object.keys(first)) writer.text(name) }
+    if (first !== undefined && !Array.isArray(first)) {
+      for (const name of Object.keys(first)) writer.text(version === 1 ? name : withoutNumbers(name))
+    }
     for (const row of rows) for (const value of Object.values<Value>(row)) writer.value(value)
     if (written !== undefined) { for (const value of [written.changes, written.lastInsertRowid]) writer.value(value) }
   })
-  return hash("sha256", bytes, "base64url").slice(0, 22)
+  return shortHash(bytes)
 }

@@ -1,0 +1,50 @@
+/** What a statement accesses, as SQLite reports it to the authorizer while compiling the statement. */
+import { constants } from "node:sqlite"
+import type { Action } from "../determinism/authorizer.ts"
+
+const { SQLITE_DELETE, SQLITE_INSERT, SQLITE_UPDATE } = constants
+
+export class StatementAccess {
+  /** The tables that the statement may change, including through triggers and foreign keys. */
+  readonly tables = new Set<string>()
+  /** Those in which it may insert rows, and those in which it may insert or update rows. */
+  readonly inserted = new Set<string>()
+  readonly filled = new Set<string>()
+  readonly created = new Set<string>()
+  readonly altered = new Set<string>()
+  /** The functions that it calls, including those of its triggers and views. */
+  readonly functions = new Set<string>()
+  /** A function in its own SQL that reports on the connection's previous statement. */
+  previousStatementFunction: string | undefined
+  writesStatistics = false
+
+  record({ action, first, second, trigger }: Action): void {
+    const name = first ?? ""
+    switch (action) {
+      case SQLITE_INSERT:
+      case SQLITE_UPDATE:
+      case SQLITE_DELETE:
+        return this.#recordWrite(action, name)
+      case constants.SQLITE_ANALYZE:
+        this.writesStatistics = true
+        return
+      case constants.SQLITE_CREATE_TABLE:
+        return void this.created.add(name)
+      case constants.SQLITE_ALTER_TABLE:
+        return void this.altered.add(second ?? "")
+      case constants.SQLITE_FUNCTION:
+        this.functions.add(second ?? "")
+        if (trigger === null && (second === "last_insert_rowid" || second === "changes")) {
+          this.previousStatementFunction = second
+        }
+    }
+  }
+
+  #recordWrite(action: number, table: string): void {
+    if (table.startsWith("sqlite_stat")) this.writesStatistics = true
+    if (table.startsWith("sqlite_")) return
+    this.tables.add(table)
+    if (action !== SQLITE_DELETE) this.filled.add(table)
+    if (action === SQLITE_INSERT) this.inserted.add(table)
+  }
+}

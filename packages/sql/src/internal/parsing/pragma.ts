@@ -1,0 +1,26 @@
+/** Parses `PRAGMA` statements. */
+import { type Token, unquoted } from "./scanner.ts"
+
+export interface Pragma {
+  readonly name: string
+  /** The value after `=` or in parentheses, in lower case. */
+  readonly argument: string | undefined
+}
+
+/** Returns undefined if the tokens are another kind of statement. */
+export const pragmaOf = (tokens: ReadonlyArray<Token>): Pragma | undefined => {
+  if (tokens[0]?.word !== "pragma") return undefined
+  const [name, opener, ...rest] = tokens.slice(tokens[2]?.word === "." ? 3 : 1)
+  const end = rest.findIndex(({ word }) => word === ")" || word === ";")
+  const argument = (end < 0 ? rest : rest.slice(0, end)).map(unquoted).join("")
+  return { name: unquoted(name), argument: opener?.word === "=" || opener?.word === "(" ? argument : undefined }
+}
+
+/** Pragmas whose argument selects what to report. The argument of any other pragma changes something. */
+const reports = /^(?:foreign_key_(?:check|list)|index_(?:x?info|list)|(?:integrity|quick)_check|table_(?:x?info|list))$/
+
+/** Whether the pragma changes a setting or a stored value. */
+export const isAssignment = ({ argument, name }: Pragma): boolean => argument !== undefined && !reports.test(name)
+
+/** Whether SQLite reads a pragma's argument as true. */
+export const isOn = (argument: string): boolean => /^(?:on|yes|true|\+?0*[1-9]\d*)$/i.test(argument)

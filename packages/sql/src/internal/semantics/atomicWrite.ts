@@ -1,0 +1,77 @@
+/** Runs a write so that it is atomic and gives the same result on every node. This is part of format version 2. */
+import { ownTable } from "../determinism/authorizer.ts"
+import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"
+import { withClockGuard } from "./clockGuard.ts"
+import type { Internal, TableFacts } from "./schemaCache.ts"
+import { exhaustedRowIds, randomRowIdDenial } from "./sqliteRandomness.ts"
+
+const savepoint = `${ownTable}_statement`
+const [begin, undo, end] = [`SAVEPOINT ${savepoint}`, `ROLLBACK TO ${savepoint}`, `RELEASE ${savepoint}`]
+
+/** `SQLITE_CONSTRAINT`, and `SQLITE_CONSTRAINT_DATATYPE` for a value that a `STRICT` table rejects. */
+const [constraint, wrongType] = [19, 3091] as const
+
+/**
+ * Whether SQLite has applied the statement's conflict clause: `ABORT` undoes the statement, and `FAIL` keeps the earlier
+ * rows. After any other error, SQLite may keep a part of the statement, unless it is in autocommit mode.
+ */
+const isResolved = (error: unknown): boolean =>
+  error instanceof Error && "errcode" in error && (Number(error.errcode) & 0xff) === constraint &&
+  error.errcode !== wrongType
+
+export interface Connection extends Internal {
+  readonly isTransaction: () => boolean
+  readonly control: (sql: string) => void
+}
+
+/** Runs `work` in a savepoint. If it throws, nothing is kept except what the conflict clause `FAIL` keeps. */
+export const atomically = <A>({ control, isTransaction }: Connection, work: () => A): A => {
+  control(begin)
+  try {
+    return work()
+  } catch (error) {
+    if (isTransaction() && !isResolved(error)) control(undo)
+    throw error
+  } finally {
+    if (isTransaction()) control(end)
+  }
+}
+
+/** A statement that changes rows. */
+export interface RowWrite<A> {
+  /** The tables in which it inserts or updates rows, and the row IDs of those in which it inserts. */
+  readonly tables: ReadonlyArray<TableFacts>
+  readonly rowIds: TableFacts["rowIds"]
+  readonly functions: ReadonlySet<string>
+  /** Resets the time and the random numbers to the start of the statement. */
+  readonly restart: () => TimeAndSeed
+  readonly execute: () => A
+}
+
+/**
+ * Runs a write inside `atomically`. In the rare case that it inserts into a table with the largest row ID, it runs
+ * twice, and is rejected unless both runs produce the same row IDs.
+ */
+export const guarded = <A>(connection: Connection, write: RowWrite<A>): A => {
+  const attempt = () => {
+    let result: () => A
+    try {
+      const value = withClockGuard(connection, write.tables, write.functions, write.restart(), write.execute)
+      result = () => value
+    } catch (error) {
+      if (!isResolved(error) || !connection.isTransaction()) throw error
+      result = () => {
+        throw error
+      }
+    }
+    return { result, rowIds: exhaustedRowIds(connection, write.rowIds) }
+  }
+  const first = attempt()
+  if (first.rowIds === "") return first.result()
+  // A rollback does not restore what these functions return.
+  if (write.functions.has("last_insert_rowid") || write.functions.has("changes")) throw new Error(randomRowIdDenial)
+  connection.control(undo)
+  const second = attempt()
+  if (second.rowIds !== first.rowIds) throw new Error(randomRowIdDenial)
+  return second.result()
+}

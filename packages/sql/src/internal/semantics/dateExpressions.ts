@@ -1,0 +1,57 @@
+/** Finds the calls of date functions in a schema definition. */
+import { dateFunctions, timeArguments } from "../determinism/sqlFunctions.ts"
+import { listAt, type Token, unquoted } from "../parsing/scanner.ts"
+
+type Tokens = ReadonlyArray<Token>
+
+export interface DateCall {
+  readonly name: string
+  readonly args: ReadonlyArray<Tokens>
+}
+
+export const dateCalls = (tokens: Tokens): ReadonlyArray<DateCall> =>
+  tokens.flatMap((token, at) => {
+    // A table may be named `date` or `time`.
+    const isTable = /^(?:table|exists|references|into|view|\.)$/.test(tokens[at - 1]?.word ?? "")
+    const name = unquoted(token)
+    const isCall = dateFunctions.includes(name) && tokens[at + 1]?.word === "(" && !isTable
+    return isCall ? [{ name, args: listAt(tokens, at + 1).items }] : []
+  })
+
+const isLiteral = (argument: Tokens | undefined, pattern: RegExp): boolean =>
+  argument?.length === 1 && pattern.test(argument[0]?.word ?? "")
+
+/** Whether the call reads the clock for every row. */
+export const readsClock = ({ args, name }: DateCall): boolean =>
+  timeArguments(name).some((at) => at === args.length || isLiteral(args[at], /^'(?:now|subsec|subsecond)'$/))
+
+export const usesTimeZone = ({ args, name }: DateCall): boolean =>
+  args.slice(Math.max(...timeArguments(name)) + 1).some((each) => isLiteral(each, /^'(?:localtime|utc)'$/))
+
+const indexExpressions = (tokens: Tokens): ReadonlyArray<Tokens> => {
+  const { close, items } = listAt(tokens, tokens.findIndex(({ word }) => word === "("))
+  const terms = items.map((term) => /^(?:asc|desc)$/.test(term.at(-1)?.word ?? "") ? term.slice(0, -1) : term)
+  return [...terms, tokens.slice(close + 2)]
+}
+
+const tableExpressions = (tokens: Tokens): ReadonlyArray<Tokens> =>
+  tokens.flatMap(({ word }, at) => {
+    const opens = (word === "as" || word === "check") && tokens[at + 1]?.word === "("
+    return opens ? listAt(tokens, at + 1).items : []
+  })
+
+/** Whether the statement is `CREATE TABLE … AS SELECT`. */
+export const isTableFromQuery = (tokens: Tokens): boolean =>
+  tokens[0]?.word === "create" && tokens[1]?.word === "table" &&
+  tokens.find(({ word }) => word === "as" || word === "(")?.word === "as"
+
+/**
+ * The expressions of a definition that SQLite requires to depend only on the row: those of an index, a generated column
+ * or a `CHECK` constraint.
+ */
+export const rowExpressions = (tokens: Tokens): ReadonlyArray<Tokens> => {
+  const [verb, second, third] = tokens.slice(0, 3).map(({ word }) => word)
+  if (verb !== "create" && verb !== "alter") return []
+  if (second === "index" || third === "index") return indexExpressions(tokens)
+  return second === "table" && !isTableFromQuery(tokens) ? tableExpressions(tokens) : []
+}

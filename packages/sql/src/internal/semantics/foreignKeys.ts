@@ -1,0 +1,110 @@
+/**
+ * Makes `PRAGMA foreign_keys = OFF` work inside a transaction, where SQLite ignores it.
+ *
+ * Generated migrations rebuild a table between `OFF` and `ON`, and a migrator wraps them in a transaction. If the pragma
+ * were ignored, `DROP TABLE` would delete the rows of child tables. So while it is off, violations are deferred and then
+ * discarded, and the authorizer blanks the key that a cascading action compares, so that the action matches no row.
+ */
+import { constants } from "node:sqlite"
+import { isOn, type Pragma } from "../parsing/pragma.ts"
+import type { Internal } from "./schemaCache.ts"
+import { isDropTable } from "./textRules.ts"
+
+const { SQLITE_DELETE, SQLITE_DROP_TABLE, SQLITE_INSERT, SQLITE_READ, SQLITE_UPDATE } = constants
+
+/** Selects each foreign key that has a cascading action. */
+const cascades = `SELECT lower(child.name) AS child, lower(key."table") AS parent
+  FROM sqlite_schema AS child, pragma_foreign_key_list(child.name) AS key
+  WHERE child.type = 'table' AND (key.on_delete GLOB '[CS]*' OR key.on_update GLOB '[CS]*')`
+
+/** Observes the compilation of one statement. SQLite reports an action like a part of the statement itself. */
+class Suppression {
+  readonly #keys: ReadonlyArray<Readonly<Record<string, unknown>>>
+  /** The statement's own write, which SQLite reports first. */
+  #own: { readonly table: string; readonly action: number } | undefined
+  #isDrop = false
+  #isInAction = false
+
+  constructor(keys: ReadonlyArray<Readonly<Record<string, unknown>>>) {
+    this.#keys = keys
+  }
+
+  ignores(action: number, table: string): boolean {
+    if (table.startsWith("sqlite_")) return false
+    if (action === SQLITE_READ) {
+      const isKey = this.#isInAction || this.#isDrop && this.#keys.some(({ parent }) => parent === table)
+      this.#isInAction = false
+      return isKey
+    }
+    if (action === SQLITE_DROP_TABLE) this.#isDrop = true
+    if (action !== SQLITE_INSERT && action !== SQLITE_UPDATE && action !== SQLITE_DELETE) return false
+    this.#own ??= { table, action }
+    this.#isInAction = table !== this.#own.table && this.#keys.some(({ child }) => child === table)
+    return false
+  }
+
+  /** The statement's table if it cascades to itself. Such an action cannot be told apart from the statement. */
+  get selfReferencing(): string | undefined {
+    const { action, table } = this.#own ?? {}
+    const isSelf = this.#keys.some(({ child, parent }) => child === table && parent === table)
+    return isSelf && !this.#isDrop && action !== SQLITE_INSERT ? table : undefined
+  }
+}
+
+/** The foreign key pragmas of the open SQLite transaction. */
+export class ForeignKeys {
+  readonly #internal: Internal
+  #isOff = false
+  /** Drizzle turns enforcement on again after the first of several rebuilds. The others must not delete rows either. */
+  #wasOff = false
+  #isDeferred = false
+  #suppression: Suppression | undefined
+
+  constructor(internal: Internal) {
+    this.#internal = internal
+  }
+
+  /** Call it between SQLite transactions. */
+  reset(): void {
+    // `unenforced` may have restored it after a statement that rolled back the transaction.
+    if (this.#isDeferred) this.#internal.exec("PRAGMA defer_foreign_keys = OFF")
+    this.#isOff = this.#wasOff = this.#isDeferred = false
+  }
+
+  /** Records a pragma that has run. */
+  observe({ argument, name }: Pragma): void {
+    if (argument === undefined) return
+    if (name === "defer_foreign_keys") this.#isDeferred = isOn(argument)
+    if (name !== "foreign_keys") return
+    this.#isOff = !isOn(argument)
+    this.#wasOff ||= this.#isOff
+  }
+
+  /** Whether a write must run in `unenforced`. */
+  isOffFor(sql: string): boolean {
+    return this.#isOff || this.#wasOff && isDropTable(sql)
+  }
+
+  /** Whether the authorizer must blank this column. Call it for each action outside a trigger. */
+  ignores(action: number, table: string | null): boolean {
+    return this.#suppression?.ignores(action, table?.toLowerCase() ?? "") ?? false
+  }
+
+  /** Runs a write without foreign keys. `run` must compile the statement, and must not cache it. */
+  unenforced<A>(run: () => A): A {
+    const { exec, rows } = this.#internal
+    const suppression = new Suppression(rows(cascades))
+    exec("PRAGMA defer_foreign_keys = ON")
+    this.#suppression = suppression
+    try {
+      const result = run()
+      const table = suppression.selfReferencing
+      if (table === undefined || rows("SELECT * FROM pragma_foreign_keys")[0]?.["foreign_keys"] === 0) return result
+      throw new Error(`${table} cascades to itself: to change its rows without that, use Sql.withoutForeignKeys`)
+    } finally {
+      this.#suppression = undefined
+      // Turning it off discards the violations.
+      exec(`PRAGMA defer_foreign_keys = OFF; PRAGMA defer_foreign_keys = ${this.#isDeferred}`)
+    }
+  }
+}

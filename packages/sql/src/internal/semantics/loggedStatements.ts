@@ -1,0 +1,108 @@
+/** Runs the statements of commands and transactions with the semantics of format version 2. */
+import { constants } from "node:sqlite"
+import type { PreparedStatement } from "../database/preparedStatement.ts"
+import type { Action } from "../determinism/authorizer.ts"
+import { dateFunctions } from "../determinism/sqlFunctions.ts"
+import type { TimeAndSeed } from "../determinism/timeAndSeed.ts"
+import { isOn, pragmaOf } from "../parsing/pragma.ts"
+import { tokensOf } from "../parsing/scanner.ts"
+import { memoize, type StatementKind } from "../parsing/statementKind.ts"
+import type { Request, ResultSet } from "../protocol/statement.ts"
+import { atomically, type Connection, guarded } from "./atomicWrite.ts"
+import { isTableFromQuery } from "./dateExpressions.ts"
+import { ForeignKeys } from "./foreignKeys.ts"
+import type { SchemaCache } from "./schemaCache.ts"
+import { rejectRandomNames } from "./sqliteRandomness.ts"
+import { isDropTable } from "./textRules.ts"
+
+export interface LoggedStatement {
+  readonly request: Request
+  readonly kind: StatementKind
+  /** Whether the statement is not part of a transaction or a batch. */
+  readonly isAlone: boolean
+  readonly prepare: (isCached: boolean) => PreparedStatement
+  /** Resets the time and the random numbers to the start of the statement. */
+  readonly restart: () => TimeAndSeed
+}
+
+/** Statements outside a transaction share no connection, so the pragma could not affect the next statement. */
+const lonePragma = "PRAGMA foreign_keys = OFF lasts until the end of its transaction: " +
+  "send it in one transaction or SQL string with the statements that need it, or use Sql.withoutForeignKeys"
+
+/** SQLite evaluates a pragma while compiling it, so the authorizer sees a cached pragma only once. */
+const isPragma = memoize((sql) => /pragma/i.test(sql) && pragmaOf(tokensOf(sql)) !== undefined)
+
+export class LoggedStatements {
+  readonly #connection: Connection
+  readonly #schema: SchemaCache
+  readonly #foreignKeys: ForeignKeys
+  /** The tables and views whose column names the running statement reveals. */
+  readonly #inspected = new Set<string>()
+  #isRunning = false
+
+  constructor(connection: Connection, schema: SchemaCache) {
+    this.#connection = connection
+    this.#schema = schema
+    this.#foreignKeys = new ForeignKeys(connection)
+  }
+
+  /** Call it after a SQLite transaction that contained a schema statement or a pragma. */
+  endTransaction(): void {
+    this.#foreignKeys.reset()
+  }
+
+  /** Observes an authorized action. Returns whether SQLite must read its column as NULL. */
+  ignores({ action, first, second, trigger }: Action): boolean {
+    if (action === constants.SQLITE_PRAGMA && /^table_x?info$/i.test(first ?? "") && second !== null) {
+      if (this.#isRunning) this.#inspected.add(second)
+    }
+    return trigger === null && this.#foreignKeys.ignores(action, first)
+  }
+
+  /** Throws the statement's error. */
+  run(statement: LoggedStatement): ResultSet {
+    const { kind, request } = statement
+    this.#isRunning = true
+    try {
+      if (kind === "read" || kind === "savepoint") {
+        return this.#execute(statement.prepare(!isPragma(request.sql)), request)
+      }
+      return atomically(this.#connection, () =>
+        !isPragma(request.sql) && this.#foreignKeys.isOffFor(request.sql)
+          ? this.#foreignKeys.unenforced(() => this.#write(statement, false))
+          : this.#write(statement, true))
+    } finally {
+      this.#isRunning = false
+      if (this.#inspected.size > 0) this.#inspected.clear()
+    }
+  }
+
+  #execute(prepared: PreparedStatement, request: Request): ResultSet {
+    const result = prepared.execute(request, true)
+    for (const table of this.#inspected) rejectRandomNames(this.#connection, table)
+    return result
+  }
+
+  #write(statement: LoggedStatement, isCached: boolean): ResultSet {
+    const { request, restart } = statement
+    const prepared = statement.prepare(isCached)
+    if (prepared.kind === "schema") return this.#changeSchema(statement, prepared)
+    const { filled, functions, inserted } = prepared.access
+    const tables = Array.from(filled, (name) => this.#schema.table(name))
+    const rowIds = tables.flatMap(({ name, rowIds }) => inserted.has(name) ? rowIds : [])
+    const execute = () => this.#execute(prepared, request)
+    return guarded(this.#connection, { tables, rowIds, functions, restart, execute })
+  }
+
+  #changeSchema({ isAlone, request, restart }: LoggedStatement, prepared: PreparedStatement): ResultSet {
+    const tokens = tokensOf(request.sql)
+    const pragma = pragmaOf(tokens)
+    if (isAlone && pragma?.name === "foreign_keys" && !isOn(pragma.argument ?? "on")) throw new Error(lonePragma)
+    if (isTableFromQuery(tokens)) { for (const table of prepared.access.created) this.#inspected.add(table) }
+    // Other schema statements evaluate date functions only for indexes, generated columns and CHECK constraints.
+    else if (!isDropTable(request.sql)) restart().barredFunctions = dateFunctions
+    const result = this.#execute(prepared, request)
+    if (pragma !== undefined) this.#foreignKeys.observe(pragma)
+    return result
+  }
+}

@@ -1,0 +1,129 @@
+/** Facts about tables and views, which are read from the schema on demand and kept until the schema changes. */
+import { largestRowId, quote } from "../database/catalog.ts"
+import { textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
+import type { Value } from "../protocol/statement.ts"
+import { dateCalls, rowExpressions } from "./dateExpressions.ts"
+
+/** Runs internal SQL, which the authorizer does not restrict. */
+export interface Internal {
+  /** Runs a statement through the prepared statement cache. */
+  readonly rows: (sql: string, ...values: ReadonlyArray<Value>) => ReadonlyArray<Readonly<Record<string, Value>>>
+  readonly exec: (sql: string) => void
+}
+
+/** Queries on the row IDs of a table. */
+export interface RowIdQueries {
+  /** Returns a row if the table contains the largest row ID. */
+  readonly hasLargest: string
+  readonly checksum: string
+}
+
+export interface TableFacts {
+  readonly name: string
+  readonly columns: ReadonlyArray<string>
+  /** For the table itself, or for the shadow tables of a virtual table. Empty if it has no row IDs. */
+  readonly rowIds: ReadonlyArray<RowIdQueries>
+  /** The expressions of its indexes, generated columns and `CHECK` constraints that call date functions. */
+  readonly dateExpressions: ReadonlyArray<string>
+  /** The date functions in those expressions, and those in its column defaults. */
+  readonly rowFunctions: ReadonlyArray<string>
+  readonly defaultFunctions: ReadonlyArray<string>
+}
+
+const rowIdQueries = (table: string, column: string): RowIdQueries => ({
+  hasLargest: `SELECT 1 FROM main.${quote(table)} WHERE ${column} = ${largestRowId}`,
+  checksum: `SELECT total(${column} & 0xffffff) AS low, total((${column} >> 24) & 0xffffff) AS high
+    FROM main.${quote(table)}`
+})
+
+/** The suffixes of the shadow tables in which full-text search and R*Tree allocate row IDs. */
+const shadowSuffixes = ["_content", "_docsize", "_rowid"]
+
+export class SchemaCache {
+  readonly #internal: Internal
+  readonly #tables = new Map<string, TableFacts>()
+  /** The views whose definition mentions each lowercased name. */
+  #views: Map<string, Array<string>> | undefined
+
+  constructor(internal: Internal) {
+    this.#internal = internal
+  }
+
+  clear(): void {
+    this.#tables.clear()
+    this.#views = undefined
+  }
+
+  table(name: string): TableFacts {
+    const facts = this.#tables.get(name) ?? this.#read(name)
+    this.#tables.set(name, facts)
+    return facts
+  }
+
+  /** These tables and the views that may depend on them, each as it was defined and in lower case. */
+  withViews(tables: Iterable<string>): ReadonlyArray<string> {
+    const names = new Set(tables)
+    // Iteration includes the names that are added meanwhile.
+    for (const name of names) {
+      names.add(name.toLowerCase())
+      for (const view of (this.#views ??= this.#readViews()).get(name) ?? []) names.add(view)
+    }
+    return [...names]
+  }
+
+  #readViews(): Map<string, Array<string>> {
+    const views = new Map<string, Array<string>>()
+    for (const { name, sql } of this.#internal.rows("SELECT name, sql FROM sqlite_schema WHERE type = 'view'")) {
+      for (const word of new Set(tokensOf(String(sql)).map(unquoted))) {
+        const found = views.get(word) ?? []
+        views.set(word, found)
+        found.push(String(name))
+      }
+    }
+    return views
+  }
+
+  #read(name: string): TableFacts {
+    const { rows } = this.#internal
+    const definitions = rows(
+      `SELECT type, rootpage, sql FROM sqlite_schema
+        WHERE tbl_name = ? COLLATE NOCASE AND type IN ('table', 'index') AND sql NOT NULL ORDER BY type DESC`,
+      name
+    )
+    const root = definitions[0]?.["rootpage"]
+    const columns = Number(root) > 0 ? this.#columnsOf(name) : []
+    const expressions = definitions.flatMap(({ sql }) =>
+      rowExpressions(tokensOf(String(sql))).map((tokens) => ({
+        text: textOf(String(sql), tokens),
+        functions: dateCalls(tokens).map((call) => call.name)
+      }))
+    ).filter(({ functions }) => functions.length > 0)
+    const stored = root === 0 ? shadowSuffixes.map((suffix) => name + suffix) : [name]
+    return {
+      name,
+      columns: columns.map((column) => String(column["name"])),
+      rowIds: stored.flatMap((table) => this.#rowIdsOf(table)),
+      dateExpressions: expressions.map(({ text }) => text),
+      rowFunctions: expressions.flatMap(({ functions }) => functions),
+      defaultFunctions: columns.flatMap(({ dflt_value }) => dateCalls(tokensOf(String(dflt_value))))
+        .map((call) => call.name)
+    }
+  }
+
+  #columnsOf(table: string) {
+    return this.#internal.rows("SELECT name, dflt_value, pk FROM pragma_table_xinfo(?, 'main')", table)
+  }
+
+  #rowIdsOf(table: string): ReadonlyArray<RowIdQueries> {
+    const { rows } = this.#internal
+    const isStored = "SELECT 1 FROM sqlite_schema WHERE name = ? AND type = 'table' AND rootpage > 0"
+    // `index_info` accepts the name of a table only if it is WITHOUT ROWID.
+    if (rows(isStored, table).length === 0 || rows("SELECT 1 FROM pragma_index_info(?)", table).length > 0) return []
+    const columns = this.#columnsOf(table)
+    const names = columns.map(({ name }) => String(name).toLowerCase())
+    const key = columns.find(({ pk }) => pk === 1)?.["name"]
+    const alias = ["_rowid_", "rowid", "oid"].find((each) => !names.includes(each)) ??
+      (key === undefined ? undefined : quote(String(key)))
+    return alias === undefined ? [] : [rowIdQueries(table, alias)]
+  }
+}

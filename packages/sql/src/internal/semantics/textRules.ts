@@ -1,0 +1,40 @@
+/** The rules that reject a statement by its SQL, before SQLite compiles it. */
+import { scan } from "../parsing/scanner.ts"
+import { kindAt } from "../parsing/statementKind.ts"
+import { dependsOnTime } from "../parsing/timeDependentSchema.ts"
+import { isEmpty, tokenize } from "../parsing/tokenizer.ts"
+import type { FormatVersion } from "../protocol/statement.ts"
+import { clockDenial, schemaDenial } from "./unsupportedSchema.ts"
+
+/** `EXPLAIN` output includes the schema version and how often the connection has loaded the schema. */
+const explainDenial = "EXPLAIN output differs between nodes: use EXPLAIN QUERY PLAN, or run it outside a transaction"
+
+const firstWords = (sql: string, version: FormatVersion = 2): ReadonlyArray<string> => {
+  const words: Array<string> = []
+  for (const token of version === 1 ? tokenize(sql) : scan(sql)) {
+    const word = typeof token === "string" ? token : token.word
+    if ((word !== ";" || version === 1) && words.push(word) === 2) break
+  }
+  return words
+}
+
+export const isExplain = (sql: string): boolean => firstWords(sql)[0] === "explain"
+
+export const isDropTable = (sql: string): boolean => firstWords(sql).join(" ") === "drop table"
+
+const denialOf = (sql: string, version: FormatVersion, source: "log" | "query"): string | undefined => {
+  if (kindAt(version, sql) !== "schema") {
+    const [first, second] = firstWords(sql, version)
+    return source === "log" && first === "explain" && second !== "query" ? explainDenial : undefined
+  }
+  // Some Node versions compile this to a statement that fails as if the database were closed.
+  if (isEmpty(sql)) return "the SQL string has no statement"
+  if (version === 2) return schemaDenial(sql)
+  return dependsOnTime(sql) ? clockDenial : undefined
+}
+
+/** Throws if the SQL breaks a rule of this format version. */
+export const rejectText = (sql: string, version: FormatVersion, source: "log" | "query"): void => {
+  const denial = denialOf(sql, version, source)
+  if (denial !== undefined) throw new Error(denial)
+}
