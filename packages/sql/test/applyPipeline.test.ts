@@ -20,7 +20,7 @@ const make = (response: { value: Applied } | { thrown: string } = { value: appli
   const counts = { done: 0, flushes: 0 }
   const received: Array<Applied> = []
   const pipeline = new ApplyPipeline({
-    enqueue: (_name, _args, resume) => void waiting.push(() => resume({ id: 0, ...response } as never)),
+    enqueue: (_name, _args, resume) => waiting.push(() => resume({ id: 0, ...response } as never)),
     scheduleFlush: () => {
       counts.flushes++
       counts.done += waiting.length

@@ -34,7 +34,7 @@ it.effect("each statement is sent once, and a release is piggybacked on the next
     yield* optimistic.forget(first)
     yield* optimistic.execute(second, count)
     yield* optimistic.execute(second, count)
-    assert.isUndefined(one.database.check(1, undefined))
+    assert.throws(() => one.database.check(1, undefined), /does not have this transaction/)
     const fresh = { base: 0, ignoresForeignKeys: false, steps: [] }
     assert.deepStrictEqual(calls, [
       [1, fresh, count, []],
@@ -70,21 +70,18 @@ it.effect("a node-local database error fails the statement with Busy", () =>
     assert.instanceOf(yield* Effect.flip(optimistic.execute(new Transaction(false), count)), Busy)
   }))
 
-it.effect("a running statement is recorded in its transaction even if the caller is interrupted", () =>
+it.effect("an interrupted statement is not part of its transaction, even if the database has run it", () =>
   Effect.gen(function*() {
     const { one } = make()
     const latch = Latch.makeUnsafe()
     const call = inThread(one.database)
-    const optimistic = new OptimisticExecution(
-      (name, ...args) => Effect.andThen(latch.await, call(name, ...args)),
-      1000
-    )
+    const optimistic = new OptimisticExecution((name, ...args) => Effect.tap(call(name, ...args), latch.await), 1000)
     const transaction = new Transaction(false)
-    const running = yield* Effect.forkChild(optimistic.execute(transaction, count), { startImmediately: true })
-    yield* Effect.forkChild(Fiber.interrupt(running), { startImmediately: true })
+    const insert = optimistic.execute(transaction, request("INSERT INTO t VALUES (1)"))
+    yield* Fiber.interrupt(yield* Effect.forkChild(insert, { startImmediately: true }))
     yield* latch.open
-    yield* Fiber.await(running)
-    assert.lengthOf(transaction.steps, 1)
+    assert.lengthOf(transaction.steps, 0)
+    assert.deepEqual(yield* optimistic.execute(transaction, count), { rows: [{ "count(*)": 0 }] })
   }))
 
 it("sizeOf counts the bytes of a blob", () => {

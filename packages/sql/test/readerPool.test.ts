@@ -1,42 +1,8 @@
-/** The reader thread pool and the read connections. */
+/** The read connections of a reader process. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Fiber } from "effect"
 import { DatabaseSync } from "node:sqlite"
 import { ReadConnections } from "../src/internal/database/readConnections.ts"
-import * as ReaderPool from "../src/internal/workers/readerPool.ts"
-import type { CallResponse } from "../src/internal/workers/worker.ts"
 import { request } from "./OneDatabase.ts"
-
-it.effect("a thread that has exited is replaced", () =>
-  Effect.gen(function*() {
-    let started = 0
-    /** The first thread exits on its first query. */
-    const start = () => {
-      const thread = {
-        hasEnded: false,
-        load: 0,
-        end: Effect.void,
-        send: (
-          _name: string,
-          [requests]: [ReadonlyArray<unknown>],
-          resume: (respond: CallResponse<unknown>) => void
-        ) => {
-          thread.hasEnded = number === 1
-          const value = requests.map(() => ({ outcome: { rows: [] }, isFast: true }))
-          resume(thread.hasEnded ? { id: 1, thrown: "out of memory" } : { id: 1, value })
-        }
-      }
-      const number = ++started
-      return thread as never
-    }
-    const pool = yield* ReaderPool.open(start, 1)
-    const read = Effect.exit(pool.read(request("SELECT 1")))
-    assert.deepStrictEqual(
-      [(yield* read)._tag, (yield* read)._tag, (yield* read)._tag],
-      ["Failure", "Success", "Success"]
-    )
-    assert.strictEqual(started, 2)
-  }).pipe(Effect.scoped))
 
 it("a chunk can be requested again until the next chunk is requested", () => {
   const queries = new ReadConnections(() => new DatabaseSync(":memory:"))
@@ -76,50 +42,7 @@ it("queries reopen the database after a restore", () => {
     return database
   })
   for (const generation of [0, 0, 1, 1]) {
-    const [result] = queries.readAll([request("SELECT n FROM t")], generation)
-    assert.deepStrictEqual(result?.outcome, { rows: [{ n: generation }] })
+    assert.deepStrictEqual(queries.read(request("SELECT n FROM t"), generation), { rows: [{ n: generation }] })
   }
   queries.close()
 })
-
-it.effect("an interrupted query is dequeued, and a view goes to the least loaded thread", () =>
-  Effect.gen(function*() {
-    const calls: Array<readonly [thread: number, name: string, what: unknown]> = []
-    const threads: Array<{ load: number; hasEnded: boolean; end: Effect.Effect<void>; respond: () => void }> = []
-    const start = () => {
-      const number = threads.length
-      const thread = {
-        hasEnded: false,
-        load: 0,
-        end: Effect.void,
-        respond: () => {},
-        send: (name: string, args: ReadonlyArray<unknown>, resume: (respond: CallResponse<unknown>) => void) => {
-          calls.push([number, name, Array.isArray(args[0]) ? args[0].map(({ sql }) => sql) : args[0]])
-          if (name !== "readAll") return resume({ id: 1, value: undefined })
-          thread.load++
-          thread.respond = () => {
-            thread.load = 0
-            resume({ id: 1, value: [{ outcome: { rows: [] }, isFast: false }] })
-          }
-        }
-      }
-      threads.push(thread)
-      return thread as never
-    }
-    const pool = yield* ReaderPool.open(start, 2)
-    const begin = (sql: string) => Effect.forkChild(pool.read(request(sql)), { startImmediately: true })
-    yield* Effect.forEach(["one", "two"], begin)
-    const [interrupted] = [yield* begin("three"), yield* begin("four")]
-    yield* Effect.yieldNow
-    yield* Fiber.interrupt(interrupted)
-    threads[0]!.load = 3
-    yield* Effect.scoped(pool.view)
-    threads[0]!.respond()
-    const reports = [[1, "openView", 1], [1, "release", 1]]
-    assert.deepStrictEqual<unknown>(calls, [
-      [0, "readAll", ["one"]],
-      [1, "readAll", ["two"]],
-      ...reports,
-      [0, "readAll", ["four"]]
-    ])
-  }).pipe(Effect.scoped))

@@ -1,7 +1,7 @@
 /**
  * A node's database: the executor, the open optimistic transactions, and snapshot and restore.
  *
- * It runs in a worker thread, or in the main thread if it is in memory, so all arguments and results must be
+ * It runs in a worker process, or in the node's process if it is in memory, so all arguments and results must be
  * structured-cloneable. Methods are called by name: see `workers/calls.ts`.
  */
 import type { DatabaseSync } from "node:sqlite"
@@ -10,7 +10,7 @@ import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
 import type { Sampled } from "./appliedIndex.ts"
 import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
-import { Conflict, OpenTransaction, type TransactionState } from "./openTransaction.ts"
+import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
 import type { Copy, Replacement, Store } from "./store.ts"
 
 /** A batch of committed commands. */
@@ -215,8 +215,8 @@ export class Database {
   }
 
   #transactionOf(id: number, state: TransactionState | undefined): OpenTransaction {
-    const transaction = this.#transactions.get(id) ??
-      new OpenTransaction(state ?? { steps: [], base: 0, ignoresForeignKeys: false })
+    const transaction = this.#transactions.get(id) ?? (state && new OpenTransaction(state))
+    if (transaction === undefined) throw new Error(unknownTransaction)
     this.#transactions.set(id, transaction)
     return transaction
   }

@@ -36,6 +36,9 @@ export class OpenTransaction implements TransactionState {
   }
 }
 
+/** The error for a transaction ID that the database does not have, because its process was replaced. */
+export const unknownTransaction = "the database does not have this transaction"
+
 /** A serialization conflict: another transaction changed the result that `statement` had returned. */
 export class Conflict extends Error {
   readonly statement: string

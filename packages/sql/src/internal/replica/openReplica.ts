@@ -12,7 +12,8 @@ import type { Request } from "../protocol/statement.ts"
 import { ApplyPipeline } from "../workers/applyPipeline.ts"
 import { inThread } from "../workers/calls.ts"
 import * as ReaderPool from "../workers/readerPool.ts"
-import * as WorkerClient from "../workers/workerClient.ts"
+import * as WorkerProcess from "../workers/workerProcess.ts"
+import * as Writer from "../workers/writer.ts"
 import type { Replica } from "./replica.ts"
 
 // An in-memory database runs in the main thread, so that tests can use virtual time.
@@ -47,32 +48,37 @@ const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*(
   return { call, readers: { read: (request) => call("read", request), view }, onReplaced: () => {} }
 })
 
-// A file database has one writer thread and a pool of reader threads.
+// A file database has one writer process and a pool of reader processes.
 
 /** At least two, so that one slow query does not block all others. */
-const threads = Math.min(4, Math.max(2, availableParallelism()))
+const size = Math.min(4, Math.max(2, availableParallelism()))
 
-const openInFile = Effect.fnUntraced(function*(path: string): Effect.fn.Return<Replica, StorageError, Scope> {
-  const file = resolve(path)
-  const thread = yield* WorkerClient.open({ file, writes: true })
-  const call = WorkerClient.callsOf<Database>(thread)
-  yield* Effect.addFinalizer(() => call("close"))
-  const pool = yield* ReaderPool.open(() => new WorkerClient.WorkerClient({ file, writes: false }), threads)
-  const pipeline = new ApplyPipeline(thread)
-  yield* Effect.forkScoped(pipeline.run)
-  // A query must see every command that the node considers applied.
-  const readers = {
-    flush: () => thread.flush(),
-    read: (request: Request) => Effect.andThen(pipeline.drained, pool.read(request)),
-    view: Effect.andThen(pipeline.drained, pool.view)
+const openInFile = Effect.fnUntraced(
+  function*(path: string, timeout: number): Effect.fn.Return<Replica, StorageError, Scope> {
+    const file = resolve(path)
+    const { call, worker } = yield* Writer.open(file, timeout)
+    const pool = yield* ReaderPool.open({
+      start: (events) => WorkerProcess.start({ file, writes: false }, events),
+      size,
+      timeout
+    })
+    const pipeline = new ApplyPipeline(worker)
+    yield* Effect.forkScoped(pipeline.run)
+    // A query must see every command that the node considers applied.
+    const readers = {
+      flush: () => worker.flush(),
+      read: (request: Request) => Effect.andThen(pipeline.drained, pool.read(request)),
+      view: Effect.andThen(pipeline.drained, pool.view)
+    }
+    return { call, readers, pipeline, onReplaced: () => void pool.generation++ }
   }
-  return { call, readers, pipeline, onReplaced: () => void pool.generation++ }
-})
+)
 
 const reject = (path: string, message: string) =>
   Effect.fail(new StorageError({ reason: new Failed({ operation: "open", path, cause: new Error(message) }) }))
 
-export const open = (file: string): Effect.Effect<Replica, StorageError, Scope> => {
+/** `timeout` is the default statement timeout, in milliseconds. */
+export const open = (file: string, timeout: number): Effect.Effect<Replica, StorageError, Scope> => {
   if (!("setAuthorizer" in DatabaseSync.prototype)) {
     return reject(
       file,
@@ -80,5 +86,5 @@ export const open = (file: string): Effect.Effect<Replica, StorageError, Scope> 
     )
   }
   if (file === ":memory:") return openInMemory
-  return file === "" ? reject(file, "the option `file` is empty") : openInFile(file)
+  return file === "" ? reject(file, "the option `file` is empty") : openInFile(file, timeout)
 }

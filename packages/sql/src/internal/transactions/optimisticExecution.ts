@@ -4,9 +4,10 @@ import * as Effect from "effect/Effect"
 import type { Transaction } from "../client/backend.ts"
 import { tooLarge } from "../client/errors.ts"
 import type { Database } from "../database/database.ts"
-import { Conflict, type TransactionState } from "../database/openTransaction.ts"
+import { Conflict, type TransactionState, unknownTransaction } from "../database/openTransaction.ts"
 import type { Outcome, Request } from "../protocol/statement.ts"
 import type { Call } from "../workers/calls.ts"
+import { catchStopped } from "../workers/statementTimeout.ts"
 import { GroupCommit } from "./groupCommit.ts"
 
 /** A lower bound on the size of a statement in the log, in bytes. */
@@ -38,9 +39,9 @@ export class OptimisticExecution {
     this.#maxBytes = maxBytes
   }
 
-  /** Executes a statement. Uninterruptible, because the database runs it even if the caller stops waiting. */
+  /** Executes a statement. One that is interrupted did not happen. One that times out rolls back the transaction. */
   execute(transaction: Transaction, request: Request): Effect.Effect<Outcome, Conflict | Busy> {
-    return Effect.uninterruptible(Effect.suspend(() => {
+    return Effect.suspend(() => {
       transaction.size += sizeOf(request)
       if (transaction.size > this.#maxBytes) {
         return Effect.succeed(
@@ -49,22 +50,29 @@ export class OptimisticExecution {
       }
       const finished = this.#finished
       this.#finished = []
-      const executed = this.#call("execute", ...this.#register(transaction), request, finished)
+      const executed = catchStopped(
+        this.#callFor(transaction, (id, state) => this.#call("execute", id, state, request, finished)),
+        (rejection) => ({ rejection })
+      )
       return Effect.flatMap(orBusy(this.groupCommit.during(executed)), (executed) => {
         if ("conflict" in executed) return conflict(executed.conflict)
+        if ("rejection" in executed) {
+          transaction.end = "rolled back"
+          return Effect.succeed(executed)
+        }
         transaction.steps.push({ ...request, resultDigest: executed.resultDigest })
         transaction.base = executed.base
         transaction.isFinal = executed.isFinal
         if (executed.hasEnded) transaction.end = "rolled back"
         return Effect.succeed(executed.outcome)
       })
-    }))
+    })
   }
 
   /** Fails with `Conflict` if the transaction's results have changed. */
   check(transaction: Transaction): Effect.Effect<void, Conflict | Busy> {
     return Effect.suspend(() => {
-      const found = orBusy(this.#call("check", ...this.#register(transaction)))
+      const found = orBusy(this.#callFor(transaction, (id, state) => this.#call("check", id, state)))
       return Effect.flatMap(found, (found) => found === undefined ? Effect.void : conflict(found.conflict))
     })
   }
@@ -76,6 +84,24 @@ export class OptimisticExecution {
       if (id !== undefined) this.#finished.push(id)
       this.#ids.delete(transaction)
     })
+  }
+
+  /**
+   * Runs a call for a transaction. After a failure or an interruption, the database's copy of the transaction is missing
+   * or may have an extra statement, so the next call sends the state again.
+   */
+  #callFor<A>(
+    transaction: Transaction,
+    call: (id: number, state: TransactionState | undefined) => Effect.Effect<A>
+  ): Effect.Effect<A> {
+    const called = Effect.suspend(() => call(...this.#register(transaction)))
+    return Effect.catchDefect(
+      Effect.onError(called, () => this.forget(transaction)),
+      (defect) =>
+        defect instanceof Error && defect.message === unknownTransaction
+          ? this.#callFor(transaction, call)
+          : Effect.die(defect)
+    )
   }
 
   /** Returns the transaction's ID, and its state if the database does not have it yet. */

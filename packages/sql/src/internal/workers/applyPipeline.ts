@@ -1,11 +1,11 @@
 /**
- * Pipelines the apply path: the node continues with its log while the database thread applies earlier commands.
+ * Pipelines the apply path: the node continues with its log while the writer process applies earlier commands.
  *
  * A worker message may have to wait for a CPU. If the node waited for each response, a busy machine would apply one
- * command at a time. The thread processes calls in order, so a later call sees all earlier commands.
+ * command at a time. The writer handles calls in order, so a later call sees all earlier commands.
  *
  * Most commands have their caller on another node. They are buffered until something local depends on them, because
- * waking the thread takes longer than applying a command.
+ * waking the writer takes longer than applying a command.
  */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -34,7 +34,7 @@ export class Pending {
 }
 
 export class ApplyPipeline {
-  readonly #thread: Pick<WorkerClient, "scheduleFlush" | "enqueue">
+  readonly #worker: Pick<WorkerClient, "scheduleFlush" | "enqueue">
   readonly #hasBuffered = Latch.makeUnsafe()
   #bytes = 0
   #batches = 0
@@ -42,15 +42,15 @@ export class ApplyPipeline {
   /** The error that stopped the database, such as a full disk. */
   failure: string | undefined
 
-  constructor(thread: Pick<WorkerClient, "scheduleFlush" | "enqueue">) {
-    this.#thread = thread
+  constructor(worker: Pick<WorkerClient, "scheduleFlush" | "enqueue">) {
+    this.#worker = worker
   }
 
   get isFull(): boolean {
     return this.#bytes > maxBytes || this.#batches > maxBatches
   }
 
-  /** Waits until the thread has applied every command sent so far. */
+  /** Waits until the writer has applied every command sent so far. */
   get drained(): Effect.Effect<unknown> {
     return Effect.suspend(() => this.#last === undefined ? Effect.void : this.#await(this.#last))
   }
@@ -60,7 +60,7 @@ export class ApplyPipeline {
     yield* this.#hasBuffered.await
     yield* Effect.sleep(maxBufferDelay)
     this.#hasBuffered.closeUnsafe()
-    this.#thread.scheduleFlush()
+    this.#worker.scheduleFlush()
   }))
 
   send(batch: Batch, onApplied: (applied: Applied) => void): Effect.Effect<Applied> {
@@ -69,7 +69,7 @@ export class ApplyPipeline {
     this.#bytes += batch.bytes.length
     this.#batches++
     this.#hasBuffered.openUnsafe()
-    this.#thread.enqueue("apply", [batch], (response: CallResponse<Applied>) => {
+    this.#worker.enqueue("apply", [batch], (response: CallResponse<Applied>) => {
       this.#bytes -= batch.bytes.length
       this.#batches--
       if ("thrown" in response) this.failure ??= response.thrown
@@ -81,7 +81,7 @@ export class ApplyPipeline {
 
   #await(done: Deferred.Deferred<Applied>): Effect.Effect<Applied> {
     return Effect.suspend(() => {
-      this.#thread.scheduleFlush()
+      this.#worker.scheduleFlush()
       return Deferred.await(done)
     })
   }

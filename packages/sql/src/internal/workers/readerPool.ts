@@ -1,122 +1,255 @@
-/** A pool of reader threads, so that a slow query blocks neither commands nor other queries. */
+/**
+ * A pool of reader processes, so that a slow query blocks neither commands nor other queries.
+ *
+ * Cancelling a query kills its process, and a view cannot move to another process. Views therefore have their own
+ * readers, and share one only when there are more views than readers.
+ */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
-import type { Readers } from "../client/localBackend.ts"
-import type { QueryResult, ReadConnections } from "../database/readConnections.ts"
-import type { Outcome, Request } from "../protocol/statement.ts"
+import type { View } from "../client/backend.ts"
+import type { Chunk } from "../database/rowChunks.ts"
+import type { Outcome, Rejection, Request } from "../protocol/statement.ts"
+import { catchStopped, timeoutIn } from "./statementTimeout.ts"
 import type { CallResponse } from "./worker.ts"
-import { callsOf, type WorkerClient } from "./workerClient.ts"
+import { defaultGrace, effectOf, WorkerClient } from "./workerClient.ts"
+import type { Events, WorkerProcess } from "./workerProcess.ts"
+
+export interface Options {
+  readonly start: (events: Events) => WorkerProcess
+  /** The maximum number of readers for queries, and also for views. */
+  readonly size: number
+  /** The default statement timeout, in milliseconds. */
+  readonly timeout: number
+}
 
 /** The maximum number of queued queries. */
 const maxWaiting = 10_000
 
-/** The maximum number of queries sent to a thread in one batch. */
+/** The maximum number of queries sent to a reader in one batch. */
 const maxBatchSize = 64
 
 /** The maximum number of SQL strings remembered as fast. */
 const maxFast = 1000
 
-interface Waiting {
+/** A reader is stopped after one to two idle periods of this many milliseconds. */
+const idlePeriod = 15_000
+
+/** How long an abandoned statement may run if cancelling it would end other views, in milliseconds. */
+const sharedGrace = 5000
+
+const viewLost = Effect.die(
+  new Error("the read view ended because a statement in its process was cancelled or crashed")
+)
+
+interface Query {
   readonly request: Request
+  readonly timeout: number
   readonly resume: (outcome: Effect.Effect<Outcome>) => void
+  /** Set while a reader has the query. */
+  sent?: { readonly reader: Reader; readonly id: number } | undefined
 }
 
-/** Dispatches queued queries to idle threads. Queries whose SQL was fast last time are batched; others run alone. */
+interface Reader {
+  readonly worker: WorkerClient
+  readonly queries: Set<Query>
+  readonly views: Set<number>
+  wasUsed: boolean
+}
+
+const resultOf = <A>(response: CallResponse<A>, reject: (rejection: Rejection) => A): Effect.Effect<A> =>
+  "thrown" in response ? catchStopped(effectOf(response), reject) : Effect.succeed(response.value)
+
+const rejectOutcome = (rejection: Rejection): Outcome => ({ rejection })
+const rejectChunk = (rejection: Rejection): Chunk => ({ outcome: { rejection }, isLast: true })
+
+const isRunning = ({ worker }: Reader): boolean => worker.failure === undefined
+
+/** Dispatches queued queries to idle readers. Queries whose SQL was fast last time are batched; others run alone. */
 class Pool {
-  readonly #size: number
-  readonly #start: () => WorkerClient
-  #threads: Array<WorkerClient> = []
+  readonly #options: Options
+  #queryReaders: Array<Reader> = []
+  #viewReaders: Array<Reader> = []
   readonly #fast = new Set<string>()
-  #waiting: Array<Waiting> = []
+  #waiting: Array<Query> = []
+  #isDispatchScheduled = false
+  #isClosed = false
   #lastViewId = 0
   /** The number of times a restore has replaced the database. */
   generation = 0
 
-  constructor(start: () => WorkerClient, size: number) {
-    this.#start = start
-    this.#size = size
+  constructor(options: Options) {
+    this.#options = options
   }
 
-  readonly read = (request: Request) =>
-    Effect.callback<Outcome, Busy>((resume) => {
-      if (this.#waiting.length >= maxWaiting) {
-        return resume(Effect.fail(new Busy({ retryAfter: 100, reason: `${maxWaiting} queries are already queued` })))
+  readonly read = (request: Request): Effect.Effect<Outcome, Busy> =>
+    Effect.withFiber((fiber) =>
+      Effect.callback<Outcome, Busy>((resume) => {
+        if (this.#waiting.length >= maxWaiting) {
+          return resume(Effect.fail(new Busy({ retryAfter: 100, reason: `${maxWaiting} queries are already queued` })))
+        }
+        const query: Query = { request, resume, timeout: timeoutIn(fiber, this.#options.timeout) }
+        this.#waiting.push(query)
+        this.#scheduleDispatch()
+        return Effect.sync(() => {
+          if (query.sent === undefined) this.#waiting = this.#waiting.filter((each) => each !== query)
+          else this.#recall(query)
+        })
+      })
+    )
+
+  readonly view: Effect.Effect<View, never, Scope> = Effect.gen({ self: this }, function*() {
+    if (this.#isClosed) return yield* Effect.die(new Error("the database is closed"))
+    const view = ++this.#lastViewId
+    let isReleased = false
+    const reader = yield* Effect.acquireRelease(
+      Effect.sync(() => this.#placeView(view)),
+      // Does not wait, because the reader may be running another view's statement.
+      ({ views, worker }) =>
+        Effect.sync(() => {
+          isReleased = true
+          views.delete(view)
+          worker.send("release", [view], () => {})
+        })
+    )
+    const run = <A>(name: string, args: ReadonlyArray<unknown>, reject: (rejection: Rejection) => A) =>
+      Effect.withFiber((fiber) =>
+        Effect.callback<A>((resume) => {
+          if (!reader.views.has(view)) return resume(viewLost)
+          const respond = (response: CallResponse<A>) =>
+            resume("thrown" in response || reader.views.has(view) ? resultOf(response, reject) : viewLost)
+          const id = reader.worker.send(name, [view, ...args], respond, timeoutIn(fiber, this.#options.timeout))
+          return Effect.sync(() => reader.worker.abandon(id))
+        })
+      )
+    yield* Effect.callback<unknown>((resume) => {
+      reader.worker.send("openView", [view], (response) => {
+        // If the process was replaced in the meantime, the new process has opened the view.
+        if (!("thrown" in response) && !isReleased) reader.views.add(view)
+        resume(effectOf(response))
+      })
+    })
+    return {
+      read: (request) => run("readView", [request], rejectOutcome),
+      chunk: (request, number) => run("chunk", [request, number], rejectChunk)
+    }
+  })
+
+  /** A background loop that stops idle readers. One reader for queries stays, because starting one is slow. */
+  readonly retire: Effect.Effect<never> = Effect.forever(Effect.delay(
+    Effect.suspend(() => {
+      const candidates = [...this.#queryReaders.slice(1), ...this.#viewReaders]
+      const idle = candidates.filter(({ views, wasUsed, worker }) => !wasUsed && views.size + worker.load === 0)
+      for (const reader of candidates) reader.wasUsed = reader.views.size > 0
+      this.#queryReaders = this.#queryReaders.filter((reader) => !idle.includes(reader))
+      this.#viewReaders = this.#viewReaders.filter((reader) => !idle.includes(reader))
+      return Effect.uninterruptible(endAll(idle))
+    }),
+    idlePeriod
+  ))
+
+  readonly end: Effect.Effect<void> = Effect.suspend(() => {
+    this.#isClosed = true
+    this.#scheduleDispatch()
+    return endAll([...this.#queryReaders, ...this.#viewReaders])
+  })
+
+  #placeView(view: number): Reader {
+    this.#viewReaders = this.#viewReaders.filter(isRunning)
+    const loadOf = ({ views, worker }: Reader) => views.size + worker.load
+    let [reader] = this.#viewReaders.toSorted((left, right) => loadOf(left) - loadOf(right))
+    if (reader === undefined || reader.views.size > 0 && this.#viewReaders.length < this.#options.size) {
+      const views = new Set<number>()
+      const worker = new WorkerClient(this.#options.start, {
+        onExit: () => views.clear(),
+        grace: () => views.size > 1 ? sharedGrace : defaultGrace
+      })
+      reader = { worker, views, queries: new Set(), wasUsed: true }
+      this.#viewReaders.push(reader)
+    }
+    reader.views.add(view)
+    reader.wasUsed = true
+    return reader
+  }
+
+  #startQueryReader(): void {
+    const queries = new Set<Query>()
+    const worker = new WorkerClient(this.#options.start, {
+      onIdle: () => this.#scheduleDispatch(),
+      // The other queries of the batch must not wait for a slow one.
+      onProgress: ({ id }) => {
+        const others = [...queries].filter(({ sent }) => sent?.id !== id)
+        for (const query of others) this.#recall(query)
+        for (const { request } of queries) this.#fast.delete(request.sql)
+        this.#waiting.unshift(...others)
+        this.#scheduleDispatch()
       }
-      const waiting: Waiting = { request, resume }
-      this.#waiting.push(waiting)
-      // Defer, so that queries started in the same tick can be batched.
-      if (this.#waiting.length === 1) queueMicrotask(() => this.#dispatch())
-      return Effect.sync(() => {
-        this.#waiting = this.#waiting.filter((each) => each !== waiting)
-      })
     })
-
-  get view(): Readers["view"] {
-    return Effect.suspend(() => {
-      const thread = this.#idle ?? this.#threads.toSorted((left, right) => left.load - right.load)[0]
-      if (thread === undefined) return Effect.die(new Error("there are no reader threads"))
-      const call = callsOf<ReadConnections>(thread)
-      const view = ++this.#lastViewId
-      const kept = Effect.acquireRelease(call("openView", view), () => call("release", view))
-      return Effect.as(kept, {
-        read: (request: Request) => call("readView", view, request),
-        chunk: (request: Request, number?: number) => call("chunk", view, request, number)
-      })
-    })
+    this.#queryReaders.push({ worker, queries, views: new Set(), wasUsed: true })
+    if (worker.failure !== undefined) this.#scheduleDispatch()
   }
 
-  get end(): Effect.Effect<void> {
-    return Effect.suspend(() => Effect.forEach(this.#threads, ({ end }) => end, { discard: true }))
+  /** Takes a query back from its reader. */
+  #recall(query: Query): void {
+    query.sent?.reader.worker.abandon(query.sent.id)
+    query.sent?.reader.queries.delete(query)
+    query.sent = undefined
   }
 
-  /**
-   * An idle thread, started on demand up to the pool size. Threads that have exited, for example because a result
-   * exhausted their memory, are replaced.
-   */
-  get #idle(): WorkerClient | undefined {
-    this.#threads = this.#threads.filter(({ hasEnded }) => !hasEnded)
-    const idle = this.#threads.find(({ load }) => load === 0)
-    if (idle !== undefined || this.#threads.length >= this.#size) return idle
-    const thread = this.#start()
-    this.#threads.push(thread)
-    return thread
+  /** Deferred, so that queries started in the same tick can be batched. */
+  #scheduleDispatch(): void {
+    if (this.#isDispatchScheduled || this.#waiting.length === 0) return
+    this.#isDispatchScheduled = true
+    queueMicrotask(() => {
+      this.#isDispatchScheduled = false
+      this.#dispatch()
+    })
   }
 
   #dispatch(): void {
-    while (this.#waiting.length > 0) {
-      const thread = this.#idle
-      if (thread === undefined) return
-      const next = this.#take()
-      const requests = next.map(({ request }) => request)
-      thread.send("readAll", [requests, this.generation], (response: CallResponse<ReadonlyArray<QueryResult>>) => {
-        next.forEach(({ request, resume }, offset) => resume(this.#outcomeOf(request, response, offset)))
-        this.#dispatch()
-      })
+    const failure = this.#isClosed
+      ? "the database is closed"
+      : this.#queryReaders.find((reader) => !isRunning(reader))?.worker.failure?.thrown
+    if (failure !== undefined) {
+      this.#queryReaders = this.#queryReaders.filter(isRunning)
+      if (this.#isClosed || this.#queryReaders.length === 0) {
+        for (const { resume } of this.#waiting.splice(0)) resume(Effect.die(new Error(failure)))
+      }
+    }
+    for (const reader of this.#queryReaders) {
+      if (this.#waiting.length > 0 && reader.worker.isOpen && reader.worker.load === 0) this.#sendBatch(reader)
+    }
+    const canGrow = failure === undefined && this.#queryReaders.length < this.#options.size
+    if (this.#waiting.length > 0 && canGrow && this.#queryReaders.every(({ worker }) => worker.isOpen)) {
+      this.#startQueryReader()
     }
   }
 
-  /** Dequeues the next batch of queries. */
-  #take(): ReadonlyArray<Waiting> {
-    const isSlow = ({ request }: Waiting) => !this.#fast.has(request.sql)
-    const first = this.#waiting.findIndex(isSlow)
-    const count = first < 0 ? this.#waiting.length : Math.max(1, first)
-    return this.#waiting.splice(0, Math.min(maxBatchSize, count))
-  }
-
-  #outcomeOf(
-    { sql }: Request,
-    response: CallResponse<ReadonlyArray<QueryResult>>,
-    offset: number
-  ): Effect.Effect<Outcome> {
-    const result = "thrown" in response ? undefined : response.value[offset]
-    if (result === undefined) return Effect.die(new Error("thrown" in response ? response.thrown : "no result"))
-    if (!result.isFast) this.#fast.delete(sql)
-    else if (this.#fast.size < maxFast) this.#fast.add(sql)
-    return Effect.succeed(result.outcome)
+  #sendBatch(reader: Reader): void {
+    const firstSlow = this.#waiting.findIndex(({ request }) => !this.#fast.has(request.sql))
+    const count = firstSlow < 0 ? this.#waiting.length : Math.max(1, firstSlow)
+    reader.wasUsed = true
+    for (const query of this.#waiting.splice(0, Math.min(maxBatchSize, count))) {
+      const { request, resume, timeout } = query
+      const respond = (response: CallResponse<Outcome>) => {
+        reader.queries.delete(query)
+        if ("thrown" in response || response.isSlow === true) this.#fast.delete(request.sql)
+        else if (this.#fast.size < maxFast) this.#fast.add(request.sql)
+        resume(resultOf(response, rejectOutcome))
+      }
+      reader.queries.add(query)
+      query.sent = { reader, id: reader.worker.enqueue("read", [request, this.generation], respond, timeout) }
+    }
+    reader.worker.flush()
   }
 }
 
-/** Opens a pool of at most `size` threads, each created by `start`. */
-export const open = (start: () => WorkerClient, size: number): Effect.Effect<Pool, never, Scope> =>
-  Effect.acquireRelease(Effect.sync(() => new Pool(start, size)), ({ end }) => end)
+const endAll = (readers: ReadonlyArray<Reader>): Effect.Effect<void> =>
+  Effect.forEach(readers, ({ worker }) => worker.end, { concurrency: "unbounded", discard: true })
+
+/** Opens a pool, whose readers start on demand. */
+export const open = (options: Options): Effect.Effect<Pool, never, Scope> =>
+  Effect.tap(
+    Effect.acquireRelease(Effect.sync(() => new Pool(options)), ({ end }) => end),
+    ({ retire }) => Effect.forkScoped(retire)
+  )

@@ -1,14 +1,17 @@
 /**
- * The worker thread entry point, which keeps SQLite off the application's event loop. A worker hosts either the
- * writable database or read connections, and handles calls in order. It does not import Effect, so that it starts fast.
+ * The entry point of a worker process, which keeps SQLite where it can be killed. A worker hosts either the writable
+ * database or read connections, and handles calls in order. It does not import Effect, so that it starts fast.
  */
 import { isBusy } from "@effect-raft/storage/LockFile"
+import { writeSync } from "node:fs"
+import { Socket } from "node:net"
 import { DatabaseSync } from "node:sqlite"
-import { parentPort, workerData } from "node:worker_threads"
 import { Database } from "../database/database.ts"
 import { busyTimeout, FileStore } from "../database/fileStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
 import { callByName } from "./callByName.ts"
+import * as Frames from "./frames.ts"
+import { Watchdog } from "./watchdog.ts"
 
 export interface Role {
   readonly file: string
@@ -19,22 +22,43 @@ export interface CallRequest {
   readonly id: number
   readonly name: string
   readonly args: ReadonlyArray<unknown>
+  /** Whether the call changes nothing permanently, so that it can be repeated if its response is lost. */
+  readonly isRepeatable: boolean
+  /** Whether the call was in flight during a crash. The worker then announces it, so that the cause can be found. */
+  readonly isSuspect: boolean
 }
 
 /** The response to a call. The first response has ID 0 and reports whether the file was opened. */
 export type CallResponse<A> =
-  | { readonly id: number; readonly value: A }
-  | { readonly id: number; readonly thrown: string; readonly isLocked?: boolean }
+  | { readonly id: number; readonly value: A; readonly isSlow?: boolean }
+  | {
+    readonly id: number
+    readonly thrown: string
+    readonly isLocked?: boolean
+    /** The SQLite result code for the caller, if the call timed out or crashed its process. */
+    readonly errcode?: number
+  }
 
-const make = ({ file, writes }: Role): Database | ReadConnections =>
-  writes
-    ? new Database(new FileStore(file))
-    : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }))
+/** Announces that a suspect call starts, or starts to apply the log index `entry`. */
+export interface Started {
+  readonly started: number
+  readonly entry: number
+}
 
-/** Buffered responses are flushed after this many nanoseconds. */
-const flushNanos = 1_000_000n
+// Ctrl-C and systemd signal every process of a service. The node still needs its database to shut down gracefully.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {})
 
-const respond = (responses: ReadonlyArray<CallResponse<unknown>>): void => parentPort?.postMessage(responses, [])
+const watchdog = new Watchdog()
+
+/** Writes synchronously, because the next call may never return to the event loop. */
+const send = (messages: ReadonlyArray<CallResponse<unknown> | Started>): void => {
+  if (messages.length === 0) return
+  const frame = Frames.encode(messages)
+  for (let at = 0; at < frame.length;) at += writeSync(Frames.descriptors.responses, frame, at)
+}
+
+/** A call is slow if it takes this many milliseconds. Responses are also buffered for at most this long. */
+const slowMillis = 1
 
 const failureOf = (id: number, error: unknown): CallResponse<never> => ({
   id,
@@ -42,43 +66,53 @@ const failureOf = (id: number, error: unknown): CallResponse<never> => ({
   isLocked: isBusy(error)
 })
 
-/**
- * Serves calls. After a node-local error in `apply`, such as a full disk, every call except `close` fails, so that the
- * database never skips a command.
- */
-const serve = (target: Database | ReadConnections): void => {
-  let broken: unknown
+class Server {
+  readonly #target: Database | ReadConnections
+  /** After a node-local error in `apply`, such as a full disk, only `close` works, so that no command is skipped. */
+  #broken: unknown
+
+  constructor({ file, writes }: Role) {
+    this.#target = writes
+      ? new Database(new FileStore(file))
+      : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }))
+  }
+
+  readonly serve = (calls: ReadonlyArray<CallRequest>): void => {
+    const responses: Array<CallResponse<unknown>> = []
+    let sentAt = performance.now()
+    for (const call of calls) {
+      if (call.isSuspect) send([...responses.splice(0), { started: call.id, entry: 0 }])
+      watchdog.enter(call.id)
+      const response = this.#handle(call)
+      watchdog.leave()
+      if (response !== undefined) responses.push(response)
+      if (call.isRepeatable && !call.isSuspect && performance.now() - sentAt < slowMillis) continue
+      send(responses.splice(0))
+      sentAt = performance.now()
+    }
+    send(responses)
+  }
+
   /** Returns undefined if the response is asynchronous. */
-  const handle = ({ args, id, name }: CallRequest): CallResponse<unknown> | undefined => {
-    if (broken !== undefined && name !== "close") return failureOf(id, broken)
+  #handle({ args, id, name }: CallRequest): CallResponse<unknown> | undefined {
+    if (this.#broken !== undefined && name !== "close") return failureOf(id, this.#broken)
     try {
-      const value = callByName(target, name, args)
-      if (!(value instanceof Promise)) return { id, value }
-      value.then((value) => respond([{ id, value }]), (error) => respond([failureOf(id, error)]))
+      const start = performance.now()
+      const value = callByName(this.#target, name, args)
+      if (!(value instanceof Promise)) return { id, value, isSlow: performance.now() - start >= slowMillis }
+      value.then((value) => send([{ id, value }]), (error) => send([failureOf(id, error)]))
       return undefined
     } catch (error) {
-      if (name === "apply") broken = error
+      if (name === "apply") this.#broken = error
       return failureOf(id, error)
     }
   }
-  parentPort?.on("message", (calls: ReadonlyArray<CallRequest>) => {
-    let responses: Array<CallResponse<unknown>> = []
-    let start = process.hrtime.bigint()
-    for (const call of calls) {
-      const response = handle(call)
-      if (response !== undefined) responses.push(response)
-      if (process.hrtime.bigint() - start < flushNanos) continue
-      respond(responses)
-      responses = []
-      start = process.hrtime.bigint()
-    }
-    if (responses.length > 0) respond(responses)
-  })
-  respond([{ id: 0, value: undefined }])
 }
 
 try {
-  serve(make(workerData))
+  const { serve } = new Server(JSON.parse(process.argv[2] ?? ""))
+  new Socket({ fd: Frames.descriptors.calls, writable: false }).on("data", Frames.decoder(serve))
+  send([{ id: 0, value: undefined }])
 } catch (error) {
-  respond([failureOf(0, error)])
+  send([failureOf(0, error)])
 }

@@ -1,78 +1,125 @@
-/** The main-thread client of a worker: sends method calls and matches their responses. */
-import { Failed, Locked, StorageError } from "effect-raft/Storage"
+/**
+ * The node's client of a worker: sends method calls, matches their responses, and replaces the process when it exits.
+ *
+ * A call with a timeout is a statement, which changes nothing permanently. A statement that times out or is abandoned
+ * is cancelled by killing the process. The other unanswered calls are sent to a new process, in their original order.
+ * After a crash they are sent as suspects, and a statement that crashes the process again fails.
+ */
 import * as Effect from "effect/Effect"
-import type { Scope } from "effect/Scope"
-import { extname } from "node:path"
-import { Worker } from "node:worker_threads"
-import type { Call } from "./calls.ts"
-import type { CallRequest, CallResponse, Role } from "./worker.ts"
+import { crashed, StatementStopped, timedOut } from "./statementTimeout.ts"
+import type { Progress } from "./watchdog.ts"
+import type { CallRequest, CallResponse, Started } from "./worker.ts"
+import type { Events, WorkerProcess } from "./workerProcess.ts"
 
 /** The callback for a call's response. */
-type Resume<A> = (response: CallResponse<A>) => void
+export type Resume<A> = (response: CallResponse<A>) => void
 
-/** The worker file has this file's extension: `.ts` in the sources, `.js` in the published package. */
-const workerUrl = new URL(`./worker${extname(import.meta.url)}`, import.meta.url)
+interface Pending {
+  request: CallRequest
+  /** Undefined once the caller has abandoned the statement. */
+  resume: Resume<never> | undefined
+  /** In milliseconds. Undefined if the call is not a statement. */
+  readonly timeout: number | undefined
+}
+
+export interface Hooks {
+  /** Called when a process has opened the database or failed to, and when the last call in flight has ended. */
+  readonly onIdle?: () => void
+  readonly onProgress?: (progress: Progress) => void
+  /** Called when a process has exited, before its calls are sent again. */
+  readonly onExit?: () => void
+  /** Called when a call that is not a statement has crashed a process again. It must call `restart`, now or later. */
+  readonly onCrash?: (call: Started, cause: string, restart: () => void) => void
+  /** How long an abandoned statement may run, in milliseconds. */
+  readonly grace?: () => number
+}
+
+/** An abandoned statement may run for about as long as it takes to start a process, in milliseconds. */
+export const defaultGrace = 100
+
+/** The number of processes in a row that may exit before they have opened the database. */
+const maxFailedStarts = 3
 
 export class WorkerClient {
-  readonly #path: string
-  readonly #worker: Worker
-  readonly #waiting = new Map<number, Resume<never>>()
+  readonly #start: (events: Events) => WorkerProcess
+  readonly #hooks: Hooks
+  readonly #pending = new Map<number, Pending>()
+  #process: WorkerProcess | undefined
   #unsent: Array<CallRequest> = []
   #isFlushScheduled = false
   #lastId = 0
-  /** Why the thread exited. Undefined while it is running. */
-  #ended: string | undefined
+  #failedStarts = 0
+  /** The suspect call that the process is running. */
+  #started: Started | undefined
+  /** The call during which the watchdog has killed the process. */
+  #killed: number | undefined
+  #onExited: Array<() => void> = []
+  /** Whether the current process has opened the database. */
+  isOpen = false
+  /** Why the worker has stopped permanently. */
+  failure: { readonly thrown: string; readonly isLocked?: boolean } | undefined
 
-  constructor(role: Role) {
-    this.#path = role.file
-    this.#worker = new Worker(workerUrl, { workerData: role })
-    this.#worker.on("message", (responses: ReadonlyArray<CallResponse<never>>) => this.#receive(responses))
-    this.#worker.on("error", (cause) => this.#end(String(cause)))
-    this.#worker.on("exit", () => this.#end("the database thread has exited"))
+  constructor(start: (events: Events) => WorkerProcess, hooks: Hooks = {}) {
+    this.#start = start
+    this.#hooks = hooks
+    this.#restart()
   }
 
-  /** Succeeds once the database is open. */
-  get opened(): Effect.Effect<void, StorageError> {
-    return Effect.callback((resume) => {
-      this.#waiting.set(0, (response) => {
-        if (!("thrown" in response)) return resume(Effect.void)
-        const { isLocked, thrown } = response
-        const reason = isLocked === true
-          ? new Locked({ path: this.#path })
-          : new Failed({ operation: "open", path: this.#path, cause: new Error(thrown) })
-        resume(Effect.fail(new StorageError({ reason })))
-      })
-    })
-  }
-
-  /** The number of calls in flight. */
+  /** The number of calls in flight, including abandoned statements. */
   get load(): number {
-    return this.#waiting.size
+    return this.#pending.size
   }
 
-  get hasEnded(): boolean {
-    return this.#ended !== undefined
-  }
-
-  /** Sends a call. `resume` runs even if the caller has stopped waiting. */
-  send<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>): void {
-    this.enqueue(name, args, resume)
+  /** Sends a call and returns its ID. */
+  send<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>, timeout?: number): number {
+    const id = this.enqueue(name, args, resume, timeout)
     this.scheduleFlush()
+    return id
   }
 
   /** Buffers a call until the next flush. */
-  enqueue<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>): void {
+  enqueue<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>, timeout?: number): number {
     const id = ++this.#lastId
-    if (this.#ended !== undefined) return resume({ id, thrown: this.#ended })
-    // Like an open file, the thread keeps the process alive only while a call is in flight.
-    if (this.#waiting.size === 0) this.#worker.ref()
-    this.#waiting.set(id, resume)
-    this.#unsent.push({ id, name, args })
+    if (this.failure !== undefined) {
+      resume({ id, ...this.failure })
+      return id
+    }
+    // Like an open file, the process keeps the node alive only while a call is in flight.
+    if (this.#pending.size === 0) this.#process?.keepAlive(true)
+    const request = { id, name, args, isRepeatable: timeout !== undefined, isSuspect: false }
+    this.#pending.set(id, { request, resume, timeout })
+    this.#unsent.push(request)
+    return id
+  }
+
+  /** Abandons a statement: its callback is not called, and it is cancelled unless it ends soon. */
+  abandon(id: number): void {
+    const pending = this.#pending.get(id)
+    if (pending?.timeout !== undefined) pending.resume = undefined
+  }
+
+  /** Abandons all statements in flight, and fails them with this message. */
+  failStatements(thrown: string): void {
+    for (const [id, { resume, timeout }] of Array.from(this.#pending)) {
+      if (timeout === undefined) continue
+      this.abandon(id)
+      resume?.({ id, thrown })
+    }
+  }
+
+  /** The arguments of a call in flight. */
+  argumentsOf(id: number): ReadonlyArray<unknown> | undefined {
+    return this.#pending.get(id)?.request.args
+  }
+
+  /** Replaces the process if it is still running this call, which is then sent again. */
+  restartDuring(id: number): void {
+    this.#process?.killDuring(id)
   }
 
   /**
-   * Flushes in a microtask, so that calls from the same tick share one message. Each message may wake the thread, which
-   * takes longer than most calls.
+   * Flushes in a microtask, so that calls from the same tick share one message. Each message may wake the process,
+   * which takes longer than most calls.
    */
   scheduleFlush(): void {
     if (this.#isFlushScheduled || this.#unsent.length === 0) return
@@ -84,41 +131,105 @@ export class WorkerClient {
   flush(): void {
     const calls = this.#unsent
     this.#isFlushScheduled = false
-    if (calls.length === 0) return // Quicker: each message may wake the thread.
+    if (calls.length === 0) return // Quicker: each message may wake the process.
     this.#unsent = []
-    this.#worker.postMessage(calls, [])
+    this.#process?.send(calls)
   }
 
+  /** Stops permanently: kills the process and fails all calls. */
+  stop(failure: NonNullable<WorkerClient["failure"]>): void {
+    if (this.failure !== undefined) return
+    this.failure = failure
+    this.isOpen = false
+    this.#process?.kill()
+    for (const id of Array.from(this.#pending.keys())) this.#settle({ id, ...failure })
+    this.#hooks.onIdle?.()
+  }
+
+  /** Stops, and waits until the process has exited and released its locks. */
   get end(): Effect.Effect<void> {
-    return Effect.promise(() => this.#worker.terminate())
+    return Effect.callback((resume) => {
+      this.stop({ thrown: "the database is closed" })
+      if (this.#process === undefined) resume(Effect.void)
+      else this.#onExited.push(() => resume(Effect.void))
+    })
   }
 
-  #receive(responses: ReadonlyArray<CallResponse<never>>): void {
-    for (const response of responses) {
-      const resume = this.#waiting.get(response.id)
-      this.#waiting.delete(response.id)
-      if (this.#waiting.size === 0) this.#worker.unref()
-      resume?.(response)
+  #settle(response: CallResponse<never>): void {
+    const pending = this.#pending.get(response.id)
+    this.#pending.delete(response.id)
+    pending?.resume?.(response)
+  }
+
+  #receive(message: CallResponse<never> | Started): void {
+    if (this.failure !== undefined) return
+    if ("started" in message) return void (this.#started = message)
+    if (message.id === 0) {
+      if ("thrown" in message) return this.stop({ thrown: message.thrown, isLocked: message.isLocked === true })
+      this.isOpen = true
+      this.#failedStarts = 0
     }
+    this.#settle(message)
+    if (this.#pending.size === 0 && this.failure === undefined) this.#process?.keepAlive(false)
+    if (this.#pending.size === 0 || message.id === 0) this.#hooks.onIdle?.()
   }
 
-  /** Fails all calls in flight, which would otherwise wait forever. */
-  #end(thrown: string): void {
-    this.#ended ??= thrown
-    const waiting = [...this.#waiting]
-    this.#waiting.clear()
-    for (const [id, resume] of waiting) resume({ id, thrown: this.#ended })
+  #onProgress(progress: Progress): void {
+    const { id, isKilled, millis } = progress
+    if (isKilled) return void (this.#killed = id)
+    const pending = this.#pending.get(id)
+    if (pending === undefined) return
+    const { resume, timeout = Number.POSITIVE_INFINITY } = pending
+    const grace = resume === undefined ? this.#hooks.grace?.() ?? defaultGrace : timeout
+    if (millis >= Math.min(timeout, grace)) this.restartDuring(id)
+    this.#hooks.onProgress?.(progress)
+  }
+
+  #onExit(cause: string): void {
+    const [killed, started, wasOpen] = [this.#killed, this.#started, this.isOpen]
+    this.#process = this.#killed = this.#started = undefined
+    this.isOpen = false
+    for (const resume of this.#onExited.splice(0)) resume()
+    if (this.failure !== undefined) return
+    if (!wasOpen && ++this.#failedStarts >= maxFailedStarts) {
+      return this.stop({ thrown: `the SQLite process could not start (${cause})` })
+    }
+    if (wasOpen && killed === undefined) {
+      for (const each of this.#pending.values()) each.request = { ...each.request, isSuspect: true }
+    }
+    this.#hooks.onExit?.()
+    const id = killed ?? started?.started ?? 0
+    const culprit = this.#pending.get(id)
+    if (culprit?.timeout !== undefined) {
+      const { errcode, message } = killed === undefined ? crashed(cause) : timedOut(culprit.timeout)
+      this.#settle({ id, thrown: message, errcode })
+    } else if (culprit !== undefined && killed === undefined && started !== undefined) {
+      const { onCrash = () => this.stop({ thrown: `the SQLite process crashed (${cause})` }) } = this.#hooks
+      return onCrash(started, cause, () => this.#restart())
+    }
+    this.#restart()
+  }
+
+  #restart(): void {
+    if (this.failure !== undefined) return
+    for (const [id, { resume }] of this.#pending) if (resume === undefined) this.#pending.delete(id)
+    try {
+      this.#process = this.#start({
+        onMessage: (message) => this.#receive(message),
+        onProgress: (progress) => this.#onProgress(progress),
+        onExit: (cause) => this.#onExit(cause)
+      })
+    } catch (error) {
+      return this.stop({ thrown: `the SQLite process could not start (${error})` })
+    }
+    this.#unsent = Array.from(this.#pending.values(), ({ request }) => request)
+    this.flush()
   }
 }
 
 /** Converts a response to an effect. */
-export const effectOf = <A>(response: CallResponse<A>): Effect.Effect<A> =>
-  "thrown" in response ? Effect.die(new Error(response.thrown)) : Effect.succeed(response.value)
-
-/** A `Call` for the object hosted by the thread. */
-export const callsOf = <A>(thread: WorkerClient): Call<A> => (name, ...args) =>
-  Effect.callback((resume) => thread.send(name, args, (response: CallResponse<never>) => resume(effectOf(response))))
-
-/** Starts a worker that is terminated when the scope closes. */
-export const open = (role: Role): Effect.Effect<WorkerClient, StorageError, Scope> =>
-  Effect.tap(Effect.acquireRelease(Effect.sync(() => new WorkerClient(role)), ({ end }) => end), ({ opened }) => opened)
+export const effectOf = <A>(response: CallResponse<A>): Effect.Effect<A> => {
+  if (!("thrown" in response)) return Effect.succeed(response.value)
+  const { errcode, thrown: message } = response
+  return Effect.die(errcode === undefined ? new Error(message) : new StatementStopped({ errcode, message }))
+}

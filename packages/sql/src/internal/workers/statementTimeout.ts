@@ -1,0 +1,61 @@
+/** The time limit of a statement, and the errors of a statement whose process was killed or crashed. */
+import * as Millis from "effect-raft/shared/Millis"
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import type { Rejection } from "../protocol/statement.ts"
+
+/** Overrides the `statementTimeout` option for one effect. */
+export const StatementTimeout = Context.Reference<Duration.Input | undefined>("@effect-raft/sql/StatementTimeout", {
+  defaultValue: () => undefined
+})
+
+/** Converts the `statementTimeout` option to milliseconds. An invalid value is a defect. */
+export const fromOption = (option: Duration.Input = "30 seconds"): Effect.Effect<number> =>
+  Effect.sync(() => toMillis(option))
+
+const toMillis = (timeout: Duration.Input): number => {
+  const millis = Millis.of(timeout)
+  if (millis > 0) return millis
+  throw new RangeError(`statementTimeout must be a positive duration or Infinity, but is ${String(timeout)}`)
+}
+
+/** The timeout of a fiber's statements, in milliseconds. `fallback` is the value of the option. */
+export const timeoutIn = (fiber: Fiber.Fiber<unknown, unknown>, fallback: number): number => {
+  const override = fiber.getRef(StatementTimeout)
+  return override === undefined ? fallback : toMillis(override)
+}
+
+/** The defect of a call whose statement timed out or crashed its process. The call has changed nothing. */
+export class StatementStopped extends Error {
+  readonly rejection: Rejection
+  constructor(rejection: Rejection) {
+    super(rejection.message)
+    this.rejection = rejection
+  }
+}
+
+/** Turns `StatementStopped` into a result, because it is the caller's error and not the node's. */
+export const catchStopped = <A, B, E, R>(
+  effect: Effect.Effect<A, E, R>,
+  onStopped: (rejection: Rejection) => B
+): Effect.Effect<A | B, E, R> =>
+  Effect.catchDefect(
+    effect,
+    (defect) => defect instanceof StatementStopped ? Effect.succeed(onStopped(defect.rejection)) : Effect.die(defect)
+  )
+
+/** `SQLITE_INTERRUPT`. */
+export const interrupted = 9
+
+export const timedOut = (millis: number): Rejection => ({
+  errcode: interrupted,
+  message: `the statement was cancelled after ${millis} ms and changed nothing. `
+    + "To allow more time, set statementTimeout or provide Sql.StatementTimeout"
+})
+
+export const crashed = (cause: string): Rejection => ({
+  errcode: 1,
+  message: `the statement crashed SQLite or ran out of memory, and changed nothing (${cause})`
+})

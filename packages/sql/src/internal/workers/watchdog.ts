@@ -1,0 +1,73 @@
+/**
+ * The watchdog thread of a worker process. `node:sqlite` cannot interrupt a statement, so a statement may never return
+ * to the main thread's event loop.
+ *
+ * The watchdog reports long calls to the node, and kills the process if the node requests that or has exited. The main
+ * thread publishes its current call in shared memory, which costs no system call.
+ */
+import { Worker } from "node:worker_threads"
+import { descriptors } from "./frames.ts"
+
+/** A report about a call that is still running. */
+export interface Progress {
+  readonly id: number
+  /** The log index that the call is applying, or 0. */
+  readonly entry: number
+  /** How long the call has been running, or how long it has been applying `entry`. */
+  readonly millis: number
+  /** Whether the watchdog is killing the process during this call. */
+  readonly isKilled: boolean
+}
+
+/** The interval between reports, in milliseconds. */
+const interval = 50
+
+const [idle, killed] = [0n, -1n] as const
+
+/**
+ * The node sends one call ID per line, and the process is killed only if it is still in that call. A pause of the whole
+ * process counts as at most one second. The source is a string, so that a bundle needs no further file.
+ */
+const source = `
+const state = require("node:worker_threads").workerData
+const kill = () => process.kill(process.pid, "SIGKILL")
+const socket = new (require("node:net").Socket)({ fd: ${descriptors.watchdog} })
+let last = { id: 0, entry: 0, millis: 0, isKilled: false }
+let checkedAt = performance.now()
+const report = (progress, done) => socket.write(JSON.stringify(progress) + "\\n", done)
+socket.on("error", kill).on("end", kill)
+require("node:readline").createInterface({ input: socket }).on("line", (line) => {
+  if (Atomics.compareExchange(state, 0, BigInt(line), ${killed}n) !== BigInt(line)) return
+  report({ ...last, id: Number(line), isKilled: true }, kill)
+})
+setInterval(() => {
+  const [id, entry, now] = [Number(Atomics.load(state, 0)), Number(Atomics.load(state, 1)), performance.now()]
+  const isSame = id > 0 && id === last.id && entry === last.entry
+  last = { id, entry, millis: isSame ? last.millis + Math.min(now - checkedAt, 1000) : 0, isKilled: false }
+  checkedAt = now
+  if (isSame) report(last)
+}, ${interval})`
+
+export class Watchdog {
+  /** The ID of the running call, and the log index that it is applying. */
+  readonly #state = new BigInt64Array(new SharedArrayBuffer(16))
+
+  constructor() {
+    new Worker(source, { eval: true, workerData: this.#state, execArgv: [], env: {} })
+      .on("exit", () => process.kill(process.pid, "SIGKILL"))
+  }
+
+  enter(id: number): void {
+    Atomics.store(this.#state, 0, BigInt(id))
+  }
+
+  setEntry(index: number): void {
+    Atomics.store(this.#state, 1, BigInt(index))
+  }
+
+  /** Never returns if the watchdog has decided to kill the process, so that no later call is cut short. */
+  leave(): void {
+    this.setEntry(0)
+    if (Atomics.exchange(this.#state, 0, idle) === killed) Atomics.wait(this.#state, 0, idle)
+  }
+}

@@ -1,0 +1,89 @@
+/** One operating system process that runs `worker.ts`. */
+import { type ChildProcess, spawn } from "node:child_process"
+import { Socket } from "node:net"
+import { dirname, extname } from "node:path"
+import { createInterface } from "node:readline"
+import { fileURLToPath } from "node:url"
+import * as Frames from "./frames.ts"
+import type { Progress } from "./watchdog.ts"
+import type { CallRequest, CallResponse, Role, Started } from "./worker.ts"
+
+export interface Events {
+  readonly onMessage: (message: CallResponse<never> | Started) => void
+  readonly onProgress: (progress: Progress) => void
+  /** The last event. `cause` is the signal or exit code, and the error that the process printed. */
+  readonly onExit: (cause: string) => void
+}
+
+export interface WorkerProcess {
+  readonly send: (calls: ReadonlyArray<CallRequest>) => void
+  /** Kills the process if it is still running this call. */
+  readonly killDuring: (id: number) => void
+  readonly kill: () => void
+  /** Sets whether the process keeps the node's event loop alive. */
+  readonly keepAlive: (isKept: boolean) => void
+}
+
+/** The worker file has this file's extension: `.ts` in the sources, `.js` in the published package. */
+const workerUrl = new URL(`./worker${extname(import.meta.url)}`, import.meta.url)
+
+/** A worker inherits the heap limit and module resolution. Flags such as `--test` or `-e` would run other code. */
+const inheritedFlag = /^--(?:max[-_]old[-_]space[-_]size(?:-percentage)?=|conditions=|preserve-symlinks)/
+
+/** With these in `NODE_OPTIONS`, a worker would compete for the debugger's port or wait for a debugger. */
+const debuggerFlags = /(?<=^|\s)--(?:inspect|debug-port)\S*(?:\s+[^-\s]\S*)?/g
+
+/** The environment of a worker. SQLite's temporary files go next to the database, the one place known to be writable. */
+export const environmentOf = (file: string, parent: NodeJS.ProcessEnv): NodeJS.ProcessEnv => ({
+  ...parent,
+  NODE_OPTIONS: parent["NODE_OPTIONS"]?.replaceAll(debuggerFlags, ""),
+  ELECTRON_RUN_AS_NODE: "1",
+  [process.platform === "win32" ? "TMP" : "SQLITE_TMPDIR"]: parent["SQLITE_TMPDIR"] ?? dirname(file)
+})
+
+/** The number of characters kept from the standard error of a worker. */
+const maxErrorOutput = 4096
+
+/** Returns undefined if the process could not be started, for example at the limit of open files. */
+const socketOf = (child: ChildProcess, descriptor: number): Socket | undefined => {
+  const socket: unknown = child.stdio?.at(descriptor)
+  // A write fails if the process has exited, which `onExit` reports.
+  return socket instanceof Socket ? socket.on("error", () => {}).unref() : undefined
+}
+
+export const start = (role: Role, { onExit, onMessage, onProgress }: Events): WorkerProcess => {
+  const flags = [...process.execArgv.filter((flag) => inheritedFlag.test(flag)), "--no-warnings"]
+  const child = spawn(process.execPath, [...flags, fileURLToPath(workerUrl), JSON.stringify(role)], {
+    env: environmentOf(role.file, process.env),
+    // Its own process group, so that Ctrl-C cannot kill it before it has installed its signal handlers.
+    detached: true,
+    windowsHide: true,
+    stdio: ["ignore", "ignore", "pipe", "pipe", "pipe", "pipe"]
+  })
+  const errors = socketOf(child, 2)
+  const calls = socketOf(child, Frames.descriptors.calls)
+  const responses = socketOf(child, Frames.descriptors.responses)
+  const watchdog = socketOf(child, Frames.descriptors.watchdog)
+  let errorOutput = ""
+  errors?.on("data", (chunk) => errorOutput = `${errorOutput}${chunk}`.slice(0, maxErrorOutput))
+  responses?.on("data", Frames.decoder<ReadonlyArray<CallResponse<never> | Started>>((all) => all.forEach(onMessage)))
+  if (watchdog !== undefined) {
+    createInterface({ input: watchdog }).on("line", (line) => onProgress(JSON.parse(line))).on("error", () => {})
+  }
+  child.on("error", (error) => errorOutput = `Error: ${error.message}`)
+  // `close` follows the last response, unlike `exit`.
+  child.on("exit", () => [errors, calls, responses, watchdog].forEach((socket) => socket?.ref()))
+  child.on("close", (code, signal) => {
+    const [error] = /^.*\b\w*error\b[ :].*$/im.exec(errorOutput) ?? []
+    onExit(`${signal ?? `exit code ${code}`}${error === undefined ? "" : `, ${error}`}`)
+  })
+  return {
+    send: (requests) => void calls?.write(Frames.encode(requests)),
+    killDuring: (id) => void watchdog?.write(`${id}\n`),
+    kill: () => {
+      child.ref()
+      child.kill("SIGKILL")
+    },
+    keepAlive: (isKept) => isKept ? child.ref() : child.unref()
+  }
+}
