@@ -1,7 +1,7 @@
 /** Injects one fault into the requests of a remote client. */
 import * as Sql from "@effect-raft/sql"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Exit, Layer, Stream } from "effect"
+import { Context, Effect, Layer, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
 import { SqlClient, type SqlError } from "effect/sql"
 import { createServer } from "node:http"
@@ -96,27 +96,20 @@ describe.each(ways)("a remote client's request that %s", (way) => {
     }).pipe(Effect.scoped))
 
   it.live.each(["writes", "transfers"] as const)(
-    "is retried only if the write certainly did not happen: %s",
+    "is retried, and the write is applied once: %s",
     (operation) =>
       Effect.gen(function*() {
         const { sql: own, url } = yield* member
         yield* own`CREATE TABLE t (what)`
-        const { received, url: broken } = yield* faulty(url, "Commit", way)
+        const { received, url: broken } = yield* faulty(url, "CommitOnce", way)
         const services = yield* Layer.build(Layer.fresh(Sql.layerHttp({ urls: [broken] })))
         const sql = Context.get(services, SqlClient.SqlClient)
         const work: Effect.Effect<unknown, SqlError.SqlError> = operation === "writes"
           ? sql`INSERT INTO t VALUES (1)`
           : operations(sql).transfers
-        const exit = yield* Effect.exit(Effect.mapError(work, ({ isRetryable, reason }) => [reason._tag, isRetryable]))
-        const count = yield* operations(own).reads
-        const commits = received.filter((each) => each === "Commit").length
-        if (way === "is rejected") {
-          assert.isTrue(Exit.isSuccess(exit))
-          assert.deepStrictEqual([count, commits], [1, 2])
-        } else {
-          assert.deepStrictEqual(exit, Exit.fail(["ConnectionError", false]))
-          assert.deepStrictEqual([count, commits], [way === "is lost" ? 0 : 1, 1])
-        }
+        yield* work
+        assert.strictEqual(yield* operations(own).reads, 1)
+        assert.isAtLeast(received.filter((each) => each === "CommitOnce").length, 2)
       }).pipe(Effect.scoped)
   )
 })

@@ -153,7 +153,7 @@ describe("the route", () => {
       )
     }).pipe(Effect.scoped))
 
-  it.live("loses a response: a write may have happened, and a query is retried", () =>
+  it.live("loses a response: a write and a query fail over", () =>
     Effect.gen(function*() {
       const { url } = yield* lone()
       /** Forwards each request, then closes the connection instead of responding. */
@@ -176,8 +176,7 @@ describe("the route", () => {
       const direct = yield* clientOf({ urls: [url] })
       yield* direct`CREATE TABLE t (n)`
       const sql = yield* clientOf({ urls: [broken, url] })
-      const error = yield* Effect.flip(sql`INSERT INTO t VALUES (1)`)
-      assert.deepStrictEqual([error.reason._tag, error.isRetryable], ["ConnectionError", false])
+      yield* sql`INSERT INTO t VALUES (1)`
       assert.deepStrictEqual(yield* sql`SELECT n FROM t`, [{ n: 1 }])
       const again = yield* clientOf({ urls: [broken, url] })
       assert.deepStrictEqual(yield* again`SELECT n FROM t`, [{ n: 1 }])

@@ -9,6 +9,16 @@ import type { Command, Outcome, Reply, Request, Step } from "../protocol/stateme
 
 export type Failure = NotLeader | Busy | Unknown | Fatal
 
+/** What the attempts of one transaction share. See `transactions/reservations.ts`. */
+export interface Contention {
+  /** The name of the transaction's reservation, unique in the cluster. */
+  readonly name: string
+  /** The number of attempts that ended in a conflict. */
+  conflicts: number
+  /** The lease of its latest reservation, in milliseconds. Undefined if it never had one. */
+  lease?: number | undefined
+}
+
 /** The client-side state of an optimistic transaction. */
 export class Transaction implements TransactionState {
   readonly steps: Array<Step> = []
@@ -20,9 +30,15 @@ export class Transaction implements TransactionState {
   end: "open" | "rolled back" | Conflict = "open"
   /** Whether the commit is certain to succeed, provided that no other command follows `base` in the log. */
   isFinal = false
+  /** The time that a replay of its statements takes, in milliseconds. Only a member measures it. */
+  replayCost = 0
+  contention: Contention | undefined
+  /** The ID of its commit. See `protocol/commitId.ts`. */
+  id: string | undefined
 
-  constructor(ignoresForeignKeys: boolean) {
+  constructor(ignoresForeignKeys: boolean, contention?: Contention) {
     this.ignoresForeignKeys = ignoresForeignKeys
+    this.contention = contention
   }
 }
 
@@ -46,6 +62,8 @@ export interface Backend {
   readonly check: (transaction: Transaction, options: ReadOptions) => Effect.Effect<void, Conflict | Failure>
   /** Releases the node's state for a finished transaction. */
   readonly forget: (transaction: Transaction) => Effect.Effect<void>
+  /** Releases a transaction's reservation, if it has one, without waiting. */
+  readonly release?: (contention: Contention) => Effect.Effect<void>
   /** Appends a command to the log and returns its outcome. */
   readonly commit: (command: Command) => Effect.Effect<Reply, Failure>
   /** Opens a view that lasts until the scope closes. */

@@ -1,18 +1,20 @@
 /** Builds a `SqlClient` with optimistic transactions on top of a `Backend`. */
 import type { ReadOptions } from "effect-raft/Raft"
+import * as Turns from "effect-raft/shared/Turns"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { SqlClient, SqlError, Statement } from "effect/sql"
+import { Reactivity } from "effect/reactivity"
+import { SqlClient, type SqlError, Statement } from "effect/sql"
 import type { Connection } from "effect/sql/SqlConnection"
-import { Conflict } from "../database/openTransaction.ts"
-import { kindOf } from "../parsing/statementKind.ts"
 import * as ConflictRetry from "../transactions/conflictRetry.ts"
 import { type Backend, Transaction } from "./backend.ts"
+import { ClientTransaction } from "./clientTransaction.ts"
 import * as Connections from "./connection.ts"
 import * as EncodeRequest from "./encodeRequest.ts"
 import * as Errors from "./errors.ts"
+import * as ReactiveQuery from "./reactiveQuery.ts"
 
 export interface Options {
   /**
@@ -39,28 +41,6 @@ export const CurrentPurpose = Context.Reference<Purpose>("@effect-raft/sql/Curre
   defaultValue: () => "ordinary"
 })
 
-/** Commits a transaction, or fails with a conflict if its results have changed. */
-const commit = (backend: Backend, transaction: Transaction): Effect.Effect<void, SqlError.SqlError> => {
-  const { end, steps } = transaction
-  const fail = Connections.failIn(transaction)
-  if (end instanceof Conflict) return fail(end)
-  if (end === "rolled back") {
-    const message = "a statement has rolled back the transaction"
-    return Errors.fail(new SqlError.UnknownError({ cause: new Error(message), message, operation: "commit" }))
-  }
-  if (steps.length === 0) return Effect.void
-  if (steps.every(({ sql }) => kindOf(sql) === "read")) {
-    return Effect.flatMap(
-      Connections.Consistency,
-      (options) => Effect.catch(backend.check(transaction, options), fail)
-    )
-  }
-  return Effect.flatMap(Effect.catch(backend.commit(transaction), Errors.uncommitted), (reply) => {
-    if ("conflict" in reply) return fail(new Conflict(reply.conflict))
-    return "rejection" in reply ? Errors.rejected(reply.rejection) : Effect.void
-  })
-}
-
 const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean => consistency === "linearizable"
 
 /**
@@ -68,30 +48,27 @@ const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean 
  * guarantees that, so the start uses a lease read and saves a quorum round trip.
  */
 const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
-  Effect.flatMap(Connections.Consistency, (options) => {
+  Effect.flatMap(Connections.readOptions, (options) => {
     const initial = isLinearizable(options) ? { ...options, consistency: "lease" as const } : options
     return Effect.catch(backend.catchUp(initial), Errors.unavailable)
   })
 
 /** A failed transaction appends nothing to the log, so its reads are validated here instead. */
-const validateOnFailure =
-  (backend: Backend) => <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
-    Effect.catchCause(effect, (cause) =>
-      Effect.gen(function*() {
-        const transaction = (yield* ConflictRetry.CurrentAttempt)?.transaction
-        const options = yield* Connections.Consistency
-        const hasResults = transaction !== undefined && transaction.steps.length > 0 &&
-          !(transaction.end instanceof Conflict)
-        if (hasResults && isLinearizable(options) && !Cause.hasInterrupts(cause)) {
-          yield* Effect.catch(backend.check(transaction, options), Connections.failIn(transaction))
-        }
-        return yield* Effect.failCause(cause)
-      }))
+const validateOnFailure = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
+  Effect.catchCause(effect, (cause) =>
+    Effect.gen(function*() {
+      const transaction = (yield* ConflictRetry.CurrentAttempt)?.transaction
+      const options = yield* Connections.readOptions
+      if (transaction !== undefined && isLinearizable(options) && !Cause.hasInterrupts(cause)) {
+        yield* transaction.validate(options)
+      }
+      return yield* Effect.failCause(cause)
+    }))
 
 export const make = Effect.fnUntraced(function*(backend: Backend, options: Options) {
   const { transformQueryNames, transformResultNames } = options
   const makeRequest = yield* EncodeRequest.make
-  const transactions = new WeakMap<Connection, ConflictRetry.Attempt & { readonly transaction: Transaction }>()
+  const transactions = new WeakMap<Connection, ConflictRetry.Attempt & { readonly transaction: ClientTransaction }>()
   const connectTo = (target: Connections.Target) => Connections.make(backend, makeRequest, target)
 
   const plain = connectTo(undefined)
@@ -103,12 +80,15 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
     attempt.hasStarted = true
     const purpose = yield* CurrentPurpose
     if (purpose === "readOnly") {
-      const options = yield* Connections.Consistency
+      const options = yield* Connections.readOptions
       return connectTo(yield* Effect.catch(attempt.restore(backend.view(options)), Errors.unavailable))
     }
-    const transaction = new Transaction(purpose === "withoutForeignKeys")
+    const transaction = new ClientTransaction(
+      backend,
+      new Transaction(purpose === "withoutForeignKeys", attempt.contention)
+    )
     attempt.transaction = transaction
-    yield* Effect.addFinalizer(() => backend.forget(transaction))
+    yield* Effect.addFinalizer(() => transaction.close())
     const connection = connectTo(transaction)
     transactions.set(connection, { ...attempt, transaction })
     return connection
@@ -123,23 +103,28 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
     driver: "raft",
     spanAttributes: [["db.system.name", "sqlite"]],
     begin: (connection) => transactions.get(connection)?.restore(begin(backend)) ?? Effect.void,
-    isTransaction: (connection) => (transactions.get(connection)?.transaction.end ?? "open") === "open",
-    releaseSavepoint: (name) => `RELEASE SAVEPOINT ${name}`,
-    rollbackSavepoint: (name) => `ROLLBACK TO SAVEPOINT ${name}`,
+    isTransaction: (connection) => transactions.get(connection)?.transaction.state.end !== "rolled back",
+    ...Connections.controls,
+    reactiveQueue: ReactiveQuery.make(yield* Reactivity.Reactivity),
     commit: (connection) => {
       const current = transactions.get(connection)
-      return current === undefined ? Effect.void : current.restore(commit(backend, current.transaction))
+      if (current === undefined) return Effect.void
+      return current.restore(Effect.flatMap(Connections.readOptions, (options) => current.transaction.commit(options)))
     }
   })
 
   const { transactionService, withTransaction } = client
-  const withRetries = ConflictRetry.make(options.retries ?? options.repeats ?? 20)
-  const validated = validateOnFailure(backend)
+  const withRetries = ConflictRetry.make(
+    options.retries ?? options.repeats ?? 20,
+    yield* Turns.drawTicket,
+    backend.release
+  )
   return Object.assign(client, {
     withTransaction: <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
       Effect.flatMap(
         Effect.serviceOption(transactionService),
-        (outer) => Option.isSome(outer) ? withTransaction(effect) : withRetries(withTransaction(validated(effect)))
+        (outer) =>
+          Option.isSome(outer) ? withTransaction(effect) : withRetries(withTransaction(validateOnFailure(effect)))
       )
   })
 })

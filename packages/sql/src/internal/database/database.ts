@@ -125,6 +125,16 @@ export class Database {
     return replies && { base: this.#executor.appliedIndex.index, replies }
   }
 
+  /** The number of recorded commits of remote clients. Undefined at format version 1. */
+  commitSequence(): number | undefined {
+    return this.#executor.appliedCommits()?.sequence
+  }
+
+  /** The reply that a repeat of this commit gets. Undefined if the commit is new. */
+  firstReply(id: string): Reply | undefined {
+    return this.#executor.appliedCommits()?.find(id)
+  }
+
   read(request: Request): Outcome {
     return this.#executor.read(request)
   }

@@ -31,6 +31,7 @@ import type {
 } from "../protocol/statement.ts"
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
 import { defersWork } from "./catalog.ts"
+import { cancelled, CommitTable } from "./commitTable.ts"
 import { Conflict, describeStatement, type OpenTransaction } from "./openTransaction.ts"
 import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./rowChunks.ts"
 import { rolledBack, SqliteConnection } from "./sqliteConnection.ts"
@@ -62,6 +63,8 @@ export interface Executed {
   readonly hasEnded: boolean
   /** Whether the commit is certain to succeed, provided that no other command precedes it. */
   readonly isFinal: boolean
+  /** The milliseconds that the statement took, and that each replay of it takes again. */
+  readonly replayCost: number
 }
 
 /**
@@ -85,6 +88,7 @@ export class Executor {
   readonly #connection: SqliteConnection
   readonly appliedIndex: AppliedIndex
   readonly #sample: ContentSample
+  readonly #commits: CommitTable
   /** The index of the last entry that may have changed data. */
   #changed: number
   /** Whether SQLite defers work until commit. If so, each command needs its own SQLite transaction. */
@@ -96,13 +100,16 @@ export class Executor {
   /** Applies each kind of control command, inside a SQLite transaction. `index` is the command's log index. */
   readonly #controls: { readonly [Kind in ControlKind]: (command: ControlCommand<Kind>, index: number) => Reply } = {
     // `#applyAlone` has already upgraded the database.
-    upgrade: () => ({ resultSets: [] })
+    upgrade: () => ({ resultSets: [] }),
+    // `transactions/reservations.ts` applies these before they reach the database.
+    reservation: () => ({ resultSets: [] })
   }
 
   constructor(database: DatabaseSync) {
     this.#connection = new SqliteConnection(database)
     this.appliedIndex = new AppliedIndex(this.#connection)
     this.#sample = new ContentSample(this.#connection)
+    this.#commits = new CommitTable(database)
     this.#changed = this.appliedIndex.index
     this.#defersWork = defersWork(database)
   }
@@ -119,6 +126,12 @@ export class Executor {
   read(request: Request): Outcome {
     this.rollBack()
     return this.#connection.run(request, "query")
+  }
+
+  /** The commit table without speculative records. Undefined at format version 1. */
+  appliedCommits(): CommitTable | undefined {
+    if (this.#speculated !== undefined) this.rollBack()
+    return this.version === 2 ? this.#commits : undefined
   }
 
   // ---- optimistic and speculative execution ----
@@ -187,10 +200,12 @@ export class Executor {
   /** Executes a statement in a transaction. Some statements, such as `INSERT OR ROLLBACK`, end the transaction. */
   execute(transaction: OpenTransaction, request: Request): Executed {
     this.resume(transaction)
+    const start = performance.now()
     const outcome = this.#runOptimistically(request)
+    const replayCost = performance.now() - start
     const resultDigest = this.#digest(outcome)
     transaction.steps.push({ ...request, resultDigest })
-    return { outcome, resultDigest, hasEnded: !this.#isTransaction, isFinal: this.#isFinal }
+    return { outcome, resultDigest, hasEnded: !this.#isTransaction, isFinal: this.#isFinal, replayCost }
   }
 
   /** Whether an optimistic transaction is loaded and has changed only rows. */
@@ -264,7 +279,7 @@ export class Executor {
   #repliesAhead(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
     const [first] = entries
     const isLoaded = first !== undefined && "steps" in first.command && !this.#upgrades(first) &&
-      this.#isFinal && this.#loaded?.is(first.command) === true
+      first.command.id === undefined && this.#isFinal && this.#loaded?.is(first.command) === true
     if (isLoaded) return [{ resultSets: [] }]
     const { replies = [], commands = [] } = this.#speculated ?? {}
     const isNext = ({ bytes }: EncodedCommand, appliedIndex: number) =>
@@ -323,11 +338,23 @@ export class Executor {
     const { hasChangedPlans } = this.#connection
     this.#connection.restorePlans()
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = ON")
-    // The rollback also undid the applied index.
-    if (rejected !== undefined) this.appliedIndex.persist()
+    if (rejected !== undefined) this.#persistRejection(entry.command, rejected)
     // Quicker: scanning 800 tables takes four times as long as an insert.
     if (hasChangedPlans) this.#defersWork = defersWork(this.#connection.database)
     return rejected ?? reply
+  }
+
+  /** Stores what the rollback of a command has also undone: the applied index and the record of its reply. */
+  #persistRejection(command: LogCommand, rejected: Reply): void {
+    this.#connection.control("BEGIN IMMEDIATE")
+    this.appliedIndex.persist()
+    if ("steps" in command) this.#record(command, rejected)
+    this.#connection.control("COMMIT")
+  }
+
+  #record({ id }: Command, reply: Reply): void {
+    // Speculation is valid only within the sampled second, so this time is the same on all members.
+    if (id !== undefined) this.#commits.record(id, reply, this.appliedIndex.sampled.second)
   }
 
   #applyEntry({ command, index, now, term }: Entry): Reply {
@@ -342,7 +369,10 @@ export class Executor {
 
   #executeAt(index: number, command: LogCommand): Reply {
     if ("kind" in command) return this.#executeControl(command, index)
+    const first = command.id === undefined ? undefined : this.#commits.find(command.id)
+    if (first !== undefined) return first
     const reply = this.#executeCommand(command)
+    if (this.#isTransaction) this.#record(command, reply)
     if (!("conflict" in reply)) this.#changed = index
     return reply
   }
@@ -351,9 +381,9 @@ export class Executor {
     return this.#controls[command.kind](command, index)
   }
 
-  #executeCommand({ base, steps }: Command): Reply {
+  #executeCommand({ base, id, steps }: Command): Reply {
     const [first] = steps
-    if (first === undefined) return { resultSets: [] }
+    if (first === undefined) return id === undefined ? { resultSets: [] } : cancelled
     if (steps.length > 1 || first.resultDigest !== undefined) return this.#executeAtomically(base, steps)
     if (this.#connection.kindOf(first.sql) === "savepoint") return needsTransaction
     const outcome = this.#connection.run(first, "log", true)

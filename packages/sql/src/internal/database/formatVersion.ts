@@ -14,6 +14,7 @@ import { changedFunctions } from "../determinism/sqlFunctions.ts"
 import { tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
 import { quote } from "./catalog.ts"
+import { commitSchema } from "./commitTable.ts"
 
 /** Reads the version of a database. */
 export const storedVersion = (database: DatabaseSync): FormatVersion =>
@@ -21,7 +22,8 @@ export const storedVersion = (database: DatabaseSync): FormatVersion =>
 
 /** The statements that change the internal schema to version 2. Internal tables start with `ownTable`. */
 const version2Schema: ReadonlyArray<string> = [
-  `ALTER TABLE ${ownTable} ADD COLUMN format INTEGER DEFAULT 2`
+  `ALTER TABLE ${ownTable} ADD COLUMN format INTEGER DEFAULT 2`,
+  ...commitSchema
 ]
 
 const callsChangedFunction = (sql: string): boolean =>

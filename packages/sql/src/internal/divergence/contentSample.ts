@@ -25,7 +25,7 @@ const hashToUnit = (...values: ReadonlyArray<string | number>): number =>
 
 /** Excludes internal and virtual tables, whose content may differ between SQLite versions. */
 const tablesOf = `SELECT name, wr FROM pragma_table_list
-  WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name <> 'effect_raft'
+  WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT GLOB 'effect_raft*'
   ORDER BY name`
 
 export class ContentSample {

@@ -30,8 +30,22 @@ interface ControlCodec<Kind extends ControlKind> {
   readonly read: (reader: Reader) => ControlCommand<Kind>
 }
 
+const reservationActions = ["reserve", "renew", "release"] as const
+
 const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
-  upgrade: { code: 1, write: () => {}, read: () => ({ kind: "upgrade" }) }
+  upgrade: { code: 1, write: () => {}, read: () => ({ kind: "upgrade" }) },
+  reservation: {
+    code: 16,
+    write: (writer, { action, lease, name }) => {
+      writer.byte(reservationActions.indexOf(action))
+      writer.text(name)
+      writer.natural(lease)
+    },
+    read: (reader) => {
+      const action = reservationActions[reader.byte()] ?? "release"
+      return { kind: "reservation", action, name: reader.text(), lease: reader.natural() }
+    }
+  }
 }
 
 const controlsByCode = new Map(Object.values(controls).map((codec) => [codec.code, codec]))
@@ -103,6 +117,18 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   const id = reader.text()
   const command = control === undefined ? readStatements(reader, flags) : control.read(reader)
   return id === "" ? command : { ...command, id }
+}
+
+/** Decodes a reservation command. Returns undefined for any other bytes, without decoding them. */
+export const decodeReservation = (bytes: Uint8Array): ControlCommand<"reservation"> | undefined => {
+  if (bytes[3] !== controls.reservation.code || versionOf(bytes) !== 2 || !isSupported(bytes)) return undefined
+  try {
+    const command = decode(bytes)
+    return command !== undefined && "kind" in command && command.kind === "reservation" ? command : undefined
+  } catch {
+    // The database reports malformed commands.
+    return undefined
+  }
 }
 
 const readStatements = (reader: Reader, flags: number): Command => {

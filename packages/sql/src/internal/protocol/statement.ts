@@ -67,6 +67,12 @@ export interface Command {
 export interface ControlFields {
   /** Upgrades the database to format version 2, as every version 2 command does, and has no other effect. */
   readonly upgrade: unknown
+  /** Changes the queue of reservations, and not the database. `lease` is in milliseconds. */
+  readonly reservation: {
+    readonly action: "reserve" | "renew" | "release"
+    readonly name: string
+    readonly lease: number
+  }
 }
 
 export type ControlKind = keyof ControlFields

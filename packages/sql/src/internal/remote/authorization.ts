@@ -15,10 +15,14 @@ export interface Use {
 export type Allowed = ReadonlyArray<Use["kind"]> | ((use: Use) => boolean)
 
 /** `SQLITE_PERM`. */
-const forbidden = 3
+export const forbidden = 3
 
 /** The statement that represents `Sql.withoutForeignKeys` in the policy check. */
 const withoutKeys = { sql: "PRAGMA foreign_keys = OFF" }
+
+/** Whether a client may hold back other writers. A predicate judges only statements, so it cannot forbid that. */
+export const mayReserve = (allowed: Allowed | undefined): boolean =>
+  allowed === undefined || typeof allowed === "function" || allowed.some((kind) => kind !== "read")
 
 /** Returns the rejection for the first forbidden statement, or undefined if all are allowed. */
 export const rejectionOf = (

@@ -2,18 +2,31 @@
 import { NotLeader, Unknown, Unreachable } from "effect-raft/RaftError"
 import type { HttpClientOptions } from "effect-raft/Replicated"
 import * as HttpFailure from "effect-raft/shared/HttpFailure"
+import * as Millis from "effect-raft/shared/Millis"
 import * as Monotonic from "effect-raft/shared/Monotonic"
+import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
+import { Buffer } from "node:buffer"
 import { tooLarge } from "../client/errors.ts"
 import type { ResultSet, Step } from "../protocol/statement.ts"
-import { maxRequestBytes, requestCodec, type RequestHead, responseCodec, type ResponseHead } from "./messages.ts"
+import {
+  keepaliveHeader,
+  maxRequestBytes,
+  requestCodec,
+  type RequestHead,
+  responseCodec,
+  type ResponseHead
+} from "./messages.ts"
 
 /** A member's response. `member` is its URL. */
 export interface MemberResponse {
   readonly head: ResponseHead
   readonly items: ReadonlyArray<ResultSet>
   readonly member: string
+  /** Whether an attempt of a `CommitOnce` request, other than one with a definite outcome, may have been applied. */
+  readonly isInDoubt?: boolean
 }
 
 export interface Failover {
@@ -33,13 +46,32 @@ const defaultTimeout = 5000
 
 type Headers = Readonly<Record<string, string>>
 
-const post = (url: string, headers: Headers, body: Uint8Array<ArrayBuffer>): Effect.Effect<Uint8Array | SendFailure> =>
+/** Reads a response without its leading keepalives, and calls `onData` whenever bytes arrive. */
+const bodyOf = async (response: Response, onData: () => void): Promise<Uint8Array> => {
+  const chunks: Array<Uint8Array> = []
+  for await (const chunk of response.body ?? []) {
+    onData()
+    const start = chunks.length > 0 ? 0 : chunk.findIndex((byte: number) => byte !== 0)
+    if (start >= 0) chunks.push(chunk.subarray(start))
+  }
+  return Buffer.concat(chunks)
+}
+
+const post = (
+  url: string,
+  headers: Headers,
+  body: Uint8Array<ArrayBuffer>,
+  onData: () => void
+): Effect.Effect<Uint8Array | SendFailure> =>
   Effect.match(
     Effect.tryPromise({
       try: async (signal): Promise<Uint8Array | SendFailure> => {
         const all = { ...headers, "content-type": "application/octet-stream" }
         const response = await fetch(url, { method: "POST", headers: all, body, signal })
-        if (response.ok) return new Uint8Array(await response.arrayBuffer())
+        // The member has received the request, whatever error ends the body.
+        if (response.ok) {
+          return bodyOf(response, onData).catch((error) => ({ ...HttpFailure.ofError(error), isCertain: false }))
+        }
         await response.body?.cancel()
         const { redirected, status } = response
         return { ...HttpFailure.ofStatus(status, redirected), isDenied: HttpFailure.isDenial(status) }
@@ -75,20 +107,60 @@ const retryDelay = ({ head }: MemberResponse, isCommand: boolean): number | unde
   return head.error._tag === "NotLeader" || !isCommand ? 0 : undefined
 }
 
-export const make = ({ headers = {}, requestTimeout = defaultTimeout, urls }: HttpClientOptions): Failover => {
-  let current = 0
-  const attempt = (member: string, body: Uint8Array<ArrayBuffer>, timeout: number) => {
-    const once = Effect.isEffect(headers)
-      ? Effect.flatMap(headers, (own) => post(member, own, body))
-      : post(member, headers, body)
+/** When an attempt is abandoned: after `silence` milliseconds without data, and at the monotonic time `end`. */
+interface Limits {
+  readonly silence: number
+  readonly end: number
+}
+
+/** Returns a function that sends a request once. `wasAlive` is set if the member has sent any data. */
+const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
+  Effect.fnUntraced(function*(member: string, body: Uint8Array<ArrayBuffer>, { end, silence }: Limits) {
+    const clock = yield* Clock.Clock
+    let [last, wasAlive] = [Monotonic.nowOf(clock), false]
+    const onData = () => {
+      last = Monotonic.nowOf(clock)
+      wasAlive = true
+    }
+    const keepalive = { [keepaliveHeader]: String(Math.ceil(silence / 4)) }
+    const send = (own: Headers) => post(member, { ...own, ...keepalive }, body, onData)
+    const once = Effect.isEffect(headers) ? Effect.flatMap(headers, send) : send(headers)
     // After a denial, evaluate the headers again: the credentials may have expired.
     const twice = Effect.flatMap(
       once,
-      (result) =>
-        Effect.isEffect(headers) && "isDenied" in result && result.isDenied === true ? once : Effect.succeed(result)
+      (result) => Effect.isEffect(headers) && isDenied(result) ? once : Effect.succeed(result)
     )
-    return Effect.timeoutOrElse(twice, { duration: timeout, orElse: () => Effect.succeed(timedOut) })
-  }
+    const watchdog: Effect.Effect<SendFailure> = Effect.suspend(() => {
+      const left = Math.min(last + silence, end) - Monotonic.nowOf(clock)
+      return left > 0 ? Effect.delay(watchdog, Math.ceil(left)) : Effect.succeed(timedOut)
+    })
+    const bytes = yield* Effect.raceFirst(twice, watchdog)
+    return { result: bytes instanceof Uint8Array ? read(member, bytes) : bytes, wasAlive }
+  })
+
+const isDenied = (result: object): boolean => "isDenied" in result && result.isDenied === true
+
+/** The requests that `requestTimeout` limits even while the member is working on them. */
+const queries: ReadonlySet<RequestHead["_tag"]> = new Set(["Read", "ReadKept", "NextPiece"])
+
+/**
+ * Whether a repeatable commit may have been applied. A member's `NotLeader` or `Busy` is no proof of the opposite,
+ * because a proxy may have sent the request to another member first.
+ */
+const leavesDoubt = (result: MemberResponse | SendFailure): boolean =>
+  "head" in result ? result.head._tag === "Failed" : !result.isCertain
+
+const timeoutOf = (duration: Duration.Input): number => {
+  const millis = Millis.of(duration)
+  if (millis > 0) return millis
+  throw new RangeError(`requestTimeout is ${String(duration)}, but must be a duration above 0`)
+}
+
+export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
+  const { headers = {}, urls } = options
+  const requestTimeout = timeoutOf(options.requestTimeout ?? defaultTimeout)
+  const attempt = attemptWith(headers)
+  let current = 0
 
   const send = Effect.fnUntraced(function*(head: RequestHead, steps: ReadonlyArray<Step>, only?: string) {
     const body = requestCodec.encode(head, steps)
@@ -97,22 +169,29 @@ export const make = ({ headers = {}, requestTimeout = defaultTimeout, urls }: Ht
       return { head: { _tag: "Done" as const, refusal: rejection }, items: [], member: only ?? "" }
     }
     const isCommand = head._tag === "Commit"
-    const end = (yield* Monotonic.now) + requestTimeout
-    let denials = 0
+    let end = (yield* Monotonic.now) + requestTimeout
+    let [denials, isInDoubt, canExtend] = [0, false, head._tag === "CommitOnce"]
+    // Leave time to fail over from a silent member, but only once: the request itself may be slow.
+    let canFailOver = !isCommand && only === undefined && urls.length > 1
     for (let failures = 0;; failures++) {
       const at = current
       const member = only ?? urls[at % urls.length] ?? "the cluster"
       const left = end - (yield* Monotonic.now)
-      // Leave time to fail over if this member does not respond.
-      const timeout = isCommand || only !== undefined || urls.length === 1 ? left : left / 2
-      const bytes = yield* attempt(member, body, timeout)
-      const result = bytes instanceof Uint8Array ? read(member, bytes) : bytes
-      const response = "head" in result ? result : failed(member, result, isCommand)
+      const limits = { silence: canFailOver ? left / 2 : left, end: queries.has(head._tag) ? end : Infinity }
+      const { result, wasAlive } = yield* attempt(member, body, limits)
+      isInDoubt ||= head._tag === "CommitOnce" && leavesDoubt(result)
+      const response = { ..."head" in result ? result : failed(member, result, isCommand), isInDoubt }
       const minDelay = retryDelay(response, isCommand)
       if (minDelay === undefined) return response
       // Another fiber may have failed over already.
       if (only === undefined && current === at) current++
-      if ("isDenied" in result && result.isDenied === true) denials++
+      if (isDenied(result)) denials++
+      if (result === timedOut) canFailOver = false
+      if (canExtend && wasAlive && !("head" in result)) {
+        // The member was lost during a long commit. Another member may have its outcome.
+        end = (yield* Monotonic.now) + requestTimeout
+        canExtend = false
+      }
       const delay = Math.min(backoff.max, backoff.first * 2 ** Math.floor(failures / urls.length))
       const wait = Math.max(minDelay, delay * (0.5 + (yield* Random.next)))
       if (denials >= urls.length || (yield* Monotonic.now) + wait + backoff.first > end) return response

@@ -3,11 +3,14 @@
  *
  * Requests and responses share one layout: `0xDC`, the version, a JSON head, the item count, and the items. Request
  * items are statements, encoded as in the log. Response items are result sets.
+ *
+ * Older versions ignore unknown fields of a head, and reject an unknown tag with status 400.
  */
 import * as RaftError from "effect-raft/RaftError"
 import * as Schema from "effect/Schema"
 import { readStep, writeStep } from "../protocol/commandCodec.ts"
-import type { ResultSet, Row, Step, Value } from "../protocol/statement.ts"
+import { readResultSet, writeResultSet } from "../protocol/replyCodec.ts"
+import type { ResultSet, Step } from "../protocol/statement.ts"
 import { Reader, type Writer, written } from "../protocol/valueCodec.ts"
 
 const { Boolean: Flag, Finite, Int, Literals, String: Text, Struct, TaggedStruct, Union, optional } = Schema
@@ -17,19 +20,30 @@ const Options = Struct({
   maxAge: optional(Finite)
 })
 
+const ReservationName = Text.check(Schema.isMaxLength(100))
+
 /**
  * The fields of a transaction request. `known` is the token under which the member has cached the earlier statements.
  * Without it, the request contains all statements.
  */
-const TransactionFields = { known: optional(Text), base: Int, ignoresForeignKeys: Flag }
+const TransactionFields = {
+  known: optional(Text),
+  base: Int,
+  ignoresForeignKeys: Flag,
+  contention: optional(Struct({ name: ReservationName, conflicts: Int }))
+}
 
 const RequestHead = Union([
-  TaggedStruct("CatchUp", { options: Options }),
+  /** `needsSequence` requests the `sequence` of the commit table. */
+  TaggedStruct("CatchUp", { options: Options, needsSequence: optional(Flag) }),
   TaggedStruct("Read", { options: Options }),
   /** Executes a statement in a transaction. */
   TaggedStruct("Next", TransactionFields),
   TaggedStruct("Check", { ...TransactionFields, options: Options }),
   TaggedStruct("Commit", TransactionFields),
+  /** A commit that the client may repeat. Its own tag keeps it from older members, which would apply each repeat. */
+  TaggedStruct("CommitOnce", { ...TransactionFields, sequence: Schema.Natural }),
+  TaggedStruct("Unreserve", { name: ReservationName }),
   /** Opens a named view, for the three requests below. */
   TaggedStruct("Keep", { view: Text, options: Options }),
   TaggedStruct("ReadKept", { view: Text }),
@@ -42,7 +56,7 @@ export type RequestHead = typeof RequestHead.Type
 const ResponseHead = Union([
   TaggedStruct("Failed", { error: Union(RaftError.all) }),
   /** A serialization conflict. `question` is the statement whose result changed. */
-  TaggedStruct("Lost", { question: Text }),
+  TaggedStruct("Lost", { question: Text, lease: optional(Finite) }),
   /** The transaction is not in the member's cache. The client must resend all statements. */
   TaggedStruct("NeedsAll", {}),
   TaggedStruct("Done", {
@@ -50,12 +64,24 @@ const ResponseHead = Union([
     refusal: optional(Struct({ errcode: Int, message: Text })),
     /** Set after a statement in a transaction. `saw` is the result digest, and `isOver` means that it rolled back. */
     next: optional(Struct({ known: Text, saw: Text, base: Int, isOver: Flag })),
-    isLast: optional(Flag)
+    isLast: optional(Flag),
+    /** Set instead of `next` if the statement was stopped, which rolls back its transaction. */
+    hasRolledBack: optional(Flag),
+    /** The lease of the transaction's reservation, if it has had one. */
+    lease: optional(Finite),
+    /** The number of commits that the database has recorded. Absent if it does not deduplicate commits. */
+    sequence: optional(Int)
   })
 ])
 export type ResponseHead = typeof ResponseHead.Type
 
 const [magic, version] = [0xdc, 1] as const
+
+/**
+ * The request header with which a client asks for keepalives, at an interval in milliseconds. They are zero bytes
+ * before the response, which show that a slow member is still working.
+ */
+export const keepaliveHeader = "effect-raft-keepalive"
 
 /** The maximum request size. Nodes accept larger commands only if `maxCommandBytes` is raised. */
 export const maxRequestBytes: number = 16 * 1024 * 1024
@@ -89,40 +115,6 @@ const makeCodec = <Head, Item>(
       return { head, items: reader.list(readItem) }
     }
   }
-}
-
-/** Result set flags. */
-const [hasArrays, hasWritten] = [1, 2] as const
-
-/** Column names are written once, before the rows. */
-const writeResultSet = (writer: Writer, { rows, written }: ResultSet): void => {
-  const [first = []] = rows
-  writer.byte((Array.isArray(first) ? hasArrays : 0) + (written === undefined ? 0 : hasWritten))
-  const names = Object.keys(first)
-  writer.natural(names.length)
-  if (!Array.isArray(first)) { for (const name of names) writer.text(name) }
-  writer.natural(rows.length)
-  for (const row of rows) for (const value of Object.values<Value>(row)) writer.value(value)
-  if (written !== undefined) { for (const value of [written.changes, written.lastInsertRowid]) writer.value(value) }
-}
-
-const readNumber = (reader: Reader): number | bigint => {
-  const value = reader.value()
-  return typeof value === "bigint" ? value : Number(value)
-}
-
-const readResultSet = (reader: Reader): ResultSet => {
-  const flags = reader.byte()
-  const width = reader.natural()
-  const isArray = (flags & hasArrays) !== 0
-  const names = isArray ? [] : Array.from({ length: width }, () => reader.text())
-  const readRow = (): Row =>
-    isArray
-      ? Array.from({ length: width }, () => reader.value())
-      : Object.fromEntries(names.map((name) => [name, reader.value()]))
-  const rows = reader.list(readRow)
-  if ((flags & hasWritten) === 0) return { rows }
-  return { rows, written: { changes: readNumber(reader), lastInsertRowid: readNumber(reader) } }
 }
 
 export const requestCodec = makeCodec<RequestHead, Step>(RequestHead, writeStep, readStep)

@@ -1,16 +1,16 @@
 /** The `Backend` for a remote client. A transaction's state lives in the client, so any member can continue it. */
+import { Busy, Unknown } from "effect-raft/RaftError"
+import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Turns from "effect-raft/shared/Turns"
-import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import type { Backend, Failure } from "../client/backend.ts"
+import { type Backend, type Failure, Transaction } from "../client/backend.ts"
+import { describeFailure } from "../client/errors.ts"
 import { Conflict } from "../database/openTransaction.ts"
 import type { Command, Outcome, Reply, ResultSet, Step } from "../protocol/statement.ts"
-import type { Failover } from "./failover.ts"
+import { forbidden } from "./authorization.ts"
+import type { Failover, MemberResponse } from "./failover.ts"
 import type { RequestHead, ResponseHead } from "./messages.ts"
 import type { TransactionRef } from "./transactionCache.ts"
-
-/** The transaction is not in the member's cache. */
-class NeedsAll extends Data.TaggedError("NeedsAll") {}
 
 interface Done {
   readonly head: Extract<ResponseHead, { readonly _tag: "Done" }>
@@ -21,92 +21,135 @@ interface Done {
 const outcomeOf = ({ head: { refusal: rejection }, items: [resultSet = { rows: [] }] }: Done): Outcome =>
   rejection === undefined ? resultSet : { rejection }
 
-/** Narrows the error type: `Conflict` and `NeedsAll` occur only in transactions. */
-const standalone = (response: Effect.Effect<Done, Conflict | NeedsAll | Failure>): Effect.Effect<Done, Failure> =>
-  Effect.catch(
-    response,
-    (error) => error instanceof Conflict || error instanceof NeedsAll ? Effect.die(error) : Effect.fail(error)
-  )
+/** Converts the response to a request outside a transaction. */
+const doneOf = ({ head, items, member }: MemberResponse): Effect.Effect<Done, Failure> => {
+  if (head._tag === "Done") return Effect.succeed({ head, items, member })
+  return head._tag === "Failed" ? Effect.fail(head.error) : Effect.die(new Error(`unexpected response ${head._tag}`))
+}
 
-/** Sends requests to members. A transaction's earlier statements are resent only on a cache miss. */
+const doneOrConflictOf = (response: MemberResponse): Effect.Effect<Done, Conflict | Failure> =>
+  response.head._tag === "Lost" ? Effect.fail(new Conflict(response.head.question)) : doneOf(response)
+
+/** Converts the response to a commit. A commit that is in doubt is never reported as "did not happen". */
+const replyOf = (response: MemberResponse): Effect.Effect<Reply, Failure> => {
+  const { head, isInDoubt = false } = response
+  if (head._tag === "Lost") return Effect.succeed({ conflict: head.question })
+  const unknown = (detail: string) =>
+    Effect.fail(new Unknown({ position: undefined, reason: `the commit may have happened: ${detail}` }))
+  if (isInDoubt && head._tag === "Failed" && head.error._tag !== "Unknown") return unknown(head.error.message)
+  if (isInDoubt && head._tag === "Done" && head.refusal?.errcode === forbidden) return unknown(head.refusal.message)
+  return Effect.map(
+    doneOf(response),
+    ({ head: { refusal: rejection }, items }) => rejection === undefined ? { resultSets: items } : { rejection }
+  )
+}
+
+/** Sends the requests of transactions. A transaction's earlier statements are resent only on a cache miss. */
 const makeSender = (members: Failover) => {
   /** The member's cache token for each transaction. */
   const known = new WeakMap<Command, string>()
 
-  const send = (requestHead: RequestHead, steps: ReadonlyArray<Step>, member?: string) =>
-    Effect.flatMap(
-      members.send(requestHead, steps, member),
-      ({ head, items, member }): Effect.Effect<Done, Conflict | NeedsAll | Failure> => {
-        if (head._tag === "Failed") return Effect.fail(head.error)
-        if (head._tag === "Lost") return Effect.fail(new Conflict(head.question))
-        return head._tag === "NeedsAll" ? Effect.fail(new NeedsAll()) : Effect.succeed({ head, items, member })
-      }
-    )
-
   /** `more` holds the statement to execute, if any. */
-  const sendInTransaction = (
+  const sendInTransaction = Effect.fnUntraced(function*(
     transaction: Command,
     headOf: (ref: TransactionRef) => RequestHead,
     more: ReadonlyArray<Step> = []
-  ): Effect.Effect<Done, Conflict | Failure> =>
-    Effect.suspend(() => {
-      const { base, ignoresForeignKeys, steps } = transaction
-      const before = known.get(transaction)
-      // If the response is lost, the state of the member's cache is unknown.
-      known.delete(transaction)
-      const all = send(headOf({ base, ignoresForeignKeys }), [...steps, ...more])
-      if (before === undefined) return all
-      const short = send(headOf({ known: before, base, ignoresForeignKeys }), more)
-      return Effect.catch(short, (error) => error instanceof NeedsAll ? all : Effect.fail(error))
-    }).pipe(Effect.catch((error) => error instanceof NeedsAll ? Effect.die(error) : Effect.fail(error)))
+  ) {
+    const { base, ignoresForeignKeys, steps } = transaction
+    const contention = transaction instanceof Transaction ? transaction.contention : undefined
+    const ref = { base, ignoresForeignKeys, contention }
+    const token = known.get(transaction)
+    // If the response is lost, the state of the member's cache is unknown.
+    known.delete(transaction)
+    const short = token === undefined ? undefined : yield* members.send(headOf({ ...ref, known: token }), more)
+    const isAnswered = short !== undefined && short.head._tag !== "NeedsAll"
+    const response = isAnswered ? short : yield* members.send(headOf(ref), [...steps, ...more])
+    if (contention !== undefined && "lease" in response.head) contention.lease = response.head.lease ?? contention.lease
+    return short?.isInDoubt === true ? { ...response, isInDoubt: true } : response
+  })
 
-  return { send, sendInTransaction, known }
+  return { sendInTransaction, known }
+}
+
+/** How long a client reuses the sequence number of the commit table, in milliseconds. */
+const sequenceLifetime = 5000
+
+/** Returns an effect that gets a recent sequence number of the commit table, or undefined from an older cluster. */
+const makeSequence = (members: Failover): Effect.Effect<number | undefined, Failure> => {
+  let last: { readonly sequence: number | undefined; readonly expires: number } | undefined
+  return Effect.gen(function*() {
+    const now = yield* Monotonic.now
+    if (last !== undefined && now < last.expires) return last.sequence
+    const response = yield* members.send(
+      { _tag: "CatchUp", options: { consistency: "lease" }, needsSequence: true },
+      []
+    )
+    const { head: { sequence } } = yield* Effect.mapError(
+      doneOf(response),
+      // The commit has not been sent yet.
+      (error) =>
+        error._tag === "Unknown" || error._tag === "Fatal"
+          ? new Busy({ retryAfter: 1000, reason: describeFailure(error) })
+          : error
+    )
+    last = { sequence, expires: now + sequenceLifetime }
+    return sequence
+  })
 }
 
 export const make = Effect.fnUntraced(function*(members: Failover) {
-  const { send, sendInTransaction, known } = makeSender(members)
+  const { sendInTransaction, known } = makeSender(members)
+  const send: (...request: Parameters<Failover["send"]>) => Effect.Effect<Done, Failure> = (...request) =>
+    Effect.flatMap(members.send(...request), doneOf)
+  const recentSequence = makeSequence(members)
+  const scope = yield* Effect.scope
   const name = yield* Turns.drawTicket
   let lastViewId = 0
   const backend: Backend = {
-    catchUp: (options) => Effect.asVoid(standalone(send({ _tag: "CatchUp", options }, []))),
-    read: (request, options) => Effect.map(standalone(send({ _tag: "Read", options }, [request])), outcomeOf),
-    execute: (transaction, request) =>
-      Effect.map(sendInTransaction(transaction, (ref) => ({ _tag: "Next", ...ref }), [request]), (done) => {
-        const { next } = done.head
-        if (next !== undefined) {
-          known.set(transaction, next.known)
-          transaction.steps.push({ ...request, resultDigest: next.saw })
-          transaction.base = next.base
-          if (next.isOver) transaction.end = "rolled back"
-        }
-        return outcomeOf(done)
-      }),
+    catchUp: (options) => Effect.asVoid(send({ _tag: "CatchUp", options }, [])),
+    read: (request, options) => Effect.map(send({ _tag: "Read", options }, [request]), outcomeOf),
+    execute: Effect.fnUntraced(function*(transaction, request) {
+      const response = yield* sendInTransaction(transaction, (ref) => ({ _tag: "Next", ...ref }), [request])
+      const done = yield* doneOrConflictOf(response)
+      const { next } = done.head
+      if (next !== undefined) {
+        known.set(transaction, next.known)
+        transaction.steps.push({ ...request, resultDigest: next.saw })
+        transaction.base = next.base
+      }
+      if (next?.isOver === true || done.head.hasRolledBack === true) transaction.end = "rolled back"
+      return outcomeOf(done)
+    }),
     check: (transaction, options) =>
-      Effect.asVoid(sendInTransaction(transaction, (ref) => ({ _tag: "Check", ...ref, options }))),
+      sendInTransaction(transaction, (ref) => ({ _tag: "Check", ...ref, options })).pipe(
+        Effect.flatMap(doneOrConflictOf),
+        // A rejected request has not validated the results.
+        Effect.flatMap(({ head: { refusal } }) =>
+          refusal === undefined ? Effect.void : Effect.fail(new Busy({ retryAfter: 1000, reason: refusal.message }))
+        )
+      ),
     // Members evict cached transactions themselves.
     forget: () => Effect.void,
-    commit: (command) => {
-      const response = sendInTransaction(command, (ref) => ({ _tag: "Commit", ...ref }))
-      const replied = Effect.map(
-        response,
-        ({ head: { refusal: rejection }, items }): Reply =>
-          rejection === undefined ? { resultSets: items } : { rejection }
-      )
-      return Effect.catch(
-        replied,
-        (error) => error instanceof Conflict ? Effect.succeed<Reply>({ conflict: error.statement }) : Effect.fail(error)
-      )
-    },
+    release: ({ lease, name }) =>
+      lease === undefined
+        ? Effect.void
+        : Effect.asVoid(Effect.forkIn(members.send({ _tag: "Unreserve", name }, []), scope)),
+    commit: Effect.fnUntraced(function*(command) {
+      const sequence = yield* recentSequence
+      const headOf = (ref: TransactionRef): RequestHead =>
+        sequence === undefined ? { _tag: "Commit", ...ref } : { _tag: "CommitOnce", ...ref, sequence }
+      return yield* replyOf(yield* sendInTransaction(command, headOf))
+    }),
     view: Effect.fnUntraced(function*(options) {
       const view = `${name}.${++lastViewId}`
       const { member } = yield* Effect.acquireRelease(
-        standalone(send({ _tag: "Keep", view, options }, [])),
+        send({ _tag: "Keep", view, options }, []),
         ({ member }) => Effect.ignore(send({ _tag: "Release", view }, [], member))
       )
       return {
-        read: (request) => Effect.map(standalone(send({ _tag: "ReadKept", view }, [request], member)), outcomeOf),
+        read: (request) => Effect.map(send({ _tag: "ReadKept", view }, [request], member), outcomeOf),
         chunk: (request, number) =>
-          Effect.map(standalone(send({ _tag: "NextPiece", view, number }, [request], member)), (done) => ({
+          Effect.map(send({ _tag: "NextPiece", view, number }, [request], member), (done) => ({
             outcome: outcomeOf(done),
             isLast: done.head.isLast ?? true
           }))

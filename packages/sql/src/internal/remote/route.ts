@@ -4,10 +4,11 @@ import * as Effect from "effect/Effect"
 import { HttpIncomingMessage, HttpRouter, HttpServerRequest, HttpServerResponse } from "effect/http"
 import * as Layer from "effect/Layer"
 import { SqlClient } from "effect/sql"
-import type { Backend } from "../client/backend.ts"
 import { tooLarge } from "../client/errors.ts"
-import { type Allowed, rejectionOf } from "./authorization.ts"
-import { maxRequestBytes, maxResponseBytes, requestCodec, responseCodec } from "./messages.ts"
+import { type Allowed, mayReserve, rejectionOf } from "./authorization.ts"
+import type { Member } from "./deduplication.ts"
+import { withKeepalives } from "./keepalive.ts"
+import { keepaliveHeader, maxRequestBytes, maxResponseBytes, requestCodec, responseCodec } from "./messages.ts"
 import * as Server from "./server.ts"
 
 export interface Options {
@@ -18,8 +19,8 @@ export interface Options {
   readonly allows?: Allowed | Effect.Effect<Allowed, never, HttpServerRequest.HttpServerRequest> | undefined
 }
 
-/** The backend of each member's `SqlClient`. */
-export const backends = new WeakMap<object, Backend>()
+/** The member behind each `SqlClient` of `Sql.layer`. */
+export const members = new WeakMap<object, Member>()
 
 const reject = (status: number, text: string) => Effect.succeed(HttpServerResponse.text(text, { status }))
 
@@ -31,7 +32,7 @@ const decoded = (bytes: ArrayBuffer) => {
   }
 }
 
-const handleRequest = Effect.fnUntraced(function*({ handle }: Server.Server, { allows }: Options) {
+const handleRequest = Effect.fnUntraced(function*(member: Member, { handle }: Server.Server, { allows }: Options) {
   const request = yield* HttpServerRequest.HttpServerRequest
   // Browsers send an Origin header. Reject them, so that a web page cannot run SQL on behalf of its visitors.
   if (request.headers["origin"] !== undefined) return yield* reject(403, "browser clients cannot use this route")
@@ -51,21 +52,24 @@ const handleRequest = Effect.fnUntraced(function*({ handle }: Server.Server, { a
   }
   const allowed = Effect.isEffect(allows) ? yield* allows : allows
   const rejection = allowed && rejectionOf(allowed, message.head, message.items)
-  const reply = rejection === undefined
-    ? yield* handle(message.head, message.items)
-    : { head: { _tag: "Done" as const, refusal: rejection }, items: [] }
-  const written = responseCodec.encode(reply.head, reply.items)
-  const isTooLarge = written.length > maxResponseBytes && message.head._tag !== "Commit"
-  const reason = `the result exceeds ${maxResponseBytes} bytes: use sql.stream or LIMIT`
-  return HttpServerResponse.uint8Array(
-    isTooLarge ? responseCodec.encode({ _tag: "Done", refusal: tooLarge(reason).rejection }, []) : written
-  )
+  if (rejection !== undefined) {
+    return HttpServerResponse.uint8Array(responseCodec.encode({ _tag: "Done", refusal: rejection }, []))
+  }
+  const response = Effect.map(handle(message.head, message.items, mayReserve(allowed)), (reply) => {
+    const written = responseCodec.encode(reply.head, reply.items)
+    const isCommit = message.head._tag === "Commit" || message.head._tag === "CommitOnce"
+    if (written.length <= maxResponseBytes || isCommit) return written
+    const reason = `the result exceeds ${maxResponseBytes} bytes: use sql.stream or LIMIT`
+    // A statement of a transaction has run, and the client does not record it. It resends all earlier statements.
+    return responseCodec.encode({ _tag: "Done", refusal: tooLarge(reason).rejection }, [])
+  })
+  return yield* withKeepalives(response, Number(request.headers[keepaliveHeader]), member.hasLeader)
 })
 
 export const layer = (path: HttpRouter.PathInput, options: Options) =>
   Layer.unwrap(Effect.gen(function*() {
-    const backend = backends.get(yield* SqlClient.SqlClient)
-    if (backend === undefined) return yield* Effect.die(new Error("Sql.route needs the SqlClient of Sql.layer"))
-    const server = yield* Server.make(backend)
-    return HttpRouter.add("POST", path, handleRequest(server, options))
+    const member = members.get(yield* SqlClient.SqlClient)
+    if (member === undefined) return yield* Effect.die(new Error("Sql.route needs the SqlClient of Sql.layer"))
+    const server = yield* Server.make(member)
+    return HttpRouter.add("POST", path, handleRequest(member, server, options))
   }))

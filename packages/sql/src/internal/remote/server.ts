@@ -4,9 +4,10 @@ import * as Turns from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
 import * as RcMap from "effect/RcMap"
 import type { Scope } from "effect/Scope"
-import type { Backend, Failure, Transaction, View } from "../client/backend.ts"
+import type { Failure, Transaction, View } from "../client/backend.ts"
 import { Conflict } from "../database/openTransaction.ts"
 import type { Outcome, Rejection, Request, ResultSet, Step } from "../protocol/statement.ts"
+import { commitOnce, type Member } from "./deduplication.ts"
 import type { RequestHead, ResponseHead } from "./messages.ts"
 import { TransactionCache } from "./transactionCache.ts"
 
@@ -30,6 +31,11 @@ const rejected = (rejection: Rejection): Reply => ({ head: { _tag: "Done", refus
 const replyOf = (outcome: Outcome): Reply =>
   "rejection" in outcome ? rejected(outcome.rejection) : { head: { _tag: "Done" }, items: [outcome] }
 
+const failed = (error: Conflict | Failure): Reply => ({
+  head: error instanceof Conflict ? { _tag: "Lost", question: error.statement } : { _tag: "Failed", error },
+  items: []
+})
+
 const noView: Reply = rejected({ errcode: 1, message: "the read view expired after one idle minute" })
 
 const noStatement: Reply = rejected({ errcode: 1, message: "the statement is missing" })
@@ -40,30 +46,40 @@ const onRequest = (steps: ReadonlyArray<Step>, work: (request: Request) => Reply
 }
 
 export interface Server {
-  readonly handle: (head: RequestHead, steps: ReadonlyArray<Step>) => Effect.Effect<Reply>
+  /** `mayReserve` is whether the client's transactions can get reservations. */
+  readonly handle: (head: RequestHead, steps: ReadonlyArray<Step>, mayReserve: boolean) => Effect.Effect<Reply>
 }
 
 /** Handles the requests that belong to a transaction. */
-const transactionHandler = (backend: Backend, cache: TransactionCache) => {
+const transactionHandler = (member: Member, cache: TransactionCache, name: string) => {
+  const { backend } = member
+  let count = 0
   const execute = Effect.fnUntraced(function*(transaction: Transaction, request: Request) {
+    const before = transaction.steps.length
     const outcome = yield* backend.execute(transaction, request)
+    const reply = replyOf(outcome)
+    if (transaction.steps.length === before) {
+      // The statement is not part of the transaction, so the client must not record it.
+      yield* backend.forget(transaction)
+      return { ...reply, head: { ...reply.head, hasRolledBack: transaction.end !== "open" } }
+    }
     const saw = transaction.steps.at(-1)?.resultDigest ?? ""
     const isOver = transaction.end !== "open"
     const known = yield* cache.put(transaction)
-    const reply = replyOf(outcome)
     return { ...reply, head: { ...reply.head, next: { known, saw, base: transaction.base, isOver } } }
   })
   const end = (head: Exclude<TransactionRequest, { readonly _tag: "Next" }>, transaction: Transaction): Replying => {
     if (head._tag === "Check") return Effect.as(backend.check(transaction, head.options), done)
-    return Effect.map(backend.commit(transaction), (reply): Reply => {
-      if ("conflict" in reply) return { head: { _tag: "Lost", question: reply.conflict }, items: [] }
-      return "rejection" in reply ? rejected(reply.rejection) : { head: { _tag: "Done" }, items: reply.resultSets }
-    })
+    return Effect.map(
+      commitOnce(member, transaction, "sequence" in head ? head.sequence : undefined),
+      (reply): Reply => {
+        if ("conflict" in reply) return failed(new Conflict(reply.conflict))
+        return "rejection" in reply ? rejected(reply.rejection) : { head: { _tag: "Done" }, items: reply.resultSets }
+      }
+    )
   }
   /** In a `Next` request, the last step is the new statement. Earlier steps are omitted if they are cached. */
-  return (head: TransactionRequest, steps: ReadonlyArray<Step>): Replying => {
-    const transaction = cache.take(head, head._tag === "Next" ? steps.slice(0, -1) : steps)
-    if (transaction === undefined) return Effect.succeed(needsAll)
+  const handle = (head: TransactionRequest, steps: ReadonlyArray<Step>, transaction: Transaction): Replying => {
     if (head._tag !== "Next") return Effect.ensuring(end(head, transaction), backend.forget(transaction))
     // The transaction failed over from another member, which may be ahead of this one.
     const hasFailedOver = head.known === undefined && transaction.steps.length > 0
@@ -73,10 +89,25 @@ const transactionHandler = (backend: Backend, cache: TransactionCache) => {
       () => backend.forget(transaction)
     )
   }
+  return Effect.fnUntraced(function*(head: TransactionRequest, steps: ReadonlyArray<Step>, mayReserve: boolean) {
+    const transaction = cache.take(head, head._tag === "Next" ? steps.slice(0, -1) : steps)
+    if (transaction === undefined) return needsAll
+    if (mayReserve) transaction.contention ??= { name: `${name}.${++count}`, conflicts: 0, ...head.contention }
+    const { contention } = transaction
+    const reply = yield* Effect.catch(handle(head, steps, transaction), (error) => Effect.succeed(failed(error)))
+    if (contention?.lease === undefined) return reply
+    // An older client does not name its transactions, so its next attempt would wait for this reservation.
+    const isAbandoned = head.contention === undefined && reply.head._tag !== "Done"
+    if (isAbandoned) yield* backend.release?.(contention) ?? Effect.void
+    const canReport = reply.head._tag === "Done" || reply.head._tag === "Lost"
+    return canReport ? { ...reply, head: { ...reply.head, lease: contention.lease } } : reply
+  })
 }
 
-export const make = Effect.fnUntraced(function*(backend: Backend) {
-  const handleTransaction = transactionHandler(backend, new TransactionCache(yield* Turns.drawTicket, backend.forget))
+export const make = Effect.fnUntraced(function*(member: Member) {
+  const { backend } = member
+  const name = yield* Turns.drawTicket
+  const handleTransaction = transactionHandler(member, new TransactionCache(name, backend.forget), name)
   const openView = backend.view({ consistency: "stale" })
   const openViews = yield* RcMap.make<string, View, Failure, Scope>({ lookup: () => openView, ...views })
 
@@ -92,10 +123,16 @@ export const make = Effect.fnUntraced(function*(backend: Backend) {
       () => Effect.fail(new Busy({ retryAfter: 1000, reason: `${views.capacity} read views are already open` }))
     )
 
-  const dispatch = (head: RequestHead, steps: ReadonlyArray<Step>): Replying => {
+  const dispatch = (head: RequestHead, steps: ReadonlyArray<Step>, mayReserve: boolean): Replying => {
     switch (head._tag) {
       case "CatchUp":
-        return Effect.as(backend.catchUp(head.options), done)
+        if (head.needsSequence !== true) return Effect.as(backend.catchUp(head.options), done)
+        return Effect.map(
+          Effect.andThen(backend.catchUp(head.options), member.sequence),
+          (sequence) => ({ head: { _tag: "Done", sequence }, items: [] })
+        )
+      case "Unreserve":
+        return Effect.as(backend.release?.({ name: head.name, conflicts: 0 }) ?? Effect.void, done)
       case "Read":
         return onRequest(steps, (request) => Effect.map(backend.read(request, head.options), replyOf))
       case "Keep":
@@ -115,15 +152,11 @@ export const make = Effect.fnUntraced(function*(backend: Backend) {
       case "Release":
         return Effect.as(RcMap.invalidate(openViews, head.view), done)
       default:
-        return handleTransaction(head, steps)
+        return handleTransaction(head, steps, mayReserve)
     }
   }
 
-  const handle: Server["handle"] = (head, steps) =>
-    Effect.catch(dispatch(head, steps), (error) =>
-      Effect.succeed<Reply>({
-        head: error instanceof Conflict ? { _tag: "Lost", question: error.statement } : { _tag: "Failed", error },
-        items: []
-      }))
+  const handle: Server["handle"] = (head, steps, mayReserve) =>
+    Effect.catch(dispatch(head, steps, mayReserve), (error) => Effect.succeed(failed(error)))
   return { handle }
 })

@@ -1,6 +1,6 @@
 /** A member's cache of remote clients' open transactions, which avoids resending their earlier statements. */
 import * as Effect from "effect/Effect"
-import { type Backend, Transaction } from "../client/backend.ts"
+import { type Backend, type Contention, Transaction } from "../client/backend.ts"
 import type { Step } from "../protocol/statement.ts"
 import { sizeOf } from "../transactions/optimisticExecution.ts"
 
@@ -12,6 +12,7 @@ export interface TransactionRef {
   readonly known?: string | undefined
   readonly base: number
   readonly ignoresForeignKeys: boolean
+  readonly contention?: Pick<Contention, "name" | "conflicts"> | undefined
 }
 
 export class TransactionCache {

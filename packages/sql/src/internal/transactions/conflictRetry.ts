@@ -3,20 +3,21 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
-import * as Semaphore from "effect/Semaphore"
-import type { Transaction } from "../client/backend.ts"
+import type { Backend, Contention } from "../client/backend.ts"
+import type { ClientTransaction } from "../client/clientTransaction.ts"
 import { Conflict } from "../database/openTransaction.ts"
 
 /** One attempt of a transaction. */
 export interface Attempt {
   hasStarted: boolean
+  readonly contention: Contention
   /**
    * Restores the caller's interruptibility. Effect runs begin and commit uninterruptibly, but here both may wait for
    * other nodes.
    */
   readonly restore: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.Effect<A, E, R>
   /** Absent for a read-only view. */
-  transaction?: Transaction
+  transaction?: ClientTransaction
 }
 
 /** The attempt that the next transaction belongs to. */
@@ -36,42 +37,28 @@ const backoff = (attempts: number) =>
     ? Effect.void
     : Effect.flatMap(Random.next, (jitter) => Effect.sleep(jitter * Math.min(maxBackoff, 2 ** attempts)))
 
-/** Serializes the retries that conflicted on the same statement, so that they do not conflict with each other. */
-class KeyedMutex {
-  readonly #queues = new Map<string, { readonly semaphore: Semaphore.Semaphore; waiting: number }>()
-
-  take<A, E, R>(key: string, effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    return Effect.suspend(() => {
-      const queue = this.#queues.get(key) ?? { semaphore: Semaphore.makeUnsafe(1), waiting: 0 }
-      this.#queues.set(key, queue)
-      queue.waiting++
-      const leave = Effect.sync(() => {
-        queue.waiting--
-        if (queue.waiting === 0) this.#queues.delete(key)
-      })
-      return Effect.ensuring(queue.semaphore.withPermit(effect), leave)
-    })
-  }
-}
-
 /**
  * Returns a function that retries a conflicted transaction up to `times` times. It retries whatever the failure was,
- * because the effect may have masked the conflict and its reads were invalid.
+ * because the effect may have masked the conflict and its reads were invalid. `client` is a unique client ID.
  */
-export const make = (times: number) => {
-  const mutex = new KeyedMutex()
-  const run = <A, E, R>(transaction: Effect.Effect<A, E, R>, done: number): Effect.Effect<A, E, R> =>
+export const make = (times: number, client: string, release?: Backend["release"]) => {
+  let count = 0
+  const run = <A, E, R>(transaction: Effect.Effect<A, E, R>, contention: Contention): Effect.Effect<A, E, R> =>
     Effect.uninterruptibleMask((restore) => {
-      const attempt: Attempt = { hasStarted: false, restore }
+      const attempt: Attempt = { hasStarted: false, contention, restore }
       const attempted = Effect.provideService(restore(transaction), CurrentAttempt, attempt)
       return Effect.catchCause(attempted, (cause) => {
-        const conflict = attempt.transaction?.end
-        if (!(conflict instanceof Conflict) || done >= times || Cause.hasInterrupts(cause)) {
-          return Effect.failCause(cause)
-        }
-        const retry = Effect.andThen(backoff(done), run(transaction, done + 1))
-        return restore(done === 0 ? mutex.take(conflict.statement, retry) : retry)
+        const isConflict = attempt.transaction?.state.end instanceof Conflict
+        if (!isConflict || contention.conflicts >= times || Cause.hasInterrupts(cause)) return Effect.failCause(cause)
+        const earlier = contention.conflicts++
+        // Other writers wait for a transaction that has a reservation, so it must not back off.
+        const delay = backoff(contention.lease === undefined ? earlier : 0)
+        return restore(Effect.andThen(delay, run(transaction, contention)))
       })
     })
-  return <A, E, R>(transaction: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> => run(transaction, 0)
+  return <A, E, R>(transaction: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+    Effect.suspend(() => {
+      const contention: Contention = { name: `${client}.${(count++).toString(36)}`, conflicts: 0 }
+      return Effect.onExitPrimitive(run(transaction, contention), () => release?.(contention))
+    })
 }

@@ -17,6 +17,9 @@ export const sizeOf = ({ params, sql }: Request): number =>
     sql.length
   )
 
+/** A nested transaction must be able to roll back even at the size limit. The log still bounds the whole command. */
+const endsSavepoint = (sql: string): boolean => /^(?:ROLLBACK TO|RELEASE) SAVEPOINT \w{1,40}$/.test(sql)
+
 const conflict = (statement: string) => Effect.fail(new Conflict(statement))
 
 /** Maps a node-local SQLite error, such as a full disk, to `Busy`: the operation did not happen. */
@@ -42,8 +45,8 @@ export class OptimisticExecution {
   /** Executes a statement. One that is interrupted did not happen. One that times out rolls back the transaction. */
   execute(transaction: Transaction, request: Request): Effect.Effect<Outcome, Conflict | Busy> {
     return Effect.suspend(() => {
-      transaction.size += sizeOf(request)
-      if (transaction.size > this.#maxBytes) {
+      const size = transaction.size + sizeOf(request)
+      if (size > this.#maxBytes && !endsSavepoint(request.sql)) {
         return Effect.succeed(
           tooLarge(`the statements of this transaction exceed the maximum of ${this.#maxBytes} bytes`)
         )
@@ -60,6 +63,8 @@ export class OptimisticExecution {
           transaction.end = "rolled back"
           return Effect.succeed(executed)
         }
+        transaction.size = size
+        transaction.replayCost += executed.replayCost
         transaction.steps.push({ ...request, resultDigest: executed.resultDigest })
         transaction.base = executed.base
         transaction.isFinal = executed.isFinal

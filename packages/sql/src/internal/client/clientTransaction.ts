@@ -1,0 +1,111 @@
+/**
+ * The client's side of a transaction, on every backend. Its statements and its commit hold one permit in turn, so they
+ * run in the order in which they were issued, and nothing runs after the transaction has ended.
+ */
+import type { ReadOptions } from "effect-raft/Raft"
+import type * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type { SqlError } from "effect/sql"
+import { Conflict } from "../database/openTransaction.ts"
+import { kindOf } from "../parsing/statementKind.ts"
+import type { Request, ResultSet } from "../protocol/statement.ts"
+import { Permit } from "../transactions/permit.ts"
+import type { Backend, Failure, Transaction } from "./backend.ts"
+import * as Errors from "./errors.ts"
+
+export class ClientTransaction {
+  readonly state: Transaction
+  readonly #backend: Backend
+  readonly #permit = new Permit()
+  #isClosed = false
+  /** Why a savepoint could not be rolled back or released. The transaction then cannot commit. */
+  #aborted: Cause.Cause<SqlError.SqlError> | undefined
+
+  constructor(backend: Backend, state: Transaction) {
+    this.#backend = backend
+    this.state = state
+  }
+
+  /** Executes a statement. A statement that fails without a result, or is interrupted, is not part of the transaction. */
+  execute(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {
+    return this.#permit.hold(this.#execute(request))
+  }
+
+  /** Executes statements with no other statement between them. */
+  executeAll(requests: ReadonlyArray<Request>): Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError> {
+    return this.#permit.hold(Effect.forEach(requests, (request) => this.#execute(request)))
+  }
+
+  /**
+   * Rolls back to or releases the savepoint of a nested transaction. If that fails, the outer transaction must not
+   * commit, so the error is reported by its next statement and its commit, where a caller cannot skip it.
+   */
+  endSavepoint(request: Request): Effect.Effect<void> {
+    const abort = (cause: Cause.Cause<SqlError.SqlError>) => Effect.sync(() => void (this.#aborted ??= cause))
+    return this.#permit.hold(Effect.catchCause(Effect.asVoid(this.#execute(request)), abort))
+  }
+
+  /** Commits the transaction, or fails with a conflict if its results have changed. */
+  commit(options: ReadOptions): Effect.Effect<void, SqlError.SqlError> {
+    return this.#permit.hold(this.#whileOpen(() => {
+      this.#isClosed = true
+      const { steps } = this.state
+      if (steps.length === 0) return Effect.void
+      if (steps.every(({ sql }) => kindOf(sql) === "read")) return this.#check(options)
+      return Effect.flatMap(Effect.catch(this.#backend.commit(this.state), Errors.uncommitted), (reply) => {
+        if ("conflict" in reply) return this.#fail(new Conflict(reply.conflict))
+        return "rejection" in reply ? Errors.rejected(reply.rejection) : Effect.void
+      })
+    }))
+  }
+
+  /** Ends a failed transaction, and fails with a conflict if its results have changed. */
+  validate(options: ReadOptions): Effect.Effect<void, SqlError.SqlError> {
+    return this.#permit.hold(Effect.suspend(() => {
+      this.#isClosed = true
+      const { end, steps } = this.state
+      return steps.length === 0 || end instanceof Conflict ? Effect.void : this.#check(options)
+    }))
+  }
+
+  /** Ends the transaction without waiting for a statement in flight. */
+  close(): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      this.#isClosed = true
+      return this.#backend.forget(this.state)
+    })
+  }
+
+  #check(options: ReadOptions): Effect.Effect<void, SqlError.SqlError> {
+    return Effect.catch(this.#backend.check(this.state, options), this.#fail)
+  }
+
+  #execute(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {
+    return this.#whileOpen(() => {
+      // The backend may have registered the transaction again after `close`.
+      const executed = Effect.onExitPrimitive(
+        this.#backend.execute(this.state, request),
+        () => this.#isClosed ? this.close() : undefined
+      )
+      return Effect.flatMap(Effect.catch(executed, this.#fail), Errors.resultSetOf)
+    })
+  }
+
+  #whileOpen<A>(work: () => Effect.Effect<A, SqlError.SqlError>): Effect.Effect<A, SqlError.SqlError> {
+    return Effect.suspend(() => {
+      const { end } = this.state
+      if (end instanceof Conflict) return this.#fail(end)
+      if (end === "rolled back") return Errors.invalid("a statement has rolled back the transaction")
+      if (this.#aborted !== undefined) return Exit.failCause(this.#aborted)
+      return this.#isClosed ? Errors.invalid("the transaction has already ended") : work()
+    })
+  }
+
+  /** Converts an error to a `SqlError`, and records a conflict. */
+  readonly #fail = (error: Conflict | Failure): Effect.Effect<never, SqlError.SqlError> => {
+    if (!(error instanceof Conflict)) return Errors.unavailable(error)
+    this.state.end = error
+    return Errors.conflict(error, this.state.contention?.lease)
+  }
+}

@@ -1,0 +1,75 @@
+/** Commits for remote clients, whose requests the client or a proxy may repeat. See `database/commitTable.ts`. */
+import type { Raft } from "effect-raft/Raft"
+import { Busy, Unknown } from "effect-raft/RaftError"
+import * as Effect from "effect/Effect"
+import type { Backend, Failure, Transaction } from "../client/backend.ts"
+import type { Database } from "../database/database.ts"
+import { commitCodes, commitIdOf } from "../protocol/commitId.ts"
+import type { Reply } from "../protocol/statement.ts"
+import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
+import { orBusy } from "../transactions/optimisticExecution.ts"
+import type { Call } from "../workers/calls.ts"
+
+/** What the route needs of a member. */
+export interface Member {
+  readonly backend: Backend
+  readonly format: FormatUpgrade
+  readonly hasLeader: Effect.Effect<boolean>
+  /** The number of commits that the local database has recorded. Undefined at format version 1. */
+  readonly sequence: Effect.Effect<number | undefined, Busy>
+  /** The reply that the local database has recorded for a commit ID. */
+  readonly firstReply: (id: string) => Effect.Effect<Reply | undefined, Busy>
+}
+
+export const memberOf = (
+  raft: Pick<Raft["Service"], "status">,
+  call: Call<Database>,
+  backend: Backend,
+  format: FormatUpgrade
+): Member => ({
+  backend,
+  format,
+  hasLeader: Effect.map(raft.status, ({ leader }) => leader !== undefined),
+  sequence: Effect.suspend(() => orBusy(call("commitSequence"))),
+  firstReply: (id) => orBusy(call("firstReply", id))
+})
+
+const hasCode = (reply: Reply, code: number): boolean => "rejection" in reply && reply.rejection.errcode === code
+
+/**
+ * Settles a commit that failed on this member, because an earlier copy of the request may have succeeded elsewhere. A
+ * rejection from before the log becomes final by a command that takes the ID.
+ */
+const settle = Effect.fnUntraced(function*({ backend, firstReply }: Member, id: string, rejected: Reply) {
+  const recorded = yield* Effect.orElseSucceed(firstReply(id), () => undefined)
+  const first = recorded ?? (yield* backend.commit({ id, steps: [], base: 0, ignoresForeignKeys: false }))
+  return hasCode(first, commitCodes.cancelled) ? rejected : first
+})
+
+const notUpgraded = new Busy({ retryAfter: 250, reason: "this member does not deduplicate commits yet" })
+
+/** Commits a transaction, or returns its first reply if it is a repeat. Older clients send no `sequence`. */
+export const commitOnce: (
+  member: Member,
+  transaction: Transaction,
+  sequence: number | undefined
+) => Effect.Effect<Reply, Failure> = Effect.fnUntraced(function*(member, transaction, sequence) {
+  const { backend, firstReply, format } = member
+  yield* format.ensure
+  const last = transaction.steps.at(-1)
+  if (format.version === 1 && sequence !== undefined) return yield* notUpgraded
+  if (format.version === 1 || last === undefined) return yield* backend.commit(transaction)
+  const id = commitIdOf(last, sequence)
+  transaction.id = id
+  // Only the commit table can determine the reply.
+  transaction.isFinal = false
+  const recordedOr = (error: Failure) =>
+    Effect.flatMap(
+      Effect.orElseSucceed(firstReply(id), () => undefined),
+      (first) => first === undefined ? Effect.fail(error) : Effect.succeed(first)
+    )
+  const sent = yield* Effect.catch(backend.commit(transaction), recordedOr)
+  const reply = "rejection" in sent && sent.rejection.errcode >= 0 ? yield* settle(member, id, sent) : sent
+  if (!("rejection" in reply) || reply.rejection.errcode !== commitCodes.unknown) return reply
+  return yield* new Unknown({ position: undefined, reason: reply.rejection.message })
+})

@@ -1,0 +1,37 @@
+/** Keepalives on a slow HTTP response, by which a client distinguishes a working member from a lost one. */
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { HttpServerResponse } from "effect/http"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+
+/** The bounds of the interval that a client can request, in milliseconds. */
+const [minInterval, maxInterval] = [20, 5000] as const
+
+const keepalive = Uint8Array.of(0)
+
+/** The second header disables response buffering in nginx. */
+const headers = { "content-type": "application/octet-stream", "x-accel-buffering": "no" }
+
+/**
+ * Responds with `body`, and sends a zero byte every `requested` milliseconds until it is ready. A member without a
+ * leader sends none, so that the client fails over. A disconnect closes the request's scope, which interrupts `body`.
+ */
+export const withKeepalives = Effect.fnUntraced(
+  function*(body: Effect.Effect<Uint8Array>, requested: number, hasLeader: Effect.Effect<boolean>) {
+    // Older clients request no keepalives.
+    if (Number.isNaN(requested)) return HttpServerResponse.uint8Array(yield* body)
+    const interval = Math.min(maxInterval, Math.max(minInterval, requested))
+    const fiber = yield* Effect.forkScoped(body, { startImmediately: true })
+    const poll = Effect.timeoutOption(Fiber.join(fiber), interval)
+    const first = yield* poll
+    if (Option.isSome(first)) return HttpServerResponse.uint8Array(first.value)
+    const chunks = Stream.paginate(true, (isFirst) =>
+      Effect.gen(function*() {
+        const ready = isFirst ? Option.none() : yield* poll
+        if (Option.isSome(ready)) return [[ready.value], Option.none<boolean>()] as const
+        return [(yield* hasLeader) ? [keepalive] : [], Option.some(false)] as const
+      }))
+    return HttpServerResponse.stream(chunks, { headers })
+  }
+)

@@ -1,0 +1,100 @@
+/**
+ * Lets a write take longer than `requestTimeout`. Raft times out a proposal even while the node is applying it, or a slow
+ * command before it. The caller then keeps waiting, and takes its reply from the state machine.
+ */
+import type { Raft } from "effect-raft/Raft"
+import type { Unknown } from "effect-raft/RaftError"
+import * as Monotonic from "effect-raft/shared/Monotonic"
+import type { Command, StateMachine } from "effect-raft/StateMachine"
+import type * as Clock from "effect/Clock"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import { Buffer } from "node:buffer"
+
+/** A batch that takes this many milliseconds is slow. */
+const slowBatch = 100
+
+/** The maximum additional wait of a caller, in milliseconds. It matters only if the apply is stuck. */
+const maxWait = 10 * 60_000
+
+interface Batch {
+  readonly commands: ReadonlyArray<Command>
+  readonly startedAt: number
+  /** Undefined while the batch is being applied. */
+  replies?: ReadonlyArray<unknown>
+}
+
+interface Waiter {
+  readonly bytes: Uint8Array
+  readonly reply: Deferred.Deferred<unknown>
+}
+
+const complete = ({ bytes, reply }: Waiter, { commands, replies = [] }: Batch): void => {
+  // Commands are unique, because their seeds are.
+  const offset = commands.findIndex(({ payload }) =>
+    payload.length === bytes.length && Buffer.compare(payload, bytes) === 0
+  )
+  if (offset >= 0 && offset < replies.length) Deferred.doneUnsafe(reply, Effect.succeed(replies[offset]))
+}
+
+export class SlowApply {
+  readonly #clock: Clock.Clock
+  readonly #waiters = new Set<Waiter>()
+  #latest: Batch | undefined
+  /** When the last slow batch ended. */
+  #slowUntil = -Infinity
+
+  constructor(clock: Clock.Clock) {
+    this.#clock = clock
+  }
+
+  /** Wraps a state machine to observe its batches. */
+  observe(machine: StateMachine["Service"]): StateMachine["Service"] {
+    const apply = (commands: ReadonlyArray<Command>) =>
+      Effect.suspend(() => {
+        const batch: Batch = { commands, startedAt: Monotonic.nowOf(this.#clock) }
+        this.#latest = batch
+        return Effect.onExitPrimitive(machine.apply(commands), (exit) => {
+          const now = Monotonic.nowOf(this.#clock)
+          if (now - batch.startedAt >= slowBatch) this.#slowUntil = now
+          batch.replies = Exit.isSuccess(exit) ? exit.value : []
+          for (const waiter of this.#waiters) complete(waiter, batch)
+          return undefined
+        })
+      })
+    return { ...machine, apply }
+  }
+
+  /** Wraps `propose`, so that it fails with `Unknown` only after a whole `timeout` without a slow batch. */
+  extend(propose: Raft["Service"]["propose"], timeout: number): Raft["Service"]["propose"] {
+    return (bytes) =>
+      typeof bytes === "string"
+        ? propose(bytes)
+        : Effect.catchTag(propose(bytes), "Unknown", (error) => this.#await(bytes, timeout, error))
+  }
+
+  #await(bytes: Uint8Array, timeout: number, error: Unknown): Effect.Effect<unknown, Unknown> {
+    const waiter: Waiter = { bytes, reply: Deferred.makeUnsafe() }
+    const wait = Effect.gen({ self: this }, function*() {
+      this.#waiters.add(waiter)
+      if (this.#latest !== undefined) complete(waiter, this.#latest)
+      const end = Monotonic.nowOf(this.#clock) + maxWait
+      while (Deferred.isDoneUnsafe(waiter.reply) || this.#wasSlow(timeout) && Monotonic.nowOf(this.#clock) < end) {
+        const reply = yield* Effect.timeoutOption(Deferred.await(waiter.reply), Math.min(timeout, 1000))
+        if (Option.isSome(reply)) return reply.value
+      }
+      return yield* error
+    })
+    return Effect.ensuring(wait, Effect.sync(() => this.#waiters.delete(waiter)))
+  }
+
+  /** Whether a slow batch is being applied, or has ended in the last `period` milliseconds. */
+  #wasSlow(period: number): boolean {
+    const now = Monotonic.nowOf(this.#clock)
+    const latest = this.#latest
+    const isSlow = latest !== undefined && latest.replies === undefined && now - latest.startedAt >= slowBatch
+    return isSlow || now - this.#slowUntil < period
+  }
+}

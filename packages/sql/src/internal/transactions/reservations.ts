@@ -1,0 +1,214 @@
+/**
+ * Reservations guarantee progress: a transaction that keeps conflicting, or is expensive to replay, appends an expiring
+ * reservation to the log. Each member then holds back its other writers until the reservation ends.
+ *
+ * Commits are validated as usual, so safety depends on no reservation and no clock. Reservation commands never reach
+ * the database, where they would force the open transaction to be replayed.
+ */
+import type { Raft } from "effect-raft/Raft"
+import * as Millis from "effect-raft/shared/Millis"
+import type { Command as Entry, StateMachine } from "effect-raft/StateMachine"
+import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
+import { type Backend, type Contention, Transaction } from "../client/backend.ts"
+import { decodeReservation, encodeV2 } from "../protocol/commandCodec.ts"
+import type { ControlFields } from "../protocol/statement.ts"
+import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
+import { ReservationQueue } from "./reservationQueue.ts"
+
+export interface Options {
+  /**
+   * How long a transaction with a reservation may be idle between its statements. A transaction gets a reservation
+   * after three conflicts, or when replaying it becomes slow, and other writers then wait for it. If its process dies,
+   * they wait for this long. Default: 5 seconds.
+   */
+  readonly reservationLease?: Duration.Input | undefined
+}
+
+const defaultLease = 5000
+
+/** A transaction reserves before it has spent more milliseconds than this on replays. */
+const maxReplay = 20
+
+/** A reservation is renewed three times per lease, for at most 120 leases. */
+const [renewalsPerLease, maxRenewals] = [3, 360] as const
+
+/**
+ * A transaction reserves after 3, 6, 12, 24… conflicts. One that is always idle for longer than its lease therefore
+ * stalls other writers only a few times.
+ */
+const isStarving = ({ conflicts }: Contention): boolean => conflicts >= 3 && Number.isInteger(Math.log2(conflicts / 3))
+
+/** What a member tracks for one attempt of a transaction. */
+interface Attempt {
+  /** The milliseconds spent on replays. */
+  replayed: number
+  hasReserved: boolean
+}
+
+/** The use of a reservation through this member. */
+interface Activity {
+  inFlight: number
+  /** Whether it was used since the last renewal. */
+  wasUsed: boolean
+}
+
+/** The reservations of one member's transactions. */
+class Reserver {
+  readonly #queue: ReservationQueue
+  readonly #lease: number
+  readonly #propose: Raft["Service"]["propose"]
+  readonly #scope: Scope
+  readonly #active = new Map<string, Activity>()
+
+  constructor(queue: ReservationQueue, lease: number, propose: Raft["Service"]["propose"], scope: Scope) {
+    this.#queue = queue
+    this.#lease = lease
+    this.#propose = propose
+    this.#scope = scope
+  }
+
+  /** Appends a reservation. If that fails, the transaction continues optimistically. */
+  reserve(contention: Contention): Effect.Effect<void> {
+    contention.lease = this.#lease
+    return this.#send("reserve", contention.name)
+  }
+
+  /** Runs part of a transaction after the reservations ahead of it, and keeps its own reservation from expiring. */
+  inTurn<A, E>(contention: Contention | undefined, work: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.suspend(() => {
+      if (this.#queue.isEmpty) return work
+      const queued = Effect.andThen(this.#queue.wait(contention?.name), work)
+      if (contention === undefined || !this.#queue.has(contention.name)) return queued
+      contention.lease ??= this.#lease
+      const known = this.#active.get(contention.name)
+      const activity = known ?? { inFlight: 0, wasUsed: false }
+      this.#active.set(contention.name, activity)
+      activity.inFlight++
+      const renewing = known === undefined
+        ? Effect.forkIn(this.#renew(contention.name, activity), this.#scope)
+        : Effect.void
+      return Effect.onExitPrimitive(Effect.andThen(renewing, queued), () => {
+        activity.inFlight--
+        activity.wasUsed = true
+        return undefined
+      })
+    })
+  }
+
+  /** Releases a reservation in the background. It may still be in flight if the transaction has a lease. */
+  release(contention: Contention): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      if (contention.lease === undefined && !this.#queue.has(contention.name)) return Effect.void
+      contention.lease = undefined
+      return Effect.asVoid(Effect.forkIn(this.#send("release", contention.name), this.#scope))
+    })
+  }
+
+  #renew(name: string, activity: Activity): Effect.Effect<void> {
+    return Effect.gen({ self: this }, function*() {
+      for (let count = 0; this.#queue.has(name); count++) {
+        yield* Effect.sleep(this.#lease / renewalsPerLease)
+        const isUsed = activity.inFlight > 0 || activity.wasUsed
+        activity.wasUsed = false
+        if (isUsed && count < maxRenewals && this.#queue.has(name)) yield* this.#send("renew", name)
+      }
+      this.#active.delete(name)
+    })
+  }
+
+  #send(action: ControlFields["reservation"]["action"], name: string): Effect.Effect<void> {
+    return Effect.ignore(this.#propose(encodeV2({ kind: "reservation", action, name, lease: this.#lease })))
+  }
+}
+
+export class Reservations {
+  readonly #queue: ReservationQueue
+  readonly #lease: number
+  readonly #attempts = new WeakMap<Transaction, Attempt>()
+  /** The transaction whose changes the write connection still holds, if nothing has come between. */
+  #loaded: Transaction | undefined
+
+  constructor(clock: Clock.Clock, lease: number) {
+    this.#queue = new ReservationQueue(clock)
+    this.#lease = lease
+  }
+
+  /** Wraps a state machine, and takes the reservation commands out of its log. */
+  intercept(machine: StateMachine["Service"]): StateMachine["Service"] {
+    const isForDatabase = ({ now = 0, payload }: Entry): boolean => {
+      const reservation = decodeReservation(payload)
+      if (reservation !== undefined) this.#queue.apply(reservation, now)
+      return reservation === undefined
+    }
+    const apply = (entries: ReadonlyArray<Entry>) =>
+      Effect.suspend(() => {
+        const commands = entries.filter(isForDatabase)
+        if (!this.#queue.isEmpty) this.#queue.expire(entries.at(-1)?.now ?? 0)
+        if (commands.length > 0) this.#loaded = undefined
+        if (commands.length === entries.length) return machine.apply(entries)
+        return Effect.map(commands.length === 0 ? Effect.succeed([]) : machine.apply(commands), (replies) => {
+          // The replies end early after an unsupported command.
+          const answered = replies.length < commands.length
+            ? entries.slice(0, entries.findIndex((entry) => entry === commands[replies.length - 1]) + 1)
+            : entries
+          let next = 0
+          return answered.map((entry) => entry === commands[next] ? replies[next++] : undefined)
+        })
+      })
+    return { ...machine, apply }
+  }
+
+  /** Wraps a member's backend, so that its writers take and respect reservations. */
+  wrap(backend: Backend, raft: Pick<Raft["Service"], "propose">, format: FormatUpgrade, scope: Scope): Backend {
+    const reserver = new Reserver(this.#queue, this.#lease, raft.propose, scope)
+    const release = (contention: Contention | undefined) =>
+      contention === undefined ? Effect.void : reserver.release(contention)
+    return {
+      ...backend,
+      release,
+      execute: (transaction, request) =>
+        Effect.suspend(() => {
+          const { contention } = transaction
+          const execute = reserver.inTurn(
+            contention,
+            Effect.suspend(() => {
+              this.#loaded = transaction
+              return backend.execute(transaction, request)
+            })
+          )
+          const reserves = contention !== undefined && format.version === 2 && this.#reserves(transaction, contention)
+          return reserves ? Effect.andThen(reserver.reserve(contention), execute) : execute
+        }),
+      // Release before `afterCommit`, which may write.
+      check: (transaction, options) => Effect.tap(backend.check(transaction, options), release(transaction.contention)),
+      commit: (command) => {
+        const contention = command instanceof Transaction ? command.contention : undefined
+        const commit = reserver.inTurn(contention, Effect.suspend(() => backend.commit(command)))
+        return Effect.tap(commit, (reply) => "conflict" in reply ? Effect.void : release(contention))
+      }
+    }
+  }
+
+  /** Determines whether a transaction reserves before its next statement. An attempt reserves at most once. */
+  #reserves(transaction: Transaction, contention: Contention): boolean {
+    const attempt = this.#attempts.get(transaction) ?? { replayed: 0, hasReserved: false }
+    this.#attempts.set(transaction, attempt)
+    if (this.#loaded !== transaction) attempt.replayed += transaction.replayCost
+    attempt.hasReserved ||= this.#queue.has(contention.name)
+    if (attempt.hasReserved || attempt.replayed <= maxReplay && !isStarving(contention)) return false
+    attempt.hasReserved = true
+    return true
+  }
+}
+
+export const make = ({ reservationLease = defaultLease }: Options): Effect.Effect<Reservations> =>
+  Effect.flatMap(Clock.Clock, (clock) => {
+    const lease = Math.ceil(Millis.of(reservationLease))
+    if (lease > 0 && Number.isSafeInteger(lease)) return Effect.succeed(new Reservations(clock, lease))
+    return Effect.die(
+      new RangeError(`reservationLease is ${String(reservationLease)}, but must be a finite duration above 0`)
+    )
+  })
