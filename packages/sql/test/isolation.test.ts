@@ -2,6 +2,7 @@
 import * as Sql from "@effect-raft/sql"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Stream } from "effect"
+import { clientOf, serve } from "./route.ts"
 import { crashing, endless, endlessIf, reasonOf, startAlone } from "./runaway.ts"
 
 it.live("a statement that never ends times out on every path, and the next statement is answered", () =>
@@ -73,4 +74,55 @@ it.live("a statement that crashes SQLite fails, and statements sent with it succ
       )
       assert.deepStrictEqual([before, error.reason._tag, after], [[[1]], "UnknownError", [[2]]])
     }
+  }).pipe(Effect.scoped))
+
+it.live("an endless write times out in its trial on every path, and is not logged", () =>
+  Effect.gen(function*() {
+    const { raft, sql } = yield* startAlone()
+    const remote = yield* clientOf({ urls: [yield* serve(sql)], requestTimeout: 30_000 })
+    yield* sql`CREATE TABLE t (n)`
+    const insert = `INSERT INTO t ${endlessIf("?")}`
+    // That a statement has been fast must not exempt it from trials.
+    yield* Effect.replicateEffect(sql.unsafe(insert, [0]), 3)
+    const paths = [
+      sql.unsafe(insert, [1]),
+      sql.batch([sql`INSERT INTO t VALUES (1)`, sql.unsafe(endless)]),
+      remote.unsafe(`CREATE TABLE u AS ${endless}`)
+    ]
+    for (const path of paths) {
+      assert.strictEqual(
+        yield* reasonOf(Effect.provideService(path, Sql.StatementTimeout, 200)),
+        "StatementTimeoutError"
+      )
+    }
+    assert.strictEqual(yield* reasonOf(sql.unsafe(`INSERT INTO t ${crashing}`)), "UnknownError")
+    assert.deepStrictEqual(yield* sql`SELECT count(*) FROM t`.values, [[3]])
+    assert.deepStrictEqual((yield* raft.status).alarms, [])
+  }).pipe(Effect.scoped))
+
+it.live("a proven write is tried again after a schema change", () =>
+  Effect.gen(function*() {
+    const { sql } = yield* startAlone()
+    yield* sql`CREATE TABLE t (n)`
+    const insert = sql`INSERT INTO t VALUES (1)`
+    yield* insert
+    yield* sql.unsafe(`CREATE TRIGGER slow AFTER INSERT ON t BEGIN SELECT * FROM (${endless}); END`)
+    assert.strictEqual(
+      yield* reasonOf(Effect.provideService(insert, Sql.StatementTimeout, 200)),
+      "StatementTimeoutError"
+    )
+  }).pipe(Effect.scoped))
+
+it.live("a client that disconnects cancels its statement", () =>
+  Effect.gen(function*() {
+    const { sql } = yield* startAlone({ statementTimeout: Number.POSITIVE_INFINITY })
+    const remote = yield* clientOf({ urls: [yield* serve(sql)], requestTimeout: 30_000 })
+    yield* sql`CREATE TABLE t (n)`
+    const query = remote.unsafe(endless)
+    for (const path of [remote.withTransaction(query), remote.unsafe(`INSERT INTO t ${endless}`)]) {
+      yield* Effect.timeoutOption(path, 500)
+      yield* sql`INSERT INTO t VALUES (1)`
+    }
+    yield* Effect.timeoutOption(Effect.all([query, query, query, query], { concurrency: 4 }), 1500)
+    assert.deepStrictEqual(yield* sql`SELECT count(*) FROM t`.values, [[2]])
   }).pipe(Effect.scoped))

@@ -5,13 +5,15 @@
  * structured-cloneable. Methods are called by name: see `workers/calls.ts`.
  */
 import type { DatabaseSync } from "node:sqlite"
+import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
-import type { FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
+import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
 import type { Sampled } from "./appliedIndex.ts"
 import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
 import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
 import type { Copy, Replacement, Store } from "./store.ts"
+import { runTrial } from "./trial.ts"
 
 /** A batch of committed commands. */
 export interface Batch extends PackedCommands {
@@ -36,6 +38,8 @@ export interface Applied {
   readonly tables: ReadonlyArray<string>
   /** The latest content sample, for the divergence check. Undefined if the database is ahead of the batch. */
   readonly sampled: Sampled | undefined
+  /** Present if query plans may have changed. */
+  readonly hasChangedSchema?: true
 }
 
 /** Speculative replies. They are valid if the commands commit contiguously, directly after the command at `base`. */
@@ -49,7 +53,15 @@ export type ExecuteResult = Executed & { readonly base: number } | { readonly co
 /** A disk ID that matches no disk. */
 const noDisk = -1
 
+/** The means to find and to skip an entry that does not finish. */
+export interface Supervision {
+  readonly onEntry?: (index: number) => void
+  /** The log indexes whose commands are rejected without running them. */
+  readonly skipped?: ReadonlyArray<number>
+}
+
 export class Database {
+  readonly #supervision: Supervision
   readonly #store: Store
   #executor: Executor
   #database: DatabaseSync
@@ -58,7 +70,8 @@ export class Database {
   /** Whether any command has been applied since the database was opened. */
   #hasApplied = false
 
-  constructor(store: Store) {
+  constructor(store: Store, supervision: Supervision = {}) {
+    this.#supervision = supervision
     this.#store = store
     this.#database = store.open()
     this.#executor = new Executor(this.#database)
@@ -103,14 +116,24 @@ export class Database {
       results.push(isCommand(command) ? { resultSets: [] } : command)
       if ("unsupported" in command) break
       if (!isCommand(command)) continue
-      entries.push({ term: terms[at] ?? 0, index, now: times[at] ?? 0, command, bytes })
+      const term = terms[at] ?? 0
+      const isSkipped = this.#supervision.skipped?.includes(index) === true
+      const effective = isSkipped ? { kind: "skip", term, index, id: command.id } as const : command
+      entries.push({ term, index, now: times[at] ?? 0, command: effective, bytes })
       offsets.push(at)
     }
+    this.#executor.onEntry = this.#supervision.onEntry
     if (entries.length > 0) this.#hasApplied = true
     const { replies, tables } = this.#executor.apply(entries)
     replies.forEach((reply, at) => results[offsets[at] ?? 0] = reply)
     const { appliedIndex } = this.#executor
-    return { results, tables, sampled: appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined }
+    const sampled = appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined
+    return { results, tables, sampled, ...entries.some(changesSchema) && { hasChangedSchema: true } }
+  }
+
+  /** Runs a command and rolls it back. Returns the SQL strings that need no further trial. */
+  trial(command: Pick<Command, "ignoresForeignKeys" | "steps">): ReadonlyArray<string> {
+    return runTrial(this.#executor, this.#database, command)
   }
 
   /** Speculatively executes commands that are being replicated. Returns undefined if their outcome is uncertain. */
@@ -231,6 +254,9 @@ export class Database {
     return transaction
   }
 }
+
+const changesSchema = ({ command }: Entry): boolean =>
+  "steps" in command && command.steps.some(({ sql }) => kindOf(sql) === "schema")
 
 const isCommand = (decoded: LogCommand | Result): decoded is LogCommand => "steps" in decoded || "kind" in decoded
 

@@ -84,7 +84,13 @@ const needsTransaction: Reply = {
   rejection: { errcode: 1, message: "a savepoint can only be used inside a transaction" }
 }
 
+const skipped: Reply = {
+  rejection: { errcode: 1, message: "an operator skipped this command because it did not finish; it changed nothing" }
+}
+
 export class Executor {
+  /** Called before each entry is applied. */
+  onEntry: ((index: number) => void) | undefined
   readonly #connection: SqliteConnection
   readonly appliedIndex: AppliedIndex
   readonly #sample: ContentSample
@@ -99,6 +105,13 @@ export class Executor {
 
   /** Applies each kind of control command, inside a SQLite transaction. `index` is the command's log index. */
   readonly #controls: { readonly [Kind in ControlKind]: (command: ControlCommand<Kind>, index: number) => Reply } = {
+    // The skip command has no effect at its own index. It also stands in for the entry that it skips.
+    skip: ({ id, index: target }, index) => {
+      if (target !== index) return { resultSets: [] }
+      // A repeat of the skipped commit must not get stuck too.
+      this.#record({ steps: [], base: 0, ignoresForeignKeys: false, id }, skipped)
+      return skipped
+    },
     // `#applyAlone` has already upgraded the database.
     upgrade: () => ({ resultSets: [] }),
     // `transactions/reservations.ts` applies these before they reach the database.
@@ -362,6 +375,7 @@ export class Executor {
     if (second > this.appliedIndex.sampled.second) {
       this.appliedIndex.sampled = { second, hash: this.#sample.take(second) }
     }
+    this.onEntry?.(index)
     // This also makes last_insert_rowid() and changes() deterministic.
     this.appliedIndex.move({ term, index })
     return this.#executeAt(index, command)

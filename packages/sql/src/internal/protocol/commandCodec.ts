@@ -33,6 +33,11 @@ interface ControlCodec<Kind extends ControlKind> {
 const reservationActions = ["reserve", "renew", "release"] as const
 
 const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
+  skip: {
+    code: 9,
+    write: (writer, { index, term }) => [term, index].forEach((each) => writer.natural(each)),
+    read: (reader) => ({ kind: "skip", term: reader.natural(), index: reader.natural() })
+  },
   upgrade: { code: 1, write: () => {}, read: () => ({ kind: "upgrade" }) },
   reservation: {
     code: 16,

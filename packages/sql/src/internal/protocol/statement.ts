@@ -67,6 +67,8 @@ export interface Command {
 export interface ControlFields {
   /** Upgrades the database to format version 2, as every version 2 command does, and has no other effect. */
   readonly upgrade: unknown
+  /** Skips the earlier entry at this position, on members that are stuck at it. See `workers/stuckApply.ts`. */
+  readonly skip: { readonly term: number; readonly index: number }
   /** Changes the queue of reservations, and not the database. `lease` is in milliseconds. */
   readonly reservation: {
     readonly action: "reserve" | "renew" | "release"

@@ -11,13 +11,15 @@ import * as Random from "effect/Random"
 import { Buffer } from "node:buffer"
 import { tooLarge } from "../client/errors.ts"
 import type { ResultSet, Step } from "../protocol/statement.ts"
+import { StatementTimeout, toMillis } from "../workers/statementTimeout.ts"
 import {
   keepaliveHeader,
   maxRequestBytes,
   requestCodec,
   type RequestHead,
   responseCodec,
-  type ResponseHead
+  type ResponseHead,
+  timeoutHeader
 } from "./messages.ts"
 
 /** A member's response. `member` is its URL. */
@@ -123,7 +125,9 @@ const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
       wasAlive = true
     }
     const keepalive = { [keepaliveHeader]: String(Math.ceil(silence / 4)) }
-    const send = (own: Headers) => post(member, { ...own, ...keepalive }, body, onData)
+    const override = yield* StatementTimeout
+    const timeout = override === undefined ? {} : { [timeoutHeader]: String(toMillis(override)) }
+    const send = (own: Headers) => post(member, { ...own, ...keepalive, ...timeout }, body, onData)
     const once = Effect.isEffect(headers) ? Effect.flatMap(headers, send) : send(headers)
     // After a denial, evaluate the headers again: the credentials may have expired.
     const twice = Effect.flatMap(

@@ -119,3 +119,6 @@ const makeCodec = <Head, Item>(
 
 export const requestCodec = makeCodec<RequestHead, Step>(RequestHead, writeStep, readStep)
 export const responseCodec = makeCodec<ResponseHead, ResultSet>(ResponseHead, writeResultSet, readResultSet)
+
+/** The request header that overrides the member's `statementTimeout`, in milliseconds. Older members ignore it. */
+export const timeoutHeader = "effect-raft-statement-timeout"

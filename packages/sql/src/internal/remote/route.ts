@@ -5,10 +5,18 @@ import { HttpIncomingMessage, HttpRouter, HttpServerRequest, HttpServerResponse 
 import * as Layer from "effect/Layer"
 import { SqlClient } from "effect/sql"
 import { tooLarge } from "../client/errors.ts"
+import { StatementTimeout } from "../workers/statementTimeout.ts"
 import { type Allowed, mayReserve, rejectionOf } from "./authorization.ts"
 import type { Member } from "./deduplication.ts"
 import { withKeepalives } from "./keepalive.ts"
-import { keepaliveHeader, maxRequestBytes, maxResponseBytes, requestCodec, responseCodec } from "./messages.ts"
+import {
+  keepaliveHeader,
+  maxRequestBytes,
+  maxResponseBytes,
+  requestCodec,
+  responseCodec,
+  timeoutHeader
+} from "./messages.ts"
 import * as Server from "./server.ts"
 
 export interface Options {
@@ -55,7 +63,10 @@ const handleRequest = Effect.fnUntraced(function*(member: Member, { handle }: Se
   if (rejection !== undefined) {
     return HttpServerResponse.uint8Array(responseCodec.encode({ _tag: "Done", refusal: rejection }, []))
   }
-  const response = Effect.map(handle(message.head, message.items, mayReserve(allowed)), (reply) => {
+  const timeout = Number(request.headers[timeoutHeader])
+  const handled = handle(message.head, message.items, mayReserve(allowed))
+  const limited = timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled
+  const response = Effect.map(limited, (reply) => {
     const written = responseCodec.encode(reply.head, reply.items)
     const isCommit = message.head._tag === "Commit" || message.head._tag === "CommitOnce"
     if (written.length <= maxResponseBytes || isCommit) return written

@@ -9,11 +9,11 @@ import { Database } from "../database/database.ts"
 import { MemoryStore } from "../database/memoryStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
 import type { Request } from "../protocol/statement.ts"
-import { ApplyPipeline } from "../workers/applyPipeline.ts"
 import { inThread } from "../workers/calls.ts"
 import * as ReaderPool from "../workers/readerPool.ts"
 import * as WorkerProcess from "../workers/workerProcess.ts"
 import * as Writer from "../workers/writer.ts"
+import { withTrials } from "../workers/writeTrial.ts"
 import type { Replica } from "./replica.ts"
 
 // An in-memory database runs in the main thread, so that tests can use virtual time.
@@ -56,13 +56,13 @@ const size = Math.min(4, Math.max(2, availableParallelism()))
 const openInFile = Effect.fnUntraced(
   function*(path: string, timeout: number): Effect.fn.Return<Replica, StorageError, Scope> {
     const file = resolve(path)
-    const { call, worker } = yield* Writer.open(file, timeout)
+    const writer = yield* Writer.open(file, timeout)
+    const { call, pipeline, stuck, worker } = writer
     const pool = yield* ReaderPool.open({
       start: (events) => WorkerProcess.start({ file, writes: false }, events),
       size,
       timeout
     })
-    const pipeline = new ApplyPipeline(worker)
     yield* Effect.forkScoped(pipeline.run)
     // A query must see every command that the node considers applied.
     const readers = {
@@ -70,7 +70,15 @@ const openInFile = Effect.fnUntraced(
       read: (request: Request) => Effect.andThen(pipeline.drained, pool.read(request)),
       view: Effect.andThen(pipeline.drained, pool.view)
     }
-    return { call, readers, pipeline, onReplaced: () => void pool.generation++ }
+    return {
+      call,
+      readers,
+      pipeline,
+      stuck,
+      isOverdue: Effect.withFiber((fiber) => Effect.succeed(writer.whyBlocked(fiber) !== undefined)),
+      guard: (backend) => withTrials(backend, writer),
+      onReplaced: () => void pool.generation++
+    }
   }
 )
 

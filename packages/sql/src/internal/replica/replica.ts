@@ -1,14 +1,22 @@
-/** A handle to a member's database, in this thread or in worker threads. */
+/** A handle to a member's database, in this thread or in worker processes. */
+import type * as Effect from "effect/Effect"
+import type { Backend } from "../client/backend.ts"
 import type { Readers } from "../client/localBackend.ts"
 import type { Database } from "../database/database.ts"
 import type { ApplyPipeline } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
+import type { StuckApply } from "../workers/stuckApply.ts"
 
 export interface Replica {
   readonly call: Call<Database>
   readonly readers: Readers
   /** Absent if the database is in this thread. */
   readonly pipeline?: ApplyPipeline
+  readonly stuck?: StuckApply
+  /** Whether a log entry has been running for longer than the caller is willing to wait. */
+  readonly isOverdue?: Effect.Effect<boolean>
+  /** Adds trials of unproven writes to a backend. Absent if statements cannot be cancelled. */
+  readonly guard?: (backend: Backend) => Backend
   /** Must be called after a restore has replaced the database. */
   readonly onReplaced: () => void
 }

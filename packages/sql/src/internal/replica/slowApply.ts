@@ -67,15 +67,24 @@ export class SlowApply {
     return { ...machine, apply }
   }
 
-  /** Wraps `propose`, so that it fails with `Unknown` only after a whole `timeout` without a slow batch. */
-  extend(propose: Raft["Service"]["propose"], timeout: number): Raft["Service"]["propose"] {
+  /** Wraps `propose`, so that it fails with `Unknown` only after a whole `timeout` without a slow batch, or once `isOverdue`. */
+  extend(
+    propose: Raft["Service"]["propose"],
+    timeout: number,
+    isOverdue = Effect.succeed(false)
+  ): Raft["Service"]["propose"] {
     return (bytes) =>
       typeof bytes === "string"
         ? propose(bytes)
-        : Effect.catchTag(propose(bytes), "Unknown", (error) => this.#await(bytes, timeout, error))
+        : Effect.catchTag(propose(bytes), "Unknown", (error) => this.#await(bytes, timeout, error, isOverdue))
   }
 
-  #await(bytes: Uint8Array, timeout: number, error: Unknown): Effect.Effect<unknown, Unknown> {
+  #await(
+    bytes: Uint8Array,
+    timeout: number,
+    error: Unknown,
+    isOverdue: Effect.Effect<boolean>
+  ): Effect.Effect<unknown, Unknown> {
     const waiter: Waiter = { bytes, reply: Deferred.makeUnsafe() }
     const wait = Effect.gen({ self: this }, function*() {
       this.#waiters.add(waiter)
@@ -84,6 +93,7 @@ export class SlowApply {
       while (Deferred.isDoneUnsafe(waiter.reply) || this.#wasSlow(timeout) && Monotonic.nowOf(this.#clock) < end) {
         const reply = yield* Effect.timeoutOption(Deferred.await(waiter.reply), Math.min(timeout, 1000))
         if (Option.isSome(reply)) return reply.value
+        if (yield* isOverdue) break
       }
       return yield* error
     })

@@ -18,6 +18,7 @@ import { isSupported } from "../protocol/commandCodec.ts"
 import { pack } from "../protocol/packedCommands.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
 import { Pending } from "../workers/applyPipeline.ts"
+import { StatementTimeout } from "../workers/statementTimeout.ts"
 import type { Replica } from "./replica.ts"
 
 // A snapshot is a 24-byte header followed by the database file. The header holds `RAFTSQL`, the format version, and the
@@ -140,7 +141,9 @@ export const make = (
         const replies = batch.indexes.map((index, offset) =>
           new Pending(Effect.map(applied, ({ results }) => results[offset]), index, batch.indexes[offset - 1] ?? before)
         )
-        return pipeline.isFull ? Effect.as(applied, replies) : Effect.succeed(replies)
+        if (!pipeline.isFull) return Effect.succeed(replies)
+        // Unlike a caller, the node waits for a stuck entry indefinitely.
+        return Effect.as(Effect.provideService(applied, StatementTimeout, Number.POSITIVE_INFINITY), replies)
       }),
     // The divergence check compares the members' latest samples.
     keep: () => {
@@ -153,7 +156,9 @@ export const make = (
     snapshot: Effect.map(call("pin"), ({ index, pin, term, version }) => {
       const copy = withKeepalive(call("copy", pin))
       const head = Stream.succeed(headOf({ term, index }, version))
-      return Stream.ensuring(Stream.concat(head, copy), call("unpin", pin))
+      // Not awaited, because a shutdown must not wait behind a stuck entry.
+      const unpin = Effect.forkChild(call("unpin", pin), { startImmediately: true })
+      return Stream.ensuring(Stream.concat(head, copy), unpin)
     }),
     restore: (snapshot) =>
       Effect.flatMap(receive(call, snapshot), (isNeeded) => {

@@ -7,10 +7,10 @@
  * Most commands have their caller on another node. They are buffered until something local depends on them, because
  * waking the writer takes longer than applying a command.
  */
-import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 import type { Applied, Batch } from "../database/database.ts"
+import { timeoutIn } from "./statementTimeout.ts"
 import type { CallResponse } from "./worker.ts"
 import { effectOf, type WorkerClient } from "./workerClient.ts"
 
@@ -33,21 +33,35 @@ export class Pending {
   }
 }
 
+interface Waiter {
+  /** The caller's statement timeout, in milliseconds. */
+  readonly timeout: number
+  readonly resume: (applied: Effect.Effect<Applied>) => void
+}
+
+/** A batch that was sent to the writer. */
+interface Sent {
+  result: Effect.Effect<Applied> | undefined
+  readonly waiters: Set<Waiter>
+}
+
 export class ApplyPipeline {
   readonly #worker: Pick<WorkerClient, "scheduleFlush" | "enqueue">
   readonly #hasBuffered = Latch.makeUnsafe()
   #bytes = 0
-  #batches = 0
-  #last: Deferred.Deferred<Applied> | undefined
+  readonly #inFlight = new Set<Sent>()
+  readonly #timeout: number
+  #last: Sent | undefined
   /** The error that stopped the database, such as a full disk. */
   failure: string | undefined
 
-  constructor(worker: Pick<WorkerClient, "scheduleFlush" | "enqueue">) {
+  constructor(worker: Pick<WorkerClient, "scheduleFlush" | "enqueue">, timeout = Number.POSITIVE_INFINITY) {
+    this.#timeout = timeout
     this.#worker = worker
   }
 
   get isFull(): boolean {
-    return this.#bytes > maxBytes || this.#batches > maxBatches
+    return this.#bytes > maxBytes || this.#inFlight.size > maxBatches
   }
 
   /** Waits until the writer has applied every command sent so far. */
@@ -63,26 +77,41 @@ export class ApplyPipeline {
     this.#worker.scheduleFlush()
   }))
 
+  /** Returns an effect that waits for the result. */
   send(batch: Batch, onApplied: (applied: Applied) => void): Effect.Effect<Applied> {
-    const done = Deferred.makeUnsafe<Applied>()
-    this.#last = done
+    const sent: Sent = { result: undefined, waiters: new Set() }
+    this.#last = sent
     this.#bytes += batch.bytes.length
-    this.#batches++
+    this.#inFlight.add(sent)
     this.#hasBuffered.openUnsafe()
     this.#worker.enqueue("apply", [batch], (response: CallResponse<Applied>) => {
       this.#bytes -= batch.bytes.length
-      this.#batches--
+      this.#inFlight.delete(sent)
       if ("thrown" in response) this.failure ??= response.thrown
       else onApplied(response.value)
-      Deferred.doneUnsafe(done, effectOf(response))
+      sent.result = effectOf(response)
+      for (const { resume } of sent.waiters) resume(sent.result)
     })
-    return this.#await(done)
+    return this.#await(sent)
   }
 
-  #await(done: Deferred.Deferred<Applied>): Effect.Effect<Applied> {
-    return Effect.suspend(() => {
+  /** Fails the waiting callers whose statement timeout matches. The commands stay in flight. */
+  failWaiters(matches: (timeout: number) => boolean, reason: string): void {
+    const failed = [...this.#inFlight].flatMap(({ waiters }) =>
+      [...waiters].filter((waiter) => matches(waiter.timeout) && waiters.delete(waiter))
+    )
+    for (const { resume } of failed) resume(Effect.die(new Error(reason)))
+  }
+
+  #await(sent: Sent): Effect.Effect<Applied> {
+    return Effect.withFiber((fiber) => {
       this.#worker.scheduleFlush()
-      return Deferred.await(done)
+      return sent.result ?? Effect.callback<Applied>((resume) => {
+        if (sent.result !== undefined) return resume(sent.result)
+        const waiter = { timeout: timeoutIn(fiber, this.#timeout), resume }
+        sent.waiters.add(waiter)
+        return Effect.sync(() => void sent.waiters.delete(waiter))
+      })
     })
   }
 }

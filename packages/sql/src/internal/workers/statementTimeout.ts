@@ -15,7 +15,8 @@ export const StatementTimeout = Context.Reference<Duration.Input | undefined>("@
 export const fromOption = (option: Duration.Input = "30 seconds"): Effect.Effect<number> =>
   Effect.sync(() => toMillis(option))
 
-const toMillis = (timeout: Duration.Input): number => {
+/** Throws if the timeout is invalid. */
+export const toMillis = (timeout: Duration.Input): number => {
   const millis = Millis.of(timeout)
   if (millis > 0) return millis
   throw new RangeError(`statementTimeout must be a positive duration or Infinity, but is ${String(timeout)}`)
@@ -26,6 +27,12 @@ export const timeoutIn = (fiber: Fiber.Fiber<unknown, unknown>, fallback: number
   const override = fiber.getRef(StatementTimeout)
   return override === undefined ? fallback : toMillis(override)
 }
+
+/**
+ * Whether a request stops waiting for a log entry that has been running this long. The entry may be the request's own
+ * write, which was within the timeout in its trial, so it gets twice as long.
+ */
+export const isOverdue = (entryMillis: number, timeout: number): boolean => entryMillis > 2 * timeout
 
 /** The defect of a call whose statement timed out or crashed its process. The call has changed nothing. */
 export class StatementStopped extends Error {

@@ -16,6 +16,8 @@ import { Watchdog } from "./watchdog.ts"
 export interface Role {
   readonly file: string
   readonly writes: boolean
+  /** The log indexes that an operator has skipped. */
+  readonly skipped?: ReadonlyArray<number>
 }
 
 export interface CallRequest {
@@ -70,10 +72,15 @@ class Server {
   readonly #target: Database | ReadConnections
   /** After a node-local error in `apply`, such as a full disk, only `close` works, so that no command is skipped. */
   #broken: unknown
+  #suspect: number | undefined
 
-  constructor({ file, writes }: Role) {
+  constructor({ file, skipped = [], writes }: Role) {
+    const onEntry = (entry: number) => {
+      watchdog.setEntry(entry)
+      if (this.#suspect !== undefined) send([{ started: this.#suspect, entry }])
+    }
     this.#target = writes
-      ? new Database(new FileStore(file))
+      ? new Database(new FileStore(file), { onEntry, skipped })
       : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }))
   }
 
@@ -81,6 +88,7 @@ class Server {
     const responses: Array<CallResponse<unknown>> = []
     let sentAt = performance.now()
     for (const call of calls) {
+      this.#suspect = call.isSuspect ? call.id : undefined
       if (call.isSuspect) send([...responses.splice(0), { started: call.id, entry: 0 }])
       watchdog.enter(call.id)
       const response = this.#handle(call)

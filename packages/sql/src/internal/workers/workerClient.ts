@@ -98,18 +98,13 @@ export class WorkerClient {
     if (pending?.timeout !== undefined) pending.resume = undefined
   }
 
-  /** Abandons all statements in flight, and fails them with this message. */
-  failStatements(thrown: string): void {
+  /** Abandons the statements whose timeout matches, and fails them with this message. */
+  failStatements(matches: (timeout: number) => boolean, thrown: string): void {
     for (const [id, { resume, timeout }] of Array.from(this.#pending)) {
-      if (timeout === undefined) continue
+      if (timeout === undefined || !matches(timeout)) continue
       this.abandon(id)
       resume?.({ id, thrown })
     }
-  }
-
-  /** The arguments of a call in flight. */
-  argumentsOf(id: number): ReadonlyArray<unknown> | undefined {
-    return this.#pending.get(id)?.request.args
   }
 
   /** Replaces the process if it is still running this call, which is then sent again. */

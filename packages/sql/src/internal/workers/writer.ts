@@ -6,17 +6,20 @@
  */
 import { Failed, Locked, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
 import * as FiberSet from "effect/FiberSet"
 import type { Scope } from "effect/Scope"
-import type { Database } from "../database/database.ts"
+import type { Applied, Batch, Database } from "../database/database.ts"
+import { ApplyPipeline } from "./applyPipeline.ts"
 import type { Call, NameIn } from "./calls.ts"
-import { timeoutIn } from "./statementTimeout.ts"
+import { isOverdue, timeoutIn } from "./statementTimeout.ts"
+import { StuckApply } from "./stuckApply.ts"
 import type { CallResponse } from "./worker.ts"
-import { effectOf, WorkerClient } from "./workerClient.ts"
+import { effectOf, type Resume, WorkerClient } from "./workerClient.ts"
 import * as WorkerProcess from "./workerProcess.ts"
 
 /** The calls that run an application's SQL outside the log. They can be cancelled: see `StatementStopped`. */
-const statements: ReadonlySet<string> = new Set<NameIn<Database>>(["execute", "check", "speculate"])
+const statements: ReadonlySet<string> = new Set<NameIn<Database>>(["execute", "check", "speculate", "trial"])
 
 /** The delay before a process that has crashed repeatedly is replaced, in milliseconds. */
 const restartDelay = 1000
@@ -24,9 +27,23 @@ const restartDelay = 1000
 /** How long a call may delay the shutdown, in milliseconds. The log still has a command that is cut short. */
 const shutdownGrace = 1000
 
+/** The limits of the proven SQL strings: their number, and the length of each. */
+const [maxProven, maxProvenLength] = [1000, 10_000] as const
+
+const isBatch = (value: unknown): value is Batch => typeof value === "object" && value !== null && "indexes" in value
+
+const hasChangedSchema = (applied: unknown): boolean =>
+  typeof applied === "object" && applied !== null && ("hasChangedSchema" satisfies keyof Applied) in applied
+
 export class Writer {
   readonly worker: WorkerClient
+  readonly pipeline: ApplyPipeline
+  readonly stuck: StuckApply
+  /** The SQL strings that need no trial. See `writeTrial.ts`. */
+  readonly proven = new Set<string>()
   readonly #timeout: number
+  /** The batch of each `apply` call in flight. */
+  readonly #batches = new Map<number, Batch>()
   /** Whether the process holds a partly received snapshot, which a new process would lack. */
   #isRestoring = false
   #isClosing = false
@@ -35,16 +52,33 @@ export class Writer {
   /** `timeout` is the default statement timeout in milliseconds. `fork` runs an effect until the writer is closed. */
   constructor(file: string, timeout: number, fork: (effect: Effect.Effect<void>) => void) {
     this.#timeout = timeout
-    this.worker = new WorkerClient((events) => WorkerProcess.start({ file, writes: true }, events), {
+    this.stuck = new StuckApply({
+      batchOf: (call) => this.#batches.get(call),
+      restartDuring: (call) => this.worker.restartDuring(call)
+    }, timeout)
+    const role = { file, writes: true, skipped: this.stuck.skipped }
+    this.worker = new WorkerClient((events) => WorkerProcess.start(role, events), {
       onIdle: () => this.#onOpened?.(),
-      onProgress: ({ millis }) => {
-        if (this.#isClosing && millis >= shutdownGrace) this.worker.stop({ thrown: "the database is closed" })
+      onProgress: ({ entry, id, millis }) => {
+        if (this.#isClosing && millis >= shutdownGrace) return this.worker.stop({ thrown: "the database is closed" })
+        this.stuck.onProgress(id, entry, millis)
+        this.#failOverdue()
       },
       onExit: () => {
+        if (this.#isClosing) this.worker.stop({ thrown: "the database is closed" })
         if (this.#isRestoring) this.worker.stop({ thrown: "the SQLite process exited while it restored a snapshot" })
       },
-      onCrash: (_call, _cause, restart) => fork(Effect.delay(Effect.sync(restart), restartDelay))
+      onCrash: ({ entry, started }, cause, restart) => {
+        if (entry === 0) return this.worker.stop({ thrown: `the SQLite process crashed (${cause})` })
+        this.stuck.onCrash(started, entry, cause)
+        this.#failOverdue()
+        fork(Effect.delay(Effect.sync(restart), restartDelay))
+      }
     })
+    this.pipeline = new ApplyPipeline({
+      enqueue: (name, args, resume) => this.#enqueue(name, args, resume),
+      scheduleFlush: () => this.worker.scheduleFlush()
+    }, timeout)
   }
 
   /** Waits until the first process has opened the database or failed to. */
@@ -56,8 +90,7 @@ export class Writer {
     }
   })
 
-  readonly call: Call<Database> = (name, ...args) =>
-    statements.has(name) ? this.#runStatement(name, args) : this.#run(name, args)
+  readonly call: Call<Database> = (name, ...args) => this.#call(name, args)
 
   readonly close: Effect.Effect<void> = Effect.suspend(() => {
     this.#isClosing = true
@@ -65,26 +98,59 @@ export class Writer {
     return Effect.andThen(closed, this.worker.end)
   })
 
-  #run<A>(name: NameIn<Database>, args: ReadonlyArray<unknown>): Effect.Effect<A> {
-    return Effect.callback((resume) => {
-      if (name === "beginRestore") this.#isRestoring = true
-      this.worker.send(name, args, (response: CallResponse<A>) => {
-        const isNotNeeded = name === "beginRestore" && "value" in response && response.value === false
-        if (isNotNeeded || name === "finishRestore" || name === "apply") this.#isRestoring = false
-        resume(effectOf(response))
-      })
-    })
+  /** Returns why the fiber must not submit a write now, if a log entry has been running for too long. */
+  whyBlocked(fiber: Fiber.Fiber<unknown, unknown>): string | undefined {
+    const { millis } = this.stuck
+    return millis > 0 && isOverdue(millis, timeoutIn(fiber, this.#timeout)) ? this.stuck.reason : undefined
   }
 
-  #runStatement<A>(name: string, args: ReadonlyArray<unknown>): Effect.Effect<A> {
+  #failOverdue(): void {
+    const { millis, reason } = this.stuck
+    const matches = (timeout: number) => isOverdue(millis, timeout)
+    this.worker.failStatements(matches, reason)
+    this.pipeline.failWaiters(matches, reason)
+  }
+
+  #call<A>(name: NameIn<Database>, args: ReadonlyArray<unknown>): Effect.Effect<A> {
     return Effect.withFiber((fiber) =>
       Effect.callback<A>((resume) => {
-        if (this.#isRestoring) return resume(Effect.die(new Error("this node is restoring a snapshot")))
-        const timeout = timeoutIn(fiber, this.#timeout)
-        const id = this.worker.send(name, args, (response: CallResponse<A>) => resume(effectOf(response)), timeout)
+        const timeout = statements.has(name) ? this.#timeoutOf(name, fiber) : undefined
+        if (timeout !== undefined && this.#isRestoring) {
+          return resume(Effect.die(new Error("this node is restoring a snapshot")))
+        }
+        const id = this.#enqueue(name, args, (response: CallResponse<A>) => resume(effectOf(response)), timeout)
+        this.worker.scheduleFlush()
         return Effect.sync(() => this.worker.abandon(id))
       })
     )
+  }
+
+  /** Speculation must not hide a stuck entry for long. */
+  #timeoutOf(name: NameIn<Database>, fiber: Fiber.Fiber<unknown, unknown>): number {
+    return name === "speculate" ? this.stuck.stuckMillis : timeoutIn(fiber, this.#timeout)
+  }
+
+  #enqueue<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>, timeout?: number): number {
+    if (name === "beginRestore") this.#isRestoring = true
+    const id = this.worker.enqueue(name, args, (response: CallResponse<A>) => {
+      this.#batches.delete(response.id)
+      if ("value" in response) this.#observe(name, response.value)
+      resume(response)
+    }, timeout)
+    const [batch] = args
+    if (name === "apply" && isBatch(batch) && this.worker.failure === undefined) this.#batches.set(id, batch)
+    return id
+  }
+
+  /** Runs in the order of the calls, so that a trial cannot prove a statement for a schema that has since changed. */
+  #observe(name: string, result: unknown): void {
+    if (name === "finishRestore" || name === "beginRestore" && result === false) this.#isRestoring = false
+    if (name === "finishRestore" || name === "apply" && hasChangedSchema(result)) this.proven.clear()
+    if (name !== "trial" || !Array.isArray(result)) return
+    for (const sql of result) {
+      if (this.proven.size >= maxProven) this.proven.clear()
+      if (sql.length <= maxProvenLength) this.proven.add(sql)
+    }
   }
 }
 

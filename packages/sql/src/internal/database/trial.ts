@@ -1,0 +1,39 @@
+/** Runs a command that is not in the log yet and rolls it back, to find out whether it ends. */
+import type { DatabaseSync } from "node:sqlite"
+import { kindOf } from "../parsing/statementKind.ts"
+import { tokenize } from "../parsing/tokenizer.ts"
+import type { Command } from "../protocol/statement.ts"
+import { hasBoundedPlan } from "./boundedPlan.ts"
+import type { Executor } from "./executor.ts"
+import { OpenTransaction } from "./openTransaction.ts"
+
+/** A slower statement is tried every time, in milliseconds. */
+const maxProvenMillis = 100
+
+const isExplainable = (sql: string): boolean =>
+  ["change", "read"].includes(kindOf(sql)) && !["pragma", "explain"].includes(tokenize(sql).next().value ?? "")
+
+/** Returns the SQL strings that need no further trial: they were fast, and no parameter can make them endless. */
+export const runTrial = (
+  executor: Executor,
+  database: DatabaseSync,
+  { ignoresForeignKeys, steps }: Pick<Command, "ignoresForeignKeys" | "steps">
+): ReadonlyArray<string> => {
+  const transaction = new OpenTransaction({ steps: [], base: executor.appliedIndex.index, ignoresForeignKeys })
+  const fast = new Set<string>()
+  try {
+    for (const step of steps) {
+      const start = performance.now()
+      const { hasEnded, outcome, resultDigest } = executor.execute(transaction, step)
+      // The log stops at the same statement.
+      const fails = step.resultDigest === undefined ? "rejection" in outcome : resultDigest !== step.resultDigest
+      if (fails || hasEnded) break
+      if (performance.now() - start < maxProvenMillis) fast.add(step.sql)
+    }
+  } finally {
+    executor.rollBack()
+  }
+  // Other commands would get other plans.
+  if (ignoresForeignKeys || steps.some(({ sql }) => kindOf(sql) === "schema")) return []
+  return [...fast].filter((sql) => isExplainable(sql) && hasBoundedPlan(database, sql))
+}

@@ -1,0 +1,128 @@
+/**
+ * Detects a log entry that the writer cannot finish, and skips it once the log has an operator's `skip` command for it.
+ *
+ * That command follows the stuck entry in the log, so the node passes it to `lookAhead` before it is applied. A member
+ * that finishes the entry first ignores the command. If members then differ, the divergence check finds the minority.
+ */
+import type { Batch } from "../database/database.ts"
+import { decode, encodeV2 } from "../protocol/commandCodec.ts"
+import { unpack } from "../protocol/packedCommands.ts"
+import type { LogCommand } from "../protocol/statement.ts"
+
+/** An entry is stuck after `statementTimeout`, but within this range of milliseconds. */
+const [minStuckMillis, maxStuckMillis] = [1000, 15_000] as const
+
+/** An entry is stuck after it has crashed this many processes, not counting the first. */
+const maxCrashes = 2
+
+/** The number of characters of SQL in a description. */
+const maxSqlLength = 200
+
+interface SlowEntry {
+  readonly position: { readonly term: number; readonly index: number }
+  readonly description: string
+  readonly isStuck: boolean
+}
+
+/** The entry that a call is applying. */
+interface Running {
+  readonly call: number
+  readonly position: SlowEntry["position"]
+  readonly sql: string
+  millis: number
+  crashes: number
+  cause?: string
+}
+
+interface Worker {
+  /** The batch of an `apply` call that is still in flight. */
+  readonly batchOf: (call: number) => Batch | undefined
+  readonly restartDuring: (call: number) => void
+}
+
+const decodeOrIgnore = (bytes: Uint8Array | undefined): LogCommand | undefined => {
+  try {
+    return bytes && decode(bytes)
+  } catch {
+    return undefined
+  }
+}
+
+/** Omits the parameters, because alarms are stored and shown to operators. */
+const sqlOf = (command: LogCommand | undefined): string => {
+  if (command === undefined || "kind" in command) return `the internal command ${command?.kind}`
+  const sql = [...new Set(command.steps.map(({ sql }) => sql))].join("; ").replaceAll(/[\s\p{Cc}]+/gu, " ").trim()
+  return sql.length > maxSqlLength ? `${sql.slice(0, maxSqlLength)}…` : sql
+}
+
+export class StuckApply {
+  /** The indexes that each new writer process must skip. */
+  readonly skipped: Array<number> = []
+  /** The duration after which an entry is stuck, in milliseconds. */
+  readonly stuckMillis: number
+  readonly #worker: Worker
+  #last: Running | undefined
+
+  constructor(worker: Worker, statementTimeout: number) {
+    this.#worker = worker
+    this.stuckMillis = Math.min(maxStuckMillis, Math.max(minStuckMillis, statementTimeout))
+  }
+
+  /** How long the current entry has delayed everything else, in milliseconds. */
+  get millis(): number {
+    const { crashes = 0, millis = 0 } = this.#running ?? {}
+    return crashes >= maxCrashes ? Number.POSITIVE_INFINITY : millis
+  }
+
+  /** Why requests that have waited too long for the writer fail. */
+  get reason(): string {
+    return `this node is still applying entry ${this.#last?.position.index}; run \`effect-raft alarms\` for details`
+  }
+
+  readonly current = (): SlowEntry | undefined => {
+    const running = this.#running
+    if (running === undefined) return undefined
+    const { cause, position, sql } = running
+    const description = cause === undefined ? sql : `it crashes SQLite (${cause.slice(0, 80)}): ${sql}`
+    return { position, description, isStuck: this.millis >= this.stuckMillis }
+  }
+
+  readonly skipCommand = ({ index, term }: SlowEntry["position"]): Uint8Array => encodeV2({ kind: "skip", index, term })
+
+  readonly lookAhead = (payload: Uint8Array): void => {
+    const [running, command] = [this.#running, decodeOrIgnore(payload)]
+    if (running === undefined || command === undefined || !("kind" in command) || command.kind !== "skip") return
+    if (command.index !== running.position.index || command.term !== running.position.term) return
+    this.skipped.push(command.index)
+    this.#last = undefined
+    this.#worker.restartDuring(running.call)
+  }
+
+  /** Records that a call has been applying an entry for this long. */
+  onProgress(call: number, index: number, millis: number): void {
+    const running = this.#track(call, index)
+    if (running !== undefined) running.millis = Math.max(running.millis, millis)
+  }
+
+  onCrash(call: number, index: number, cause: string): void {
+    const running = this.#track(call, index)
+    if (running === undefined) return
+    running.crashes++
+    running.cause = cause
+  }
+
+  get #running(): Running | undefined {
+    if (this.#last !== undefined && this.#worker.batchOf(this.#last.call) === undefined) this.#last = undefined
+    return this.#last
+  }
+
+  #track(call: number, index: number): Running | undefined {
+    if (this.#last?.call === call && this.#last.position.index === index) return this.#last
+    const batch = this.#worker.batchOf(call)
+    const offset = batch?.indexes.indexOf(index) ?? -1
+    if (batch === undefined || offset < 0 || this.skipped.includes(index)) return undefined
+    const position = { term: batch.terms[offset] ?? 0, index }
+    this.#last = { call, position, sql: sqlOf(decodeOrIgnore(unpack(batch)[offset])), millis: 0, crashes: 0 }
+    return this.#last
+  }
+}

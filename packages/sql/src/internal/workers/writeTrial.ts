@@ -1,0 +1,44 @@
+/**
+ * Tries unproven writes before they are logged. Every member must run a logged command to its end, whereas a trial is
+ * local and can be cancelled.
+ *
+ * A SQL string is proven once a trial has shown that it is fast and has a bounded plan, until the schema changes. The
+ * statements of a transaction that ran on this member need no trial either. A trial is no guarantee, because other
+ * commands may precede this one in the log: see `stuckApply.ts`.
+ */
+import { Busy } from "effect-raft/RaftError"
+import * as Effect from "effect/Effect"
+import type { Backend } from "../client/backend.ts"
+import type { Command, Step } from "../protocol/statement.ts"
+import { orBusy } from "../transactions/optimisticExecution.ts"
+import { catchStopped } from "./statementTimeout.ts"
+import type { Writer } from "./writer.ts"
+
+/** Adds trials to a member's backend. */
+export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "proven" | "whyBlocked">): Backend => {
+  const executed = new WeakSet<Step>()
+  const needsTrial = (step: Step) => !writer.proven.has(step.sql) && !executed.has(step)
+  const tryAndCommit = Effect.fnUntraced(function*(command: Command) {
+    // On a stale schema, the statement could fail immediately and still be endless in the log.
+    yield* backend.catchUp({ consistency: "lease" })
+    const { ignoresForeignKeys, steps } = command
+    const trial = Effect.as(writer.call("trial", { ignoresForeignKeys, steps }), undefined)
+    const stopped = yield* orBusy(catchStopped(trial, (rejection) => ({ rejection })))
+    return stopped ?? (yield* backend.commit(command))
+  })
+  return {
+    ...backend,
+    execute: (transaction, request) =>
+      Effect.map(backend.execute(transaction, request), (outcome) => {
+        const step = transaction.steps.at(-1)
+        if (step?.seed === request.seed) executed.add(step)
+        return outcome
+      }),
+    commit: (command) =>
+      Effect.withFiber((fiber) => {
+        const reason = writer.whyBlocked(fiber)
+        if (reason !== undefined) return Effect.fail(new Busy({ retryAfter: 1000, reason }))
+        return command.steps.some(needsTrial) ? tryAndCommit(command) : backend.commit(command)
+      })
+  }
+}
