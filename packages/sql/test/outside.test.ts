@@ -1,7 +1,7 @@
 /** A remote client that uses the members' databases through their HTTP routes. */
 import * as Sql from "@effect-raft/sql"
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Exit, Layer, Logger, Scope, Stream } from "effect"
+import { Context, Effect, Exit, Layer, Scope, Stream } from "effect"
 import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
 import { HttpServerRequest } from "effect/http"
 import { Migrator, SqlClient } from "effect/sql"
@@ -61,7 +61,7 @@ describe("a remote client", () => {
       assert.include(messageOf(seen), "cannot write in a read-only query")
     }).pipe(Effect.scoped))
 
-  it.live("gets the same rejections and warnings as a local client, however it sends a statement", () =>
+  it.live("gets the same rejections and results as a local client, however it sends a statement", () =>
     Effect.gen(function*() {
       const member = yield* lone()
       yield* member.sql`CREATE TABLE t (n)`
@@ -78,14 +78,11 @@ describe("a remote client", () => {
         for (const send of ways) {
           const rejected = yield* Effect.exit<unknown, unknown, never>(send("CREATE VIRTUAL TABLE pages USING dbstat"))
           assert.include(messageOf(rejected), "a dbstat table is different on each node")
-          const lines: Array<string> = []
-          const text = `INSERT INTO t VALUES (${++count}); DELETE FROM t`
-          const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
-          yield* Effect.provide(Effect.exit<unknown, unknown, never>(send(text)), logger)
-          assert.lengthOf(lines.filter((line) => line.endsWith(text)), 1)
+          yield* Effect.exit<unknown, unknown, never>(send("INSERT INTO t VALUES (1); INSERT INTO t VALUES (2)"))
+          yield* Effect.exit<unknown, unknown, never>(send("INSERT INTO t VALUES (3); INSERT INTO missing VALUES (4)"))
         }
       }
-      assert.lengthOf(yield* member.sql`SELECT n FROM t`, 8)
+      assert.lengthOf(yield* member.sql`SELECT n FROM t`, 16)
     }).pipe(Effect.scoped))
 
   it.live("continues a transaction on another member when its member, the leader, stops", () =>

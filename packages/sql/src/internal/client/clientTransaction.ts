@@ -37,14 +37,32 @@ export class ClientTransaction {
     return this.#permit.hold(Effect.forEach(requests, (request) => this.#execute(request)))
   }
 
+  /** Executes statements with no other statement between them, and undoes all of them if one fails. */
+  executeAtomically(requests: ReadonlyArray<Request>): Effect.Effect<ReadonlyArray<ResultSet>, SqlError.SqlError> {
+    const [first] = requests
+    const kinds = new Set(requests.map(({ sql }) => kindOf(sql)))
+    if (first === undefined || !kinds.has("change") && !kinds.has("schema")) return this.executeAll(requests)
+    const all = Effect.forEach(requests, (request) => this.#execute(request))
+    // The statements' own savepoints may outlast or release an enclosing one, so a failure aborts the transaction.
+    if (kinds.has("savepoint")) return this.#permit.hold(Effect.onError(all, this.#abort))
+    const control = (verb: string) =>
+      this.#execute({ ...first, sql: `${verb} sql_string`, params: [], form: "rows", seed: `${first.seed}.${verb}` })
+    const end = (isFailure: boolean) =>
+      Effect.catchCause(Effect.forEach(isFailure ? ["ROLLBACK TO", "RELEASE"] : ["RELEASE"], control), this.#abort)
+    return this.#permit.hold(
+      Effect.andThen(control("SAVEPOINT"), Effect.onExit(all, (exit) => end(Exit.isFailure(exit))))
+    )
+  }
+
   /**
    * Rolls back to or releases the savepoint of a nested transaction. If that fails, the outer transaction must not
    * commit, so the error is reported by its next statement and its commit, where a caller cannot skip it.
    */
   endSavepoint(request: Request): Effect.Effect<void> {
-    const abort = (cause: Cause.Cause<SqlError.SqlError>) => Effect.sync(() => void (this.#aborted ??= cause))
-    return this.#permit.hold(Effect.catchCause(Effect.asVoid(this.#execute(request)), abort))
+    return this.#permit.hold(Effect.catchCause(Effect.asVoid(this.#execute(request)), this.#abort))
   }
+
+  readonly #abort = (cause: Cause.Cause<SqlError.SqlError>) => Effect.sync(() => void (this.#aborted ??= cause))
 
   /** Commits the transaction, or fails with a conflict if its results have changed. */
   commit(options: ReadOptions): Effect.Effect<void, SqlError.SqlError> {

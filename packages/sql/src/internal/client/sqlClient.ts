@@ -67,9 +67,9 @@ const validateOnFailure = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effe
 
 export const make = Effect.fnUntraced(function*(backend: Backend, options: Options) {
   const { transformQueryNames, transformResultNames } = options
-  const makeRequest = yield* EncodeRequest.make
+  const makeRequests = yield* EncodeRequest.make
   const transactions = new WeakMap<Connection, ConflictRetry.Attempt & { readonly transaction: ClientTransaction }>()
-  const connectTo = (target: Connections.Target) => Connections.make(backend, makeRequest, target)
+  const connectTo = (target: Connections.Target) => Connections.make(backend, makeRequests, target)
 
   const plain = connectTo(undefined)
 

@@ -1,4 +1,4 @@
-/** A minimal SQL tokenizer, sufficient to classify statements. */
+/** The tokenizer of format version 1, whose exact results old log entries depend on. Prefer `scanner.ts`. */
 
 /** Matches a comment, a string, a quoted name, a word or any other character. An escaped quote yields two strings. */
 const tokenPattern = /--[^\n]*|\/\*[^]*?(?:\*\/|$)|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|\w+|\S/gu
@@ -14,20 +14,4 @@ export function* tokenize(sql: string): Generator<string, void> {
 export const isEmpty = (sql: string): boolean => {
   for (const token of tokenize(sql.split("\0", 1)[0] ?? "")) if (token !== ";") return false
   return true
-}
-
-const triggerPrefix = /^(?:explain (?:query plan )?)?create (?:temp |temporary )?trigger /
-
-/** Whether a second statement follows the first. A trigger contains statements and ends with `; END`. */
-export const hasSecondStatement = (sql: string): boolean => {
-  const first: Array<string> = []
-  let hasEnded = false
-  for (const token of tokenize(sql)) {
-    if (hasEnded && token !== ";") return true
-    if (hasEnded || token === ";" && first.length === 0) continue
-    hasEnded = token === ";" &&
-      (!triggerPrefix.test(first.slice(0, 7).join(" ")) || first.slice(-2).join(" ") === "; end")
-    first.push(token)
-  }
-  return false
 }

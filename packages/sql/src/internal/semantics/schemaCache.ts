@@ -65,8 +65,9 @@ export class SchemaCache {
     const names = new Set(tables)
     // Iteration includes the names that are added meanwhile.
     for (const name of names) {
-      names.add(name.toLowerCase())
-      for (const view of (this.#views ??= this.#readViews()).get(name) ?? []) names.add(view)
+      // SQLite ignores the case of ASCII letters only.
+      names.add(name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase()))
+      for (const view of (this.#views ??= this.#readViews()).get(name.toLowerCase()) ?? []) names.add(view)
     }
     return [...names]
   }

@@ -1,0 +1,69 @@
+/** Resolves named and numbered parameters, so that each statement has a plain list of values. */
+import type { Tokens } from "./script.ts"
+
+/** A parameter in the SQL. `index` is its number in the whole string, from 0. */
+export interface Slot {
+  readonly index: number
+  /** Its name with the prefix, such as `:id`. */
+  readonly name: string | undefined
+}
+
+/** Numbers the parameters of a SQL string across its statements, as SQLite does within one. `$2` is the second. */
+export class Numbering {
+  readonly #named = new Map<string, number>()
+  count = 0
+
+  /** Returns the statement's SQL, in which every parameter has its own number, and the parameters in that order. */
+  next(sql: string, tokens: Tokens): { readonly sql: string; readonly slots: ReadonlyArray<Slot> } {
+    const slots: Array<Slot> = []
+    let [text, from] = ["", tokens[0]?.start ?? 0]
+    for (const { end, start, word } of tokens) {
+      if (!/^(?:\?|[:@$].)/.test(word)) continue
+      slots.push(this.#slotOf(sql.slice(start, end)))
+      text += sql.slice(from, start) + (word === "?" ? word : `?${slots.length}`)
+      from = end
+    }
+    return { sql: text + sql.slice(from, tokens.at(-1)?.end), slots }
+  }
+
+  #slotOf(parameter: string): Slot {
+    const name = parameter.startsWith("?") ? undefined : parameter
+    const isNumbered = /^[?$][1-9]\d*$/.test(parameter)
+    const index = isNumbered ? Number(parameter.slice(1)) - 1 : this.#named.get(parameter) ?? this.count
+    if (name !== undefined) this.#named.set(name, index)
+    this.count = Math.max(this.count, index + 1)
+    return { index, name }
+  }
+}
+
+const isRecord = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === "object" && value !== null && [null, Object.prototype].includes(Object.getPrototypeOf(value))
+
+/**
+ * Returns the value of each slot, or an error message. As in `node:sqlite`, a leading object supplies the named
+ * parameters, with or without their prefix, and a parameter without a value is NULL.
+ */
+export const bind = (
+  slots: ReadonlyArray<Slot>,
+  params: ReadonlyArray<unknown>
+): ((slot: Slot) => unknown) | string => {
+  const [first] = params
+  const names = new Set(slots.flatMap(({ name }) => name === undefined ? [] : [name, name.slice(1)]))
+  const named = names.size > 0 && isRecord(first) ? first : undefined
+  const unknown = Object.keys(named ?? {}).find((key) => !names.has(key))
+  if (unknown !== undefined) return `the SQL has no parameter named ${unknown}`
+  const taken = new Set(slots.flatMap(({ index, name }) => named !== undefined && name !== undefined ? [index] : []))
+  const count = slots.reduce((max, { index }) => Math.max(max, index + 1), 0)
+  const positional = new Map<number, unknown>()
+  let index = 0
+  for (const value of params.slice(named === undefined ? 0 : 1)) {
+    while (taken.has(index)) index++
+    if (index >= count) return `the SQL has ${count} parameters, but got more values`
+    positional.set(index++, value)
+  }
+  return ({ index, name }) => {
+    if (named === undefined || name === undefined) return positional.has(index) ? positional.get(index) : null
+    const key = [name, name.slice(1)].find((each) => Object.hasOwn(named, each))
+    return key === undefined ? null : named[key]
+  }
+}

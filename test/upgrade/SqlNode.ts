@@ -1,0 +1,26 @@
+/** Starts a SQL member in this process. Tests also copy this file to where it imports the packages of a release. */
+import * as Sql from "@effect-raft/sql"
+import { FileStorage } from "@effect-raft/storage"
+import { TcpTransport } from "@effect-raft/transport"
+import { Context, Effect, Exit, Layer, Scope } from "effect"
+import { Raft, RaftConfig } from "effect-raft"
+import { SqlClient } from "effect/sql"
+import { join } from "node:path"
+
+export interface Member {
+  readonly id: string
+  readonly address: string
+}
+
+export const start = Effect.fnUntraced(function*(directory: string, members: ReadonlyArray<Member>, self: Member) {
+  const { address, id } = self
+  const scope = yield* Scope.make()
+  const stop = Scope.close(scope, Exit.void)
+  yield* Effect.addFinalizer(() => stop)
+  const node = Sql.layer({ id, bootstrap: { members }, file: join(directory, `${id}.db`) }).pipe(
+    Layer.provide([FileStorage.layer({ directory: join(directory, id) }), TcpTransport.layer({ listen: address })]),
+    Layer.provide(RaftConfig.layer({ requestTimeout: 60_000 }))
+  )
+  const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
+  return { sql: Context.get(services, SqlClient.SqlClient), raft: Context.get(services, Raft.Raft), stop }
+})

@@ -1,0 +1,160 @@
+/** SQL data and clusters of the last release with format version 1, upgraded to format version 2. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Exit, Fiber, Logger, Schedule } from "effect"
+import type { SqlClient } from "effect/sql"
+import { cpSync, readFileSync, rmSync } from "node:fs"
+import { join } from "node:path"
+import { pathToFileURL } from "node:url"
+import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { freePorts } from "../freePorts.ts"
+import { copyPrograms } from "../released/Release.ts"
+import * as Today from "./SqlNode.ts"
+
+const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "SqlNode.ts")])
+const Released: typeof Today = await import(/* @vite-ignore */ pathToFileURL(join(programs, "SqlNode.ts")).href)
+
+const membersOf = (count: number) =>
+  Effect.map(freePorts(count), (ports) => ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` })))
+
+const versionOf = (sql: SqlClient.SqlClient) =>
+  Effect.map(sql`SELECT typeof(unixepoch())`.values, ([row]) => row?.[0] === "real" ? 1 : 2)
+
+const upgraded = (sql: SqlClient.SqlClient) =>
+  Effect.repeat(versionOf(sql), { until: (version) => version === 2, schedule: Schedule.spaced(50) })
+
+const schema = [
+  "CREATE TABLE notes (n INTEGER, value)",
+  "CREATE INDEX by_hour ON notes (unixepoch(n, 'unixepoch') / 3600, pow(value, 0))",
+  "CREATE TABLE strict (n INTEGER) STRICT"
+]
+
+/** Each of these statements has a different effect in version 2. */
+const changed = (sql: SqlClient.SqlClient, n: number) =>
+  Effect.all([
+    sql`INSERT INTO notes VALUES (${n}, 'at-' || unixepoch('2026-03-01'))`,
+    sql`INSERT INTO notes VALUES (${n}, pow(NULL, 0)), (${n}, last_insert_rowid())`,
+    sql`INSERT INTO strict VALUES (${n}), ('not a number')`,
+    sql`INSERT INTO notes VALUES (${n}, date(1772360430000000000, 'unixepoch'))`,
+    sql.unsafe(`CREATE TABLE zoned${n} (at DEFAULT (datetime('now', 'localtime')))`),
+    sql.unsafe(`CREATE TABLE checked${n} (kind CHECK (kind <> 'now'))`),
+    sql.withTransaction(Effect.andThen(
+      Effect.ignore(sql`INSERT INTO strict VALUES (${n}), ('handled')`),
+      sql`INSERT INTO notes SELECT ${n}, count(*) + unixepoch('2026-03-01') / 7 FROM strict`
+    ))
+  ].map((each) => Effect.ignore(each)))
+
+const contentOf = (sql: SqlClient.SqlClient) =>
+  Effect.all([
+    sql`SELECT rowid, n, quote(value) FROM notes ORDER BY rowid`.values,
+    sql`SELECT n FROM strict ORDER BY rowid`.values,
+    sql`SELECT sql FROM sqlite_schema WHERE tbl_name NOT LIKE 'effect_raft%' ORDER BY name`.values
+  ])
+
+const assertIntact = (sql: SqlClient.SqlClient) =>
+  Effect.map(sql`PRAGMA integrity_check`.values, (rows) => assert.deepStrictEqual(rows, [["ok"]]))
+
+const quietly = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.provide(Effect.scoped(effect), Logger.layer([]))
+
+it.live("a released database file, snapshot and log give the same rows, and are then upgraded", () =>
+  quietly(Effect.gen(function*() {
+    const root = yield* temporaryDirectory
+    const members = yield* membersOf(1)
+    const start = (version: typeof Today, name: string) => version.start(join(root, name), members, members[0]!)
+    const old = yield* start(Released, "file")
+    for (const text of schema) yield* old.sql.unsafe(text)
+    yield* changed(old.sql, 1)
+    yield* old.sql`INSERT INTO notes VALUES (0, ${true}); INSERT INTO notes VALUES (0, 'dropped')`
+    const inLog = yield* contentOf(old.sql)
+    yield* old.stop
+    cpSync(join(root, "file"), join(root, "log"), { recursive: true })
+
+    const restarted = yield* start(Released, "file")
+    yield* contentOf(restarted.sql)
+    yield* restarted.raft.snapshot
+    yield* changed(restarted.sql, 2)
+    const inFile = yield* contentOf(restarted.sql)
+    yield* restarted.stop
+    cpSync(join(root, "file"), join(root, "snapshot"), { recursive: true })
+    assert.deepInclude(inLog[0], [1, 1, "'at-1772323200.0'"])
+    assert.lengthOf(inLog[1], 2)
+
+    for (const [name, expected] of [["log", inLog], ["snapshot", inFile], ["file", inFile]] as const) {
+      if (name !== "file") rmSync(join(root, name, "n1.db"))
+      const { sql, stop } = yield* start(Today, name)
+      assert.deepStrictEqual(yield* contentOf(sql), expected, name)
+      assert.strictEqual(yield* versionOf(sql), 2)
+      yield* assertIntact(sql)
+      yield* stop
+    }
+
+    // The release must not apply commands to an upgraded file.
+    const before = readFileSync(join(root, "file", "n1.db"))
+    assert.isTrue(Exit.isFailure(yield* Effect.exit(Effect.scoped(start(Released, "file")))))
+    assert.isTrue(before.equals(readFileSync(join(root, "file", "n1.db"))))
+  })))
+
+it.live("a cluster upgrades node by node under load, and has version 1 until the last node", () =>
+  quietly(Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const members = yield* membersOf(3)
+    const nodes = yield* Effect.forEach(members, (member) => Released.start(directory, members, member))
+    for (const text of [...schema, "CREATE TABLE counted (n INTEGER)"]) yield* nodes[0]!.sql.unsafe(text)
+
+    const acknowledged: Array<number> = []
+    let count = 0
+    const write = (at: number) =>
+      Effect.suspend(() => {
+        const [{ sql }, n] = [nodes[at]!, ++count]
+        const insert = sql`INSERT INTO counted VALUES (${n})`
+        const written = n % 2 === 0 ? insert : sql.withTransaction(Effect.andThen(sql`SELECT unixepoch(1)`, insert))
+        return Effect.map(written, () => acknowledged.push(n))
+      }).pipe(Effect.timeout("2 seconds"), Effect.ignoreCause, Effect.delay(10), Effect.forever, Effect.forkChild)
+    const writers = yield* Effect.forEach([0, 1, 2], write)
+
+    // The first node is rolled back once.
+    const steps = [[0, Today], [0, Released], [0, Today], [1, Today], [2, Today]] as const
+    for (const [step, [at, version]] of steps.entries()) {
+      yield* nodes[at]!.stop
+      const node = nodes[at] = yield* version.start(directory, members, members[at]!)
+      const goal = acknowledged.length + 20
+      yield* Effect.repeat(Effect.sleep(20), { until: () => acknowledged.length >= goal })
+      yield* changed(node.sql, step)
+      const isLast = step === steps.length - 1
+      for (const { sql } of nodes) assert.strictEqual(yield* isLast ? upgraded(sql) : versionOf(sql), isLast ? 2 : 1)
+      // The release must be able to restore it.
+      if (step === 0) yield* node.raft.snapshot
+    }
+    yield* Fiber.interruptAll(writers)
+
+    const [first, ...others] = yield* Effect.forEach(nodes, ({ sql }) => contentOf(sql))
+    for (const other of others) assert.deepStrictEqual(other, first)
+    for (const { raft, sql } of nodes) {
+      const stored = (yield* sql`SELECT n FROM counted`.values).flat()
+      assert.includeMembers(stored, acknowledged)
+      assert.strictEqual(new Set(stored).size, stored.length)
+      yield* assertIntact(sql)
+      assert.isEmpty(((yield* raft.status).alarms ?? []).filter(({ kind }) => kind === "state"))
+    }
+  })))
+
+it.live("a new cluster has version 2 from its first statement, while a member is down", () =>
+  quietly(Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const members = yield* membersOf(3)
+    const start = (at: number) => Today.start(directory, members, members[at]!)
+    const nodes = yield* Effect.forEach([0, 1], start)
+    for (const { sql } of nodes) assert.strictEqual(yield* versionOf(sql), 2)
+    assert.strictEqual(yield* versionOf((yield* start(2)).sql), 2)
+  })))
+
+it.live("a new cluster with a released member keeps version 1, whichever member gets the first statement", () =>
+  quietly(Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const members = yield* membersOf(3)
+    const nodes = yield* Effect.forEach(
+      [Released, Today, Today],
+      (each, at) => each.start(directory, members, members[at]!)
+    )
+    yield* versionOf(nodes[0]!.sql)
+    for (const { sql } of nodes.toReversed()) assert.strictEqual(yield* versionOf(sql), 1)
+  })))
