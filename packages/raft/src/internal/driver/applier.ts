@@ -14,7 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Latch from "effect/Latch"
 import type { WriteId } from "../../engine/data/Durability.ts"
-import type { Index } from "../../engine/data/LogPosition.ts"
+import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
 import { reachable } from "../../engine/data/membership/Membership.ts"
 import type { RestoreSnapshot } from "../../engine/data/Output.ts"
 import * as Entries from "../../Entries.ts"
@@ -27,8 +27,10 @@ import type { Applied, ApplyTarget } from "./applyTarget.ts"
 import type { EngineClock } from "./engineClock.ts"
 import type { Alarms } from "./health/alarms.ts"
 import { DivergenceCheck, type Options as Others } from "./health/divergenceCheck.ts"
+import { membersOf } from "./health/stateHashes.ts"
 import { StateMachineLog } from "./health/stateMachineLog.ts"
 import type { LogCache } from "./logCache.ts"
+import { type Parts as RebuildParts, Rebuild } from "./repair/rebuild.ts"
 import * as Readiness from "./requests/readiness.ts"
 import type { Ready } from "./requests/reads.ts"
 import type { SaveAndRestore } from "./snapshots/saveAndRestore.ts"
@@ -39,7 +41,7 @@ export interface Options {
   readonly storage: Storage["Service"]
   readonly tail: LogCache
   readonly clock: EngineClock
-  readonly alarms: Pick<Alarms, "commandThrew" | "has" | "raise">
+  readonly alarms: Pick<Alarms, "all" | "commandThrew" | "has" | "raise" | "resolve">
   /** Access to the other members, for the divergence check. */
   readonly others: Pick<Others, "id" | "leaderLastIndex" | "membership" | "notes">
   /** In milliseconds. Work that blocks heartbeats for this long can cost this node its leadership. */
@@ -49,6 +51,8 @@ export interface Options {
   /** The last log index at startup. Some entries up to it were already applied before the restart. */
   readonly lastAtStart: Index
   readonly onApplied: (index: Index) => void
+  /** Undefined if the state machine has no automatic repair. */
+  readonly rebuild?: RebuildParts | undefined
 }
 
 /** The maximum bytes of entries applied in one batch, or read from disk in one call. */
@@ -75,6 +79,8 @@ export class Applier {
   /** The last index that may be applied, and the last index that has been applied. */
   private applyLimit: Index = 0
   private lastApplied: Index = 0
+  /** The last index reported to the engine. After a rebuild it follows `applyLimit` until it reaches `lastApplied`. */
+  private reported: Index = 0
   private persisted: WriteId = 0
   private restoring: RestoreSnapshot | undefined
   /** The indexes at which a snapshot is due, in ascending order. */
@@ -92,6 +98,9 @@ export class Applier {
   private fromDisk: Entries.Entries | undefined
   /** Whether this node's state has diverged from the majority. */
   private isDiverged = false
+  private readonly rebuild: Rebuild | undefined
+  /** Set while a rebuild uses the state machine. The latch opens once the task in flight has finished. */
+  private exclusive: Latch.Latch | undefined
   /** Open while the state machine is blocked and needs another version of the application. */
   readonly blocked = Latch.makeUnsafe()
   constructor(options: Options) {
@@ -106,8 +115,44 @@ export class Applier {
       nameOf: machine.nameOf,
       timeInFunctions: machine.timeInFunctions
     })
-    const events = { onHashRequested: this.tasks.start, onDiverged: this.onDiverged }
+    this.rebuild = options.rebuild && this.makeRebuild(options.rebuild)
+    const events = {
+      onHashRequested: this.tasks.start,
+      onDiverged: this.onDiverged,
+      repairs: this.rebuild !== undefined
+    }
     this.divergenceCheck = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })
+    options.rebuild?.repair.attach?.({
+      rebuild: (reason) => this.onDiverged(reason, undefined),
+      awaitAgreement: Effect.suspend(() =>
+        this.isDiverged ? Effect.succeed(false) : this.divergenceCheck.awaitAgreement(this.lastApplied)
+      )
+    })
+  }
+
+  private makeRebuild(parts: RebuildParts): Rebuild {
+    const { clock, machine, others } = this.options
+    const acquire = Effect.suspend(() => {
+      const latch = this.exclusive = Latch.makeUnsafe()
+      this.tasks.start()
+      return latch.await
+    })
+    const release = Effect.sync(() => {
+      this.exclusive = undefined
+      this.tasks.start()
+    })
+    return new Rebuild({
+      ...parts,
+      clock,
+      machine,
+      members: () => membersOf(others.membership()),
+      applier: {
+        lastApplied: () => this.lastApplied,
+        isDiverged: () => this.isDiverged,
+        exclusively: (effect) => Effect.ensuring(Effect.andThen(acquire, effect), release),
+        onRestored: (position) => this.onRestored(position, Math.min(position.index, this.applyLimit))
+      }
+    })
   }
 
   /** Allows the applier to apply all entries up to `index`. */
@@ -142,7 +187,7 @@ export class Applier {
   }
 
   get applied(): Index {
-    return this.lastApplied
+    return this.reported
   }
 
   /** Why the last snapshot failed; undefined if it succeeded. */
@@ -166,7 +211,8 @@ export class Applier {
 
   get run(): Effect.Effect<never, Fatal | StorageError> {
     const both = Effect.raceFirst(this.tasks.run, this.divergenceCheck.run)
-    return Effect.catchDefect(both, (defect) => Effect.fail(toFatal(defect)))
+    const all = this.rebuild === undefined ? both : Effect.raceFirst(both, this.rebuild.run)
+    return Effect.catchDefect(all, (defect) => Effect.fail(toFatal(defect)))
   }
 
   /** Starts the applier if there is new work. */
@@ -190,11 +236,14 @@ export class Applier {
 
   /** Returns the next task that is not a read. */
   private nextOther(): Effect.Effect<void, Fatal | StorageError> | undefined {
-    const { blocked, restoring } = this
+    const { blocked, exclusive, restoring } = this
+    if (exclusive !== undefined) return void exclusive.openUnsafe()
     if (restoring !== undefined) return this.persisted >= restoring.after ? this.restoreSnapshot(restoring) : undefined
+    if (this.reported < this.lastApplied) this.report(Math.min(this.lastApplied, this.applyLimit))
     const stop = this.snapshotsDue[0]
     if (stop !== undefined && stop <= this.lastApplied) {
       this.snapshotsDue.shift()
+      if (stop < this.lastApplied) return Effect.sync(() => this.options.snapshots.skip(stop))
       return Effect.map(
         this.options.snapshots.take(stop),
         (elapsed) => this.log.warnIfSlow(elapsed, `the state machine's snapshot at entry ${stop}`)
@@ -258,16 +307,22 @@ export class Applier {
     if (replies.length !== commands.length) {
       throw new Error(`the state machine returned ${replies.length} replies for ${commands.length} commands`)
     }
-    const { machine, onApplied } = this.options
+    const { machine } = this.options
     if (last > this.lastApplied) {
       this.lastApplied = last
-      onApplied(last)
+      this.report(last)
       replies.forEach((reply, i) => {
         if (reply instanceof CommandFailed) this.log.recordFailure(commands.indexOf(i), reply)
       })
       machine.notify()
     }
     if (blockedReason !== undefined) this.block(`apply entry ${last + 1}`, blockedReason)
+  }
+
+  private report(index: Index): void {
+    if (index <= this.reported) return
+    this.reported = index
+    this.options.onApplied(index)
   }
 
   /** Stops applying entries until a snapshot is restored or the node restarts with another application version. */
@@ -277,11 +332,13 @@ export class Applier {
   }
 
   /** Handles divergence: from now on the state must not serve queries or be written to a snapshot. */
-  private readonly onDiverged = (reason: string): void => {
+  private readonly onDiverged = (reason: string, majority: ReadonlyArray<NodeId> | undefined): void => {
     if (this.isDiverged) return
     this.isDiverged = true
     this.options.machine.markDiverged()
     this.block(`continue after entry ${this.lastApplied}`, reason)
+    this.divergenceCheck.rejectWaiters()
+    this.rebuild?.start(majority)
     this.tasks.start()
   }
 
@@ -296,7 +353,7 @@ export class Applier {
 
   /** Restores the snapshot. If a newer snapshot arrives in the meantime, it is restored next. */
   private readonly restoreSnapshot = Effect.fnUntraced({ self: this }, function*(output: RestoreSnapshot) {
-    const { machine, onApplied, snapshots } = this.options
+    const { snapshots } = this.options
     const isDone = yield* snapshots.restore(output.snapshot, () => this.restoring === output)
     if (this.restoring !== output || isDone === false) return
     if (isDone !== true) {
@@ -304,15 +361,23 @@ export class Applier {
       return this.block(`restore the snapshot at entry ${output.snapshot.index}`, isDone.detail)
     }
     this.restoring = undefined
+    this.onRestored(output.snapshot, output.snapshot.index)
+  })
+
+  /** Resumes after the snapshot at `position`. The engine has dispatched its entries up to `dispatched`. */
+  private onRestored(position: LogPosition, dispatched: Index): void {
     this.fromDisk = undefined
     this.blocked.closeUnsafe()
+    if (this.isDiverged) this.divergenceCheck.forgetOwnHashes()
     this.isDiverged = false
-    this.lastApplied = output.snapshot.index
+    this.lastApplied = position.index
     this.log.restored()
-    onApplied(this.lastApplied)
-    const blockedReason = machine.restored(output.snapshot)
+    // Reported even if unchanged, because that wakes the loop.
+    this.reported = Math.max(this.reported, dispatched)
+    this.options.onApplied(this.reported)
+    const blockedReason = this.options.machine.restored(position)
     if (blockedReason !== undefined) this.block(`apply entry ${this.lastApplied + 1}`, blockedReason)
-  })
+  }
 
   /** Serves the reads whose index is applied. Queries change nothing, so one that throws fails only its caller. */
   private readonly serveReads = Effect.fnUntraced({ self: this }, function*() {

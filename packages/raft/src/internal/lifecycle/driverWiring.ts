@@ -9,6 +9,7 @@ import * as Engine from "../../engine/Engine.ts"
 import * as SnapshotSending from "../../engine/rules/snapshots/SnapshotSending.ts"
 import type { Options as Config } from "../../RaftConfig.ts"
 import { NotLeader } from "../../RaftError.ts"
+import { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import type { Connection } from "../../Transport.ts"
 import { Applier } from "../driver/applier.ts"
@@ -80,8 +81,9 @@ const applierOf = Effect.fnUntraced(
     machine: ApplyTarget,
     notes: ReturnType<typeof share>,
     onChunk: () => void,
-    exporter: SnapshotExport
+    { exporter, takeSnapshot }: { readonly exporter: SnapshotExport; readonly takeSnapshot: Effect.Effect<unknown> }
   ) {
+    const { repair } = yield* StateMachine
     const storage = yield* Storage
     const snapshots = yield* SaveAndRestore.make({
       machine,
@@ -110,7 +112,8 @@ const applierOf = Effect.fnUntraced(
       electionTimeout: config.electionTimeout,
       lastIterationAt: () => current.state.now,
       lastAtStart: current.state.log.last,
-      onApplied: inbox.applied
+      onApplied: inbox.applied,
+      rebuild: repair && { repair, notes: notes("rebuilds"), exporter, current, takeSnapshot }
     })
   }
 )
@@ -144,7 +147,9 @@ export const assemble = Effect.fnUntraced(
     const countChunk = () => void snapshotChunks++
     const maxNoteBytes = connection.maxEntryBytes ?? Number.POSITIVE_INFINITY
     const exporter = new SnapshotExport({ storage, clock, current, maxBytes: maxNoteBytes, onChunk: countChunk })
-    const applier = yield* applierOf({ ...context, config }, commandParts.machine, notes, countChunk, exporter)
+    const takeSnapshot: Effect.Effect<void> = Effect.ignore(Effect.suspend(() => operations.snapshot()))
+    const snapshots = { exporter, takeSnapshot }
+    const applier = yield* applierOf({ ...context, config }, commandParts.machine, notes, countChunk, snapshots)
     const checkStaleness = (maxAge: number) => {
       const { id, leader } = current.state
       const isStale = maxAge < Number.POSITIVE_INFINITY

@@ -145,6 +145,7 @@ export class SessionStateMachine implements ApplyTarget {
     const saved = sessionTable.save()
     return {
       form: state.form,
+      ready: state.ready,
       *bytes() {
         yield* SessionTableSnapshot.chunks(saved)
         yield* state.bytes()

@@ -102,6 +102,12 @@ export class Alarms {
     if (index > this.cleared) this.raise("command", command, message)
   }
 
+  /** Removes an alarm whose cause has been repaired. */
+  resolve(kind: Kind, about: string): void {
+    this.alarms = this.alarms.filter((alarm) => alarm.kind !== kind || alarm.about !== about)
+    this.write()
+  }
+
   /** Clears the alarms of this kind, or all alarms. Succeeds with the cleared alarms once the change is persisted. */
   clear(kind: string | undefined): Effect.Effect<ReadonlyArray<Alarm>> {
     return Effect.suspend(() => {

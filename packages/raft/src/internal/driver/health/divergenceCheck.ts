@@ -17,6 +17,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Membership } from "../../../engine/data/membership/Membership.ts"
+import * as Quorum from "../../../engine/data/Quorum.ts"
 import * as Checksum from "../../../shared/Checksum.ts"
 import type { KeptState } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
@@ -29,7 +30,7 @@ import { type Divergence, membersOf, StateHashes } from "./stateHashes.ts"
 export interface Options {
   readonly id: NodeId
   readonly clock: EngineClock
-  readonly alarms: Pick<Alarms, "has" | "raise">
+  readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
   readonly membership: () => Membership
   readonly notes: Notes
   /** The last log index, if this node is the leader. */
@@ -41,7 +42,9 @@ export interface Options {
   /** Called when this node's state hash is requested. `reached` must be called soon afterwards. */
   readonly onHashRequested: () => void
   /** Called when this node's state has diverged from the majority. */
-  readonly onDiverged: (message: string) => void
+  readonly onDiverged: (message: string, majority: ReadonlyArray<NodeId>) => void
+  /** Whether diverged members rebuild their state by themselves. */
+  readonly repairs: boolean
 }
 
 /**
@@ -72,13 +75,20 @@ const maxWorkMillis = 2
 /** The length of that sleep, as a multiple of the work before it. */
 const sleepFactor = 4
 
+/** An urgent check is repeated after this many milliseconds if no quorum has responded. */
+const urgentTimeout = 250
+
 const never = Number.POSITIVE_INFINITY
 
-/** Without `state`, requests the hash at index `after`. With it, reports the hash and its cost in milliseconds. */
+/**
+ * Without `state`, requests the hash at index `after`. With it, reports the hash and its cost in milliseconds. With
+ * `isUrgent`, requests that the leader starts a check immediately.
+ */
 const Message = Schema.Struct({
   after: Schema.Natural,
   state: Schema.optionalKey(Schema.String),
-  took: Schema.optionalKey(Schema.Natural)
+  took: Schema.optionalKey(Schema.Natural),
+  isUrgent: Schema.optionalKey(Schema.Boolean)
 })
 const messages = JsonChannel.make<typeof Message.Type>(Message)
 
@@ -90,6 +100,14 @@ interface HashReport {
 
 const advice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
   "A node that still diverges after a restart needs an empty disk"
+
+const repairAdvice = "A member that differs from the majority rebuilds its state by itself"
+
+/** A caller that waits until a quorum has this node's state at or after `index`. */
+interface Waiter {
+  readonly index: Index
+  readonly resume: (isAgreed: boolean) => void
+}
 
 export class DivergenceCheck {
   private readonly options: Options
@@ -112,6 +130,16 @@ export class DivergenceCheck {
   /** When this node next requests the hashes at `lastAtStart`; undefined until it has applied that entry. */
   private nextRequestAt: number | undefined
   private readonly startupBackoff = new Backoff(startupBackoffLimits)
+  /** Counts the calls of `forgetOwnHashes`, which invalidate a hash in progress. */
+  private generation = 0
+  private readonly waiters = new Set<Waiter>()
+  /** When this node next requests an urgent check for its waiters. */
+  private nextUrgentAt = 0
+  /** Whether a member waits for the next check. */
+  private isUrgent = false
+  /** The last index at which a divergence was found, and at which an alarm was resolved. */
+  private divergedAt: Index = 0
+  private resolvedAt: Index = 0
 
   constructor(options: Options) {
     this.options = options
@@ -139,17 +167,61 @@ export class DivergenceCheck {
     this.wakeup.openUnsafe()
   }
 
+  /** See `RepairControl`. */
+  awaitAgreement(index: Index): Effect.Effect<boolean> {
+    return Effect.callback((resume) => {
+      const waiter: Waiter = { index, resume: (isAgreed) => resume(Effect.succeed(isAgreed)) }
+      this.waiters.add(waiter)
+      this.nextUrgentAt = 0
+      this.wakeup.openUnsafe()
+      return Effect.sync(() => void this.waiters.delete(waiter))
+    })
+  }
+
+  /** Must be called when a correct state has replaced this node's diverged state. */
+  forgetOwnHashes(): void {
+    this.hashes.forget(this.options.id)
+    this.generation++
+    this.captured = undefined
+  }
+
+  /** Must be called when this node's state has diverged. */
+  rejectWaiters(): void {
+    const waiters = [...this.waiters]
+    this.waiters.clear()
+    for (const { resume } of waiters) resume(false)
+  }
+
   readonly run: Effect.Effect<never> = Effect.suspend(() => {
     this.wakeup.closeUnsafe()
     const { captured } = this
     this.captured = undefined
     if (captured !== undefined) return this.hashState(captured)
+    const forWaiters = this.serveWaiters()
     const asLeader = this.requestAsLeader()
     this.isIdle = asLeader === never
-    const delay = Math.min(asLeader, this.requestAfterStartup())
+    const delay = Math.min(forWaiters, asLeader, this.requestAfterStartup())
     const next = delay === never ? this.wakeup.await : Effect.timeoutOption(this.wakeup.await, Math.max(1, delay))
-    return Effect.andThen(this.reportDivergences(), next)
+    return this.reportDivergences().pipe(Effect.andThen(() => this.resolveAlarms()), Effect.andThen(next))
   }).pipe(Effect.forever)
+
+  /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next request for the others. */
+  private serveWaiters(): number {
+    if (this.waiters.size === 0) return never
+    const { clock, id, membership } = this.options
+    const agreed = this.hashes.lastAgreement([id], membership())
+    for (const waiter of [...this.waiters].filter(({ index }) => index <= agreed)) {
+      this.waiters.delete(waiter)
+      waiter.resume(true)
+    }
+    if (this.waiters.size === 0) return never
+    const now = clock.now()
+    if (now < this.nextUrgentAt) return this.nextUrgentAt - now
+    this.nextUrgentAt = now + urgentTimeout
+    this.isUrgent = true
+    this.send({ after: this.lastApplied, isUrgent: true })
+    return urgentTimeout
+  }
 
   /** On the leader, requests all members' hashes if a check is due. Returns the milliseconds until the next check. */
   private requestAsLeader(): number {
@@ -157,13 +229,16 @@ export class DivergenceCheck {
     const after = keep === undefined ? undefined : leaderLastIndex()
     if (after === undefined) return never
     const isNew = after > this.lastRequest.after
-    if (!isNew && this.hashes.isComplete(after, membership())) return never
+    if (!isNew && !this.isUrgent && this.hashes.isComplete(after, membership())) return never
     const now = clock.now()
-    const at = isNew
+    const at = this.isUrgent
+      ? this.lastRequest.at + (isNew && this.hashes.hasQuorum(this.lastRequest.after, membership()) ? 0 : urgentTimeout)
+      : isNew
       ? Math.max(this.budgetExhaustedUntil, this.lastRequest.at + this.interval)
       : this.lastRequest.at + responseTimeout
     if (now < at) return at - now
     this.lastRequest = { after, at: now }
+    this.isUrgent = false
     this.interval = Math.min(maxInterval, 2 * this.interval)
     this.handleRequest(after)
     this.send({ after })
@@ -200,8 +275,9 @@ export class DivergenceCheck {
 
   /** Hashes a state incrementally. A state that cannot be encoded is skipped; its snapshots report the error. */
   private hashState({ after, state, worked }: NonNullable<DivergenceCheck["captured"]>): Effect.Effect<void> {
-    const { clock, id } = this.options
+    const { generation, options: { clock, id } } = this
     const hash = Effect.gen({ self: this }, function*() {
+      if (state.ready !== undefined && Option.isNone(yield* Effect.timeoutOption(state.ready, responseTimeout))) return
       let [sum, size, total, workMillis, startedAt] = [0, 0, worked, 0, clock.now()]
       for (const chunk of state.bytes()) {
         sum = Checksum.crc32(chunk, sum)
@@ -214,6 +290,7 @@ export class DivergenceCheck {
         } else yield* Effect.yieldNow
         startedAt = clock.now()
       }
+      if (generation !== this.generation) return
       this.recordHash(id, { after, state: `${state.form} ${size} ${sum}`, took: Math.ceil(total + workMillis) })
     })
     return Effect.catchDefect(hash, () => Effect.void)
@@ -249,8 +326,9 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, state, took = 0 } = read.value
-    if (state === undefined) this.handleRequest(after)
+    const { after, isUrgent = false, state, took = 0 } = read.value
+    if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
+    else if (state === undefined) this.handleRequest(after)
     else this.recordHash(from, { after, state, took })
     this.wakeup.openUnsafe()
   }
@@ -261,12 +339,29 @@ export class DivergenceCheck {
     return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }
 
-  private report({ hasMajority, members, message }: Divergence): Effect.Effect<void> {
-    const { alarms, id, onDiverged } = this.options
-    if (hasMajority && members.includes(id)) onDiverged(`${message}. ${advice}`)
+  private report({ after, majority, members, message }: Divergence): Effect.Effect<void> {
+    const { alarms, id, onDiverged, repairs } = this.options
+    const line = `${message}. ${repairs && majority !== undefined ? repairAdvice : advice}`
+    if (majority !== undefined && members.includes(id)) onDiverged(line, majority)
+    else if (after <= this.resolvedAt) return Effect.void
+    this.divergedAt = Math.max(this.divergedAt, after)
     const about = members.join(", ")
     if (alarms.has("state", about)) return Effect.void
     alarms.raise("state", about, message)
-    return Effect.logError(`${message}. ${advice}`)
+    return Effect.logError(line)
+  }
+
+  /** Clears the alarms about members that agree with the majority again. Without a majority, an operator must look. */
+  private resolveAlarms(): Effect.Effect<void> {
+    const { alarms, membership, repairs } = this.options
+    const raised = repairs ? alarms.all.filter(({ kind }) => kind === "state") : []
+    return Effect.forEach(raised, ({ about }) => {
+      const members = about.split(", ")
+      const after = this.hashes.lastAgreement(members, membership())
+      if (after <= this.divergedAt || Quorum.isMajority(membership(), members)) return Effect.void
+      this.resolvedAt = after
+      alarms.resolve("state", about)
+      return Effect.logWarning(`the state of ${about} agrees with the majority again after entry ${after}`)
+    }, { discard: true })
   }
 }

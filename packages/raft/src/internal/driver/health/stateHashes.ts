@@ -5,10 +5,11 @@ import * as Quorum from "../../../engine/data/Quorum.ts"
 
 /** A mismatch between the members' states at one index. */
 export interface Divergence {
+  readonly after: Index
   /** The members that differ from the majority. If no majority agrees, all members that were compared. */
   readonly members: ReadonlyArray<NodeId>
-  /** Whether a majority has the same state. */
-  readonly hasMajority: boolean
+  /** The members of a majority that has the same state, if there is one. */
+  readonly majority: ReadonlyArray<NodeId> | undefined
   /** A description for operators. */
   readonly message: string
 }
@@ -48,6 +49,26 @@ export class StateHashes {
     return this.all.get(after)?.states.get(id)
   }
 
+  /** Removes a member's hashes, because its state has been replaced. */
+  forget(id: NodeId): void {
+    for (const { states } of this.all.values()) states.delete(id)
+  }
+
+  /** The last index at which all of `ids` had the state of a majority; 0 if there is none. */
+  lastAgreement(ids: ReadonlyArray<NodeId>, membership: Membership): Index {
+    const agreed = [...this.all].filter(([, { states }]) => {
+      const state = states.get(ids[0] ?? "")
+      const same = [...states.keys()].filter((id) => states.get(id) === state)
+      return ids.every((id) => same.includes(id)) && Quorum.isMajority(membership, same)
+    })
+    return Math.max(0, ...agreed.map(([after]) => after))
+  }
+
+  /** Whether a majority has reported a hash at this index. */
+  hasQuorum(after: Index, membership: Membership): boolean {
+    return Quorum.isMajority(membership, [...this.all.get(after)?.states.keys() ?? []])
+  }
+
   /** Whether all members have reported their hash at this index. */
   isComplete(after: Index, membership: Membership): boolean {
     return membersOf(membership).every((id) => this.get(after, id) !== undefined)
@@ -64,7 +85,7 @@ export class StateHashes {
       const found = divergenceOf(after, comparison.states, own, membership)
       const isFinal = this.isComplete(after, membership) || now - comparison.since >= reportTimeout
       if (isFinal) comparison.isPending = false
-      return found !== undefined && (isFinal || found.hasMajority) ? [found] : []
+      return found !== undefined && (isFinal || found.majority !== undefined) ? [found] : []
     })
   }
 }
@@ -84,10 +105,9 @@ const divergenceOf = (
   }
   if (groups.size < 2) return undefined
   const majority = [...groups.values()].find((group) => Quorum.isMajority(membership, group))
-  const hasMajority = majority !== undefined
   const members = [...groups.values()].flatMap((group) => group === majority ? [] : group).sort()
-  const message = hasMajority
+  const message = majority !== undefined
     ? `the state of ${members.join(", ")} has diverged from ${majority.sort().join(", ")} after entry ${after}`
     : `the states of ${members.join(", ")} have diverged after entry ${after}, and no majority agrees`
-  return { members, hasMajority, message }
+  return { after, members, majority, message }
 }

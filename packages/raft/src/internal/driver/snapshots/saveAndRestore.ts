@@ -29,6 +29,8 @@ export interface SaveAndRestore {
    * continue, with the milliseconds that it took to return the stream.
    */
   readonly take: (index: Index) => Effect.Effect<number>
+  /** Reports that the state has already passed `index`, so that the engine requests a later snapshot. */
+  readonly skip: (index: Index) => void
   /**
    * Replaces the state with the snapshot. Returns false if a newer snapshot has replaced this one, so that it can no
    * longer be read; `isWanted` is then also false.
@@ -120,6 +122,7 @@ export const make = Effect.fnUntraced(
         yield* FiberHandle.run(writing, Effect.catchCause(written, (cause) => fail(index, cause)))
         return Duration.toMillis(elapsed)
       }),
+      skip: onFailed,
       restore: (snapshot, isWanted) => {
         if (isWithoutState(snapshot)) return Effect.succeed(true)
         const restored = machine.restore(snapshotBytes(storage, snapshot))

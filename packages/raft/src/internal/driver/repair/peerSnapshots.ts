@@ -1,0 +1,170 @@
+/**
+ * Fetches another member's snapshot over the side channel, and serves this node's snapshot to other members.
+ *
+ * The engine sends a snapshot only to a member that lacks entries. A diverged member has them all, so it pulls a
+ * snapshot itself, one chunk at a time. A member whose snapshot is too old takes a new one first.
+ */
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import * as FiberHandle from "effect/FiberHandle"
+import * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
+import { crc32 } from "../../../shared/Checksum.ts"
+import type { Notes } from "../../../Transport.ts"
+import * as JsonChannel from "../peers/jsonChannel.ts"
+import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
+
+const Request = Schema.Struct({ id: Schema.Natural, atLeast: Schema.Natural, offset: Schema.Natural })
+
+const Chunk = Schema.Struct({
+  index: Schema.Natural,
+  term: Schema.Natural,
+  size: Schema.Natural,
+  checksum: Schema.Finite,
+  offset: Schema.Natural,
+  bytes: Schema.Uint8ArrayFromBase64
+})
+type Chunk = typeof Chunk.Type
+
+/** `pending`: the member is taking a snapshot. `rejected`: its state is not known to be correct. */
+const Response = Schema.Struct({
+  id: Schema.Natural,
+  result: Schema.Union([Chunk, Schema.Literals(["pending", "rejected"])])
+})
+type Result = typeof Response.Type["result"]
+
+const messages = JsonChannel.make<typeof Request.Type | typeof Response.Type>(Schema.Union([Request, Response]))
+
+/** A request is repeated after this many milliseconds, at most `maxRetries` times. Older versions never respond. */
+const [responseTimeout, maxRetries] = [1000, 4] as const
+
+/** While the member takes a snapshot, it is polled at this interval in milliseconds, for at most ten minutes. */
+const [pollInterval, maxPolls] = [100, 6000] as const
+
+export class FetchFailed extends Data.TaggedError("FetchFailed")<{ readonly message: string }> {}
+
+export interface Fetched {
+  readonly position: LogPosition
+  /** Fails before its end unless the bytes match the snapshot's checksum. */
+  readonly bytes: Stream.Stream<Uint8Array, FetchFailed>
+}
+
+export interface Options {
+  readonly notes: Notes
+  readonly isMember: (id: NodeId) => boolean
+  readonly exporter: Pick<SnapshotExport, "read">
+  /** The index of this node's current snapshot. */
+  readonly snapshotIndex: () => Index
+  /** The last applied index; undefined while this node's state or snapshot may be wrong. */
+  readonly trustedIndex: () => Index | undefined
+  readonly takeSnapshot: Effect.Effect<unknown>
+}
+
+export class PeerSnapshots {
+  private readonly options: Options
+  /** The latest request of each member. */
+  private readonly requests = new Map<NodeId, typeof Request.Type>()
+  private readonly hasRequests = Latch.makeUnsafe()
+  private lastId = 0
+  private awaited: { readonly from: NodeId; readonly id: number; readonly resume: (result: Result) => void } | undefined
+
+  constructor(options: Options) {
+    this.options = options
+    options.notes.listen(this.receive)
+  }
+
+  /** Serves the other members' requests. */
+  readonly run: Effect.Effect<never> = Effect.scoped(Effect.gen({ self: this }, function*() {
+    const snapshotting = yield* FiberHandle.make()
+    const startSnapshot = FiberHandle.run(snapshotting, this.options.takeSnapshot, { onlyIfMissing: true })
+    while (true) {
+      yield* this.hasRequests.await
+      this.hasRequests.closeUnsafe()
+      for (const [from, request] of this.requests) {
+        this.requests.delete(from)
+        const result = yield* this.serve(request, startSnapshot)
+        this.options.notes.send(from, messages.write({ id: request.id, result }))
+      }
+    }
+  }))
+
+  /** Starts to fetch a snapshot of `from` that includes entry `atLeast`. */
+  fetch(from: NodeId, atLeast: Index): Effect.Effect<Fetched, FetchFailed> {
+    return Effect.map(this.chunkAt(from, atLeast, 0), (first) => {
+      const chunks = Stream.paginate(
+        { offset: 0, sum: 0 },
+        ({ offset, sum: before }) =>
+          Effect.flatMap(offset === 0 ? Effect.succeed(first) : this.chunkAt(from, atLeast, offset), (chunk) => {
+            const [end, sum] = [offset + chunk.bytes.length, crc32(chunk.bytes, before)]
+            const isLast = end >= first.size
+            const isIntact = chunk.index === first.index && (isLast ? sum === first.checksum : end > offset)
+            return isIntact
+              ? Effect.succeed([[chunk.bytes], isLast ? Option.none() : Option.some({ offset: end, sum })] as const)
+              : Effect.fail(new FetchFailed({ message: `the snapshot of ${from} was replaced or is corrupt` }))
+          })
+      )
+      return { position: { term: first.term, index: first.index }, bytes: chunks }
+    })
+  }
+
+  private readonly chunkAt = Effect.fnUntraced({ self: this }, function*(from: NodeId, atLeast: Index, offset: number) {
+    for (let polls = 0; polls < maxPolls; polls++) {
+      const result = yield* this.request(from, { id: ++this.lastId, atLeast, offset })
+      if (result === "rejected") return yield* new FetchFailed({ message: `${from} has no snapshot to offer` })
+      // A late response to a request from before a restart can have the same ID.
+      if (result !== "pending" && result.offset === offset && result.index >= atLeast) return result
+      yield* Effect.sleep(pollInterval)
+    }
+    return yield* new FetchFailed({ message: `${from} has not taken a snapshot that includes entry ${atLeast}` })
+  })
+
+  private request(from: NodeId, request: typeof Request.Type): Effect.Effect<Result, FetchFailed> {
+    return Effect.callback<Result>((resume) => {
+      this.awaited = { from, id: request.id, resume: (result) => resume(Effect.succeed(result)) }
+      this.options.notes.send(from, messages.write(request))
+    }).pipe(
+      Effect.timeout(responseTimeout),
+      Effect.retry({ times: maxRetries }),
+      Effect.mapError(() => new FetchFailed({ message: `${from} does not respond, or runs an older version` }))
+    )
+  }
+
+  private serve(
+    { atLeast, offset }: typeof Request.Type,
+    startSnapshot: Effect.Effect<unknown>
+  ): Effect.Effect<Result> {
+    const { exporter, snapshotIndex, trustedIndex } = this.options
+    const applied = trustedIndex()
+    if (applied === undefined) return Effect.succeed("rejected")
+    if (applied < atLeast) return Effect.succeed("pending")
+    if (snapshotIndex() < atLeast) return Effect.as(startSnapshot, "pending")
+    return Effect.match(exporter.read({ offset, length: Number.MAX_SAFE_INTEGER }), {
+      onFailure: () => "rejected",
+      onSuccess: ({ bytes, snapshot: { checksum, index, size, term } }) => ({
+        index,
+        term,
+        size,
+        checksum,
+        offset,
+        bytes
+      })
+    })
+  }
+
+  private readonly receive = (bytes: Uint8Array, from: NodeId, isClient: boolean): void => {
+    const read = isClient || !this.options.isMember(from) ? Option.none() : messages.read(bytes)
+    if (Option.isNone(read)) return
+    const message = read.value
+    if (!("result" in message)) {
+      this.requests.set(from, message)
+      return void this.hasRequests.openUnsafe()
+    }
+    const { awaited } = this
+    if (awaited?.from !== from || awaited.id !== message.id) return
+    this.awaited = undefined
+    awaited.resume(message.result)
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * Rebuilds a diverged state from the snapshot of a member that agrees with the majority. See `StateMachine.Repair`.
+ *
+ * The node's own snapshot may have been taken after it diverged, and its own log would give the same wrong result
+ * again. The fetched snapshot includes every entry that this node has applied, so the state only moves forward. The
+ * node then replaces its own snapshot, so that it never sends the diverged state to another member or to a backup.
+ */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type { Index, LogPosition, NodeId } from "../../../engine/data/LogPosition.ts"
+import type { State } from "../../../engine/data/State.ts"
+import { type Repair, SnapshotUnsupported } from "../../../StateMachine.ts"
+import type { Notes } from "../../../Transport.ts"
+import { Backoff } from "../../primitives/backoff.ts"
+import type { ApplyTarget } from "../applyTarget.ts"
+import type { EngineClock } from "../engineClock.ts"
+import type { SnapshotExport } from "../snapshots/snapshotExport.ts"
+import { FetchFailed, PeerSnapshots } from "./peerSnapshots.ts"
+
+/** The node's components that a rebuild uses. */
+export interface Parts {
+  readonly repair: Repair
+  readonly notes: Notes
+  readonly exporter: Pick<SnapshotExport, "read">
+  readonly current: { readonly state: Pick<State, "commit" | "id" | "snapshot"> }
+  /** Requests a snapshot, and waits until it is durable or has failed. */
+  readonly takeSnapshot: Effect.Effect<unknown>
+}
+
+export interface Options extends Parts {
+  readonly clock: Pick<EngineClock, "now">
+  readonly machine: Pick<ApplyTarget, "restore">
+  /** The members that hold state, including this node. */
+  readonly members: () => ReadonlyArray<NodeId>
+  readonly applier: {
+    readonly lastApplied: () => Index
+    readonly isDiverged: () => boolean
+    /** Runs an effect while the applier does not use the state machine. */
+    readonly exclusively: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
+    readonly onRestored: (position: LogPosition) => void
+  }
+}
+
+/** The delay between attempts, in milliseconds. It also separates the rebuilds of a state that keeps diverging. */
+const backoffLimits = { first: 1000, longest: 300_000 }
+
+/** The interval at which log and snapshot progress is checked, in milliseconds. */
+const pollInterval = 50
+
+/** How long an attempt waits for this node's log to reach the fetched snapshot, in milliseconds. */
+const catchUpTimeout = 10_000
+
+export class Rebuild {
+  private readonly options: Options
+  private readonly peers: PeerSnapshots
+  private readonly isWanted = Latch.makeUnsafe()
+  private readonly backoff = new Backoff(backoffLimits)
+  private nextAttemptAt = Number.NEGATIVE_INFINITY
+  /** The members that are known to agree with the majority. Undefined if no comparison found the divergence. */
+  private sources: ReadonlyArray<NodeId> | undefined
+  /** A snapshot of this node up to this index may contain the diverged state. */
+  private suspectUpTo: Index = -1
+
+  constructor(options: Options) {
+    this.options = options
+    const { applier, current, members } = options
+    this.peers = new PeerSnapshots({
+      ...options,
+      isMember: (id) => members().includes(id),
+      snapshotIndex: () => current.state.snapshot.index,
+      trustedIndex: () => applier.isDiverged() || this.hasSuspectSnapshot ? undefined : applier.lastApplied()
+    })
+  }
+
+  /** Starts a rebuild. The applier must have stopped applying entries. */
+  start(sources: ReadonlyArray<NodeId> | undefined): void {
+    this.sources = sources
+    this.isWanted.openUnsafe()
+  }
+
+  /** A defect comes from the state machine. */
+  get run(): Effect.Effect<never> {
+    return Effect.raceFirst(this.peers.run, Effect.forever(this.rebuild))
+  }
+
+  private get hasSuspectSnapshot(): boolean {
+    return this.options.current.state.snapshot.index <= this.suspectUpTo
+  }
+
+  private readonly rebuild = Effect.gen({ self: this }, function*() {
+    const { applier, clock, repair, takeSnapshot } = this.options
+    yield* this.isWanted.await
+    this.isWanted.closeUnsafe()
+    yield* applier.exclusively(Effect.suspend(() => {
+      // A snapshot from the leader may have repaired the state already.
+      if (!applier.isDiverged()) return Effect.void
+      this.suspectUpTo = applier.lastApplied()
+      return repair.discard
+    }))
+    while (applier.isDiverged() && !this.isWanted.isOpen()) {
+      if (clock.now() < this.nextAttemptAt) yield* Effect.sleep(this.nextAttemptAt - clock.now())
+      yield* this.attempt
+      this.nextAttemptAt = clock.now() + this.backoff.failed(clock.now())
+    }
+    if (!applier.isDiverged()) repair.onRebuilt?.()
+    while (this.hasSuspectSnapshot && !this.isWanted.isOpen()) {
+      // The engine takes no second snapshot at the same index.
+      if (applier.lastApplied() > this.suspectUpTo) yield* Effect.raceFirst(takeSnapshot, this.isWanted.await)
+      yield* Effect.sleep(pollInterval)
+    }
+  })
+
+  /** Tries each source until the state is rebuilt. */
+  private readonly attempt = Effect.gen({ self: this }, function*() {
+    const { applier, current, members } = this.options
+    const sources = (this.sources ?? members()).filter((id) => id !== current.state.id)
+    const failures: Array<string> = []
+    for (const source of sources) {
+      const failure = yield* applier.exclusively(this.restoreFrom(source)).pipe(
+        Effect.as(undefined),
+        Effect.catch(({ message }) => Effect.succeed(message))
+      )
+      if (failure === undefined) return
+      failures.push(failure)
+    }
+    yield* Effect.logWarning(
+      `this node cannot rebuild its state yet: ${failures.join("; ") || "there is no other member"}. It retries in ` +
+        `${this.backoff.millis} ms. A restart rebuilds the state from this node's own snapshot and log instead`
+    )
+  })
+
+  private readonly restoreFrom = Effect.fnUntraced({ self: this }, function*(source: NodeId) {
+    const { applier, current, machine } = this.options
+    if (!applier.isDiverged() || this.isWanted.isOpen()) return
+    const { bytes, position } = yield* this.peers.fetch(source, Math.max(1, applier.lastApplied()))
+    // Any snapshot that the leader sends afterwards is then newer than this one.
+    for (let waited = 0; current.state.commit < position.index; waited += pollInterval) {
+      if (waited >= catchUpTimeout) return yield* new FetchFailed({ message: `its log is behind that of ${source}` })
+      yield* Effect.sleep(pollInterval)
+    }
+    yield* Effect.catchDefect(
+      machine.restore(bytes),
+      (defect) => defect instanceof SnapshotUnsupported ? Effect.fail(defect) : Effect.die(defect)
+    )
+    applier.onRestored(position)
+    yield* Effect.logWarning(
+      `this node has rebuilt its state from the snapshot of ${source} at entry ${position.index}`
+    )
+  })
+}
