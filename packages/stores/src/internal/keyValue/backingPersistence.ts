@@ -4,6 +4,7 @@
  *
  * The entry format matches Effect's `layerBackingKvs`, so an application can switch between the two.
  */
+import * as Json from "effect-raft/shared/Json"
 import { map, type NonEmptyArray } from "effect/Array"
 import * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
@@ -35,7 +36,7 @@ const prefixOf = (storeId: string): string => `${storeId.replaceAll("%", "%25").
 /** Parses an entry: a value and its expiry time, which may be null. */
 const read = (text: string | undefined, now: number): object | undefined => {
   if (text === undefined) return undefined
-  const entry: unknown = JSON.parse(text)
+  const entry: unknown = Json.parse(text)
   if (!Array.isArray(entry)) return undefined
   const [value, expiresAt]: ReadonlyArray<unknown> = entry
   const isExpired = typeof expiresAt === "number" && expiresAt <= now

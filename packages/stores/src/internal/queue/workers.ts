@@ -1,5 +1,6 @@
 /** Queue workers: take an element, renew its lease during processing, and report the result. */
 import * as Replicated from "effect-raft/Replicated"
+import * as Json from "effect-raft/shared/Json"
 import * as Turns from "effect-raft/shared/Turns"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
@@ -74,7 +75,7 @@ export class Workers {
           Effect.catchCause((cause) => Effect.logWarning(`${name} will deliver ${id} again`, cause))
         )
       )
-      const element: unknown = JSON.parse(text)
+      const element: unknown = Json.parse(text)
       return { id, attempts, element }
     }))
   })

@@ -5,6 +5,7 @@
  * commands.
  */
 import type * as Replicated from "effect-raft/Replicated"
+import * as Json from "effect-raft/shared/Json"
 import * as Text from "effect-raft/shared/Text"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Effect from "effect/Effect"
@@ -50,7 +51,7 @@ export class Writer {
   /** Creates a step from a payload. Throws if the payload cannot enter the log. */
   write(name: string, payload: unknown, delay: Step["delay"]): Step {
     const bytes = this.version.encodeCommand(name, payload)
-    const [, json]: ReadonlyArray<unknown> = JSON.parse(Text.decode(bytes))
+    const [, json]: ReadonlyArray<unknown> = Json.parse(Text.decode(bytes))
     return { name, json, bytes, delay, writer: this, isShared: this.isKnown(bytes) }
   }
 
@@ -68,7 +69,9 @@ export class Writer {
     const given = Object.hasOwn(payloads, name) ? payloads[name] : undefined
     const fail = (reason: string) => {
       const advice = `Provide payloads: { payloads: { ${JSON.stringify(name)}: [...] } }`
-      const what = given === undefined ? "cannot generate a random payload for" : "none of the given payloads is valid for"
+      const what = given === undefined
+        ? "cannot generate a random payload for"
+        : "none of the given payloads is valid for"
       return Effect.die(new Error(`${what} the command ${name}: ${reason}. ${advice}`))
     }
     const schema = this.version.payloads[name] ?? Schema.Never

@@ -5,6 +5,7 @@
  * read-only.
  */
 import * as Schema from "effect/Schema"
+import * as Json from "../../../shared/Json.ts"
 import * as CompiledParsers from "../../service/codec/compiledParsers.ts"
 
 /** A non-negative integer. `Schema.Natural` makes about twenty calls per value, and every message has several. */
@@ -203,7 +204,7 @@ const reader = <A>(schema: Schema.Codec<A, unknown>): (text: string) => A | unde
   const matches = (value: unknown): value is A => is(value)
   return (text) => {
     try {
-      const value: unknown = JSON.parse(text)
+      const value: unknown = Json.parse(text)
       return matches(value) ? value : undefined
     } catch {
       return undefined

@@ -10,6 +10,7 @@
  */
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
+import * as Json from "../../../shared/Json.ts"
 import * as Text from "../../../shared/Text.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import type { Check } from "../determinism/incrementalCheck.ts"
@@ -126,7 +127,7 @@ const headOf = (tag: string): string => `[${JSON.stringify(tag)},`
 
 /** Slow path for a command whose prefix is not recognized, for example because its tag contains a comma. */
 export const parse = (text: string): readonly [tag: string, payload: unknown] => {
-  const json: unknown = JSON.parse(text)
+  const json: unknown = Json.parse(text)
   if (!Array.isArray(json) || json.length !== 2) throw new Error("the log contains an entry that is not a command")
   const [tag, payload]: ReadonlyArray<unknown> = json
   if (typeof tag !== "string") throw new Error("the log contains a command without a name")
@@ -192,7 +193,7 @@ const encodeCommand = (command: Command | undefined, tag: string, payload: unkno
   const text = JSON.stringify([tag, json])
   if (command.isTrusted) return text
   try {
-    const [, read]: ReadonlyArray<unknown> = JSON.parse(text)
+    const [, read]: ReadonlyArray<unknown> = Json.parse(text)
     command.decode(read)
     return text
   } catch (cause) {
@@ -233,7 +234,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       const start = text.indexOf(",") + 1
       const known = byHead.get(text.slice(0, start))
       if (known !== undefined && text.endsWith("]")) {
-        return [known.tag, decodePayload(known, JSON.parse(text.slice(start, -1)))]
+        return [known.tag, decodePayload(known, Json.parse(text.slice(start, -1)))]
       }
       const [tag, payload] = parse(text)
       const command = byTag.get(tag)

@@ -6,6 +6,7 @@
  */
 import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
+import * as Json from "../../../shared/Json.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
@@ -46,7 +47,7 @@ export const decoder = (
 /** Whether re-encoding the value reproduces the JSON. */
 const roundTrips = (json: unknown, encode: () => unknown): boolean => {
   try {
-    return Equal.equals(JSON.parse(JSON.stringify(encode())), json)
+    return Equal.equals(Json.parse(JSON.stringify(encode())), json)
   } catch {
     return false
   }

@@ -7,6 +7,7 @@
 import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import * as Json from "../../../shared/Json.ts"
 import { lineOf } from "../../primitives/defects.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isTooDeep, tooDeep } from "../codec/depthLimit.ts"
@@ -46,7 +47,7 @@ export const make = (ast: SchemaAST.AST, hasOnlyKnownFields = KnownFields.make(a
         withoutExcess(value)
         onInvalid(whyInvalid(typed, value))
       }
-      const restored = codec.decode(JSON.parse(StrictJson.write(codec.encode(value))))
+      const restored = codec.decode(Json.parse(StrictJson.write(codec.encode(value))))
       // Undeclared fields are dropped on both sides of the comparison.
       const change = findChange(withoutExcess(value), restored, "")
       if (change === undefined && !hasOnlyKnownFields(value) && !hasSameFields(value, restored)) {

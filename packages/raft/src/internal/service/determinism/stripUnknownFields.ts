@@ -10,6 +10,7 @@ import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as SchemaAST from "effect/SchemaAST"
+import * as Json from "../../../shared/Json.ts"
 import * as SortedMap from "../../../SortedMap.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { idOf, structOf } from "../codec/schemaAst.ts"
@@ -64,7 +65,7 @@ export const make = (ast: SchemaAST.AST): Strip => {
 /** Strips by encoding and decoding the whole value. */
 const ofWhole = (ast: SchemaAST.AST): Strip => {
   const codec = UncheckedCodec.make(Schema.make<Schema.Codec<unknown, unknown>>(ast))
-  return (_, after) => codec.decode(JSON.parse(StrictJson.write(codec.encode(after))))
+  return (_, after) => codec.decode(Json.parse(StrictJson.write(codec.encode(after))))
 }
 
 const ofParts = (ast: SchemaAST.AST): Strip | undefined => {

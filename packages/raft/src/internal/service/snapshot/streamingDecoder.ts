@@ -4,6 +4,7 @@
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
+import * as Json from "../../../shared/Json.ts"
 import * as SortedMap from "../../../SortedMap.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
 import { UnknownField } from "../codec/strictDecoder.ts"
@@ -44,7 +45,7 @@ export function* read(plan: Plan, source: JsonScanner): Reading<unknown> {
 const letterN = 0x6e
 
 function* readWhole(codec: Codec, source: JsonScanner): Reading<unknown> {
-  return codec.decode(JSON.parse(yield* source.value()))
+  return codec.decode(Json.parse(yield* source.value()))
 }
 
 function* readPair({ key, value }: Pair, source: JsonScanner): Reading<unknown> {
@@ -63,7 +64,7 @@ function* readMembers({ codec, kind, member }: Members, source: JsonScanner): Re
     source,
     "]",
     function*(text) {
-      const members = codec.decode(JSON.parse(`[${text}]`))
+      const members = codec.decode(Json.parse(`[${text}]`))
       if (!Array.isArray(members)) return
       for (let start = 0; start < members.length; start += maxAddedPerStep) {
         if (start > 0) yield "pause"
@@ -86,7 +87,7 @@ function* readEntries({ codec, value }: Entries, source: JsonScanner): Reading<u
     source,
     "}",
     function*(text) {
-      for (const [name, member] of Object.entries(Object(codec.decode(JSON.parse(`{${text}}`))))) {
+      for (const [name, member] of Object.entries(Object(codec.decode(Json.parse(`{${text}}`))))) {
         define(record, name, member)
       }
     },
@@ -109,7 +110,7 @@ const define = (record: object, name: string, value: unknown): void => {
 }
 
 function* readName(source: JsonScanner): Reading<string> {
-  const name: unknown = JSON.parse(yield* source.value())
+  const name: unknown = Json.parse(yield* source.value())
   yield* source.expect(":")
   if (typeof name !== "string") throw new SyntaxError("the JSON of a snapshot is malformed: a key is not a string")
   return name
@@ -147,7 +148,7 @@ function* readFields({ large, required, small }: Fields, source: JsonScanner): R
     for (let next = ","; next === ","; next = yield* source.expect(",", "}")) {
       const name = yield* readName(source)
       const plan = large.get(name)
-      if (plan === undefined) others.push([name, JSON.parse(yield* source.value())])
+      if (plan === undefined) others.push([name, Json.parse(yield* source.value())])
       else found.set(name, yield* within(name, read(plan, source)))
     }
   }

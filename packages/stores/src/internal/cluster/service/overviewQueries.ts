@@ -1,4 +1,5 @@
 /** Operator queries about requests and workflows. Each returns one page that is cheap to compute. */
+import * as Json from "effect-raft/shared/Json"
 import * as SortedMap from "effect-raft/SortedMap"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -26,9 +27,10 @@ const Exit = Schema.Struct({
     defect: Schema.optionalKey(Schema.Unknown)
   })))
 })
-const Reply = Schema.fromJsonString(Schema.Struct({ exit: Schema.Unknown }))
+const Reply = Schema.Struct({ exit: Schema.Unknown })
 const Result = Schema.Struct({ value: Schema.Struct({ exit: Schema.Unknown }) })
-const readReply = Schema.decodeUnknownOption(Reply)
+const readReply = (text: string) =>
+  Option.flatMap(Option.liftThrowable(Json.parse)(text), Schema.decodeUnknownOption(Reply))
 const readExit = Schema.decodeUnknownOption(Exit)
 const readResult = Schema.decodeUnknownOption(Result)
 
