@@ -119,7 +119,8 @@ it("a full disk is a node-local error, even if another table is out of row ids",
   const reject = (errcode: number, table: string) => () =>
     rejectionOf(Object.assign(new Error("failed"), { errcode }), database, {
       denial: undefined,
-      changed: new Set([table])
+      changed: new Set([table]),
+      mayHaveIndexedClock: () => false
     })
   assert.throws(reject(13, "plain"), "failed")
   assert.throws(reject(10, "counted"), "failed")

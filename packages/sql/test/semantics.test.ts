@@ -321,6 +321,22 @@ describe("a result above the cap", () => {
   })
 })
 
+it("statements on the whole database skip or accept the internal tables", () => {
+  databaseWith("CREATE TABLE t (n UNIQUE)", "REINDEX", "ANALYZE", "PRAGMA integrity_check")
+})
+
+it("a restore reports every table and view", () => {
+  const [source, target] = [
+    databaseWith("CREATE TABLE Users (n)", "CREATE VIEW v AS SELECT * FROM users"),
+    new OneDatabase()
+  ]
+  const { index, pin } = source.database.pin()
+  const copy = source.database.copy(pin)
+  assert.isTrue(target.database.beginRestore(index))
+  if ("bytes" in copy) target.database.writeRestore(copy.bytes)
+  assert.includeMembers([...target.database.finishRestore()], ["Users", "users", "v"])
+})
+
 it("changed tables are reported with their views, also in lower case", () => {
   const one = databaseWith(
     "CREATE TABLE Users (n)",

@@ -10,7 +10,7 @@ it.effect("a node proposes an empty command after one second, and retries until 
   Effect.gen(function*() {
     const times: Array<number> = []
     const propose = Effect.fnUntraced(function*(bytes: Uint8Array | string) {
-      assert.deepStrictEqual(decode(Buffer.from(bytes))?.steps, [])
+      assert.deepPropertyVal(decode(Buffer.from(bytes)), "steps", [])
       if (times.push(yield* Clock.currentTimeMillis) < 3) return yield* new NotLeader({ leader: undefined })
     })
     const fiber = yield* Effect.forkChild(StartupSample.request({ propose }), { startImmediately: true })

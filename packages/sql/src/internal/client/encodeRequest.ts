@@ -1,4 +1,4 @@
-/** Builds the `Request` of each statement in a SQL string: converts its parameters, and adds a time and a random seed. */
+/** Builds a `Request` for each statement in a SQL string: converts its parameters, and adds a time and a seed. */
 import * as Turns from "effect-raft/shared/Turns"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

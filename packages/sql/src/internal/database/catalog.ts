@@ -9,6 +9,14 @@ export const largestRowId: bigint = 2n ** 63n - 1n
 const namesWhere = (database: DatabaseSync, condition: string): ReadonlyArray<string> =>
   database.prepare(`SELECT name FROM sqlite_schema WHERE ${condition}`).all().map(({ name }) => String(name))
 
+/** Converts a name to lower case as SQLite does, which folds only ASCII letters. */
+export const foldCase = (name: string): string => name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase())
+
+/** The names of all tables and views, each as it was defined and in lower case. */
+export const allNames = (database: DatabaseSync): ReadonlyArray<string> => [
+  ...new Set(namesWhere(database, "type IN ('table', 'view')").flatMap((name) => [name, foldCase(name)]))
+]
+
 const isVirtual = "type = 'table' AND rootpage = 0"
 
 /** The names of the virtual tables, such as full-text indexes. */

@@ -10,6 +10,7 @@ import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
 import type { Sampled } from "./appliedIndex.ts"
+import { allNames } from "./catalog.ts"
 import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
 import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
 import type { Copy, Replacement, Store } from "./store.ts"
@@ -230,9 +231,7 @@ export class Database {
     this.#database.close()
     this.#open()
     if (log !== null) this.#executor.appliedIndex.log = log
-    return this.#database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all().map(({ name }) =>
-      `${name}`
-    )
+    return allNames(this.#database)
   }
 
   close(): void {

@@ -4,16 +4,6 @@ import type { Outcome, Request } from "../protocol/statement.ts"
 import type { Chunk } from "./rowChunks.ts"
 import { SqliteConnection } from "./sqliteConnection.ts"
 
-/** The result of one query in a batch. */
-export interface QueryResult {
-  readonly outcome: Outcome
-  /** Whether the query was fast enough to be batched with others. */
-  readonly isFast: boolean
-}
-
-/** The duration below which a query is fast, in nanoseconds. */
-const fastNanos = 1_000_000n
-
 /** A query whose rows are returned in chunks. */
 interface Streamed {
   readonly next: () => Chunk
@@ -47,14 +37,6 @@ export class ReadConnections {
   }
 
   /** `generation` increases each time a restore replaces the database. */
-  readAll(requests: ReadonlyArray<Request>, generation: number): ReadonlyArray<QueryResult> {
-    return requests.map((request) => {
-      const begin = process.hrtime.bigint()
-      const outcome = this.read(request, generation)
-      return { outcome, isFast: process.hrtime.bigint() - begin < fastNanos }
-    })
-  }
-
   read(request: Request, generation: number): Outcome {
     if (generation !== this.#generation) {
       this.#current?.database.close()

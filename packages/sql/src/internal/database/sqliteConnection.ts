@@ -376,8 +376,8 @@ export class SqliteConnection {
   }
 
   /**
-   * Runs a version 1 statement with `RETURNING`. If a returned integer is too large for JavaScript, the statement fails and its
-   * changes are rolled back.
+   * Runs a version 1 statement with `RETURNING`. If a returned integer is too large for JavaScript, the statement fails
+   * and its changes are rolled back.
    */
   #returning<A>(run: () => A): A {
     const { database } = this

@@ -136,6 +136,8 @@ export const denialOf = (source: Source, compiled: Action): string | undefined =
   const { action, first, schema, second, trigger } = compiled
   if (source === "node") return undefined
   if (action === constants.SQLITE_PRAGMA) return pragmaDenial(source, compiled)
+  // A plain REINDEX includes the internal indexes.
+  if (action === constants.SQLITE_REINDEX && source === "log") return undefined
   // SQLite reports `CREATE TABLE temp.t` as an ordinary table, but every definition inserts into the schema table.
   if (action === constants.SQLITE_INSERT && schema === "temp") return temporaryDenial
   if (action === constants.SQLITE_FUNCTION) {

@@ -47,7 +47,7 @@ export const unquoted = (token: Token | undefined): string => {
 export const textOf = (sql: string, tokens: ReadonlyArray<Token>): string =>
   sql.slice(tokens[0]?.start ?? 0, tokens.at(-1)?.end ?? 0)
 
-/** The comma-separated items within the parenthesis that opens at `open`, and the offset of the token that closes it. */
+/** The comma-separated items within the parenthesis that opens at `open`, and the offset at which it closes. */
 export const listAt = (
   tokens: ReadonlyArray<Token>,
   open: number

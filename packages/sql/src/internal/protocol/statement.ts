@@ -63,7 +63,7 @@ export interface Command {
   readonly id?: string | undefined
 }
 
-/** The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and in `executor.ts`. */
+/** The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and `executor.ts`. */
 export interface ControlFields {
   /** Upgrades the database to format version 2, as every version 2 command does, and has no other effect. */
   readonly upgrade: unknown

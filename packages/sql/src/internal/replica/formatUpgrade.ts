@@ -20,8 +20,8 @@ const attribute = "sql-format"
 /** The peer metadata that announces the newest format version that this node supports. */
 export const attributes = { [attribute]: "2" }
 
-/** The interval between checks of the members, and the delay after an upgrade that the data prevented, in milliseconds. */
-const [pollInterval, rejectedDelay] = [250, 60_000] as const
+/** The delay between checks of the members, and after an upgrade that the data prevented, in milliseconds. */
+const [pollInterval, rejectedDelay] = [1000, 60_000] as const
 
 export interface FormatUpgrade {
   /** The version in which to encode commands. It can lag behind the database, and it never decreases. */
@@ -48,7 +48,7 @@ const supportOf = ({ peers, status }: Node): Effect.Effect<"all" | "unknown" | "
 
 /** The statement that waits for the upgrade did not happen, even if the upgrade may have. */
 const unknownAsBusy = ({ reason = "the format upgrade has no outcome yet" }: Unknown) =>
-  Effect.fail(new Busy({ retryAfter: pollInterval, reason }))
+  Effect.fail(new Busy({ retryAfter: 100, reason }))
 
 class Upgrader implements FormatUpgrade {
   version: FormatVersion = 1

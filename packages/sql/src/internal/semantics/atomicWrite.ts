@@ -12,7 +12,7 @@ const [begin, undo, end] = [`SAVEPOINT ${savepoint}`, `ROLLBACK TO ${savepoint}`
 const [constraint, wrongType] = [19, 3091] as const
 
 /**
- * Whether SQLite has applied the statement's conflict clause: `ABORT` undoes the statement, and `FAIL` keeps the earlier
+ * Whether SQLite has applied the statement's conflict clause: `ABORT` undoes the statement, and `FAIL` keeps earlier
  * rows. After any other error, SQLite may keep a part of the statement, unless it is in autocommit mode.
  */
 const isResolved = (error: unknown): boolean =>

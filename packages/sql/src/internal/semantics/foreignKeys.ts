@@ -1,9 +1,9 @@
 /**
  * Makes `PRAGMA foreign_keys = OFF` work inside a transaction, where SQLite ignores it.
  *
- * Generated migrations rebuild a table between `OFF` and `ON`, and a migrator wraps them in a transaction. If the pragma
- * were ignored, `DROP TABLE` would delete the rows of child tables. So while it is off, violations are deferred and then
- * discarded, and the authorizer blanks the key that a cascading action compares, so that the action matches no row.
+ * Generated migrations rebuild a table between `OFF` and `ON`, and a migrator wraps them in a transaction. If the
+ * pragma were ignored, `DROP TABLE` would delete the rows of child tables. So while it is off, violations are deferred
+ * and then discarded, and the authorizer blanks the key that a cascading action compares, so that it matches no row.
  */
 import { constants } from "node:sqlite"
 import { isOn, type Pragma } from "../parsing/pragma.ts"

@@ -1,5 +1,5 @@
 /** Facts about tables and views, which are read from the schema on demand and kept until the schema changes. */
-import { largestRowId, quote } from "../database/catalog.ts"
+import { foldCase, largestRowId, quote } from "../database/catalog.ts"
 import { textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Value } from "../protocol/statement.ts"
 import { dateCalls, rowExpressions } from "./dateExpressions.ts"
@@ -65,8 +65,7 @@ export class SchemaCache {
     const names = new Set(tables)
     // Iteration includes the names that are added meanwhile.
     for (const name of names) {
-      // SQLite ignores the case of ASCII letters only.
-      names.add(name.replaceAll(/[A-Z]/g, (letter) => letter.toLowerCase()))
+      names.add(foldCase(name))
       for (const view of (this.#views ??= this.#readViews()).get(name.toLowerCase()) ?? []) names.add(view)
     }
     return [...names]
