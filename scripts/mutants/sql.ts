@@ -177,5 +177,44 @@ export const sql: ReadonlyArray<Row> = [
     replace: "",
     removes: "waits for the database if SQLite checks foreign keys at the end of a transaction",
     test: "packages/sql/test/localBackend.test.ts"
+  },
+  {
+    name: "abandoned-statement-keeps-running",
+    file: "sql/workerClient.ts",
+    find: "if (millis >= Math.min(timeout, grace))",
+    replace: "if (millis >= timeout)",
+    removes: "cancels a statement whose caller was interrupted",
+    test: "packages/sql/test/readerScheduling.test.ts"
+  },
+  {
+    name: "worker-outlives-its-node",
+    file: "sql/watchdog.ts",
+    find: "socket.on(\"error\", kill).on(\"end\", kill)",
+    replace: "",
+    removes: "kills a worker process when its node has exited",
+    test: "packages/sql/test/workerProcesses.test.ts"
+  },
+  {
+    name: "write-is-logged-without-a-trial",
+    file: "sql/writeTrial.ts",
+    find: "command.steps.some(needsTrial)",
+    replace: "command.steps.every(needsTrial)",
+    removes: "tries a command if any of its statements is unproven",
+    test: "packages/sql/test/writeTrial.test.ts"
+  },
+  {
+    name: "fast-recursion-counts-as-proven",
+    file: "sql/boundedPlan.ts",
+    find: "else if (isLoop && head !== \"Yield\") return false",
+    replace: "",
+    removes: "tries a recursive write every time",
+    test: "packages/sql/test/writeTrial.test.ts"
+  },
+  {
+    name: "skip-undoes-an-acknowledged-write",
+    file: "cli/skip.ts",
+    find: "others !== \"\" && !isForced",
+    replace: "false",
+    removes: "needs --force to skip an entry that a member may have finished"
   }
 ]

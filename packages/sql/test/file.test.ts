@@ -144,6 +144,8 @@ it.live("stops on a node-local SQLite error, and has lost nothing after a restar
       directory,
       Effect.gen(function*() {
         yield* sql((sql) => sql`CREATE TABLE notes (text)`)
+        // Proves the statement, so that the next one reaches the log without a trial.
+        yield* insert("zero")
         const other = new DatabaseSync(join(directory, "data/app.db"))
         other.exec("BEGIN IMMEDIATE")
         const first = yield* Effect.flip(insert("one"))

@@ -41,36 +41,45 @@ const start = Effect.gen(function*() {
   return { member, run, send, until, workers }
 })
 
-const gigabyte = "WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 100000) SELECT hex(zeroblob(5000)) || i FROM c"
+const gigabyte =
+  "WITH c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT 100000) SELECT hex(zeroblob(5000)) || i FROM c"
 
-it.live("an endless read, an endless write and a 1 GB result fail, and the next statement is answered", () =>
-  Effect.gen(function*() {
-    const { run } = yield* start
-    assert.strictEqual(yield* run(endless, 200), "StatementTimeoutError")
-    assert.strictEqual(yield* run("SELECT 1"), "[[1]]")
-    assert.strictEqual(yield* run(`INSERT INTO t ${endless}`, 200), "StatementTimeoutError")
-    assert.strictEqual(yield* run("INSERT INTO t VALUES (2) RETURNING n"), "[[2]]")
-    assert.strictEqual(yield* run(gigabyte), "UnknownError")
-    assert.strictEqual(yield* run("SELECT n FROM t"), "[[2]]")
-  }).pipe(Effect.scoped), 90_000)
+it.live(
+  "an endless read, an endless write and a 1 GB result fail, and the next statement is answered",
+  () =>
+    Effect.gen(function*() {
+      const { run } = yield* start
+      assert.strictEqual(yield* run(endless, 200), "StatementTimeoutError")
+      assert.strictEqual(yield* run("SELECT 1"), "[[1]]")
+      assert.strictEqual(yield* run(`INSERT INTO t ${endless}`, 200), "StatementTimeoutError")
+      assert.strictEqual(yield* run("INSERT INTO t VALUES (2) RETURNING n"), "[[2]]")
+      assert.strictEqual(yield* run(gigabyte), "UnknownError")
+      assert.strictEqual(yield* run("SELECT n FROM t"), "[[2]]")
+    }).pipe(Effect.scoped),
+  90_000
+)
 
-it.live("workers ignore SIGINT and SIGTERM, are replaced after SIGKILL, and exit with their node", () =>
-  Effect.gen(function*() {
-    const { member, run, workers } = yield* start
-    yield* run("SELECT 1")
-    const pids = Effect.map(workers, (all) => all.map(({ pid }) => pid))
-    const before = yield* pids
-    assert.lengthOf(before, 2)
-    for (const signal of ["SIGINT", "SIGTERM", "SIGKILL"]) {
-      assert.deepStrictEqual(yield* pids, before)
-      for (const pid of before) process.kill(pid, signal)
-      assert.strictEqual(yield* run(`INSERT INTO t VALUES ('${signal}')`), "[]")
-      assert.strictEqual(yield* run(`SELECT count(*) FROM t WHERE n = '${signal}'`), "[[1]]")
-    }
-    member.stdin.end()
-    assert.deepStrictEqual(yield* Effect.promise(() => once(member, "exit")), [0, null])
-    assert.deepStrictEqual(yield* pids, [])
-  }).pipe(Effect.scoped), 90_000)
+it.live(
+  "workers ignore SIGINT and SIGTERM, are replaced after SIGKILL, and exit with their node",
+  () =>
+    Effect.gen(function*() {
+      const { member, run, workers } = yield* start
+      yield* run("SELECT 1")
+      const pids = Effect.map(workers, (all) => all.map(({ pid }) => pid))
+      const before = yield* pids
+      assert.lengthOf(before, 2)
+      for (const signal of ["SIGINT", "SIGTERM", "SIGKILL"]) {
+        assert.deepStrictEqual(yield* pids, before)
+        for (const pid of before) process.kill(pid, signal)
+        assert.strictEqual(yield* run(`INSERT INTO t VALUES ('${signal}')`), "[]")
+        assert.strictEqual(yield* run(`SELECT count(*) FROM t WHERE n = '${signal}'`), "[[1]]")
+      }
+      member.stdin.end()
+      assert.deepStrictEqual(yield* Effect.promise(() => once(member, "exit")), [0, null])
+      assert.deepStrictEqual(yield* pids, [])
+    }).pipe(Effect.scoped),
+  90_000
+)
 
 it.live("no worker outlives a SIGKILL of its node, even inside an endless statement", () =>
   Effect.gen(function*() {

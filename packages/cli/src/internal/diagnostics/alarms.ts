@@ -70,7 +70,7 @@ const clear = Command.make(
       Argument.withDescription("Node whose alarms to clear (default: all nodes)"),
       Argument.optional
     ),
-    kind: Flag.Literals("kind", ["disk", "command", "state", "room"]).pipe(
+    kind: Flag.Literals("kind", ["disk", "command", "state", "room", "stuck"]).pipe(
       Flag.withDescription("Clear only alarms of this kind"),
       Flag.optional
     )

@@ -88,14 +88,16 @@ export const command = Command.make(
         if (isWatching) return yield* watch(cluster, json)
         const report = yield* Progress.during(reportOf(cluster), Effect.succeed("waiting for responses"))
         yield* Output.print(json, StatusReport.print(report), report)
-        if (report.leader === null) return yield* new Failure({ code: 1 })
+        const isStuck = report.alarms.some(({ kind }) => kind === "stuck")
+        if (report.leader === null || isStuck) return yield* new Failure({ code: 1 })
       })
     )
 ).pipe(
   Command.withShortDescription("Show the leader and each member's replication progress"),
   Command.withDescription(
     "Queries every member. `applied` is its last applied index; `lag` is the number of entries it is missing. If there "
-      + "is no leader, prints why. Exit codes: 0 a leader exists, 1 no leader or no node reachable, 2 invalid usage."
+      + "is no leader, prints why. Exit codes: 0 a leader exists, 1 no leader, no node reachable or a member is stuck "
+      + "at an entry, 2 invalid usage."
   ),
   Command.withExamples([
     { command: "effect-raft status", description: "Connect using a node's environment variables" },

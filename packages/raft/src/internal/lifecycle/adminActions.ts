@@ -3,8 +3,10 @@ import * as Effect from "effect/Effect"
 import type { Index, NodeId } from "../../engine/data/LogPosition.ts"
 import type { Change } from "../../engine/data/membership/Membership.ts"
 import type { Plan } from "../../engine/rules/membership/LastResort.ts"
-import { MembershipError } from "../../RaftError.ts"
+import { Busy, MembershipError } from "../../RaftError.ts"
+import type { StuckEntries } from "../../StateMachine.ts"
 import type { Connection } from "../../Transport.ts"
+import type { Proposals } from "../commands/proposals.ts"
 import type { AdminRequests, ChangeOptions } from "../driver/requests/adminRequests.ts"
 import type { EventHistory } from "../observability/history/eventHistory.ts"
 import type { NodeContext } from "./driverWiring.ts"
@@ -38,12 +40,14 @@ const describeChange = (change: Change): string => {
 interface Parts {
   readonly events: EventHistory
   readonly operations: AdminRequests
+  readonly proposals: Pick<Proposals, "propose">
 }
 
 export const make = (
   { alarms, current, spans }: NodeContext,
-  { events, operations }: Parts,
-  connection: Connection
+  { events, operations, proposals }: Parts,
+  connection: Connection,
+  stuck: StuckEntries | undefined
 ) => {
   const application = `the application on ${current.state.id}`
   const record = (message: string, by: string) => Effect.sync(() => events.add("changed", message, by))
@@ -74,6 +78,14 @@ export const make = (
         (cleared) =>
           Effect.forEach(cleared, ({ message }) => record(`an alarm was cleared: ${message}`, by), { discard: true })
       ),
+    skipEntry: Effect.fnUntraced(function*(index: Index, by: string) {
+      const entry = stuck?.current()
+      if (stuck === undefined || entry?.isStuck !== true || entry.position.index !== index) {
+        return yield* new Busy({ retryAfter: 1000, reason: `${current.state.id} is not stuck at entry ${index}` })
+      }
+      yield* record(`skipping entry ${index} was requested: ${entry.description}`, by)
+      yield* proposals.propose(stuck.skipCommand(entry.position))
+    }),
     backedUp: ({ index, size }: BackupMade, by: string) =>
       Effect.sync(() => events.add("backup", `a backup up to entry ${index} was made, with ${size} bytes`, by)),
     history: Effect.sync(() => events.all)

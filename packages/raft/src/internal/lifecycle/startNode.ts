@@ -19,13 +19,15 @@ import * as MembershipCodec from "../../MembershipCodec.ts"
 import { defaults, type Options as Config, RaftConfig } from "../../RaftConfig.ts"
 import { type Fatal, MembershipError } from "../../RaftError.ts"
 import { crc32 } from "../../shared/Checksum.ts"
-import { StateMachine } from "../../StateMachine.ts"
+import { StateMachine, type StuckEntries } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import { type Connection, type Envelope, type Past, Transport } from "../../Transport.ts"
+import * as Deduplicate from "../commands/sessions/deduplicate.ts"
 import { EngineClock } from "../driver/engineClock.ts"
 import { Alarms } from "../driver/health/alarms.ts"
 import * as DiskAlarms from "../driver/health/diskAlarms.ts"
 import { OperatorStore } from "../driver/health/operatorStore.ts"
+import * as StuckEntry from "../driver/health/stuckEntry.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as Loop from "../driver/loop.ts"
@@ -140,6 +142,12 @@ const explanationOf =
       return { ...explanation, reasons: [...new Set(reasons)] }
     })
 
+const watchStuck = (
+  { alarms, current, tail }: NodeContext,
+  storage: Storage["Service"],
+  stuck: StuckEntries | undefined
+) => StuckEntry.run({ stuck, alarms, storage, tail, commit: () => current.state.commit, commandsIn: Deduplicate.peek })
+
 export const make = Effect.fnUntraced(function*(options: Options) {
   const config = yield* RaftConfig
   const clock = new EngineClock(yield* Clock.Clock)
@@ -156,7 +164,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   // still open.
   const networkScope = yield* Scope.fork(yield* Effect.scope)
   const { maxDiskStall, maxLogFormat = defaults.maxLogFormat, shutdownTimeout = defaults.shutdownTimeout } = config
-  const { abilities = [] } = yield* StateMachine
+  const { abilities = [], stuck } = yield* StateMachine
   const handshake = new PeerHandshake(current, inbox.wake, options.attributes, maxLogFormat, abilities)
   const connection = yield* Scope.provide(join(options, context, handshake), networkScope)
   yield* Scope.provide(pollPeers(connection, handshake), networkScope)
@@ -179,7 +187,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     yield* parts.events.end(reason)
     yield* Scope.close(networkScope, Exit.void)
   })
-  const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk]
+  const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk, watchStuck(context, yield* Storage, stuck)]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
   // These finalizers run in reverse order, before the fibers above are interrupted.
   yield* Effect.addFinalizer(() => shutDownGracefully({ clock, commands, current, reads, operations, shutdownTimeout }))
@@ -195,7 +203,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
       }
     ),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
-    ...AdminActions.make(context, parts, connection),
+    ...AdminActions.make(context, parts, connection, stuck),
     readSnapshot: (request: ChunkRequest) => parts.exporter.read(request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
     explain: explanationOf(context, parts, handshake),

@@ -111,7 +111,7 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
 
 /** `onChange` receives the names of the changed tables. */
 export const make = (
-  { call, onReplaced, pipeline }: Pick<Replica, "call" | "onReplaced" | "pipeline">,
+  { call, onReplaced, pipeline, stuck }: Pick<Replica, "call" | "onReplaced" | "pipeline" | "stuck">,
   onChange: (tables: ReadonlyArray<string>) => void
 ): StateMachine["Service"] => {
   /** The latest sample. Pipelined commands never take a new one. */
@@ -123,6 +123,7 @@ export const make = (
     if (tables.length > 0) onChange(tables)
   }
   return StateMachine.of({
+    stuck,
     apply: (commands) =>
       Effect.suspend(() => {
         const batch = batchOf(commands)

@@ -4,6 +4,7 @@
  * That command follows the stuck entry in the log, so the node passes it to `lookAhead` before it is applied. A member
  * that finishes the entry first ignores the command. If members then differ, the divergence check finds the minority.
  */
+import type { SlowEntry, StuckEntries } from "effect-raft/StateMachine"
 import type { Batch } from "../database/database.ts"
 import { decode, encodeV2 } from "../protocol/commandCodec.ts"
 import { unpack } from "../protocol/packedCommands.ts"
@@ -17,12 +18,6 @@ const maxCrashes = 2
 
 /** The number of characters of SQL in a description. */
 const maxSqlLength = 200
-
-interface SlowEntry {
-  readonly position: { readonly term: number; readonly index: number }
-  readonly description: string
-  readonly isStuck: boolean
-}
 
 /** The entry that a call is applying. */
 interface Running {
@@ -55,7 +50,7 @@ const sqlOf = (command: LogCommand | undefined): string => {
   return sql.length > maxSqlLength ? `${sql.slice(0, maxSqlLength)}…` : sql
 }
 
-export class StuckApply {
+export class StuckApply implements StuckEntries {
   /** The indexes that each new writer process must skip. */
   readonly skipped: Array<number> = []
   /** The duration after which an entry is stuck, in milliseconds. */

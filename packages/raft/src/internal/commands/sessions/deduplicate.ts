@@ -1,8 +1,8 @@
 /** Extracts the commands from log entries, and filters out duplicates with the `SessionTable`. */
 import type { Index } from "../../../engine/data/LogPosition.ts"
-import { type Entries, Kind } from "../../../Entries.ts"
+import { type Entries, Kind, kindAt, payloadAt } from "../../../Entries.ts"
 import { PackedCommands } from "../../driver/packedCommands.ts"
-import { find, findNumbered, type SequenceId } from "../entryFormat.ts"
+import { decode, find, findNumbered, type SequenceId } from "../entryFormat.ts"
 import type { SessionTable } from "./sessionTable.ts"
 
 /** Adjacent log entries of one session, with consecutive sequence numbers starting at `number`. */
@@ -25,6 +25,14 @@ export interface Batch {
 export interface AppliedCommands extends Omit<Batch, "last"> {
   readonly replies: ReadonlyArray<unknown>
 }
+
+/** Returns every command in the entries, including duplicates, without changing a session table. */
+export const peek = (entries: Entries): ReadonlyArray<Uint8Array> =>
+  entries.ends.flatMap((_, offset) => {
+    const [kind, payload] = [kindAt(entries, entries.first + offset), payloadAt(entries, entries.first + offset)]
+    const command = kind === Kind.marked ? decode(payload)?.command : kind === Kind.command ? payload : undefined
+    return command === undefined ? [] : [command]
+  })
 
 /**
  * Reads entries, and returns the commands that the session table accepts.

@@ -20,6 +20,7 @@ export interface Alarm {
    * - `command`: a command handler threw, which is a bug in the application.
    * - `state`: the states of the nodes have diverged.
    * - `room`: the disk is almost full.
+   * - `stuck`: the state machine cannot finish an entry. This alarm ends when the entry is finished or skipped.
    */
   readonly kind: string
   /** The node, command or entry that the alarm concerns. */
@@ -30,7 +31,7 @@ export interface Alarm {
   readonly since: number
 }
 
-export const kinds = ["disk", "command", "state", "room"] as const
+export const kinds = ["disk", "command", "state", "room", "stuck"] as const
 export type Kind = typeof kinds[number]
 
 /** The maximum number of stored alarms per kind. Further ones are only logged. */

@@ -4,7 +4,15 @@ import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import type { Change } from "../../../engine/data/membership/Membership.ts"
 import type { Explanation } from "../../../engine/Explain.ts"
 import type { Summary } from "../../../engine/rules/membership/LastResort.ts"
-import type { Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "../../../RaftError.ts"
+import type {
+  Busy,
+  Fatal,
+  MembershipError,
+  NotLeader,
+  TransferError,
+  Unknown,
+  Unreachable
+} from "../../../RaftError.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { Notes, Peer } from "../../../Transport.ts"
 import type { Alarm } from "../../driver/health/alarms.ts"
@@ -35,6 +43,7 @@ export interface NodeFunctions {
   readonly snapshot: Effect.Effect<Index, Unknown | Fatal>
   readonly readSnapshot: (range: ChunkRequest) => Effect.Effect<ExportedChunk, Unreachable>
   readonly force: (plan: Operations.Forced, by: string) => Changed
+  readonly skipEntry: (index: Index, by: string) => Effect.Effect<void, NotLeader | Busy | Unknown | Fatal>
   readonly clearAlarms: (kind: string | undefined, by: string) => Effect.Effect<ReadonlyArray<Alarm>>
 }
 
@@ -71,5 +80,6 @@ export const serve = (notes: Notes, node: NodeFunctions, allowsChanges: boolean)
       )
       : RequestServer.forbid(Operations.readSnapshot),
     RequestServer.handle(Operations.forceMembership, ({ by, ...plan }) => node.force(plan, nameOf(by))),
+    RequestServer.handle(Operations.skipEntry, ({ by, index }) => node.skipEntry(index, nameOf(by))),
     RequestServer.handle(Operations.clearAlarms, ({ by, kind }) => node.clearAlarms(kind, nameOf(by)))
   ], allowsChanges)

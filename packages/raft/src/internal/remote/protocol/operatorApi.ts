@@ -5,7 +5,7 @@ import type { Change } from "../../../engine/data/membership/Membership.ts"
 import type { Explanation as Explained } from "../../../engine/Explain.ts"
 import type { Plan, Summary as Summarized } from "../../../engine/rules/membership/LastResort.ts"
 import { Membership } from "../../../MembershipCodec.ts"
-import { Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "../../../RaftError.ts"
+import { Busy, Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "../../../RaftError.ts"
 import type { Peer } from "../../../Transport.ts"
 import * as Alarms from "../../driver/health/alarms.ts"
 import type { ChunkRequest, ExportedChunk } from "../../driver/snapshots/snapshotExport.ts"
@@ -195,6 +195,14 @@ export const clearAlarms = operation(
   Schema.Struct({ kind: Schema.UndefinedOr(Schema.String), by }),
   Schema.Array(Alarms.Json),
   Schema.Never
+)
+
+export const skipEntry = operation(
+  "skipEntry",
+  true,
+  Schema.Struct({ index: Schema.Natural, by }),
+  Schema.Void,
+  Schema.Union([NotLeader, Busy, Unknown, Fatal])
 )
 
 /** Reads a chunk of the snapshot. Each response identifies the snapshot, which may change between chunks. */

@@ -1,0 +1,74 @@
+/** An entry that passes its trial and never ends in the log: the alarm, shutdown, and skipping the entry. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Schedule } from "effect"
+import { MemoryNetwork, Operator, type Raft } from "effect-raft"
+import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
+import { request } from "./OneDatabase.ts"
+import { cluster, crashing, endlessIf, reasonOf } from "./runaway.ts"
+
+interface Node {
+  readonly raft: Raft.Raft["Service"]
+}
+
+const until = <A>(effect: Effect.Effect<A>, isDone: (value: A) => boolean) =>
+  Effect.repeat(effect, { until: isDone, schedule: Schedule.spaced(50) })
+
+const stuckAlarms = ({ raft }: Node) =>
+  Effect.map(raft.status, ({ alarms = [] }) => alarms.filter(({ kind }) => kind === "stuck"))
+
+/** Appends a statement to the log without a trial, and returns the alarm that it causes on every node. */
+const poison = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, sql: string, ...params: ReadonlyArray<string>) {
+  const command = encodeV2({ steps: [request(sql, ...params)], base: 0, ignoresForeignKeys: false })
+  yield* Effect.forkScoped(Effect.exit(nodes[0]!.raft.propose(command)))
+  for (const node of nodes) yield* until(stuckAlarms(node), ({ length }) => length > 0)
+  const [alarm] = yield* stuckAlarms(nodes[0]!)
+  return { message: alarm!.message, index: Number(alarm!.about.split(" ")[1]) }
+})
+
+const connect = Effect.fnUntraced(function*({ members, network }: Effect.Success<ReturnType<typeof cluster>>) {
+  const transport = yield* Layer.build(Layer.provide(MemoryNetwork.layerTransport, network))
+  return yield* Effect.provideContext(Operator.connect({ members, patience: 20_000 }), transport)
+})
+
+it.live(
+  "a stuck entry raises an alarm, and can be skipped after all members have restarted",
+  () =>
+    Effect.gen(function*() {
+      const ids = ["n1", "n2", "n3"]
+      const nodes = yield* cluster(ids, { statementTimeout: "1 second" })
+      const before = yield* Effect.forEach(ids, nodes.start, { concurrency: 3 })
+      yield* before[0]!.sql`CREATE TABLE t (n)`
+      const { index, message } = yield* poison(before, `INSERT INTO t ${endlessIf("? <> ''")}`, "secret")
+      assert.include(message, "INSERT INTO t WITH RECURSIVE")
+      assert.notInclude(message, "secret")
+      yield* Effect.forEach(before, ({ stop }) => stop, { concurrency: 3 })
+
+      const after = yield* Effect.forEach(ids, nodes.start, { concurrency: 3 })
+      const operator = yield* connect(nodes)
+      const skip = Effect.flatMap(after[0]!.raft.status, ({ leader = "n1" }) => operator.node(leader).skipEntry!(index))
+      yield* Effect.retry(skip, Schedule.spaced(200))
+      for (const node of after) {
+        yield* until(stuckAlarms(node), ({ length }) => length === 0)
+        yield* node.sql`INSERT INTO t VALUES (${node.id})`
+      }
+      for (const { sql } of after) assert.deepStrictEqual((yield* sql`SELECT n FROM t`.values).flat(), ids)
+      assert.strictEqual((yield* Effect.flip(skip))._tag, "Busy")
+    }).pipe(Effect.scoped),
+  90_000
+)
+
+it.live(
+  "an entry that crashes the writer repeatedly is stuck: writes fail until it is skipped",
+  () =>
+    Effect.gen(function*() {
+      const nodes = yield* cluster(["n1"])
+      const node = yield* nodes.start("n1")
+      yield* node.sql`CREATE TABLE t (n)`
+      const { index, message } = yield* poison([node], `INSERT INTO t ${crashing}`)
+      assert.include(message, "crashes SQLite")
+      assert.strictEqual(yield* reasonOf(node.sql`INSERT INTO t VALUES (1)`), "LockTimeoutError")
+      yield* (yield* connect(nodes)).node("n1").skipEntry!(index)
+      assert.deepStrictEqual(yield* node.sql`SELECT n FROM t`, [])
+    }).pipe(Effect.scoped),
+  60_000
+)
