@@ -144,6 +144,7 @@ it.live("pragmas that tune a connection succeed, and those that would change res
       sql`PRAGMA synchronous = NORMAL; PRAGMA cache_size = -2000; PRAGMA foreign_keys = ON; PRAGMA optimize`
     yield* tuning
     yield* sql.withTransaction(tuning)
+    yield* Sql.readOnly(tuning)
     for (const text of ["recursive_triggers = ON", "writable_schema = 1", "foreign_keys = OFF", "foreign_keys(0)"]) {
       yield* Effect.flip(sql.unsafe(`PRAGMA ${text}`))
     }

@@ -279,6 +279,11 @@ describe("PRAGMA foreign_keys = OFF in a transaction", () => {
     )
   })
 
+  it("names the way forward if a parent table does not exist yet", () => {
+    const one = databaseWith("CREATE TABLE child (id REFERENCES parent)")
+    assert.include(errorOf(one, off, "INSERT INTO child VALUES (1)"), "Sql.withoutForeignKeys")
+  })
+
   it("rejects a delete from a table that cascades to itself", () => {
     const one = databaseWith(
       "CREATE TABLE t (id INTEGER PRIMARY KEY, up REFERENCES t ON DELETE CASCADE)",

@@ -60,12 +60,14 @@ const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | "unchan
 
 const [parseWithParams, parseWithoutParams] = [memoize((sql) => parse(sql, true)), memoize((sql) => parse(sql, false))]
 
-/** Matches any SQL that may have several statements or none, named parameters, or a pragma. */
-const mayChange = /[;:@$]|^\s*(?:--|\/\*|pragma|$)/i
+/** Whether the SQL may have several statements or none, a pragma, or named parameters. Cheaper than parsing it. */
+const mayChange = (sql: string, hasParams: boolean): boolean =>
+  sql.includes(";") || /^\s*(?:--|\/\*|pragma|$)/i.test(sql) || hasParams && /[:@$]/.test(sql)
 
 /** Returns at least one statement, or an error message. */
 export const expand = (sql: string, params: ReadonlyArray<unknown>): ReadonlyArray<Statement> | string => {
-  const parsed = mayChange.test(sql) ? (params.length > 0 ? parseWithParams : parseWithoutParams)(sql) : "unchanged"
+  const hasParams = params.length > 0
+  const parsed = mayChange(sql, hasParams) ? (hasParams ? parseWithParams : parseWithoutParams)(sql) : "unchanged"
   if (parsed === "unchanged") return [{ sql, params }]
   const valueOf = bind(parsed.flatMap(({ slots }) => slots), params)
   return typeof valueOf === "string" ? valueOf : parsed.map(({ slots, sql }) => ({ sql, params: slots.map(valueOf) }))

@@ -1,6 +1,6 @@
 /** The SQLite authorizer policy: denies nondeterministic and node-local operations, with a reason for each. */
 import { constants } from "node:sqlite"
-import { isAssignment } from "../parsing/pragma.ts"
+import { isAssignment, isOn } from "../parsing/pragma.ts"
 
 /**
  * The source of a statement.
@@ -125,6 +125,8 @@ const transactionPragmas = words("defer_foreign_keys foreign_keys")
 
 const pragmaDenial = (source: Source, { action, first, schema, second }: Action): string | undefined => {
   const name = first?.toLowerCase() ?? ""
+  // This changes nothing on a read connection, and applications send it on every connection.
+  if (source === "query" && name === "foreign_keys" && isOn(second ?? "")) return undefined
   const isSet = isAssignment({ name, argument: second ?? undefined })
   if (isSet && schema?.toLowerCase() === "temp") return temporaryDenial
   const denial = transactionPragmas.has(name) ? undefined : denialInVersion1(source, action, first, second)

@@ -101,6 +101,12 @@ export class ForeignKeys {
       const table = suppression.selfReferencing
       if (table === undefined || rows("SELECT * FROM pragma_foreign_keys")[0]?.["foreign_keys"] === 0) return result
       throw new Error(`${table} cascades to itself: to change its rows without that, use Sql.withoutForeignKeys`)
+    } catch (error) {
+      // SQLite still needs the parent table and its unique index to compile a write to a child table.
+      const mayLackParent = error instanceof Error &&
+        /^(?:foreign key mismatch|no such table: main\.)/.test(error.message)
+      if (mayLackParent) error.message += ". If a foreign key's parent is created later, use Sql.withoutForeignKeys"
+      throw error
     } finally {
       this.#suppression = undefined
       // Turning it off discards the violations.
