@@ -68,11 +68,19 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "database-of-another-log-is-taken-over",
-    file: "sql/database.ts",
-    find: "appliedIndex.log !== log && appliedIndex.index > 0",
-    replace: "false",
-    removes: "replaces a database that belongs to another log",
-    test: "packages/sql/test/crashes.test.ts"
+    file: "sql/ownership.ts",
+    find: "log === null || Math.abs(log) !== own.incarnation",
+    replace: "log === null",
+    removes: "rejects a database that belongs to another log",
+    test: "packages/sql/test/ownership.test.ts"
+  },
+  {
+    name: "abandoned-history-is-kept",
+    file: "sql/logBinding.ts",
+    find: "if (!(yield* isCommitted(raft, position))) {",
+    replace: "if (position.index < 0 && !(yield* isCommitted(raft, position))) {",
+    removes: "sets aside a database whose last commands a disaster recovery has dropped",
+    test: "packages/sql/test/ownership.test.ts"
   },
   {
     name: "failed-statement-keeps-rows",
@@ -155,12 +163,12 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/outside.test.ts"
   },
   {
-    name: "other-members-keep-a-wrong-database",
-    file: "sql/discardDiverged.ts",
-    find: "return differing.includes(id) && ",
-    replace: "return ",
-    removes: "keeps its database if another member is the one that differs",
-    test: "packages/sql/test/discardDiverged.test.ts"
+    name: "diverged-database-is-not-marked",
+    file: "sql/selfRepair.ts",
+    find: "discard: Effect.suspend(() => call(\"markForDiscard\")),",
+    replace: "discard: Effect.void,",
+    removes: "sets a diverged database aside before it is rebuilt",
+    test: "packages/sql/test/different.test.ts"
   },
   {
     name: "changed-file-is-trusted-until-a-write",

@@ -1,46 +1,57 @@
-/** Divergence detection on three file-backed nodes when another process modifies one database. */
-import * as Sql from "@effect-raft/sql"
+/** Divergence detection and repair on three file-backed nodes when another process modifies one database. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork, type Raft } from "effect-raft"
+import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { members, start } from "./nodes.ts"
-import { clientOf, serve } from "./route.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
-/** Whether a status has a divergence alarm for this member. */
-const differs = (id: string) => ({ alarms = [] }: Raft.RaftStatus) =>
-  alarms.some(({ about, kind }) => kind === "state" && about === id)
+const eventually = <E>(condition: Effect.Effect<boolean, E>) =>
+  Effect.repeat(Effect.delay(condition, 100), { until: (holds) => holds })
 
-it.live("a node whose database was modified rejects queries, and rebuilds the database on restart", () =>
+const hasNoAlarm = (nodes: ReadonlyArray<{ readonly raft: Raft.Raft["Service"] }>) =>
+  Effect.map(
+    Effect.forEach(nodes, ({ raft }) => raft.status),
+    (all) => all.every(({ alarms = [] }) => alarms.length === 0)
+  )
+
+const modify = (file: string): void => {
+  const other = new DatabaseSync(file, { timeout: 5000 })
+  other.exec("UPDATE t SET n = 3 WHERE id = 2")
+  other.close()
+}
+
+const valueIn = (file: string): unknown => {
+  const database = new DatabaseSync(file, { readOnly: true })
+  const value = database.prepare("SELECT n FROM t WHERE id = 2").get()?.["n"]
+  database.close()
+  return value
+}
+
+it.live("a modified database is set aside and rebuilt without a restart, although the node's snapshot has the change", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
     const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id), { concurrency: 3 })
     const { sql } = nodes[0]!
     const third = nodes[2]!
+    const aside = join(directory, "n3.db-raft-replaced-1")
     yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n)`
     yield* sql`INSERT INTO t VALUES (1, 1), (2, 2)`
     assert.strictEqual((yield* third.sql`SELECT * FROM t`).length, 2)
-    const other = new DatabaseSync(join(directory, "n3.db"), { timeout: 5000 })
-    other.exec("UPDATE t SET n = 3 WHERE id = 2")
-    other.close()
+    modify(join(directory, "n3.db"))
+    yield* third.raft.snapshot
 
-    const poll = Effect.andThen(sql`INSERT INTO t (n) VALUES (0)`, third.raft.status)
-    yield* Effect.repeat(Effect.delay(poll, 200), { until: differs("n3") })
-    const exit = yield* Effect.exit(third.sql`SELECT * FROM t`)
-    assert.include(String(exit), "state has diverged from the majority")
-    yield* third.stop
-
-    const restarted = yield* start(directory, network, "n3")
-    assert.deepStrictEqual(yield* restarted.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
+    yield* eventually(Effect.map(sql`UPDATE t SET n = n + 1 WHERE id = 1`, () => existsSync(aside)))
+    yield* eventually(hasNoAlarm(nodes))
+    assert.deepStrictEqual(yield* third.sql`SELECT * FROM t`, yield* sql`SELECT * FROM t`)
+    assert.strictEqual(valueIn(aside), 3)
   }).pipe(Effect.scoped))
 
-it.live.each(
-  ["files", "SQLite"] as const
-)(
-  "a modification made while the node was down is detected without any writes: log in %s",
+it.live.each(["files", "SQLite"] as const)(
+  "a modification made while the node was down is repaired without any writes: log in %s",
   (log) =>
     Effect.gen(function*() {
       const directory = yield* temporaryDirectory
@@ -51,27 +62,14 @@ it.live.each(
       yield* sql`INSERT INTO t VALUES (1, 1), (2, 2)`
       const { leader } = yield* raft.status
       const follower = nodes.find(({ id }) => id !== leader)!
+      const file = join(directory, `${follower.id}.db`)
       assert.strictEqual((yield* follower.sql`SELECT * FROM t`).length, 2)
       yield* follower.stop
-      const other = new DatabaseSync(join(directory, `${follower.id}.db`))
-      other.exec("UPDATE t SET n = 3 WHERE id = 2")
-      other.close()
+      modify(file)
 
       const restarted = yield* start(directory, network, follower.id, log)
-      yield* Effect.repeat(Effect.delay(restarted.raft.status, 100), { until: differs(follower.id) }).pipe(
-        Effect.timeout("1 minute")
-      )
-      assert.include(String(yield* Effect.exit(restarted.sql`SELECT * FROM t`)), "state has diverged from the majority")
-
-      const healthy = nodes.find(({ id }) => id !== follower.id)!
-      const urls = [yield* serve(restarted.sql), yield* serve(healthy.sql)]
-      const remote = yield* clientOf({ urls })
-      const read = remote`SELECT n FROM t WHERE id = 2`
-      const stale = Effect.provideService(read, Sql.Consistency, { consistency: "stale" })
-      for (const way of [stale, read, remote.withTransaction(read)]) assert.deepStrictEqual(yield* way, [{ n: 2 }])
-
-      yield* restarted.stop
-      const rebuilt = yield* start(directory, network, follower.id, log)
-      assert.deepStrictEqual(yield* rebuilt.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
+      yield* eventually(Effect.sync(() => existsSync(`${file}-raft-replaced-1`)))
+      yield* eventually(hasNoAlarm([restarted, ...nodes.filter((node) => node !== follower)]))
+      assert.deepStrictEqual(yield* restarted.sql`SELECT n FROM t WHERE id = 2`, [{ n: 2 }])
     }).pipe(Effect.scoped)
 )

@@ -5,6 +5,7 @@
  * structured-cloneable. Methods are called by name: see `workers/calls.ts`.
  */
 import type { DatabaseSync } from "node:sqlite"
+import { type Category, categoryOf } from "../files/setAside.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
@@ -13,7 +14,7 @@ import type { Sampled } from "./appliedIndex.ts"
 import { allNames } from "./catalog.ts"
 import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
 import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
-import type { Copy, Replacement, Store } from "./store.ts"
+import type { Copy, Inspection, Replacement, Store } from "./store.ts"
 import { runTrial } from "./trial.ts"
 
 /** A batch of committed commands. */
@@ -51,8 +52,11 @@ export interface Speculation {
 
 export type ExecuteResult = Executed & { readonly base: number } | { readonly conflict: string }
 
-/** A disk ID that matches no disk. */
-const noDisk = -1
+/** A diverged database that a restore has set aside. */
+export interface SetAside {
+  readonly path: string
+  readonly category: Category
+}
 
 /** The means to find and to skip an entry that does not finish. */
 export interface Supervision {
@@ -64,8 +68,9 @@ export interface Supervision {
 export class Database {
   readonly #supervision: Supervision
   readonly #store: Store
-  #executor: Executor
-  #database: DatabaseSync
+  /** Opened on first use, so that a foreign file can be rejected untouched. */
+  #opened: { readonly database: DatabaseSync; readonly executor: Executor } | undefined
+  #setAside: SetAside | undefined
   readonly #transactions = new Map<number, OpenTransaction>()
   #replacement: Replacement | undefined
   /** Whether any command has been applied since the database was opened. */
@@ -74,21 +79,29 @@ export class Database {
   constructor(store: Store, supervision: Supervision = {}) {
     this.#supervision = supervision
     this.#store = store
-    this.#database = store.open()
-    this.#executor = new Executor(this.#database)
   }
 
-  /**
-   * Binds the database to the log with this disk ID, deleting its content if it belongs to a different log. Returns
-   * whether the database has content afterwards.
-   */
+  get #database(): DatabaseSync {
+    return this.#open().database
+  }
+
+  get #executor(): Executor {
+    return this.#open().executor
+  }
+
+  /** Examines the stored database without opening it for writing. Must be the first call. */
+  inspect(): Inspection {
+    return this.#store.inspect()
+  }
+
+  /** Gives up the database, so that the next call starts an empty one. Returns the paths of the files that are kept. */
+  setAside(category: Category): ReadonlyArray<string> {
+    this.#closeDatabase()
+    return this.#store.setAside(category)
+  }
+
+  /** Binds the database to the log with this disk ID, and returns whether it has content. See `files/ownership.ts`. */
   bindToDisk(log: number): boolean {
-    const { appliedIndex } = this.#executor
-    if (appliedIndex.log !== log && appliedIndex.index > 0) {
-      this.#database.close()
-      this.#store.remove()
-      this.#open()
-    }
     this.#executor.appliedIndex.log = log
     return this.#executor.appliedIndex.index > 0
   }
@@ -98,10 +111,22 @@ export class Database {
     return { version: this.#executor.version, isEmpty: this.#executor.appliedIndex.index === 0 }
   }
 
-  /** Marks a diverged database so that its content is deleted at the next startup. */
+  /** Marks a diverged database by negating its disk ID. The next restore or startup sets it aside. */
   markForDiscard(): void {
+    const { appliedIndex } = this.#executor
     this.#executor.rollBack()
-    this.#executor.appliedIndex.log = noDisk
+    appliedIndex.log = -Math.abs(appliedIndex.log ?? 1)
+  }
+
+  get #isMarked(): boolean {
+    return (this.#executor.appliedIndex.log ?? 0) < 0
+  }
+
+  /** Returns the file that the last restore has set aside, once. */
+  takeSetAside(): SetAside | undefined {
+    const moved = this.#setAside
+    this.#setAside = undefined
+    return moved
   }
 
   apply(batch: Batch): Applied {
@@ -123,6 +148,7 @@ export class Database {
       entries.push({ term, index, now: times[at] ?? 0, command: effective, bytes })
       offsets.push(at)
     }
+    this.#store.assertInPlace()
     this.#executor.onEntry = this.#supervision.onEntry
     if (entries.length > 0) this.#hasApplied = true
     const { replies, tables } = this.#executor.apply(entries)
@@ -196,6 +222,7 @@ export class Database {
   /** Pins the current state for a snapshot. Returns its log position, its version and a handle for `copy`. */
   pin(): { readonly term: number; readonly index: number; readonly version: FormatVersion; readonly pin: number } {
     this.#executor.rollBack()
+    this.#store.assertInPlace()
     return { ...this.#executor.appliedIndex.now, version: this.#executor.version, pin: this.#store.pin(this.#database) }
   }
 
@@ -212,7 +239,7 @@ export class Database {
    * everything up to `index`.
    */
   beginRestore(index: number): boolean {
-    if (!this.#hasApplied && index <= this.#executor.appliedIndex.index) return false
+    if (!this.#hasApplied && !this.#isMarked && index <= this.#executor.appliedIndex.index) return false
     this.#replacement?.discard()
     this.#replacement = this.#store.replacement()
     return true
@@ -224,26 +251,39 @@ export class Database {
 
   /** Replaces the database with the restored one and returns its table names. */
   finishRestore(): ReadonlyArray<string> {
-    const { log } = this.#executor.appliedIndex
-    this.#executor.rollBack()
-    this.#replacement?.finish()
+    const marked = this.#executor.appliedIndex.log
+    const [isMarked, log] = [this.#isMarked, marked === null ? null : Math.abs(marked)]
+    this.#store.assertInPlace()
+    this.#closeDatabase()
+    if (isMarked) {
+      const { found } = this.#store.inspect()
+      const category = found.kind === "replica" ? categoryOf(found) : "orphaned"
+      const [path] = this.#store.setAside(category)
+      this.#setAside = path === undefined ? undefined : { path, category }
+    }
+    const replacement = this.#replacement
     this.#replacement = undefined
-    this.#database.close()
-    this.#open()
+    replacement?.finish(log)
     if (log !== null) this.#executor.appliedIndex.log = log
     return allNames(this.#database)
   }
 
   close(): void {
-    this.#executor.rollBack()
     this.#replacement?.discard()
-    this.#database.close()
+    this.#closeDatabase()
     this.#store.close()
   }
 
-  #open(): void {
-    this.#database = this.#store.open()
-    this.#executor = new Executor(this.#database)
+  #open(): { readonly database: DatabaseSync; readonly executor: Executor } {
+    if (this.#opened !== undefined) return this.#opened
+    const database = this.#store.open()
+    return this.#opened = { database, executor: new Executor(database) }
+  }
+
+  #closeDatabase(): void {
+    this.#opened?.executor.rollBack()
+    this.#opened?.database.close()
+    this.#opened = undefined
   }
 
   #transactionOf(id: number, state: TransactionState | undefined): OpenTransaction {

@@ -9,16 +9,23 @@ import {
   closeSync,
   existsSync,
   fsyncSync,
+  lstatSync,
   mkdirSync,
   openSync,
   readdirSync,
+  readlinkSync,
+  realpathSync,
   renameSync,
   rmSync,
+  statSync,
   writeSync
 } from "node:fs"
-import { basename, dirname, join } from "node:path"
+import { basename, dirname, join, resolve } from "node:path"
 import { backup, DatabaseSync } from "node:sqlite"
-import type { Copy, Replacement, Store } from "./store.ts"
+import { ownTable } from "../determinism/authorizer.ts"
+import { inspectFile, sizeOfFile } from "../files/inspectFile.ts"
+import { type Category, setAside } from "../files/setAside.ts"
+import type { Copy, Inspection, Replacement, Store } from "./store.ts"
 
 /** Owner-only permissions, because the files contain application data. */
 const [fileMode, directoryMode] = [0o600, 0o700]
@@ -35,6 +42,20 @@ const pagesPerStep = 1000
 /** The temporary file for a snapshot copy or an incoming restore. */
 const temporaryPath = (file: string, pin?: number): string => `${file}-raft-part${pin === undefined ? "" : `-${pin}`}`
 
+/** What follows `temporaryPath(file)` in the name of a temporary file, or of SQLite's files for it. */
+const temporarySuffix = /^(-\d+)?(-wal|-shm|-journal)?$/
+
+/** Follows symbolic links as SQLite does, so that renames affect the database and not the link. It need not exist. */
+const targetOf = (path: string, maxLinks = 40): string => {
+  const directory = realpathSync(dirname(path))
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true
+  if (!isLink) return join(directory, basename(path))
+  if (maxLinks === 0) throw new Error(`${path} is a loop of symbolic links`)
+  return targetOf(resolve(directory, readlinkSync(path)), maxLinks - 1)
+}
+
+const inodeOf = (file: string): bigint | undefined => statSync(file, { bigint: true, throwIfNoEntry: false })?.ino
+
 const syncDirectory = (directory: string): void => {
   // Windows cannot open directories, and journals renames itself.
   if (process.platform === "win32") return
@@ -49,25 +70,35 @@ const syncDirectory = (directory: string): void => {
 export class FileStore implements Store {
   readonly #file: string
   readonly #lock: DatabaseSync
+  /** The inode of the open database. Undefined until the first `open`. */
+  #inode: bigint | undefined
   #lastId = 0
   readonly #pinned = new Map<number, DatabaseSync>()
 
   constructor(file: string) {
-    this.#file = file
     mkdirSync(dirname(file), { recursive: true, mode: directoryMode })
-    this.#lock = LockFile.lock(`${file}-lock`)
-    // Remove temporary files left by a previous process.
-    const [directory, prefix] = [dirname(file), basename(temporaryPath(file))]
-    for (const each of readdirSync(directory)) if (each.startsWith(prefix)) rmSync(join(directory, each))
+    this.#file = targetOf(file)
+    this.#lock = LockFile.lock(`${this.#file}-lock`)
+  }
+
+  inspect(): Inspection {
+    const isPending = !existsSync(this.#file) && existsSync(this.#complete)
+    return {
+      found: inspectFile(isPending ? this.#complete : this.#file),
+      hasStrayJournal: sizeOfFile(this.#file) === 0 && sizeOfFile(`${this.#file}-wal`) > 0
+    }
   }
 
   open(): DatabaseSync {
+    if (this.#inode === undefined) this.#removeTemporaryFiles()
     if (existsSync(this.#complete)) {
-      this.remove()
+      // The WAL goes first, because SQLite would apply it to the next database with this name.
+      for (const part of ["-wal", "-shm"]) rmSync(this.#file + part, { force: true })
       renameSync(this.#complete, this.#file)
       syncDirectory(dirname(this.#file))
     }
     createFile(this.#file)
+    this.#inode = inodeOf(this.#file)
     const database = new DatabaseSync(this.#file, { timeout: busyTimeout })
     database.exec(`
       PRAGMA journal_mode = WAL;
@@ -76,9 +107,25 @@ export class FileStore implements Store {
     return database
   }
 
-  /** Removes the WAL file first, because SQLite would apply it to the next database with this name. */
-  remove(): void {
-    for (const part of ["-wal", "-shm", ""]) rmSync(this.#file + part, { force: true })
+  /** Removes the temporary files of a previous process. */
+  #removeTemporaryFiles(): void {
+    const [directory, prefix] = [dirname(this.#file), basename(temporaryPath(this.#file))]
+    for (const each of readdirSync(directory, { withFileTypes: true })) {
+      const isTemporary = each.name.startsWith(prefix) && temporarySuffix.test(each.name.slice(prefix.length))
+      if (isTemporary && !each.isDirectory()) rmSync(join(directory, each.name))
+    }
+  }
+
+  setAside(category: Category): ReadonlyArray<string> {
+    const sources = [this.#file, this.#complete].filter((path) => existsSync(path) || existsSync(`${path}-wal`))
+    const paths = sources.map((source) => setAside(source, this.#file, category))
+    syncDirectory(dirname(this.#file))
+    return paths
+  }
+
+  assertInPlace(): void {
+    if (inodeOf(this.#file) === this.#inode) return
+    throw new Error(`${this.#file} was deleted or replaced while the node was running. Restart the node`)
   }
 
   /** Writes the replacement to a temporary file, and renames it once it is complete and fsynced. */
@@ -89,9 +136,10 @@ export class FileStore implements Store {
       write: (chunk) => {
         for (let at = 0; at < chunk.length;) at += writeSync(descriptor, chunk, at)
       },
-      finish: () => {
+      finish: (log) => {
         fsyncSync(descriptor)
         closeSync(descriptor)
+        bind(part, log)
         renameSync(part, this.#complete)
         syncDirectory(dirname(part))
       },
@@ -133,6 +181,16 @@ export class FileStore implements Store {
   /** The path of a complete replacement, which the next `open` installs. */
   get #complete(): string {
     return `${this.#file}-raft-next`
+  }
+}
+
+/** Replaces the sender's disk ID, so that the file is still recognized after a crash during the restore. */
+const bind = (file: string, log: number | null): void => {
+  const database = new DatabaseSync(file)
+  try {
+    database.prepare(`UPDATE ${ownTable} SET log = ?`).run(log)
+  } finally {
+    database.close()
   }
 }
 

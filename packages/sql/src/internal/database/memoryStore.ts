@@ -1,6 +1,6 @@
 /** An in-memory `Store`. */
 import { DatabaseSync } from "node:sqlite"
-import type { Copy, Replacement, Store } from "./store.ts"
+import type { Copy, Inspection, Replacement, Store } from "./store.ts"
 
 export class MemoryStore implements Store {
   #next: Uint8Array | undefined
@@ -14,7 +14,15 @@ export class MemoryStore implements Store {
     return database
   }
 
-  remove(): void {}
+  inspect(): Inspection {
+    return { found: { kind: "nothing" }, hasStrayJournal: false }
+  }
+
+  setAside(): ReadonlyArray<string> {
+    return []
+  }
+
+  assertInPlace(): void {}
 
   replacement(): Replacement {
     const chunks: Array<Uint8Array> = []

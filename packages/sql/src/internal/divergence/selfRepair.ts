@@ -1,0 +1,50 @@
+/** Lets the node rebuild a diverged database from another member's snapshot. See `StateMachine.Repair`. */
+import type { Raft } from "effect-raft/Raft"
+import type { RepairControl, StateMachine } from "effect-raft/StateMachine"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import { logSetAside } from "../replica/logBinding.ts"
+import type { Replica } from "../replica/replica.ts"
+import * as StartupSample from "./startupSample.ts"
+
+export class SelfRepair {
+  readonly #call: Replica["call"]
+  readonly #needsSample = Latch.makeUnsafe()
+  #control: RepairControl | undefined
+
+  constructor(call: Replica["call"]) {
+    this.#call = call
+  }
+
+  /** Stops serving from this database, sets it aside and rebuilds it from another member. */
+  readonly rebuild = (reason: string): void => this.#control?.rebuild(reason)
+
+  /** See `RepairControl`. */
+  readonly awaitAgreement: Effect.Effect<boolean> = Effect.suspend(() =>
+    this.#control?.awaitAgreement ?? Effect.succeed(false)
+  )
+
+  extend(machine: StateMachine["Service"]): StateMachine["Service"] {
+    const call = this.#call
+    const report = Effect.flatMap(
+      Effect.suspend(() => call("takeSetAside")),
+      (moved) => moved === undefined ? Effect.void : logSetAside(moved.path, moved.category, "it had diverged")
+    )
+    return {
+      ...machine,
+      restore: (snapshot) => Effect.andThen(machine.restore(snapshot), report),
+      repair: {
+        discard: Effect.suspend(() => call("markForDiscard")),
+        attach: (control) => void (this.#control = control),
+        onRebuilt: () => void this.#needsSample.openUnsafe()
+      }
+    }
+  }
+
+  /** Triggers a comparison after each rebuild, and at startup if the file `hadContent`. */
+  run(raft: Pick<Raft["Service"], "propose">, hadContent: boolean): Effect.Effect<never> {
+    if (hadContent) this.#needsSample.openUnsafe()
+    const next = Effect.andThen(this.#needsSample.await, this.#needsSample.close)
+    return Effect.forever(Effect.andThen(next, StartupSample.request(raft)))
+  }
+}

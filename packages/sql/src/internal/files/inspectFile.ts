@@ -1,0 +1,91 @@
+/** Finds out whose database a file is, without changing the file or its WAL. */
+import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs"
+import { DatabaseSync } from "node:sqlite"
+import { pathToFileURL } from "node:url"
+import type { Position } from "../database/appliedIndex.ts"
+import { ownTable } from "../determinism/authorizer.ts"
+
+/** A database that this package has written. */
+export interface OwnDatabase {
+  readonly kind: "replica"
+  /** The disk ID of its log. Negative if the database was marked as diverged. */
+  readonly log: number | null
+  readonly position: Position
+  /** Whether it had tables before this package first opened it, which older versions allowed. */
+  readonly isAdopted: boolean
+  readonly isCorrupt: boolean
+}
+
+export type Found =
+  | OwnDatabase
+  /** There is no file, or it holds no data. */
+  | { readonly kind: "nothing" }
+  | { readonly kind: "foreign"; readonly what: string }
+
+const magic = "SQLite format 3\0"
+
+export const sizeOfFile = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
+
+const hasMagic = (file: string): boolean => {
+  const descriptor = openSync(file, "r")
+  try {
+    const head = Buffer.alloc(magic.length)
+    readSync(descriptor, head)
+    return head.toString("latin1") === magic
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+/** A plain read-only connection would create a WAL file, and rewrite the WAL index. */
+const urlOf = (file: string): URL => {
+  const url = pathToFileURL(file)
+  if (sizeOfFile(`${file}-wal`) === 0) url.search = "immutable=1"
+  else if (existsSync(`${file}-shm`)) url.search = "readonly_shm=1"
+  return url
+}
+
+/** With `isCorrupt`, SQLite reads the pages that a truncated file still has. */
+const read = (file: string, isCorrupt: boolean): Found => {
+  const database = new DatabaseSync(urlOf(file), { readOnly: true, defensive: false })
+  try {
+    if (isCorrupt) database.exec("PRAGMA writable_schema = ON")
+    const first = database.prepare("SELECT name FROM sqlite_schema ORDER BY rowid LIMIT 1").get()
+    if (first === undefined && !isCorrupt) return { kind: "nothing" }
+    const columns = database.prepare(`PRAGMA table_info(${ownTable})`).all().map(({ name }) => name)
+    if (!["term", "position", "log"].every((name) => columns.includes(name))) {
+      return { kind: "foreign", what: "a SQLite database that effect-raft did not create" }
+    }
+    const row = database.prepare(`SELECT term, position, log FROM ${ownTable} WHERE id = 0`).get()
+    const position = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
+    const log = typeof row?.["log"] === "number" ? row["log"] : null
+    const hasTables = database.prepare("SELECT 1 FROM sqlite_schema LIMIT 1 OFFSET 1").get() !== undefined
+    // No command has created the tables of a database at index 0.
+    const isAdopted = first?.["name"] !== ownTable || position.index === 0 && hasTables && !columns.includes("format")
+    return position.index === 0 && !isAdopted && !isCorrupt
+      ? { kind: "nothing" }
+      : { kind: "replica", log, position, isAdopted, isCorrupt }
+  } finally {
+    database.close()
+  }
+}
+
+/** Whether SQLite reported `SQLITE_CORRUPT` or `SQLITE_NOTADB`. Other errors, such as a denied permission, say nothing. */
+const isCorruption = (error: unknown): boolean =>
+  error instanceof Error && "errcode" in error && [11, 26].includes(Number(error.errcode) & 0xff)
+
+/** Call it only while this process has no connection to the file: closing a descriptor releases SQLite's locks. */
+export const inspectFile = (file: string): Found => {
+  const stats = statSync(file, { throwIfNoEntry: false })
+  if (stats !== undefined && !stats.isFile()) return { kind: "foreign", what: "a directory or a device" }
+  if (stats === undefined || stats.size === 0) return { kind: "nothing" }
+  if (!hasMagic(file)) return { kind: "foreign", what: "a file that is not a SQLite database, or has a corrupt header" }
+  for (const isCorrupt of [false, true]) {
+    try {
+      return read(file, isCorrupt)
+    } catch (error) {
+      if (!isCorruption(error)) throw error
+    }
+  }
+  return { kind: "foreign", what: "a corrupt SQLite database whose owner is unknown" }
+}

@@ -1,0 +1,67 @@
+/** Decides at startup what to do with the database file, given the node's log. Unproven files are rejected. */
+import { Log, LogPosition } from "effect-raft/engine"
+import type { Loaded } from "effect-raft/Storage"
+import type { Found, OwnDatabase } from "./inspectFile.ts"
+import { type Category, categoryOf } from "./setAside.ts"
+
+export type Decision =
+  | { readonly action: "open" }
+  /** The log does not have the database's last command, or not yet. */
+  | { readonly action: "confirm"; readonly position: LogPosition.LogPosition }
+  | { readonly action: "setAside"; readonly category: Category; readonly reason: string }
+  | { readonly action: "reject"; readonly found: string; readonly advice: string }
+
+type OwnLog = Pick<Loaded, "hardState" | "incarnation" | "log" | "snapshot">
+
+/** The disk ID with which older versions marked a diverged database. It does not identify the log. */
+const unknownDisk = -1
+
+export const abandoned = "it contains commands that the log has lost"
+
+const moveAway = "move the file away together with its -wal file, and the node creates its database from its log"
+
+const importRows = "Then write the rows that you need through the SqlClient, so that all members get them"
+
+/** Whether the log consists of a restored backup and has not been used since. */
+const isRestoredBackup = ({ hardState, log, snapshot }: OwnLog): boolean =>
+  log.last > 0 && log.boundary.index === log.last && snapshot?.index === log.last && hardState.votedFor === undefined
+
+const forOtherLog = (found: OwnDatabase, own: OwnLog): Decision => {
+  if (isRestoredBackup(own)) {
+    return { action: "setAside", category: "orphaned", reason: "it predates the backup that was restored" }
+  }
+  if (found.log === unknownDisk && own.log.last > 0) {
+    return { action: "setAside", category: "orphaned", reason: "an older version marked it as diverged" }
+  }
+  return {
+    action: "reject",
+    found: `another log (disk ID ${Math.abs(found.log ?? 0)}, applied up to entry ${found.position.index})`,
+    advice: `This node's log is ${own.log.last === 0 ? "empty" : "a different one"}. Check the log's directory and ` +
+      `that its volume is mounted. If the log was wiped or replaced on purpose, ${moveAway}`
+  }
+}
+
+export const decide = (found: Found, own: OwnLog): Decision => {
+  if (found.kind === "nothing") return { action: "open" }
+  if (found.kind === "foreign") {
+    const advice = `Set \`file\` to a new path, or ${moveAway}. ${importRows}`
+    return { action: "reject", found: `something else (it is ${found.what})`, advice }
+  }
+  const { isAdopted, isCorrupt, log, position } = found
+  // A snapshot makes the adopted rows part of the replicated state.
+  if (isAdopted && (position.index === 0 || (own.snapshot?.index ?? 0) === 0)) {
+    return {
+      action: "reject",
+      found: "another application (an older version opened it with tables that are in no log)",
+      advice: `If this is the only member, take a snapshot with the older version. Otherwise ${moveAway}. ${importRows}`
+    }
+  }
+  if (log === null || Math.abs(log) !== own.incarnation) return forOtherLog(found, own)
+  const isInLog = Log.holds(own.log, position) || position.index < own.log.boundary.index &&
+      LogPosition.epochOf(position.term) === LogPosition.epochOf(own.log.boundary.term)
+  if (isCorrupt || log < 0) {
+    const reason = isCorrupt ? "it is corrupt" : "it had diverged"
+    return { action: "setAside", category: isInLog ? categoryOf(found) : "orphaned", reason }
+  }
+  return isInLog ? { action: "open" } : { action: "confirm", position }
+}

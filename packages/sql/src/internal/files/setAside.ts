@@ -1,0 +1,40 @@
+/** Moves a database that the node gives up to a numbered file in the same directory, together with its WAL. */
+import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
+import { basename, dirname } from "node:path"
+import type { OwnDatabase } from "./inspectFile.ts"
+
+/**
+ * - `replaced`: the log and a snapshot can rebuild the data. The newest `maxReplaced` files are kept.
+ * - `orphaned`: the file may be the only copy of some writes, so the node never deletes it. Each one results from an
+ *   operator's action, such as a restore or a disaster recovery.
+ */
+export type Category = "replaced" | "orphaned"
+
+export const maxReplaced = 2
+
+/** The category for a database of this log. No other member may have the rows of an adopted database. */
+export const categoryOf = ({ isAdopted }: Pick<OwnDatabase, "isAdopted">): Category =>
+  isAdopted ? "orphaned" : "replaced"
+
+const numbersOf = (prefix: string): ReadonlyArray<number> => {
+  const start = basename(prefix)
+  const numbers = readdirSync(dirname(prefix)).flatMap((name) =>
+    name.startsWith(start) ? /^([1-9]\d{0,14})(?:-wal)?$/.exec(name.slice(start.length))?.[1] ?? [] : []
+  )
+  return [...new Set(numbers.map(Number))].sort((left, right) => left - right)
+}
+
+/** Sets aside `source`, which must be closed, under a name derived from `file`. Returns the new path. */
+export const setAside = (source: string, file: string, category: Category): string => {
+  const prefix = `${file}-raft-${category}-`
+  const numbers = numbersOf(prefix)
+  const target = `${prefix}${(numbers.at(-1) ?? 0) + 1}`
+  // The database moves first, so that a crash never leaves it in place without its WAL.
+  for (const part of ["", "-wal"]) if (existsSync(source + part)) renameSync(source + part, target + part)
+  rmSync(`${source}-shm`, { force: true })
+  const expired = category === "replaced" ? numbers.slice(0, Math.max(0, numbers.length + 1 - maxReplaced)) : []
+  for (const number of expired) {
+    for (const part of ["", "-wal", "-shm"]) rmSync(`${prefix}${number}${part}`, { force: true })
+  }
+  return target
+}
