@@ -1,0 +1,31 @@
+/** Differential property test: random programs give the same results and rows as on plain SQLite. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { join } from "node:path"
+import * as Seeds from "../../raft/test/Seeds.ts"
+import { maxCommandBytes, plainSqlite } from "./differential/plainSqlite.ts"
+import { firstDifference, generate, trace } from "./differential/programs.ts"
+import { repeatingProxy } from "./proxy.ts"
+import { clientOf, serve, startMember } from "./singleMember.ts"
+import { temporaryDirectory } from "./temporaryDirectory.ts"
+
+const requestTimeout = 60_000
+const member = (file = ":memory:") => startMember({ file }, { maxCommandBytes, requestTimeout })
+const route = Effect.flatMap(member(), (sql) => serve(sql))
+const remote = (url: string) => clientOf({ urls: [url], requestTimeout })
+
+const backends = {
+  "a member in memory": member(),
+  "a member with a file": Effect.flatMap(temporaryDirectory, (directory) => member(join(directory, "app.db"))),
+  "an HTTP client": Effect.flatMap(route, remote),
+  "an HTTP client behind a proxy that repeats each request": Effect.flatMap(Effect.flatMap(route, repeatingProxy), remote)
+}
+
+describe.each(Object.entries(backends))("%s", (_, backend) => {
+  it.live.each(Seeds.several(2, 25))("behaves like SQLite with seed %i", (seed) =>
+    Effect.gen(function*() {
+      const programs = yield* generate(seed, Seeds.amount(60, 150))
+      const expected = yield* trace(yield* plainSqlite, programs)
+      assert.isUndefined(firstDifference(programs, expected, yield* trace(yield* backend, programs)))
+    }).pipe(Effect.scoped), 120_000)
+})

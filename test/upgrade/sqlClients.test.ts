@@ -1,0 +1,77 @@
+/** SQL over HTTP between the current packages and those of 0f91b06, the first release with SQL. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Stream } from "effect"
+import type { SqlClient } from "effect/sql"
+import { join } from "node:path"
+import { pathToFileURL } from "node:url"
+import { maxCommandBytes, plainSqlite } from "../../packages/sql/test/differential/plainSqlite.ts"
+import { firstDifference, generate, trace } from "../../packages/sql/test/differential/programs.ts"
+import { forward, proxy, repeatingProxy } from "../../packages/sql/test/proxy.ts"
+import * as current from "../../packages/sql/test/singleMember.ts"
+import { copyPrograms, root } from "../released/Release.ts"
+
+const folder = copyPrograms("0f91b06", ["singleMember.ts", "route.ts"].map((name) => join(root, "packages/sql/test", name)))
+const released: typeof current = await import(/* @vite-ignore */ pathToFileURL(join(folder, "singleMember.ts")).href)
+
+const requestTimeout = 30_000
+
+const routeOf = (packages: typeof current) =>
+  Effect.flatMap(packages.startMember({}, { maxCommandBytes }), (sql) => packages.serve(sql))
+
+/** Uses each kind of request, and checks the results. */
+const exercise = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, concurrency: number) {
+  yield* sql`CREATE TABLE t (id INTEGER PRIMARY KEY, n)`
+  assert.deepStrictEqual(yield* sql`INSERT INTO t (n) VALUES (0) RETURNING id`, [{ id: 1 }])
+  assert.strictEqual((yield* Effect.flip(sql`INSERT INTO t VALUES (1, 1)`)).reason._tag, "ConstraintError")
+  yield* sql.batch([sql`INSERT INTO t (n) VALUES ('a')`, sql`INSERT INTO t (n) VALUES ('b')`])
+  const increment = sql.withTransaction(Effect.gen(function*() {
+    const [row] = yield* sql<{ n: number }>`SELECT n FROM t WHERE id = 1`
+    yield* Effect.ignore(sql.withTransaction(Effect.andThen(sql`DELETE FROM t`, Effect.fail("undo"))))
+    yield* sql`UPDATE t SET n = ${row!.n + 1} WHERE id = 1`
+  }))
+  yield* Effect.replicateEffect(increment, 6, { concurrency })
+  const all = sql`SELECT n FROM t ORDER BY id`
+  const expected = [{ n: 6 }, { n: "a" }, { n: "b" }]
+  assert.deepStrictEqual(yield* sql.withTransaction(all), expected)
+  assert.deepStrictEqual(yield* Stream.runCollect(all.stream), expected)
+})
+
+describe("an older HTTP client", () => {
+  it.live("works with a current member", () =>
+    Effect.gen(function*() {
+      yield* exercise(yield* released.clientOf({ urls: [yield* routeOf(current)], requestTimeout }), 6)
+    }).pipe(Effect.scoped))
+
+  it.live("commits exactly once behind a proxy that repeats each request", () =>
+    Effect.gen(function*() {
+      const url = yield* repeatingProxy(yield* routeOf(current))
+      yield* exercise(yield* released.clientOf({ urls: [url], requestTimeout }), 1)
+    }).pipe(Effect.scoped))
+})
+
+describe("an older member", () => {
+  it.live("works with a current HTTP client", () =>
+    Effect.gen(function*() {
+      yield* exercise(yield* current.clientOf({ urls: [yield* routeOf(released)], requestTimeout }), 6)
+    }).pipe(Effect.scoped))
+
+  it.live("does not get a commit again after its response is lost, because it would apply the commit twice", () =>
+    Effect.gen(function*() {
+      const url = yield* routeOf(released)
+      const direct = yield* current.clientOf({ urls: [url], requestTimeout })
+      yield* direct`CREATE TABLE t (n)`
+      const lossy = yield* proxy((body, tag) => forward(url, body).then((bytes) => tag === "Commit" ? undefined : bytes))
+      const sql = yield* current.clientOf({ urls: [lossy, url], requestTimeout })
+      const error = yield* Effect.flip(sql`INSERT INTO t VALUES (1)`)
+      assert.deepStrictEqual([error.reason._tag, error.isRetryable], ["ConnectionError", false])
+      assert.lengthOf(yield* direct`SELECT n FROM t`, 1)
+    }).pipe(Effect.scoped))
+})
+
+it.live("the differential test detects the bugs of the older packages", () =>
+  Effect.gen(function*() {
+    const programs = yield* generate(1, 60)
+    const expected = yield* trace(yield* plainSqlite, programs)
+    const sql = yield* released.clientOf({ urls: [yield* routeOf(released)], requestTimeout })
+    assert.isString(firstDifference(programs, expected, yield* trace(sql, programs)))
+  }).pipe(Effect.scoped))
