@@ -10,7 +10,10 @@ import { forward, proxy, repeatingProxy } from "../../packages/sql/test/proxy.ts
 import * as current from "../../packages/sql/test/singleMember.ts"
 import { copyPrograms, root } from "../released/Release.ts"
 
-const folder = copyPrograms("0f91b06", ["singleMember.ts", "route.ts"].map((name) => join(root, "packages/sql/test", name)))
+const folder = copyPrograms(
+  "0f91b06",
+  ["singleMember.ts", "route.ts"].map((name) => join(root, "packages/sql/test", name))
+)
 const released: typeof current = await import(/* @vite-ignore */ pathToFileURL(join(folder, "singleMember.ts")).href)
 
 const requestTimeout = 30_000
@@ -60,7 +63,9 @@ describe("an older member", () => {
       const url = yield* routeOf(released)
       const direct = yield* current.clientOf({ urls: [url], requestTimeout })
       yield* direct`CREATE TABLE t (n)`
-      const lossy = yield* proxy((body, tag) => forward(url, body).then((bytes) => tag === "Commit" ? undefined : bytes))
+      const lossy = yield* proxy((body, tag) =>
+        forward(url, body).then((bytes) => tag === "Commit" ? undefined : bytes)
+      )
       const sql = yield* current.clientOf({ urls: [lossy, url], requestTimeout })
       const error = yield* Effect.flip(sql`INSERT INTO t VALUES (1)`)
       assert.deepStrictEqual([error.reason._tag, error.isRetryable], ["ConnectionError", false])
@@ -68,10 +73,12 @@ describe("an older member", () => {
     }).pipe(Effect.scoped))
 })
 
-it.live("the differential test detects the bugs of the older packages", () =>
+it.live("the differential test detects the transaction bugs of the older packages", () =>
   Effect.gen(function*() {
     const programs = yield* generate(1, 60)
     const expected = yield* trace(yield* plainSqlite, programs)
     const sql = yield* released.clientOf({ urls: [yield* routeOf(released)], requestTimeout })
-    assert.isString(firstDifference(programs, expected, yield* trace(sql, programs)))
+    // That release also stores a boolean as a real. Ignore this, so that a difference is one in transactions.
+    const untyped = (lines: ReadonlyArray<string>) => lines.map((line) => line.replaceAll(/bigint |number /g, ""))
+    assert.isString(firstDifference(programs, untyped(expected), untyped(yield* trace(sql, programs))))
   }).pipe(Effect.scoped))

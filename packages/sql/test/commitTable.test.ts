@@ -72,11 +72,18 @@ describe("retention", () => {
   const make = () => {
     const database = new DatabaseSync(":memory:")
     for (const sql of commitSchema) database.exec(sql)
-    const table = new CommitTable(database, { commits: 100, seconds: 60, replyBytes: 200, totalBytes: 1000, clients: 3 })
+    const table = new CommitTable(database, {
+      commits: 100,
+      seconds: 60,
+      replyBytes: 200,
+      totalBytes: 1000,
+      clients: 3
+    })
     const fill = (count: number, second = 0) => {
       for (let left = count; left > 0; left--) table.record(commitIdOf(request(""), table.sequence), success, second)
     }
-    const rows = (name: string) => Number(database.prepare(`SELECT count(*) AS n FROM effect_raft_${name}`).get()?.["n"])
+    const rows = (name: string) =>
+      Number(database.prepare(`SELECT count(*) AS n FROM effect_raft_${name}`).get()?.["n"])
     const isUnknown = (id: string) => {
       const reply = table.find(id)
       return reply !== undefined && "rejection" in reply && reply.rejection.errcode === commitCodes.unknown
@@ -85,19 +92,24 @@ describe("retention", () => {
   }
   const olderId = (client: string, at: number) => commitIdOf({ ...request(""), seed: `${client}.${at}`, at }, undefined)
 
-  it.each([["count", 1000, 0], ["age", 63, 61]] as const)("by %s makes a repeat unknown, not new", (_, count, second) => {
-    const { fill, isUnknown, rows, table } = make()
-    const id = commitIdOf(request(""), 0)
-    table.record(id, success, 0)
-    fill(count, second)
-    assert.isTrue(isUnknown(id))
-    assert.isAtMost(rows("commits"), 100 + 64)
-    assert.isUndefined(table.find(commitIdOf(request(""), table.sequence)))
-  })
+  it.each([["count", 1000, 0], ["age", 63, 61]] as const)(
+    "by %s makes a repeat unknown, not new",
+    (_, count, second) => {
+      const { fill, isUnknown, rows, table } = make()
+      const id = commitIdOf(request(""), 0)
+      table.record(id, success, 0)
+      fill(count, second)
+      assert.isTrue(isUnknown(id))
+      assert.isAtMost(rows("commits"), 100 + 64)
+      assert.isUndefined(table.find(commitIdOf(request(""), table.sequence)))
+    }
+  )
 
   it("is bounded in bytes, and a commit outlives its reply", () => {
     const { isUnknown, rows, table } = make()
-    const replies = [...Array.from({ length: 30 }, () => 100), 500].map((size): Reply => ({ conflict: "x".repeat(size) }))
+    const replies = [...Array.from({ length: 30 }, () => 100), 500].map((size): Reply => ({
+      conflict: "x".repeat(size)
+    }))
     const ids = replies.map((reply) => {
       const id = commitIdOf(request(""), 0)
       table.record(id, reply, 0)

@@ -18,7 +18,10 @@ const backends = {
   "a member in memory": member(),
   "a member with a file": Effect.flatMap(temporaryDirectory, (directory) => member(join(directory, "app.db"))),
   "an HTTP client": Effect.flatMap(route, remote),
-  "an HTTP client behind a proxy that repeats each request": Effect.flatMap(Effect.flatMap(route, repeatingProxy), remote)
+  "an HTTP client behind a proxy that repeats each request": Effect.flatMap(
+    Effect.flatMap(route, repeatingProxy),
+    remote
+  )
 }
 
 describe.each(Object.entries(backends))("%s", (_, backend) => {

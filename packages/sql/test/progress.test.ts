@@ -126,8 +126,10 @@ describe("on a partitioned node", () => {
         yield* cluster.leader.run(setup)
         const seen: Array<number | undefined> = []
         const live = SqlClient.SqlClient.use((sql) =>
-          Stream.runForEach(sql.reactive(["COUNTER"], Effect.orDie(Effect.delay(read, 100))), ([row]) =>
-            Effect.sync(() => seen.push(row?.n)))
+          Stream.runForEach(
+            sql.reactive(["COUNTER"], Effect.orDie(Effect.delay(read, 100))),
+            ([row]) => Effect.sync(() => seen.push(row?.n))
+          )
         )
         yield* Effect.forkChild(cluster.node("n3").run(live))
         yield* Effect.sleep("1 second")
@@ -148,7 +150,8 @@ describe("on a partitioned node", () => {
         yield* node.run(setup)
         yield* node.isolate
         assert.notInclude(String(yield* Effect.flip(node.run(read))), "may have")
-        const stale = (maxAge: Duration.Input) => node.run(read.pipe(Sql.withConsistency({ consistency: "stale", maxAge })))
+        const stale = (maxAge: Duration.Input) =>
+          node.run(read.pipe(Sql.withConsistency({ consistency: "stale", maxAge })))
         assert.deepStrictEqual(yield* stale("1 hour"), [{ n: 0 }])
         assert.include(String(yield* Effect.flip(stale("100 millis"))), "nothing was written")
       })))

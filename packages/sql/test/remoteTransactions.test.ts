@@ -29,7 +29,9 @@ it.live.each([new NotLeader({ leader: undefined }), new Busy({ retryAfter: 10 })
     Effect.gen(function*() {
       const { rows, url } = yield* setup
       const failure = responseCodec.encode({ _tag: "Failed", error }, [])
-      const lossy = yield* proxy((body, tag) => forward(url, body).then((bytes) => tag === "CommitOnce" ? failure : bytes))
+      const lossy = yield* proxy((body, tag) =>
+        forward(url, body).then((bytes) => tag === "CommitOnce" ? failure : bytes)
+      )
       const sql = yield* clientOf({ urls: [lossy], requestTimeout: "2 seconds" })
       const { isRetryable, message, reason } = yield* Effect.flip(sql`INSERT INTO t VALUES (1)`)
       assert.deepStrictEqual([reason._tag, isRetryable, yield* rows], ["ConnectionError", false, [1]])
@@ -103,26 +105,32 @@ it.live("a slow query runs on one member, and is interrupted when its client dis
     let reads = 0
     const interrupted = Latch.makeUnsafe()
     const endless = Effect.onInterrupt(Effect.andThen(Effect.sync(() => reads++), Effect.never), () => interrupted.open)
-    const urls = yield* Effect.replicateEffect(Effect.suspend(() => serveWith(member, () => ({ read: () => endless }))), 3)
+    const urls = yield* Effect.replicateEffect(
+      Effect.suspend(() => serveWith(member, () => ({ read: () => endless }))),
+      3
+    )
     const error = yield* Effect.flip((yield* clientOf({ urls, requestTimeout: 3000 }))`SELECT 1`)
     yield* interrupted.await
     assert.deepStrictEqual([error.reason._tag, reads], ["LockTimeoutError", 1])
   }).pipe(Effect.scoped))
 
-it.live.each(["commits", "is interrupted"])("a starving transaction gets a reservation, and releases it when it %s", (end) =>
-  Effect.gen(function*() {
-    const { member, rows, url } = yield* setup
-    const sql = yield* clientOf({ urls: [url], requestTimeout: 30_000 })
-    const writers: Array<Fiber.Fiber<unknown, unknown>> = []
-    const scope = yield* Effect.scope
-    const exit = yield* Effect.exit(sql.withTransaction(Effect.gen(function*() {
-      yield* sql`SELECT count(*) FROM t`
-      const writer = yield* Effect.forkIn(member`INSERT INTO t VALUES ('other')`, scope)
-      if (writers.push(writer) <= 3) yield* Fiber.await(writer)
-      else yield* end === "commits" ? Effect.sleep(100) : Effect.interrupt
-      yield* sql`INSERT INTO t VALUES ('own')`
-    })))
-    yield* Fiber.joinAll(writers)
-    assert.strictEqual(Exit.isSuccess(exit), end === "commits")
-    assert.deepStrictEqual(yield* rows, ["other", "other", "other", ...end === "commits" ? ["own"] : [], "other"])
-  }).pipe(Effect.scoped))
+it.live.each(["commits", "is interrupted"])(
+  "a starving transaction gets a reservation, and releases it when it %s",
+  (end) =>
+    Effect.gen(function*() {
+      const { member, rows, url } = yield* setup
+      const sql = yield* clientOf({ urls: [url], requestTimeout: 30_000 })
+      const writers: Array<Fiber.Fiber<unknown, unknown>> = []
+      const scope = yield* Effect.scope
+      const exit = yield* Effect.exit(sql.withTransaction(Effect.gen(function*() {
+        yield* sql`SELECT count(*) FROM t`
+        const writer = yield* Effect.forkIn(member`INSERT INTO t VALUES ('other')`, scope)
+        if (writers.push(writer) <= 3) yield* Fiber.await(writer)
+        else yield* end === "commits" ? Effect.sleep(100) : Effect.interrupt
+        yield* sql`INSERT INTO t VALUES ('own')`
+      })))
+      yield* Fiber.joinAll(writers)
+      assert.strictEqual(Exit.isSuccess(exit), end === "commits")
+      assert.deepStrictEqual(yield* rows, ["other", "other", "other", ...end === "commits" ? ["own"] : [], "other"])
+    }).pipe(Effect.scoped)
+)

@@ -32,8 +32,26 @@ const schema = [
 ]
 
 const oddValues: ReadonlyArray<unknown> = [
-  ...[null, true, false, "", "'; --", "ä😀\n", "now", "12", 0.1, -1.5, 1e308, -Infinity, 2n ** 63n - 1n, -(2n ** 63n)],
-  ...[new Uint8Array([0]), new Uint8Array([255, 0, 7])]
+  null,
+  true,
+  false,
+  "",
+  "'; --",
+  "ä😀\n",
+  "now",
+  "12",
+  .1,
+  -1.5,
+  1e308,
+  -Infinity,
+  2n ** 63n - 1n,
+  -(2n ** 63n),
+  new Uint8Array([0]),
+  new Uint8Array([
+    255,
+    0,
+    7
+  ])
 ]
 
 class Generator {
@@ -152,7 +170,10 @@ const run = (sql: SqlClient.SqlClient, program: Program): Effect.Effect<unknown,
     case "transaction":
       return sql.withTransaction(runAll(program.all))
     case "caught":
-      return Effect.map(Effect.exit(run(sql, program.program)), Exit.match({ onSuccess: (value) => value, onFailure: describe }))
+      return Effect.map(
+        Effect.exit(run(sql, program.program)),
+        Exit.match({ onSuccess: (value) => value, onFailure: describe })
+      )
     case "fail":
       return Effect.fail("failed")
     case "interrupted":

@@ -18,7 +18,7 @@ export const sizeOf = ({ params, sql }: Request): number =>
   )
 
 /** A nested transaction must be able to roll back even at the size limit. The log still bounds the whole command. */
-const endsSavepoint = (sql: string): boolean => /^(?:ROLLBACK TO|RELEASE) SAVEPOINT \w{1,40}$/.test(sql)
+const endsSavepoint = (sql: string): boolean => /^(?:ROLLBACK TO|RELEASE) (?:SAVEPOINT )?\w{1,40}$/.test(sql)
 
 const conflict = (statement: string) => Effect.fail(new Conflict(statement))
 
