@@ -1,6 +1,6 @@
 /**
- * The database's applied index and latest content sample. Both are stored in an internal table and updated in the same
- * SQLite transaction as the data.
+ * The database's applied index, latest content sample and outcome hash. They are stored in an internal table and
+ * updated in the same SQLite transaction as the data.
  */
 import { ownTable } from "../determinism/authorizer.ts"
 import type { SqliteConnection } from "./sqliteConnection.ts"
@@ -19,12 +19,20 @@ export interface Sampled {
 /** Converts cluster time in milliseconds to whole seconds. */
 export const secondOf = (time: number): number => Math.floor(time / 1000)
 
+const into = `INSERT OR REPLACE INTO ${ownTable} (id, term, position, log, second, sample`
+const insertInVersion1 = `${into}) VALUES (0, ?, ?, ?, ?, ?)`
+const insert = `${into}, outcomes, unverified) VALUES (0, ?, ?, ?, ?, ?, ?, ?)`
+
 export class AppliedIndex {
   readonly #connection: SqliteConnection
   #now: Position
   /** The disk ID of the log that the database is bound to. */
   #log: number | null
   #sampled: Sampled
+  /** See `divergence/outcomeHash.ts`. Only format version 2 stores this field and the next. */
+  outcomes: string
+  /** Whether a checked command has been applied since the last `verify`. See `divergence/mixedVersions.ts`. */
+  isUnverified: boolean
 
   constructor(connection: SqliteConnection) {
     this.#connection = connection
@@ -34,10 +42,26 @@ export class AppliedIndex {
     this.#now = { term: Number(row?.["term"] ?? 0), index: Number(row?.["position"] ?? 0) }
     this.#log = typeof row?.["log"] === "number" ? row["log"] : null
     this.#sampled = { second: Number(row?.["second"] ?? 0), hash: String(row?.["sample"] ?? "") }
+    this.outcomes = String(row?.["outcomes"] ?? "")
+    this.isUnverified = row?.["unverified"] === 1
+  }
+
+  /** Returns a function that restores the position and the sample, for use after a rollback. */
+  mark(): () => void {
+    const [now, sampled] = [this.#now, this.#sampled]
+    return () => {
+      this.#now = now
+      this.#sampled = sampled
+    }
   }
 
   get now(): Position {
     return this.#now
+  }
+
+  /** Takes effect in the file with the next `persist`. */
+  set now(position: Position) {
+    this.#now = position
   }
 
   get index(): number {
@@ -71,13 +95,8 @@ export class AppliedIndex {
   persist(): void {
     const { index, term } = this.#now
     const { hash, second } = this.#sampled
-    this.#connection.control(
-      `INSERT OR REPLACE INTO ${ownTable} (id, term, position, log, second, sample) VALUES (0, ?, ?, ?, ?, ?)`,
-      term,
-      index,
-      this.#log,
-      second,
-      hash
-    )
+    const values = [term, index, this.#log, second, hash]
+    if (this.#connection.version === 1) this.#connection.control(insertInVersion1, ...values)
+    else this.#connection.control(insert, ...values, this.outcomes, Number(this.isUnverified))
   }
 }

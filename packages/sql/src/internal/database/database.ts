@@ -111,6 +111,16 @@ export class Database {
     return { version: this.#executor.version, isEmpty: this.#executor.appliedIndex.index === 0 }
   }
 
+  /** See `divergence/outcomeHash.ts`. */
+  outcomeHash(): string {
+    return this.#executor.outcomes.value
+  }
+
+  /** Whether a checked command has been applied since the last comparison of all rows. */
+  isUnverified(): boolean {
+    return this.#executor.appliedIndex.isUnverified
+  }
+
   /** Marks a diverged database by negating its disk ID. The next restore or startup sets it aside. */
   markForDiscard(): void {
     const { appliedIndex } = this.#executor

@@ -14,6 +14,8 @@ import { Buffer } from "node:buffer"
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { ContentSample } from "../divergence/contentSample.ts"
+import { OutcomeHash } from "../divergence/outcomeHash.ts"
+import { RowHash } from "../divergence/rowHash.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { versionOf } from "../protocol/commandCodec.ts"
 import { digest } from "../protocol/resultDigest.ts"
@@ -73,7 +75,8 @@ export interface Executed {
  * executed speculatively, so they run exactly once.
  */
 const needsOwnTransaction = (command: LogCommand): boolean =>
-  "kind" in command || command.ignoresForeignKeys || command.steps.some(({ sql }) => kindOf(sql) === "schema")
+  "kind" in command || command.ignoresForeignKeys || command.isChecked === true ||
+  command.steps.some(({ sql }) => kindOf(sql) === "schema")
 
 const noBytes = new Uint8Array()
 
@@ -94,6 +97,8 @@ export class Executor {
   readonly #connection: SqliteConnection
   readonly appliedIndex: AppliedIndex
   readonly #sample: ContentSample
+  readonly #rows: RowHash
+  readonly outcomes: OutcomeHash
   readonly #commits: CommitTable
   /** The index of the last entry that may have changed data. */
   #changed: number
@@ -114,6 +119,10 @@ export class Executor {
     },
     // `#applyAlone` has already upgraded the database.
     upgrade: () => ({ resultSets: [] }),
+    verify: () => {
+      this.appliedIndex.isUnverified = false
+      return { resultSets: [{ rows: [{ hash: this.#rows.ofDatabase() }] }] }
+    },
     // `transactions/reservations.ts` applies these before they reach the database.
     reservation: () => ({ resultSets: [] })
   }
@@ -122,6 +131,8 @@ export class Executor {
     this.#connection = new SqliteConnection(database)
     this.appliedIndex = new AppliedIndex(this.#connection)
     this.#sample = new ContentSample(this.#connection)
+    this.#rows = new RowHash(this.#connection)
+    this.outcomes = new OutcomeHash(this.#connection, this.appliedIndex)
     this.#commits = new CommitTable(database)
     this.#changed = this.appliedIndex.index
     this.#defersWork = defersWork(database)
@@ -154,6 +165,7 @@ export class Executor {
     const transaction = this.#loaded
     this.#loaded = undefined
     this.#speculated = undefined
+    this.outcomes.rollBack()
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
     this.#connection.restorePlans()
     if (transaction?.ignoresForeignKeys === true) this.#connection.control("PRAGMA foreign_keys = ON")
@@ -179,6 +191,7 @@ export class Executor {
     this.#loaded = transaction
     this.#connection.touched = new Set()
     this.appliedIndex.persist()
+    this.outcomes.beginCommand()
     // The results may come from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
@@ -190,7 +203,20 @@ export class Executor {
 
   /** Runs a statement that is not in the log, unless an earlier one has ended SQLite's transaction. */
   #runOptimistically(request: Request): Outcome {
-    return this.#isTransaction ? this.#connection.run(request, "log") : rolledBack
+    return this.#isTransaction ? this.#run(request) : rolledBack
+  }
+
+  #run(request: Request, isAlone = false): Outcome {
+    const outcome = this.#connection.run(request, "log", isAlone)
+    this.outcomes.afterStatement(request, outcome)
+    return outcome
+  }
+
+  /** Commits the SQLite transaction, together with the applied index and the outcome hash. */
+  #commit(): void {
+    this.outcomes.persist()
+    this.#connection.control("COMMIT")
+    this.outcomes.settle()
   }
 
   #digest(outcome: Outcome): string {
@@ -266,7 +292,7 @@ export class Executor {
     const remaining = entries.slice(reused.length)
     // Quicker: with no entries there is nothing to commit.
     const batched = remaining.length === 0 ? [] : this.#executeBatch(remaining, (entry) => this.#applyEntry(entry))
-    if (this.#isTransaction) this.#connection.control("COMMIT")
+    if (this.#isTransaction) this.#commit()
     const replies = batched ?? remaining.map((entry) => this.#applyAlone(entry))
     return { replies: [...reused, ...replies], tables: this.#connection.schema.withViews(this.#connection.touched) }
   }
@@ -280,8 +306,9 @@ export class Executor {
     const last = entries[replies.length - 1]
     // A sample must be taken of the state before the command.
     if (last === undefined || secondOf(last.now) > this.appliedIndex.sampled.second) return []
-    this.appliedIndex.move({ term: last.term, index: last.index })
-    this.#connection.control("COMMIT")
+    if (this.#loaded !== undefined) replies.forEach((reply) => this.outcomes.endCommand(reply))
+    this.appliedIndex.now = { term: last.term, index: last.index }
+    this.#commit()
     this.#loaded = undefined
     this.#speculated = undefined
     this.#changed = entries[replies.findLastIndex((reply) => !("conflict" in reply))]?.index ?? this.#changed
@@ -292,7 +319,8 @@ export class Executor {
   #repliesAhead(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
     const [first] = entries
     const isLoaded = first !== undefined && "steps" in first.command && !this.#upgrades(first) &&
-      first.command.id === undefined && this.#isFinal && this.#loaded?.is(first.command) === true
+      first.command.id === undefined && first.command.isChecked !== true && this.#isFinal &&
+      this.#loaded?.is(first.command) === true
     if (isLoaded) return [{ resultSets: [] }]
     const { replies = [], commands = [] } = this.#speculated ?? {}
     const isNext = ({ bytes }: EncodedCommand, appliedIndex: number) =>
@@ -311,7 +339,7 @@ export class Executor {
     if (this.#defersWork || all.some((each) => needsOwnTransaction(each.command) || this.#upgrades(each))) {
       return undefined
     }
-    const before = this.#changed
+    const [before, rewind] = [this.#changed, this.appliedIndex.mark()]
     this.#connection.control("BEGIN IMMEDIATE")
     const replies: Array<Reply> = []
     for (const each of all) {
@@ -320,6 +348,7 @@ export class Executor {
       // changes the query plans of the following commands.
       if (this.#isTransaction && !this.#connection.hasChangedPlans) continue
       this.rollBack()
+      rewind()
       this.#changed = before
       return undefined
     }
@@ -346,12 +375,14 @@ export class Executor {
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = OFF")
     this.#connection.control("BEGIN IMMEDIATE")
     const reply = this.#applyEntry(entry)
+    if (this.#isTransaction) this.outcomes.persist()
     const rejected = this.#isTransaction ? this.#connection.commit() : reply
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
     const { hasChangedPlans } = this.#connection
     this.#connection.restorePlans()
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = ON")
-    if (rejected !== undefined) this.#persistRejection(entry.command, rejected)
+    if (rejected === undefined) this.outcomes.settle()
+    else this.#persistRejection(entry.command, rejected)
     // Quicker: scanning 800 tables takes four times as long as an insert.
     if (hasChangedPlans) this.#defersWork = defersWork(this.#connection.database)
     return rejected ?? reply
@@ -360,9 +391,9 @@ export class Executor {
   /** Stores what the rollback of a command has also undone: the applied index and the record of its reply. */
   #persistRejection(command: LogCommand, rejected: Reply): void {
     this.#connection.control("BEGIN IMMEDIATE")
-    this.appliedIndex.persist()
+    this.outcomes.amend(rejected)
     if ("steps" in command) this.#record(command, rejected)
-    this.#connection.control("COMMIT")
+    this.#commit()
   }
 
   #record({ id }: Command, reply: Reply): void {
@@ -374,6 +405,7 @@ export class Executor {
     const second = secondOf(now)
     if (second > this.appliedIndex.sampled.second) {
       this.appliedIndex.sampled = { second, hash: this.#sample.take(second) }
+      this.outcomes.addSample(this.appliedIndex.sampled.hash)
     }
     this.onEntry?.(index)
     // This also makes last_insert_rowid() and changes() deterministic.
@@ -381,7 +413,19 @@ export class Executor {
     return this.#executeAt(index, command)
   }
 
+  /** Executes a command and adds its outcome to the outcome hash. */
   #executeAt(index: number, command: LogCommand): Reply {
+    this.outcomes.beginCommand()
+    const isChecked = "steps" in command && command.isChecked === true
+    if (isChecked) this.appliedIndex.isUnverified = true
+    const [reply, written] = isChecked
+      ? this.#rows.ofCommand(command, () => this.#executeOnce(index, command))
+      : [this.#executeOnce(index, command)]
+    this.outcomes.endCommand(reply, written)
+    return reply
+  }
+
+  #executeOnce(index: number, command: LogCommand): Reply {
     if ("kind" in command) return this.#executeControl(command, index)
     const first = command.id === undefined ? undefined : this.#commits.find(command.id)
     if (first !== undefined) return first
@@ -400,7 +444,7 @@ export class Executor {
     if (first === undefined) return id === undefined ? { resultSets: [] } : cancelled
     if (steps.length > 1 || first.resultDigest !== undefined) return this.#executeAtomically(base, steps)
     if (this.#connection.kindOf(first.sql) === "savepoint") return needsTransaction
-    const outcome = this.#connection.run(first, "log", true)
+    const outcome = this.#run(first, true)
     return "rejection" in outcome ? outcome : { resultSets: [outcome] }
   }
 
@@ -431,7 +475,7 @@ export class Executor {
 
   /** Executes one statement. An error that the client has already seen and handled does not fail the command. */
   #step(step: Step, isUnchanged: boolean): Outcome | { readonly conflict: string } {
-    const outcome = this.#connection.run(step, "log")
+    const outcome = this.#run(step)
     if (step.resultDigest === undefined) return outcome
     // A client can handle an error, but it cannot commit a transaction that the error has rolled back.
     if (this.version === 2 && !this.#isTransaction) return { conflict: describeStatement(step) }

@@ -23,6 +23,8 @@ export const storedVersion = (database: DatabaseSync): FormatVersion =>
 /** The statements that change the internal schema to version 2. Internal tables start with `ownTable`. */
 const version2Schema: ReadonlyArray<string> = [
   `ALTER TABLE ${ownTable} ADD COLUMN format INTEGER DEFAULT 2`,
+  `ALTER TABLE ${ownTable} ADD COLUMN outcomes TEXT`,
+  `ALTER TABLE ${ownTable} ADD COLUMN unverified INTEGER`,
   ...commitSchema
 ]
 

@@ -24,9 +24,19 @@ const hashToUnit = (...values: ReadonlyArray<string | number>): number =>
   hash("sha256", values.join(" "), "buffer").readUInt32LE() / 2 ** 32
 
 /** Excludes internal and virtual tables, whose content may differ between SQLite versions. */
-const tablesOf = `SELECT name, wr FROM pragma_table_list
+export const tablesOf = `SELECT name, wr FROM pragma_table_list
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT GLOB 'effect_raft*'
   ORDER BY name`
+
+/** Format version 2 samples only the size of a value that has more bytes than this. */
+const maxValueBytes = 16 * 1024
+
+/** The quoted names of a table's columns, except for virtual generated columns. */
+export const storedColumns = (connection: SqliteConnection, table: string): ReadonlyArray<string> =>
+  Array.from(
+    connection.iterate("SELECT name FROM pragma_table_xinfo(?, 'main') WHERE hidden <> 2 ORDER BY cid", table),
+    ({ name }) => quote(String(name))
+  )
 
 export class ContentSample {
   readonly #connection: SqliteConnection
@@ -47,20 +57,31 @@ export class ContentSample {
     return hash("sha256", [tables.length, ...found].join("\n"), "base64url").slice(0, 22)
   }
 
+  /** The select list for a table. SQLite finds the size of a value without reading it. */
+  #columnsOf(table: string): string {
+    if (this.#connection.version === 1) return "*"
+    return storedColumns(this.#connection, table).map((name, at) =>
+      `CASE WHEN octet_length(${name}) > ${maxValueBytes} THEN octet_length(${name}) ELSE ${name} END AS effect_raft_${at}`
+    ).join()
+  }
+
   #sampleByRowId(name: string, second: number): string {
     const table = quote(name)
+    const select = `SELECT rowid, ${this.#columnsOf(name)} FROM ${table}`
     const query = (sql: string) => this.#collect(() => this.#connection.iterate(sql))
     // `SELECT min(rowid), max(rowid)` would scan the whole table.
     const ends = query(`SELECT (SELECT min(rowid) FROM ${table}), (SELECT max(rowid) FROM ${table})`)
     const [first = 0, last = 0] = "rows" in ends ? Object.values<Value>(ends.rows[0] ?? []).map(Number) : []
     const start = Math.floor(first + hashToUnit(second, name) * Math.max(0, last - first + 1 - inWindow))
-    return digest(query(`SELECT rowid, * FROM ${table} ORDER BY rowid DESC LIMIT ${atEnd}`))
-      + digest(query(`SELECT rowid, * FROM ${table} WHERE rowid >= ${start} ORDER BY rowid LIMIT ${inWindow}`))
+    return digest(query(`${select} ORDER BY rowid DESC LIMIT ${atEnd}`))
+      + digest(query(`${select} WHERE rowid >= ${start} ORDER BY rowid LIMIT ${inWindow}`))
   }
 
   /** A `WITHOUT ROWID` table has no range to pick a window from, so both ends are sampled. */
   #sampleByKey(name: string): string {
-    const end = (direction: "ASC" | "DESC") => this.#collect(() => firstRows(this.#connection, name, direction, atEnd))
+    const columns = this.#columnsOf(name)
+    const end = (direction: "ASC" | "DESC") =>
+      this.#collect(() => firstRows(this.#connection, name, direction, atEnd, columns))
     return digest(end("ASC")) + digest(end("DESC"))
   }
 

@@ -15,7 +15,13 @@ const isAltered = ({ bytes, value }: Readonly<Record<string, Value>>): boolean =
   typeof value === "string" && Buffer.from(value).toString("hex").toUpperCase() !== bytes
 
 /** Returns the first `count` rows, sorted by all key columns in the same direction. */
-export function* firstRows(connection: SqliteConnection, name: string, direction: "ASC" | "DESC", count: number): Rows {
+export function* firstRows(
+  connection: SqliteConnection,
+  name: string,
+  direction: "ASC" | "DESC",
+  count: number,
+  select = "*"
+): Rows {
   const key = Array.from(
     connection.iterate(`SELECT name, "desc" FROM pragma_index_xinfo(?) WHERE key ORDER BY seqno`, name),
     (column) => ({ name: quote(String(column["name"])), desc: column["desc"] })
@@ -44,7 +50,7 @@ export function* firstRows(connection: SqliteConnection, name: string, direction
     }
     if (left === 0) return
     const order = rest.map((column) => `${column} ${direction}`).join()
-    const sorted = `SELECT * ${afterLast()} ORDER BY ${order} LIMIT ${left}`
+    const sorted = `SELECT ${select} ${afterLast()} ORDER BY ${order} LIMIT ${left}`
     for (const row of connection.iterate(sorted, ...values, ...last)) {
       left--
       yield row

@@ -1,11 +1,24 @@
-/** Lets the node rebuild a diverged database from another member's snapshot. See `StateMachine.Repair`. */
+/**
+ * Adds the outcome hash to the divergence check, and lets the node rebuild a diverged database from another member's
+ * snapshot. See `StateMachine.Repair`.
+ */
 import type { Raft } from "effect-raft/Raft"
-import type { RepairControl, StateMachine } from "effect-raft/StateMachine"
+import * as Text from "effect-raft/shared/Text"
+import type { KeptState, RepairControl, StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
 import { logSetAside } from "../replica/logBinding.ts"
 import type { Replica } from "../replica/replica.ts"
 import * as StartupSample from "./startupSample.ts"
+
+/** The hash is empty at format version 1, so members of older versions compute the same bytes. */
+const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptState => {
+  let outcomes = ""
+  // Sent immediately: the database handles calls in order, so the hash covers exactly the commands so far.
+  const reading = Effect.runFork(Effect.map(call("outcomeHash"), (hash) => outcomes = hash))
+  return { form, ready: Fiber.join(reading), bytes: () => [...bytes(), Text.encode(outcomes)] }
+}
 
 export class SelfRepair {
   readonly #call: Replica["call"]
@@ -32,6 +45,10 @@ export class SelfRepair {
     )
     return {
       ...machine,
+      keep: () => {
+        const kept = machine.keep?.()
+        return kept && withOutcomes(kept, call)
+      },
       restore: (snapshot) => Effect.andThen(machine.restore(snapshot), report),
       repair: {
         discard: Effect.suspend(() => call("markForDiscard")),

@@ -20,8 +20,10 @@ const [hasBigints, hasDigest] = [4, 8] as const
 /** Command flag. */
 const ignoresKeys = 1
 
-/** The kind byte of a command with statements. */
-const statementsCode = 0
+/** The kind byte of a command with statements, without and with `isChecked`. */
+const [statementsCode, checkedCode] = [0, 24] as const
+
+const hasStatements = (code: number | undefined): boolean => code === statementsCode || code === checkedCode
 
 interface ControlCodec<Kind extends ControlKind> {
   /** The kind byte. */
@@ -39,6 +41,7 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
     read: (reader) => ({ kind: "skip", term: reader.natural(), index: reader.natural() })
   },
   upgrade: { code: 1, write: () => {}, read: () => ({ kind: "upgrade" }) },
+  verify: { code: 25, write: () => {}, read: () => ({ kind: "verify" }) },
   reservation: {
     code: 16,
     write: (writer, { action, lease, name }) => {
@@ -82,7 +85,7 @@ export const encodeV2 = (command: LogCommand): Uint8Array<ArrayBuffer> =>
   written((writer) => {
     const isControl = "kind" in command
     writeHeader(writer, 2, !isControl && command.ignoresForeignKeys)
-    writer.byte(isControl ? controls[command.kind].code : statementsCode)
+    writer.byte(isControl ? controls[command.kind].code : command.isChecked === true ? checkedCode : statementsCode)
     writer.text(command.id ?? "")
     if (isControl) writeControl(writer, command)
     else writeStatements(writer, command)
@@ -104,7 +107,7 @@ export const versionOf = (bytes: Uint8Array): FormatVersion => bytes[1] === 2 ? 
 /** Whether the header is that of a command that this version supports. */
 export const isSupported = (bytes: Uint8Array): boolean => {
   if (bytes[0] !== magic || (bytes[2] ?? 255) > ignoresKeys) return false
-  return bytes[1] === 1 || bytes[1] === 2 && (bytes[3] === statementsCode || controlsByCode.has(bytes[3] ?? 255))
+  return bytes[1] === 1 || bytes[1] === 2 && (hasStatements(bytes[3]) || controlsByCode.has(bytes[3] ?? 255))
 }
 
 /** Returns undefined for a newer format. Throws a `RangeError` if the bytes are not a command. */
@@ -118,9 +121,10 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   if (version === 1) return readStatements(reader, flags)
   const code = reader.byte()
   const control = controlsByCode.get(code)
-  if (control === undefined && code !== statementsCode) return undefined
+  if (control === undefined && !hasStatements(code)) return undefined
   const id = reader.text()
-  const command = control === undefined ? readStatements(reader, flags) : control.read(reader)
+  const fields = control === undefined ? readStatements(reader, flags) : control.read(reader)
+  const command = code === checkedCode ? { ...fields, isChecked: true } : fields
   return id === "" ? command : { ...command, id }
 }
 

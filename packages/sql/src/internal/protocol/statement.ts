@@ -61,12 +61,16 @@ export interface Command {
   readonly ignoresForeignKeys: boolean
   /** Identifies the command for deduplication. Format version 1 does not store it. */
   readonly id?: string | undefined
+  /** Whether members also compare the rows that it writes. It needs format version 2. */
+  readonly isChecked?: boolean | undefined
 }
 
 /** The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and `executor.ts`. */
 export interface ControlFields {
   /** Upgrades the database to format version 2, as every version 2 command does, and has no other effect. */
   readonly upgrade: unknown
+  /** Hashes all rows, for the divergence check. The reply is one row with the column `hash`. */
+  readonly verify: unknown
   /** Skips the earlier entry at this position, on members that are stuck at it. See `workers/stuckApply.ts`. */
   readonly skip: { readonly term: number; readonly index: number }
   /** Changes the queue of reservations, and not the database. `lease` is in milliseconds. */

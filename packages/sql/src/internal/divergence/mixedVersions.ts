@@ -1,0 +1,99 @@
+/**
+ * Keeps members equal while they run different SQLite versions, as during a rolling upgrade of Node.
+ *
+ * Versions can compute different values, such as 15 or 17 digits for a real number. Each write is then checked: all
+ * members add the rows that it wrote to their outcome hash, and it is acknowledged only once a quorum has this node's
+ * hash. When the versions are equal again, the leader proposes a comparison of all rows.
+ */
+import type { Raft } from "effect-raft/Raft"
+import { Unknown } from "effect-raft/RaftError"
+import * as Effect from "effect/Effect"
+import type { Backend } from "../client/backend.ts"
+import { attribute, version } from "../determinism/sqliteVersions.ts"
+import { encodeV2 } from "../protocol/commandCodec.ts"
+import type { Command } from "../protocol/statement.ts"
+import type { Member } from "../remote/deduplication.ts"
+import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
+import type { Replica } from "../replica/replica.ts"
+
+type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
+
+export interface Options {
+  readonly raft: Node
+  readonly format: FormatUpgrade
+  /** See `RepairControl`. */
+  readonly awaitAgreement: Effect.Effect<boolean>
+  /** How long a write waits for the other members' hashes, in milliseconds. */
+  readonly timeout: number
+}
+
+/** The interval at which the leader checks whether a comparison of all rows is due, in milliseconds. */
+const pollInterval = 1000
+
+/** The SQLite version of each other member that applies commands; undefined if it has not connected yet. */
+const versionsOf = ({ peers, status }: Node): Effect.Effect<ReadonlyArray<string | undefined>> =>
+  Effect.zipWith(
+    status,
+    peers,
+    ({ id, members }, peers) =>
+      members.filter((member) => member.id !== id && member.isWitness !== true).map((member) =>
+        peers.find((peer) => peer.id === member.id)?.attributes[attribute]
+      )
+  )
+
+const isOther = (each: string | undefined): boolean => each !== undefined && each !== version
+
+const isMixed = (raft: Node): Effect.Effect<boolean> =>
+  // Quicker: the status is needed only to exclude witnesses and former members.
+  Effect.flatMap(raft.peers, (peers) =>
+    peers.some(({ attributes }) => isOther(attributes[attribute]))
+      ? Effect.map(versionsOf(raft), (versions) => versions.some(isOther))
+      : Effect.succeed(false))
+
+const unconfirmed = new Unknown({
+  position: undefined,
+  reason: "the members run different SQLite versions, and no quorum has reported the same outcome as this node"
+})
+
+const isAgreed = ({ awaitAgreement, timeout }: Options): Effect.Effect<boolean> =>
+  Effect.timeoutOrElse(awaitAgreement, { duration: timeout, orElse: () => Effect.succeed(false) })
+
+/** Withholds the recorded reply of a repeated commit until a quorum has the same outcome. */
+export const checkRepeats = (member: Member, options: Options): Member => ({
+  ...member,
+  firstReply: Effect.fnUntraced(function*(id) {
+    const reply = yield* member.firstReply(id)
+    return reply === undefined || !(yield* isMixed(options.raft)) || (yield* isAgreed(options)) ? reply : undefined
+  })
+})
+
+/** Adds the check of writes to a backend. Format version 1 has no outcome hash, so its writes are not checked. */
+export const checkWrites = (backend: Backend, options: Options): Backend => {
+  const { format, raft } = options
+  const checked = Effect.fnUntraced(function*(command: Command) {
+    yield* format.ensure
+    if (format.version === 1) return yield* backend.commit(command)
+    const { base, id, ignoresForeignKeys, steps } = command
+    const reply = yield* backend.commit({ base, id, ignoresForeignKeys, steps, isChecked: true })
+    // An error needs a quorum too: another version may have accepted the statement.
+    return (yield* isAgreed(options)) ? reply : yield* unconfirmed
+  })
+  return {
+    ...backend,
+    commit: (command) => Effect.flatMap(isMixed(raft), (mixed) => mixed ? checked(command) : backend.commit(command))
+  }
+}
+
+/**
+ * Makes every member hash all its rows at one log position. The result joins the outcome hash, so the next comparison
+ * finds any difference. It needs format version 2, and delays later commands by one scan of the database.
+ */
+export const verify = ({ propose }: Pick<Node, "propose">) => propose(encodeV2({ kind: "verify" }))
+
+/** On the leader, runs `verify` once the versions are equal after checked writes. */
+export const verifyWhenEqual = (raft: Node, call: Replica["call"]): Effect.Effect<never> =>
+  Effect.gen(function*() {
+    const { id, leader } = yield* raft.status
+    if (leader !== id || !(yield* versionsOf(raft)).every((each) => each === version)) return
+    if (yield* call("isUnverified")) yield* verify(raft)
+  }).pipe(Effect.ignoreCause, Effect.delay(pollInterval), Effect.forever)

@@ -1,0 +1,97 @@
+/**
+ * Hashes rows exactly: all rows of the database, or the rows that one command writes.
+ *
+ * The hash is a sum over rows, so it does not depend on the order in which a SQLite version visits them. Written rows
+ * are collected by temporary triggers, because SQLite's session extension ignores tables without a primary key.
+ */
+import { hash } from "node:crypto"
+import { quote } from "../database/catalog.ts"
+import type { SqliteConnection } from "../database/sqliteConnection.ts"
+import { ownTable } from "../determinism/authorizer.ts"
+import type { Command, Value } from "../protocol/statement.ts"
+import { written } from "../protocol/valueCodec.ts"
+import { storedColumns, tablesOf } from "./contentSample.ts"
+
+/** The SQL function that adds its arguments to the sum. It returns NULL, so it reveals nothing to applications. */
+const add = `${ownTable}_hash`
+
+/** The columns per call. Each takes two arguments, and some SQLite versions allow 127. */
+const maxColumns = 60
+
+/** Full-text tables keep their rows in these tables. Their indexes may differ between SQLite versions. */
+const contentTables = `SELECT name, wr FROM pragma_table_list
+  WHERE schema = 'main' AND type = 'shadow' AND name GLOB '*_content'`
+
+const events = [["INSERT", "new."], ["UPDATE", "new."], ["DELETE", "old."]] as const
+
+type Table = Readonly<Record<string, Value>>
+
+/** Some Node versions pass an empty blob as NULL. The column's type is hashed separately. */
+const normalized = (value: Value): Value => value instanceof Uint8Array && value.length === 0 ? null : value
+
+export class RowHash {
+  readonly #connection: SqliteConnection
+  #sum = 0n
+
+  constructor(connection: SqliteConnection) {
+    this.#connection = connection
+    connection.database.function(add, { varargs: true, useBigIntArguments: true }, (...values) => {
+      const bytes = written((writer) => values.forEach((value) => writer.value(normalized(value))))
+      this.#sum = BigInt.asUintN(64, this.#sum + hash("sha256", bytes, "buffer").readBigUInt64LE())
+      return null
+    })
+  }
+
+  /** The hash of all rows of all application tables. */
+  ofDatabase(): string {
+    return this.#ofTables([...this.#connection.rowsOf(tablesOf), ...this.#connection.rowsOf(contentTables)])
+  }
+
+  /** Runs a command inside a SQLite transaction. Returns its result and the hash of the rows that it wrote. */
+  ofCommand<A>(command: Command, run: () => A): readonly [A, string] {
+    const { database } = this.#connection
+    // A trigger would make some schema changes fail. They are rare, so their tables are hashed in full.
+    if (command.steps.some(({ sql }) => this.#connection.kindOf(sql) === "schema")) {
+      return [run(), this.#ofTables(this.#namedIn(command))]
+    }
+    const triggers = this.#namedIn(command).flatMap((table) =>
+      events.map(([event, row]) => `AFTER ${event} ON main.${quote(String(table["name"]))}
+        BEGIN SELECT ${this.#calls(table, event, row).join()}; END`)
+    )
+    triggers.forEach((definition, at) => database.exec(`CREATE TEMP TRIGGER ${add}_${at} ${definition}`))
+    this.#sum = 0n
+    const result = run()
+    triggers.forEach((_, at) => database.exec(`DROP TRIGGER IF EXISTS temp.${add}_${at}`))
+    return [result, this.#sum.toString(16)]
+  }
+
+  /** A superset of the tables into which a command can compute values: those that it or a trigger mentions. */
+  #namedIn({ steps }: Command): ReadonlyArray<Table> {
+    const triggers = this.#connection.rowsOf("SELECT sql FROM sqlite_schema WHERE type = 'trigger'")
+    const sql = [...steps, ...triggers].map((each) => String(each.sql)).join(" ").toLowerCase()
+    // A quotation mark in a name may be doubled in the SQL.
+    const isNamed = (name: string) => /["'`]/.test(name) || sql.includes(name.toLowerCase())
+    return this.#connection.rowsOf(tablesOf).filter(({ name }) => isNamed(String(name)))
+  }
+
+  #ofTables(tables: ReadonlyArray<Table>): string {
+    this.#sum = 0n
+    for (const table of tables) {
+      const counts = this.#calls(table, "", "").map((call) => `count(${call})`)
+      this.#connection.rowsOf(`SELECT ${counts.join()} FROM main.${quote(String(table["name"]))} NOT INDEXED`)
+    }
+    return this.#sum.toString(16)
+  }
+
+  /** The calls that add one row. Strings are passed as bytes, because JavaScript replaces invalid UTF-8. */
+  #calls({ name, wr }: Table, event: string, row: string): ReadonlyArray<string> {
+    const values = storedColumns(this.#connection, String(name)).map((column) => row + column).map((value) =>
+      `typeof(${value}), CASE typeof(${value}) WHEN 'text' THEN CAST(${value} AS BLOB) ELSE ${value} END`
+    )
+    const label = `x'${Buffer.from(`${event} ${name}`).toString("hex")}', ${wr === 1 ? "NULL" : `${row}_rowid_`}`
+    return Array.from(
+      { length: Math.ceil(values.length / maxColumns) },
+      (_, at) => `${add}(${label}, ${at}, ${values.slice(at * maxColumns, (at + 1) * maxColumns).join()})`
+    )
+  }
+}

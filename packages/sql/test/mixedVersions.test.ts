@@ -1,0 +1,78 @@
+/** Writes while members announce different SQLite versions. */
+import * as Sql from "@effect-raft/sql"
+import { RunningClock } from "@effect-raft/testing"
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Exit, Layer } from "effect"
+import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
+import { Transport } from "effect-raft/Transport"
+import { SqlClient } from "effect/sql"
+import { DatabaseSync } from "node:sqlite"
+import { members } from "./nodes.ts"
+
+/** Three in-memory members. While `other.isMixed`, each sees its peers on another SQLite version. */
+const start = Effect.gen(function*() {
+  const network = MemoryNetwork.make()
+  const other = { isMixed: true }
+  const transport = Transport.of({
+    join: (...args) =>
+      Effect.map(network.join(...args), (connection) => ({
+        ...connection,
+        peers: Effect.map(
+          connection.peers,
+          (peers) =>
+            peers.map((peer) => other.isMixed ? { ...peer, attributes: { ...peer.attributes, sql: "3.0" } } : peer)
+        )
+      }))
+  })
+  const nodes = yield* Effect.forEach(
+    members,
+    Effect.fnUntraced(function*({ id }) {
+      const { function: define } = DatabaseSync.prototype
+      // A function that computes another value on n3, as an older SQLite version might.
+      DatabaseSync.prototype.function = function(this: DatabaseSync, ...args: ReadonlyArray<unknown>) {
+        define.call(this, "digits", {}, () => id === "n3" ? 15 : 17)
+        Reflect.apply(define, this, args)
+      }
+      const node = Sql.layer({ id, bootstrap: { members }, file: ":memory:" }).pipe(
+        Layer.provide([MemoryStorage.layerDisk(MemoryStorage.makeDisk()), Layer.succeed(Transport, transport)])
+      )
+      const services = yield* Effect.ensuring(
+        Layer.build(Layer.fresh(node)),
+        Effect.sync(() => DatabaseSync.prototype.function = define)
+      )
+      return { sql: Context.get(services, SqlClient.SqlClient), raft: Context.get(services, Raft.Raft) }
+    })
+  )
+  const { sql } = nodes[0]!
+  yield* sql`CREATE TABLE t (n)`
+  yield* sql`INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) SELECT 0 FROM n`
+  const values = Effect.forEach(nodes, ({ sql }) => sql`SELECT n FROM t WHERE rowid = 25000`.values)
+  return { nodes, other, values: Effect.map(Effect.delay(values, "5 seconds"), (all) => all.flat(2)) }
+})
+
+const update = (sql: SqlClient.SqlClient) => sql`UPDATE t SET n = digits() WHERE rowid = 25000`
+
+it.effect("a write through the majority is acknowledged, and the other member is rebuilt", () =>
+  Effect.gen(function*() {
+    const { nodes, values } = yield* start
+    yield* update(nodes[0]!.sql)
+    assert.deepStrictEqual(yield* values, [17, 17, 17])
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
+
+it.effect("a write through the member that computes another value may have happened", () =>
+  Effect.gen(function*() {
+    const { nodes, values } = yield* start
+    const exit = yield* Effect.exit(update(nodes[2]!.sql))
+    assert.isTrue(Exit.isFailure(exit))
+    assert.include(String(exit), "different SQLite versions")
+    assert.deepStrictEqual(yield* values, [17, 17, 17])
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
+
+it.effect("all rows are compared once the versions are equal again", () =>
+  Effect.gen(function*() {
+    const { nodes, other, values } = yield* start
+    other.isMixed = false
+    // Unchecked, and before the leader's next poll.
+    yield* update(nodes[0]!.sql)
+    assert.deepStrictEqual(yield* values, [17, 17, 17])
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
