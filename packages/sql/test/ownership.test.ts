@@ -12,6 +12,7 @@ import { DatabaseSync } from "node:sqlite"
 import { FileStore } from "../src/internal/database/fileStore.ts"
 import type { OwnDatabase } from "../src/internal/files/inspectFile.ts"
 import { decide } from "../src/internal/files/ownership.ts"
+import { OneDatabase } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
 const run = <A, E>(directory: string, program: Effect.Effect<A, E, SqlClient.SqlClient | Raft.Raft>) => {
@@ -152,6 +153,25 @@ it.effect("a store keeps two replaced files, every orphaned file, and files that
       ["orphaned-1", "orphaned-2", "orphaned-3", "partner", "replaced-1.bak", "replaced-2", "replaced-3"]
     )
   }))
+
+it.effect.each([false, true])(
+  "a restore sets aside an adopted database, unless the snapshot has the adopted tables too: %s",
+  (isShared) =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const [file, other] = [join(directory, "app.db"), join(directory, "other.db")]
+      for (const each of isShared ? [file, other] : [file]) exec(each, plain)
+      const [target, source] = [new OneDatabase(new FileStore(file)), new OneDatabase(new FileStore(other))]
+      for (const each of [target, source]) each.run("CREATE TABLE t (n)")
+      source.database.close()
+      target.database.bindToDisk(7)
+      target.database.beginRestore(1)
+      target.database.writeRestore(fs.readFileSync(other))
+      target.database.finishRestore()
+      assert.strictEqual(target.database.takeSetAside()?.category, isShared ? undefined : "orphaned")
+      target.database.close()
+    })
+)
 
 describe("the decision for a database", () => {
   const boundary = { ...Log.empty().boundary, index: 10, term: 2 }

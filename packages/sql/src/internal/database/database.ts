@@ -5,7 +5,8 @@
  * structured-cloneable. Methods are called by name: see `workers/calls.ts`.
  */
 import type { DatabaseSync } from "node:sqlite"
-import { type Category, categoryOf } from "../files/setAside.ts"
+import { isAdopted } from "../files/inspectFile.ts"
+import type { Category } from "../files/setAside.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
@@ -265,13 +266,13 @@ export class Database {
     const [isMarked, log] = [this.#isMarked, marked === null ? null : Math.abs(marked)]
     this.#store.assertInPlace()
     this.#closeDatabase()
-    if (isMarked) {
-      const { found } = this.#store.inspect()
-      const category = found.kind === "replica" ? categoryOf(found) : "orphaned"
+    const replacement = this.#replacement
+    const losesRows = isAdopted(this.#store.inspect().found) && !isAdopted(replacement?.inspect())
+    if (isMarked || losesRows) {
+      const category = losesRows ? "orphaned" : "replaced"
       const [path] = this.#store.setAside(category)
       this.#setAside = path === undefined ? undefined : { path, category }
     }
-    const replacement = this.#replacement
     this.#replacement = undefined
     replacement?.finish(log)
     if (log !== null) this.#executor.appliedIndex.log = log

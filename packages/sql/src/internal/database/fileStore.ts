@@ -136,6 +136,7 @@ export class FileStore implements Store {
       write: (chunk) => {
         for (let at = 0; at < chunk.length;) at += writeSync(descriptor, chunk, at)
       },
+      inspect: () => inspectFile(part),
       finish: (log) => {
         fsyncSync(descriptor)
         closeSync(descriptor)

@@ -28,6 +28,7 @@ export class MemoryStore implements Store {
     const chunks: Array<Uint8Array> = []
     return {
       write: (chunk) => void chunks.push(chunk.slice()),
+      inspect: () => ({ kind: "nothing" }),
       finish: () => void (this.#next = Buffer.concat(chunks)),
       discard: () => {}
     }

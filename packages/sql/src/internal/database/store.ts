@@ -9,6 +9,8 @@ export type Copy = { readonly file: string } | { readonly bytes: Uint8Array }
 /** A database that is written in chunks and then replaces the current one. */
 export interface Replacement {
   readonly write: (chunk: Uint8Array) => void
+  /** Examines the chunks so far. */
+  readonly inspect: () => Found
   /** Completes the replacement and binds it to the log with this disk ID, so that the next `open` uses it. */
   readonly finish: (log: number | null) => void
   readonly discard: () => void

@@ -22,6 +22,8 @@ export type Found =
   | { readonly kind: "nothing" }
   | { readonly kind: "foreign"; readonly what: string }
 
+export const isAdopted = (found: Found | undefined): boolean => found?.kind === "replica" && found.isAdopted
+
 const magic = "SQLite format 3\0"
 
 export const sizeOfFile = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0
@@ -61,10 +63,10 @@ const read = (file: string, isCorrupt: boolean): Found => {
     const log = typeof row?.["log"] === "number" ? row["log"] : null
     const hasTables = database.prepare("SELECT 1 FROM sqlite_schema LIMIT 1 OFFSET 1").get() !== undefined
     // No command has created the tables of a database at index 0.
-    const isAdopted = first?.["name"] !== ownTable || position.index === 0 && hasTables && !columns.includes("format")
-    return position.index === 0 && !isAdopted && !isCorrupt
+    const hadTables = first?.["name"] !== ownTable || position.index === 0 && hasTables && !columns.includes("format")
+    return position.index === 0 && !hadTables && !isCorrupt
       ? { kind: "nothing" }
-      : { kind: "replica", log, position, isAdopted, isCorrupt }
+      : { kind: "replica", log, position, isAdopted: hadTables, isCorrupt }
   } finally {
     database.close()
   }

@@ -2,7 +2,7 @@
 import { Log, LogPosition } from "effect-raft/engine"
 import type { Loaded } from "effect-raft/Storage"
 import type { Found, OwnDatabase } from "./inspectFile.ts"
-import { type Category, categoryOf } from "./setAside.ts"
+import type { Category } from "./setAside.ts"
 
 export type Decision =
   | { readonly action: "open" }
@@ -61,7 +61,8 @@ export const decide = (found: Found, own: OwnLog): Decision => {
       LogPosition.epochOf(position.term) === LogPosition.epochOf(own.log.boundary.term)
   if (isCorrupt || log < 0) {
     const reason = isCorrupt ? "it is corrupt" : "it had diverged"
-    return { action: "setAside", category: isInLog ? categoryOf(found) : "orphaned", reason }
+    // No other member may have the rows of an adopted database.
+    return { action: "setAside", category: isInLog && !isAdopted ? "replaced" : "orphaned", reason }
   }
   return isInLog ? { action: "open" } : { action: "confirm", position }
 }

@@ -1,7 +1,6 @@
 /** Moves a database that the node gives up to a numbered file in the same directory, together with its WAL. */
 import { existsSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { basename, dirname } from "node:path"
-import type { OwnDatabase } from "./inspectFile.ts"
 
 /**
  * - `replaced`: the log and a snapshot can rebuild the data. The newest `maxReplaced` files are kept.
@@ -11,10 +10,6 @@ import type { OwnDatabase } from "./inspectFile.ts"
 export type Category = "replaced" | "orphaned"
 
 export const maxReplaced = 2
-
-/** The category for a database of this log. No other member may have the rows of an adopted database. */
-export const categoryOf = ({ isAdopted }: Pick<OwnDatabase, "isAdopted">): Category =>
-  isAdopted ? "orphaned" : "replaced"
 
 const numbersOf = (prefix: string): ReadonlyArray<number> => {
   const start = basename(prefix)
