@@ -79,8 +79,16 @@ it("the admission check reports why a command must wait, both to the caller and 
   const reason = "n3 has no command Add"
   const logged: Array<string> = []
   const checkFor = () => ({ isUniform: false, obstacle: () => ({ reason }) })
-  const admission = new Admission({ maxCommandBytes, checkFor, others: () => [], onBusy: (line) => void logged.push(line) })
-  assert.deepStrictEqual(admission.rejectionOf("[\"Add\",{}]", 10, true), new Busy({ retryAfter: 1000, reason }))
+  const admission = new Admission({
+    maxCommandBytes,
+    checkFor,
+    others: () => [],
+    onBusy: (line) => void logged.push(line)
+  })
+  assert.deepStrictEqual(
+    admission.rejectionOf("[\"Add\",{}]", 10, true),
+    new Busy({ kind: "Unsupported", retryAfter: 1000, reason })
+  )
   assert.deepStrictEqual(logged, [reason])
 })
 

@@ -65,7 +65,7 @@ const echo = (calls: ReadonlyArray<Call>): Partial<Response> => ({ outcomes: cal
 
 const tooLarge = { ...Failover.failureOf("n1", "Refused", "HTTP status 413", true), isTooLarge: true }
 
-const busyWith = (reason: string) => new Busy({ retryAfter: 1000, reason })
+const busyWith = (reason: string) => new Busy({ kind: "Unsupported", retryAfter: 1000, reason })
 
 const succeeds = (exits: ReadonlyArray<Exit.Exit<unknown, unknown>>) => exits.every(Exit.isSuccess)
 
@@ -85,7 +85,9 @@ describe("a call that succeeds alone", () => {
 
     it.effect(`also succeeds if the server has a lower size limit: each ${kind} is resent in a smaller batch`, () =>
       Effect.gen(function*() {
-        const { requests, concurrently } = yield* make((_, calls, text) => text.length > 70_000 ? tooLarge : echo(calls))
+        const { requests, concurrently } = yield* make((_, calls, text) =>
+          text.length > 70_000 ? tooLarge : echo(calls)
+        )
         const payloads = Array.from({ length: 40 }, () => "x".repeat(10_000))
         assert.isTrue(succeeds(yield* concurrently(kind, payloads)))
         requests.length = 0

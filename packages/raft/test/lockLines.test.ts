@@ -103,7 +103,9 @@ describe("lock waiters", () => {
         const rejecting: typeof locks = {
           ...locks,
           Acquire: (request) =>
-            request.ticket === undefined ? locks.Acquire(request) : Effect.fail(new Busy({ retryAfter: 1000 }))
+            request.ticket === undefined
+              ? locks.Acquire(request)
+              : Effect.fail(new Busy({ kind: "Unsupported", retryAfter: 1000 }))
         }
         const before = yield* commit
         const work = Locks.withLock("list", () => Effect.sleep(1000))

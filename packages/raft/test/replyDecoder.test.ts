@@ -28,7 +28,7 @@ describe("a client", () => {
       assert.deepStrictEqual(yield* exitOf({ refused: text }), Exit.fail(date))
       assert.deepStrictEqual(
         yield* exitOf({ busy: 7, reason: "full" }),
-        Exit.fail(new Busy({ retryAfter: 7, reason: "full" }))
+        Exit.fail(new Busy({ kind: "Unsupported", retryAfter: 7, reason: "full" }))
       )
       assert.deepStrictEqual(yield* exitOf({ absent: "none" }), Exit.fail(ReplyDecoder.busyFor("none")))
       assert.deepStrictEqual(yield* exitOf({ died: "it threw" }), Exit.die(new Error("it threw")))

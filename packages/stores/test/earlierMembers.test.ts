@@ -18,7 +18,9 @@ it.effect("older members do not affect callers, and SaveAll is retried only occa
       Effect.suspend(() => {
         if (isUpgraded) stored += payload.requests.length
         else rejected++
-        return isUpgraded ? mailboxes.SaveAll(payload) : Effect.fail(new RaftError.Busy({ retryAfter: 1000 }))
+        return isUpgraded
+          ? mailboxes.SaveAll(payload)
+          : Effect.fail(new RaftError.Busy({ kind: "Unsupported", retryAfter: 1000 }))
       })
     const client = Layer.succeed(Mailboxes, Mailboxes.of({ ...mailboxes, SaveAll }))
     const messages = Context.get(

@@ -106,9 +106,7 @@ describe("one request", () => {
             Layer.provide(KeyValues.layer, Layer.succeed(Keys, faulty))
           )
           const exit = yield* Effect.exit<unknown, KeyValueStore.KeyValueStoreError, never>(requests[tag](affected))
-          // `Busy` is also how older versions reject unknown requests, so it triggers the fallback.
-          const hasFallback = way === "is rejected by a busy node" && (tag === "ClearSome" || tag === "ListAfter")
-          assert.strictEqual(Exit.isSuccess(exit), hasFallback, tag)
+          assert.isTrue(Exit.isFailure(exit), tag)
           assert.isTrue(fault.hasHappened)
           yield* requests[tag](affected)
           left.push(yield* store.get("a"))

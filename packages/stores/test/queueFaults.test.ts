@@ -78,7 +78,10 @@ describe.each(ways)("one request that %s", (way) => {
     Effect.gen(function*() {
       const queues = yield* Queues
       const [faulty, fault] = OneFault.make(queues, "Take", way)
-      const older: typeof queues = { ...faulty, Next: () => Effect.fail(new Busy({ retryAfter: 20 })) }
+      const older: typeof queues = {
+        ...faulty,
+        Next: () => Effect.fail(new Busy({ kind: "Unsupported", retryAfter: 20 }))
+      }
       const store = Layer.provide(PersistedQueues.layer({}), Layer.succeed(Queues, older))
       yield* Effect.gen(function*() {
         const mails = yield* makeMails
@@ -115,7 +118,8 @@ it.effect("a worker notified while its node is busy retries, and leaves no wait 
     let calls = 0
     const busy: typeof queues = {
       ...queues,
-      Next: (request) => ++calls === 2 ? Effect.fail(new Busy({ retryAfter: 20 })) : queues.Next(request)
+      Next: (request) =>
+        Effect.suspend(() => ++calls === 2 ? Effect.fail(new Busy({ retryAfter: 20 })) : queues.Next(request))
     }
     const store = Layer.provide(PersistedQueues.layer({}), Layer.succeed(Queues, busy))
     yield* Effect.gen(function*() {

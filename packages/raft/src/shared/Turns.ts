@@ -5,14 +5,19 @@
  * become free, the service wakes (`call`) one waiter per resource, which avoids a thundering herd. A woken waiter
  * retries with its ticket and is served. Each waiter costs one log entry to join and one to be served.
  *
- * A woken waiter that does not retry in time has crashed or given up. It is removed, and the number of waiters woken
- * doubles, so that a queue of dead waiters drains quickly.
+ * A woken waiter that does not retry in time has crashed or given up, and is removed. All other waiters of its queue
+ * are then probed: each must retry to keep its position, so any number of dead waiters expire together.
+ *
+ * Older versions have no probes. They double the number of woken waiters instead, and serve whichever retries first.
+ * That rule applies until the log contains the service's `EnableProbes` command, so that their entries replay
+ * unchanged.
  *
  * The queue operations are pure, and `now` is the cluster time that a service's handlers receive.
  *
  * @since 0.1.0
  */
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as HashMap from "effect/HashMap"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -42,10 +47,12 @@ export const Turns = Struct({
   places: SortedMap.schema(Tuple([Text, Text]), Int),
   /** The waiters, ordered by expiry time. */
   ends: SortedMap.schema(Tuple([Finite, Text, Int]), Null),
-  /** The number of consecutive missed wake-ups for each queue that has any. */
+  /** The number of consecutive missed wake-ups for each queue that has any. Empty after `enableProbes`. */
   missed: Schema.HashMap(Text, Int),
   /** The position to assign to the next waiter. */
-  nextPlace: Int
+  nextPlace: Int,
+  /** The deadline of the latest probe of each queue. Absent until `enableProbes`. */
+  probes: Schema.optionalKey(Schema.HashMap(Text, Finite))
 })
 /**
  * All wait queues of a service.
@@ -157,7 +164,9 @@ export const leave = (turns: Turns, name: string, ticket: string): Turns => {
     places: SortedMap.remove(turns.places, [name, ticket]),
     ends: SortedMap.remove(turns.ends, [waiter.until, name, position])
   }
-  return length(remaining, name) > 0 ? remaining : { ...remaining, missed: HashMap.remove(remaining.missed, name) }
+  if (length(remaining, name) > 0) return remaining
+  const { missed, probes } = remaining
+  return { ...remaining, missed: HashMap.remove(missed, name), ...(probes && { probes: HashMap.remove(probes, name) }) }
 }
 
 /**
@@ -175,15 +184,19 @@ export const serve = (turns: Turns, name: string, ticket: string): Turns => {
 }
 
 /**
- * Checks whether a caller may be served when `free` resources are available. A waiter must have been woken. A caller
- * that is not in the queue is served only if there are more resources than waiters.
+ * Checks whether a caller may be served when `free` resources are available. A waiter must have been woken for one of
+ * them, and not just probed. A caller that is not in the queue is served only if there are more resources than waiters.
  *
  * @category getters
  * @since 0.1.0
  */
 export const isTurn = (turns: Turns, name: string, ticket: string, free: number): boolean => {
-  const [, waiter] = find(turns, name, ticket) ?? []
-  return free > 0 && (waiter === undefined ? free > length(turns, name) : waiter.isCalled)
+  const [position, waiter] = find(turns, name, ticket) ?? []
+  if (position === undefined || waiter === undefined) return free > length(turns, name)
+  const ahead = hasProbes(turns)
+    ? SortedMap.countBefore(turns.waiters, [name, position]) - SortedMap.countBefore(turns.waiters, [name])
+    : 0
+  return waiter.isCalled && free > ahead
 }
 
 /**
@@ -205,7 +218,11 @@ export const mustAsk = (turns: Turns, name: string, ticket: string): boolean =>
 export const call = (turns: Turns, name: string, free: number, now: number): Turns => {
   if (free <= 0) return turns
   const missed = Option.getOrElse(HashMap.get(turns.missed, name), () => 0)
-  let remaining = Math.min(maxWoken, free * 2 ** missed)
+  return wakeFirst(turns, name, Math.min(maxWoken, free * 2 ** missed), now)
+}
+
+const wakeFirst = (turns: Turns, name: string, count: number, now: number): Turns => {
+  let remaining = count
   let next = turns
   for (const [[, position], waiter] of SortedMap.range(turns.waiters, queueRange(name))) {
     if (!waiter.isCalled) next = put(next, name, position, { ...waiter, isCalled: true, until: now + timeouts.woken })
@@ -213,6 +230,61 @@ export const call = (turns: Turns, name: string, free: number, now: number): Tur
   }
   return next
 }
+
+/**
+ * Checks whether `enableProbes` was applied.
+ *
+ * @category getters
+ * @since 0.1.0
+ */
+export const hasProbes = ({ probes }: Turns): boolean => probes !== undefined
+
+/**
+ * Switches all queues to probes and strict FIFO order, for a service's `EnableProbes` command.
+ *
+ * @category transforming
+ * @since 0.1.0
+ */
+export const enableProbes = (turns: Turns = empty): Turns =>
+  hasProbes(turns) ? turns : { ...turns, missed: HashMap.empty(), probes: HashMap.empty() }
+
+/** The clients that have sent `EnableProbes`, unless it failed. */
+const probingClients = new WeakSet<object>()
+
+/**
+ * Sends `EnableProbes` once per client. Call it before waiting. The admission check rejects the command while a member
+ * runs an older version, and the next waiter then tries again.
+ *
+ * @category running
+ * @since 0.1.0
+ */
+export const requestProbes = <E>(
+  client: { readonly EnableProbes: () => Effect.Effect<unknown, E> }
+): Effect.Effect<void> =>
+  Effect.uninterruptibleMask((restore) => {
+    if (probingClients.has(client)) return Effect.void
+    probingClients.add(client)
+    return Effect.map(Effect.exit(restore(client.EnableProbes())), (exit) => {
+      if (Exit.isFailure(exit)) probingClients.delete(client)
+    })
+  })
+
+/**
+ * Wakes every waiter of a queue, so that dead waiters expire together. Call it on a sign that a process has died. It
+ * does nothing before `enableProbes`.
+ *
+ * @category transforming
+ * @since 0.1.0
+ */
+export const probe = (turns: Turns, name: string, now: number): Turns => {
+  const count = length(turns, name)
+  if (turns.probes === undefined || count === 0) return turns
+  return { ...wakeFirst(turns, name, count, now), probes: HashMap.set(turns.probes, name, now + timeouts.woken) }
+}
+
+/** Whether a woken waiter's expiry is the result of the latest probe, so that it is no reason for another. */
+const wasProbed = ({ probes }: Turns, name: string, { until }: Waiter): boolean =>
+  probes !== undefined && Option.exists(HashMap.get(probes, name), (deadline) => until <= deadline)
 
 /**
  * Returns the time at which the next waiter expires, for a service's `due`.
@@ -238,7 +310,7 @@ export const expire = (turns: Turns, now: number): readonly [turns: Turns, names
   for (const [[, name, position]] of SortedMap.range(turns.ends, { to: [now + 1] })) {
     const waiter = Option.getOrUndefined(SortedMap.get(turns.waiters, [name, position]))
     if (waiter === undefined) continue
-    if (waiter.isCalled) unresponsive.add(name)
+    if (waiter.isCalled && !wasProbed(turns, name, waiter)) unresponsive.add(name)
     names.add(name)
     next = leave(next, name, waiter.ticket)
     if (--remaining === 0) break
@@ -246,7 +318,7 @@ export const expire = (turns: Turns, now: number): readonly [turns: Turns, names
   for (const name of unresponsive) {
     if (length(next, name) === 0) continue
     const missed = Option.getOrElse(HashMap.get(next.missed, name), () => 0)
-    next = { ...next, missed: HashMap.set(next.missed, name, missed + 1) }
+    next = hasProbes(next) ? probe(next, name, now) : { ...next, missed: HashMap.set(next.missed, name, missed + 1) }
   }
   return [next, names]
 }

@@ -59,7 +59,7 @@ export class Admission {
     if (obstacle === undefined) return undefined
     if (obstacle.isFinal === true) return new TypeError(obstacle.reason)
     onBusy(obstacle.reason)
-    return new Busy({ retryAfter, reason: obstacle.reason })
+    return new Busy({ kind: "Unsupported", retryAfter, reason: obstacle.reason })
   }
 
   /** Whether every already validated command of up to `bytes` bytes is admitted. */

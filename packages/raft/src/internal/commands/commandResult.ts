@@ -25,7 +25,7 @@ const retryAfter = 1000
 export const errorOf = ({ outcome, isBehind, position }: TimedOutCommand): Busy | NotLeader | Unknown => {
   if (outcome === "DidNotHappen") {
     return isBehind
-      ? new Busy({ retryAfter, reason: "this node is still replaying its log" })
+      ? new Busy({ kind: "Lagging", retryAfter, reason: "this node is still replaying its log" })
       : new NotLeader({ leader: undefined })
   }
   if (outcome === "Happened") {

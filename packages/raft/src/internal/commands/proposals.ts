@@ -78,6 +78,18 @@ class Proposal implements Caller, ForwardedCommand {
 const exitOf = (rejection: Rejection): Exit.Exit<never, Busy> =>
   rejection instanceof Busy ? Exit.fail(rejection) : Exit.die(rejection)
 
+/**
+ * The result of a command on a node that applies nothing. The node could still forward the command, but its caller
+ * would never get the reply, and might hold a lock or a job without knowing it.
+ */
+const blocked = Exit.fail(
+  new Busy({
+    kind: "Blocked",
+    retryAfter: 1000,
+    reason: "this node has stopped applying its log, so it rejects commands; run `effect-raft alarms` for details"
+  })
+)
+
 export class Proposals {
   readonly callers = new PendingRequests<Proposal>()
   private readonly config: Config
@@ -86,6 +98,7 @@ export class Proposals {
   private readonly batch: Limits
   private readonly wake: () => void
   private readonly admission: Pick<Admission, "check" | "rejectionOf">
+  private readonly isBlocked: () => boolean
   private bytes = 0
   private readonly buffer = new CommandBuffer()
   /** The commands that are still in `buffer`. */
@@ -97,12 +110,18 @@ export class Proposals {
   /** Commands in the local log, in log order. */
   private appended: Array<Proposal> = []
 
-  constructor(config: Config, wake: () => void, admission: Pick<Admission, "check" | "rejectionOf">) {
+  constructor(
+    config: Config,
+    wake: () => void,
+    admission: Pick<Admission, "check" | "rejectionOf">,
+    isBlocked: () => boolean = () => false
+  ) {
     this.config = config
     this.limits = { count: config.maxRequests, bytes: config.maxRequestBytes }
     this.batch = { count: config.maxEntriesPerMessage, bytes: config.maxMessageBytes }
     this.wake = wake
     this.admission = admission
+    this.isBlocked = isBlocked
   }
 
   /**
@@ -136,6 +155,7 @@ export class Proposals {
   private rejectionOf(command: Uint8Array | string, isAdmitted: boolean, isKnown: boolean) {
     const { callers: { count, stopped } } = this
     if (stopped !== undefined) return Exit.fail(stopped)
+    if (this.isBlocked()) return blocked
     const rejection = isAdmitted ? undefined : this.admission.rejectionOf(command, command.length, isKnown)
     if (rejection !== undefined) return exitOf(rejection)
     return hasCapacity(this.limits, count, this.bytes, command.length) ? undefined : Exit.fail(this.busy())
@@ -170,7 +190,7 @@ export class Proposals {
 
   /** Dequeues as many commands as fit into one batch, and returns them as log entries. */
   take(): Rows | undefined {
-    this.recheckAdmission()
+    if (!this.recheckAdmission()) return undefined
     const proposed = this.waiting.splice(0, countFitting(this.waiting, this.batch, sizeOf))
     this.proposed = proposed
     const [first] = proposed
@@ -184,7 +204,7 @@ export class Proposals {
 
   /** Passes all queued commands to this node's session for forwarding. */
   forward(session: Pick<Sessions, "push">): void {
-    this.recheckAdmission()
+    if (!this.recheckAdmission()) return
     for (const proposal of this.waiting) {
       proposal.isForwarded = true
       proposal.receiver = (exit, index) => this.complete(proposal, exit, index)
@@ -258,20 +278,26 @@ export class Proposals {
     this.dropSettled()
   }
 
-  /** Repeats the admission check for queued commands if the members have changed since they were admitted. */
-  private recheckAdmission(): void {
+  /**
+   * Repeats the admission check for queued commands if the members have changed since they were admitted.
+   *
+   * Rejected callers resume synchronously and may queue new commands, which have neither bytes nor a timeout until the
+   * next iteration. Returns whether the queue can be read now.
+   */
+  private recheckAdmission(): boolean {
     this.endArrivals()
     const { check } = this.admission
-    let hasRejected = false
+    let rejected: Array<readonly [Proposal, Rejection]> | undefined
     for (const each of this.waiting) {
       if (each.check === check) continue
       each.check = check
       const rejection = this.admission.rejectionOf(each.payload, each.size, true)
-      if (rejection === undefined) continue
-      hasRejected = true
-      this.complete(each, exitOf(rejection))
+      if (rejection !== undefined) (rejected ??= []).push([each, rejection])
     }
-    if (hasRejected) this.dropSettled()
+    if (rejected === undefined) return true
+    for (const [each, rejection] of rejected) this.complete(each, exitOf(rejection))
+    this.dropSettled()
+    return this.buffer.count === 0
   }
 
   private dropSettled(): void {
@@ -281,7 +307,7 @@ export class Proposals {
   }
 
   private busy(): Busy {
-    return new Busy({ retryAfter: this.config.heartbeatInterval })
+    return new Busy({ kind: "Overloaded", retryAfter: this.config.heartbeatInterval })
   }
 
   private fail(proposal: Proposal, error: RequestError): void {

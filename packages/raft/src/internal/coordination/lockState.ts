@@ -118,7 +118,10 @@ export const due = (state: State): number =>
 export const onDue = (state: State, now: number): State => {
   let updated = state
   for (let first = next(updated); first !== undefined && first[0] <= now; first = next(updated)) {
-    updated = wakeNext(without(updated, first[1]), first[1], now)
+    const [, name] = first
+    updated = wakeNext(without(updated, name), name, now)
+    // The holder's process has probably died, and its waiters with it.
+    if (updated.turns !== undefined) updated = { ...updated, turns: Turns.probe(updated.turns, name, now) }
   }
   if (updated.turns === undefined || Turns.due(updated.turns) > now) return updated
   const [turns, names] = Turns.expire(updated.turns, now)

@@ -25,7 +25,9 @@ const definitionOf = <A>(value: Schema.Codec<A, unknown>) => ({
     Join: Replicated.command({ payload: ticket }),
     /** A keep-alive: the caller is still computing its new value. */
     Stay: Replicated.command({ payload: ticket }),
-    Leave: Replicated.command({ payload: ticket })
+    Leave: Replicated.command({ payload: ticket }),
+    /** Enables probes of the wait queue, and the rejection of writes that bypass it. */
+    EnableProbes: Replicated.command({})
   },
   queries: {
     Get: Replicated.query({ success: value }),
@@ -62,6 +64,7 @@ export const Service =
         Join: (state, { ticket }, _, now) => [RefState.join(state, ticket, now), undefined],
         Stay: (state, { ticket }, _, now) => [RefState.keepAlive(state, ticket, now), undefined],
         Leave: (state, { ticket }, _, now) => [RefState.leave(state, ticket, now), undefined],
+        EnableProbes: (state) => [{ ...state, turns: Turns.enableProbes(state.turns) }, undefined],
         // The selector keeps changes to the wait queue from rerunning watches of the value.
         Get: Replicated.select(({ value }) => value, (value) => value),
         Read: (state, { ticket }) => ({
@@ -90,11 +93,10 @@ export const set = <A>(ref: Ref<A>, value: A): Effect.Effect<void, RequestError>
 
 /** Maps `Unknown` to `Busy` for requests that precede the write, because they cannot have changed the value. */
 const beforeWriting = <A>(request: Effect.Effect<A, RequestError>): Effect.Effect<A, RequestError> =>
-  Effect.catchTag(
-    request,
-    "Unknown",
-    ({ message }) => Effect.fail(new Busy({ retryAfter: 1000, reason: `the value was not changed: ${message}` }))
-  )
+  Effect.catchTag(request, "Unknown", ({ unreachable }) => {
+    const reason = `the value was not changed: ${unreachable?.message ?? "the cluster did not respond in time"}`
+    return Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 1000, reason }))
+  })
 
 /** Waits to be woken. Times out periodically, so that the caller retries and detects a partitioned node. */
 const waitInQueue = <A>(ref: Ref<A>, ticket: string): Effect.Effect<void, RequestError> =>
@@ -118,7 +120,7 @@ export const modify = <A, B, E, R>(
     let isQueued = false
     const joinQueue = beforeWriting(Effect.suspend(() => {
       isQueued = true
-      return Effect.andThen(ref.Join(ticket), waitInQueue(ref, name))
+      return Turns.requestProbes(ref).pipe(Effect.andThen(ref.Join(ticket)), Effect.andThen(waitInQueue(ref, name)))
     }))
     const updateLoop = Effect.gen(function*() {
       while (true) {

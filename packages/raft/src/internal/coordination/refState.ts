@@ -66,7 +66,9 @@ export const write = <A>(
   { after, name, value }: Write<A>,
   now: number
 ): readonly [State<A>, isWritten: boolean] => {
-  if (after !== undefined && after !== state.write) return [state, false]
+  // A write out of turn would make the first waiter compute again. Entries before `EnableProbes` replay without this.
+  const isOutOfTurn = state.turns !== undefined && Turns.hasProbes(state.turns) && !isTurn(state, name)
+  if (after !== undefined && (after !== state.write || isOutOfTurn)) return [state, false]
   const written = { ...state, value, write: name }
   return [
     state.turns === undefined ? written : updateQueue(written, now, (turns) => Turns.serve(turns, queue, name)),

@@ -65,6 +65,7 @@ const maxWorkMillis = 5
 const targetBatchMillis = maxWorkMillis / 2
 
 const divergedError = new Busy({
+  kind: "Blocked",
   retryAfter: 1000,
   reason:
     "this node's state has diverged from the majority, so it rejects queries; run `effect-raft alarms` for details"

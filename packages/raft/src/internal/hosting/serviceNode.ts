@@ -17,7 +17,7 @@ import * as RequestFraming from "../remote/protocol/requestFraming.ts"
 import { RequestServer } from "../remote/server/clientServer.ts"
 import { noState } from "../service/determinism/stateCheck.ts"
 import * as TypedClient from "../service/localClient.ts"
-import { optionsOf, type Part, type Parts, prefixOf, serviceCapability } from "../service/multiService.ts"
+import { checkNames, optionsOf, type Part, type Parts, prefixOf, serviceCapability } from "../service/multiService.ts"
 import type { Described } from "../service/registry.ts"
 import type { Description, NodeLayer } from "../service/serviceDefinition.ts"
 import * as Machine from "../service/stateMachine.ts"
@@ -69,11 +69,8 @@ const sourceOf = (
   part: Part,
   codecs: Machine.Options["codecs"]
 ): ChangeStream.Source => {
-  const prefix = prefixOf(part, parts)
-  const foreign = prefix === "" ? parts.others.map((other) => prefixOf(other, parts)) : []
-  const isOwn = (name: string) => name.startsWith(prefix) && !foreign.some((each) => name.startsWith(each))
-  const tagOf = (name: string) => isOwn(name) ? name.slice(prefix.length) : undefined
-  return { feed, read: TypedClient.changeOf(part.described.id, codecs, tagOf) }
+  const tags = new Map(Object.keys(part.described.commands).map((tag) => [prefixOf(part, parts) + tag, tag]))
+  return { feed, read: TypedClient.changeOf(part.described.id, codecs, (name) => tags.get(name)) }
 }
 
 /** Creates the local client of each service. */
@@ -96,7 +93,10 @@ const clientsOf = Effect.fnUntraced(function*(
       ? Effect.void
       : Effect.timeoutOrElse(feed.untilAgreed(serviceCapability(id, parts)), {
         duration: requestTimeout,
-        orElse: () => Effect.fail(new Busy({ retryAfter, reason: `${id} is unavailable until all members run it` }))
+        orElse: () =>
+          Effect.fail(
+            new Busy({ kind: "ServicePending", retryAfter, reason: `${id} is unavailable until all members run it` })
+          )
       })
     const callOf = CallSpans.ofService(id, "internal", CallSpans.attributesOf(node))
     const proposeLater = (command: string, applied?: CallSpans.Applied) =>
@@ -195,13 +195,7 @@ const partsOf = (layers: ReadonlyArray<NodeLayer<never>>): Parts => {
     others: others.filter((part) => typeof part === "object"),
     retired: others.filter((part) => typeof part === "string")
   }
-  const ids = [first, ...parts.others].map((part) => part.described.id).concat(parts.retired)
-  const ambiguous = Object.keys({ ...first.described.commands, ...first.described.queries })
-    .find((tag) => ids.some((id) => tag.startsWith(`${id}/`)))
-  if (new Set(ids).size < ids.length) throw new TypeError(`a service is listed twice: ${ids.join(", ")}`)
-  if (ambiguous !== undefined) {
-    throw new TypeError(`${ambiguous} starts with the id of another service, so its name in the log would be ambiguous`)
-  }
+  checkNames(parts)
   return parts
 }
 

@@ -50,7 +50,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   if (feed !== undefined) feed.recent.originOf = () => Log.membership(current.state.log).origin ?? 0
   const admission = yield* makeAdmission(options)
   const generateKey = yield* UniqueIds.makeGenerator(current.state.id)
-  const proposals = new Proposals(config, inbox.wake, admission)
+  const proposals = new Proposals(config, inbox.wake, admission, () => current.state.isBlocked === true)
   const forwarding: CommandRouter = new CommandRouter({
     id: current.state.id,
     clock: yield* Clock.Clock,

@@ -116,13 +116,63 @@ class States {
 /** The cast is safe: the state only comes from `initial`, the functions below, and snapshots. */
 const statesOf = (state: unknown): States => state as States
 
-const ownerIn = (parts: Parts, tag: string): Part =>
-  parts.others.find((part) => tag.startsWith(prefixOf(part, parts))) ?? parts.first
+/** A command or query, with its name in the log. */
+interface Operation {
+  readonly name: string
+  readonly part: Part
+  readonly tag: string
+}
+
+const operationsOf = (parts: Parts): ReadonlyArray<Operation> =>
+  [parts.first, ...parts.others].flatMap((part) =>
+    Object.keys({ ...part.described.commands, ...part.described.queries })
+      .map((tag) => ({ name: prefixOf(part, parts) + tag, part, tag }))
+  )
+
+const displayNameOf = ({ part, tag }: Pick<Operation, "part" | "tag">): string => `${part.described.id}.${tag}`
+
+/** Looks up an operation by its whole name, because one service ID may be a prefix of another. */
+const lookupIn = (parts: Parts): (name: string) => Operation => {
+  const operations = new Map(operationsOf(parts).map((each) => [each.name, each]))
+  return (name) => operations.get(name) ?? { name, part: parts.first, tag: name }
+}
 
 /** Maps the name of a command or query in the log to its display name. */
-const nameIn = (parts: Parts) => (tag: string): string => {
-  const owner = ownerIn(parts, tag)
-  return `${owner.described.id}.${tag.slice(prefixOf(owner, parts).length)}`
+const nameIn = (parts: Parts): (name: string) => string => {
+  const lookup = lookupIn(parts)
+  return (name) => displayNameOf(lookup(name))
+}
+
+/**
+ * Throws unless every name in the log identifies one operation of one service.
+ *
+ * The commands of a retired service are no longer declared, so all names that start with its prefix are ignored. Logs
+ * of released versions must replay that way, so no running service may have a command there.
+ */
+export const checkNames = (parts: Parts): void => {
+  const { first, others, retired } = parts
+  const ids = [first, ...others].map((part) => part.described.id).concat(retired)
+  if (new Set(ids).size < ids.length) throw new TypeError(`a service is listed twice: ${ids.join(", ")}`)
+  const lookup = lookupIn(parts)
+  for (const operation of operationsOf(parts)) {
+    const { name, part, tag } = operation
+    const isUnder = (id: string) => name.startsWith(`${id}/`)
+    if (part === first && ids.some(isUnder)) {
+      throw new TypeError(`${name} starts with the id of another service, so its name in the log would be ambiguous`)
+    }
+    if (lookup(name).part !== part) {
+      throw new TypeError(
+        `${displayNameOf(operation)} and ${displayNameOf(lookup(name))} are both named ${name} in the log. Rename one`
+      )
+    }
+    const shadowing = Object.hasOwn(part.described.commands, tag) ? retired.find(isUnder) : undefined
+    if (shadowing !== undefined) {
+      throw new TypeError(
+        `${displayNameOf(operation)} would be ignored as a command of the retired service ${shadowing}. ` +
+          `Use a service ID that does not start with "${shadowing}/", or keep running ${shadowing}`
+      )
+    }
+  }
 }
 
 const multipleServices = (parts: Parts, log: Log): Options => {
@@ -133,7 +183,7 @@ const multipleServices = (parts: Parts, log: Log): Options => {
     timed.filter(({ part }) => agreed.includes(dueCapability(part.described.id)))
   let revision = 0
   const replace = (states: States, part: Part, value: unknown): States => states.with(part, value, ++revision)
-  const owner = (tag: string): Part => ownerIn(parts, tag)
+  const lookup = lookupIn(parts)
   return {
     id: first.described.id,
     codecs: codecsOf(parts, replace),
@@ -156,7 +206,7 @@ const multipleServices = (parts: Parts, log: Log): Options => {
       )
       return { state: after, parts: dueNow.map(({ part }) => part.described.id) }
     },
-    revisionOf: (state, tag) => statesOf(state).cells.get(owner(tag).described.id)?.revision ?? 0,
+    revisionOf: (state, tag) => statesOf(state).cells.get(lookup(tag).part.described.id)?.revision ?? 0,
     nameOf: nameIn(parts)
   }
 }

@@ -46,7 +46,11 @@ const settle = Effect.fnUntraced(function*({ backend, firstReply }: Member, id: 
   return hasCode(first, commitCodes.cancelled) ? rejected : first
 })
 
-const notUpgraded = new Busy({ retryAfter: 250, reason: "this member does not deduplicate commits yet" })
+const notUpgraded = new Busy({
+  kind: "Unsupported",
+  retryAfter: 250,
+  reason: "this member does not deduplicate commits yet"
+})
 
 /** Commits a transaction, or returns its first reply if it is a repeat. Older clients send no `sequence`. */
 export const commitOnce: (

@@ -89,7 +89,7 @@ const makeSequence = (members: Failover): Effect.Effect<number | undefined, Fail
       // The commit has not been sent yet.
       (error) =>
         error._tag === "Unknown" || error._tag === "Fatal"
-          ? new Busy({ retryAfter: 1000, reason: describeFailure(error) })
+          ? new Busy({ kind: "Unavailable", retryAfter: 1000, reason: describeFailure(error) })
           : error
     )
     last = { sequence, expires: now + sequenceLifetime }
@@ -125,7 +125,9 @@ export const make = Effect.fnUntraced(function*(members: Failover) {
         Effect.flatMap(doneOrConflictOf),
         // A rejected request has not validated the results.
         Effect.flatMap(({ head: { refusal } }) =>
-          refusal === undefined ? Effect.void : Effect.fail(new Busy({ retryAfter: 1000, reason: refusal.message }))
+          refusal === undefined
+            ? Effect.void
+            : Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 1000, reason: refusal.message }))
         )
       ),
     // Members evict cached transactions themselves.

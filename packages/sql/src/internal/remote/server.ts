@@ -120,7 +120,10 @@ export const make = Effect.fnUntraced(function*(member: Member) {
     Effect.catchTag(
       RcMap.get(openViews, name),
       "ExceededCapacityError",
-      () => Effect.fail(new Busy({ retryAfter: 1000, reason: `${views.capacity} read views are already open` }))
+      () =>
+        Effect.fail(
+          new Busy({ kind: "Overloaded", retryAfter: 1000, reason: `${views.capacity} read views are already open` })
+        )
     )
 
   const dispatch = (head: RequestHead, steps: ReadonlyArray<Step>, mayReserve: boolean): Replying => {

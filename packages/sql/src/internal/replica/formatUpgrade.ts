@@ -48,7 +48,7 @@ const supportOf = ({ peers, status }: Node): Effect.Effect<"all" | "unknown" | "
 
 /** The statement that waits for the upgrade did not happen, even if the upgrade may have. */
 const unknownAsBusy = ({ reason = "the format upgrade has no outcome yet" }: Unknown) =>
-  Effect.fail(new Busy({ retryAfter: 100, reason }))
+  Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 100, reason }))
 
 class Upgrader implements FormatUpgrade {
   version: FormatVersion = 1

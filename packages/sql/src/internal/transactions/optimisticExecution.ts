@@ -24,7 +24,10 @@ const conflict = (statement: string) => Effect.fail(new Conflict(statement))
 
 /** Maps a node-local SQLite error, such as a full disk, to `Busy`: the operation did not happen. */
 export const orBusy = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | Busy, R> =>
-  Effect.catchDefect(effect, (defect) => Effect.fail(new Busy({ retryAfter: 1000, reason: String(defect) })))
+  Effect.catchDefect(
+    effect,
+    (defect) => Effect.fail(new Busy({ kind: "Unavailable", retryAfter: 1000, reason: String(defect) }))
+  )
 
 export class OptimisticExecution {
   readonly groupCommit = new GroupCommit()

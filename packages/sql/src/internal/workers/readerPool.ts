@@ -86,7 +86,11 @@ class Pool {
     Effect.withFiber((fiber) =>
       Effect.callback<Outcome, Busy>((resume) => {
         if (this.#waiting.length >= maxWaiting) {
-          return resume(Effect.fail(new Busy({ retryAfter: 100, reason: `${maxWaiting} queries are already queued` })))
+          return resume(
+            Effect.fail(
+              new Busy({ kind: "Overloaded", retryAfter: 100, reason: `${maxWaiting} queries are already queued` })
+            )
+          )
         }
         const query: Query = { request, resume, timeout: timeoutIn(fiber, this.#options.timeout) }
         this.#waiting.push(query)

@@ -37,7 +37,7 @@ export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "prov
     commit: (command) =>
       Effect.withFiber((fiber) => {
         const reason = writer.whyBlocked(fiber)
-        if (reason !== undefined) return Effect.fail(new Busy({ retryAfter: 1000, reason }))
+        if (reason !== undefined) return Effect.fail(new Busy({ kind: "Lagging", retryAfter: 1000, reason }))
         return command.steps.some(needsTrial) ? tryAndCommit(command) : backend.commit(command)
       })
   }

@@ -11,6 +11,7 @@ import * as Schedule from "effect/Schedule"
 import * as Semaphore from "effect/Semaphore"
 import * as Stream from "effect/Stream"
 import { millisOf } from "../durations.ts"
+import * as LeaseRequests from "../leaseRequests.ts"
 import { orFallback, withRetries } from "../retry.ts"
 import { call } from "./queueRequests.ts"
 import type { Payload } from "./queuesApi.ts"
@@ -87,11 +88,15 @@ export class Workers {
     const taken = Effect.map(queues.Next(request), (element) => ({ element, isWaiting: true }))
     const fallback = Effect.map(queues.Take(request), (element) => ({ element, isWaiting: false }))
     let attempt = orFallback(taken, fallback)
+    // The first renewal follows a third of the lease after the grant, and needs time itself.
+    const send = LeaseRequests.make({ barrier: queues.IsReady({ queue: name }), maxAge: lease / 2 })
     while (true) {
-      const { element, isWaiting } = yield* call(attempt, Number.POSITIVE_INFINITY)
+      const granted = send(attempt, ({ element }) => element !== null)
+      const { value: { element, isWaiting } } = yield* call(granted, Number.POSITIVE_INFINITY)
       if (element !== null) return element
       // Once in the wait queue, never fall back to `Take`: the worker's entry would remain and be notified again.
       if (isWaiting) attempt = taken
+      if (isWaiting) yield* Turns.requestProbes(queues)
       const notifications = isWaiting
         ? Replicated.watch(Queues, "MustAsk", { queue: name, ticket })
         : Replicated.watch(Queues, "IsReady", { queue: name })

@@ -309,5 +309,9 @@ const retryAfter = 1000
 
 /** The result of a command whose sequence number was cancelled: it did not happen. */
 export const cancelled = Exit.fail(
-  new Busy({ retryAfter, reason: "the leader rejected the command, because some member does not support it" })
+  new Busy({
+    kind: "Unsupported",
+    retryAfter,
+    reason: "the leader rejected the command, because some member does not support it"
+  })
 )

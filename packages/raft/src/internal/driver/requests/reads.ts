@@ -104,7 +104,9 @@ export class Reads {
     const { callers, config: { heartbeatInterval, maxRequests } } = this
     callers.add(request)
     if (callers.stopped !== undefined) return this.fail(request, callers.stopped)
-    if (callers.count > maxRequests) return this.fail(request, new Busy({ retryAfter: heartbeatInterval }))
+    if (callers.count > maxRequests) {
+      return this.fail(request, new Busy({ kind: "Overloaded", retryAfter: heartbeatInterval }))
+    }
     const unfit = consistency === "stale" ? this.unfit(maxAge) : undefined
     if (unfit === "confirm") this.enqueue(request, "linearizable")
     else if (unfit !== undefined) this.fail(request, unfit)
@@ -186,7 +188,7 @@ export class Reads {
     const { applied } = this.executor
     if (index === undefined || index <= applied) return new Unknown({ position: undefined })
     const reason = `this node has applied its log up to entry ${applied}, but the query needs entry ${index}`
-    return new Busy({ retryAfter: this.config.heartbeatInterval, reason })
+    return new Busy({ kind: "Lagging", retryAfter: this.config.heartbeatInterval, reason })
   }
 
   private fail(request: ReadRequest, error: RequestError): void {

@@ -50,7 +50,7 @@ const limits = { count: 16_384, bytes: 64 * 1024 * 1024 }
 /** How long a member may hold a request before it responds with the outcomes so far, in milliseconds. */
 export const wait = 1000
 
-const busy = Exit.fail(new Busy({ retryAfter: 100 }))
+const busy = Exit.fail(new Busy({ kind: "Overloaded", retryAfter: 100 }))
 export const unknown = Exit.fail(new Unknown({ position: undefined }))
 
 /** The error for a call without a reply. `unreachable` is the reason why the last request failed. */

@@ -24,14 +24,16 @@ export const readWith = (decode: (outcome: Outcome) => Outcome, outcome: Outcome
 }
 
 /** The error for a call that is blocked by members running a different version. */
-export const busyFor = (reason: string): Busy => new Busy({ retryAfter: 1000, reason })
+export const busyFor = (reason: string, retryAfter = 1000): Busy =>
+  new Busy({ kind: "Unsupported", retryAfter, reason })
 
 /** Returns the reply, or fails with the command's declared error. */
 export const resultOf = (outcome: Outcome): Effect.Effect<unknown, unknown> => {
   if ("ok" in outcome) return Effect.succeed(outcome.ok)
   if ("refused" in outcome) return Effect.fail(outcome.refused)
   if ("died" in outcome) return Effect.die(new Error(outcome.died))
-  if ("busy" in outcome) return Effect.fail(new Busy({ retryAfter: outcome.busy, reason: outcome.reason }))
+  // Members of every version send `busy` only for a command that some member does not support.
+  if ("busy" in outcome) return Effect.fail(busyFor(outcome.reason, outcome.busy))
   if ("absent" in outcome) return Effect.fail(busyFor(outcome.absent))
   return Effect.fail(new Unknown({ position: undefined }))
 }

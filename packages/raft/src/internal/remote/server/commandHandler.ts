@@ -64,6 +64,8 @@ export const handle = (
 ): Effect.Effect<ResponseBody> =>
   Effect.suspend((): Effect.Effect<ResponseBody> => {
     const { applied, deadlines, admission, lastOf, nameOf, services, sessions, wake } = options
+    // This member would never have the replies, so the client must use another one.
+    if (options.state().isBlocked === true) return Effect.succeed({ not: "now" })
     // This session's commands are still being applied, so their replies are not available yet.
     if (session !== undefined && lastOf(session) > applied()) return Effect.succeed({ not: "now", pause: 50 })
     if (session !== undefined && session > applied()) {

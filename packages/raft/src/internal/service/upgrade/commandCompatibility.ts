@@ -106,12 +106,15 @@ const memberOf = ({ attributes, id }: OtherMember): ReadonlyArray<Member> =>
     onSome: (advertised) => [{ id, advertised, hasJsonNames: attributes[marker[0]] === marker[1] }]
   })
 
+/** The service ID in a prefixed command name. */
+const serviceOf = (name: string): string => name.slice(0, Math.max(0, name.lastIndexOf("/")))
+
 /**
  * Finds this node's commands and fields that a member does not support. Commands of the first service have no prefix.
  * If the member prefixes them, its services are in a different order, and it supports none of the commands.
  */
 const gapsOf = ({ id: member, hasJsonNames, advertised }: Member, { commands, first }: Options): ReadonlyArray<Gap> => {
-  const isMisordered = Object.keys(advertised).some((tag) => tag.startsWith(`${first}/`))
+  const isMisordered = Object.keys(advertised).some((name) => !commands.has(name) && serviceOf(name) === first)
   return [...commands].flatMap(([tag, { inCode, inJson }]): ReadonlyArray<Gap> => {
     if (isMisordered || !Object.hasOwn(advertised, tag)) return [{ tag, field: [], member, isMisordered }]
     const known = advertised[tag]

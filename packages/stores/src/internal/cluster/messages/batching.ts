@@ -28,37 +28,35 @@ interface Pending<A, B, E> {
   readonly result: Deferred.Deferred<B | undefined, E>
 }
 
+/** Stores a batch. If it fails, stores each item separately so that a rejected item fails only its own caller. */
+const storeAll = <A, B, E>(store: Options<A, B, E>["store"], batch: ReadonlyArray<Pending<A, B, E>>) => {
+  const storeOne = ({ result, item }: Pending<A, B, E>) =>
+    Deferred.complete(result, Effect.map(Effect.suspend(() => store([item])), (results) => results?.[0]))
+  const separately = Effect.forEach(batch, storeOne, { concurrency: "unbounded", discard: true })
+  if (batch.length === 1) return separately
+  return Effect.matchCauseEffect(Effect.suspend(() => store(batch.map(({ item }) => item))), {
+    onSuccess: (results) =>
+      Effect.forEach(batch, ({ result }, index) => Deferred.succeed(result, results?.[index]), { discard: true }),
+    onFailure: () => separately
+  })
+}
+
 /** Creates a function that stores one item. Closing the scope interrupts the callers that are still waiting. */
 export const make = Effect.fnUntraced(function*<A, B, E>({ sizeOf, store }: Options<A, B, E>) {
   const scope = yield* Effect.scope
   const waiting: Array<Pending<A, B, E>> = []
+  /** The results that callers wait for, whether their items are queued or in flight. */
+  const awaited = new Set<Deferred.Deferred<B | undefined, E>>()
   let isFlushing = false
   let isClosed = false
-
-  const interruptAll = (batch: ReadonlyArray<Pending<A, B, E>>) =>
-    Effect.forEach(batch, ({ result }) => Deferred.interrupt(result), { discard: true })
 
   yield* Scope.addFinalizer(
     scope,
     Effect.suspend(() => {
       isClosed = true
-      return interruptAll(waiting)
+      return Effect.forEach([...awaited], Deferred.interrupt, { discard: true })
     })
   )
-
-  const storeOne = ({ result, item }: Pending<A, B, E>) =>
-    Effect.asVoid(Deferred.complete(result, Effect.map(store([item]), (results) => results?.[0])))
-
-  /** If the batch fails, stores each item separately so that a rejected item fails only its own caller. */
-  const storeAll = (batch: ReadonlyArray<Pending<A, B, E>>) => {
-    const separately = Effect.forEach(batch, storeOne, { concurrency: "unbounded", discard: true })
-    if (batch.length === 1) return separately
-    return Effect.matchCauseEffect(store(batch.map(({ item }) => item)), {
-      onSuccess: (results) =>
-        Effect.forEach(batch, ({ result }, index) => Deferred.succeed(result, results?.[index]), { discard: true }),
-      onFailure: () => separately
-    }).pipe(Effect.onInterrupt(() => interruptAll(batch)))
-  }
 
   const takeBatch = (): ReadonlyArray<Pending<A, B, E>> => {
     let characters = 0
@@ -80,20 +78,28 @@ export const make = Effect.fnUntraced(function*<A, B, E>({ sizeOf, store }: Opti
   const flush = Effect.gen(function*() {
     while (waiting.length > 0) {
       yield* fillBatch
-      const command = yield* Effect.forkIn(storeAll(takeBatch()), scope, { startImmediately: true })
+      const command = yield* Effect.forkIn(storeAll(store, takeBatch()), scope, { startImmediately: true })
       yield* Effect.timeoutOption(Fiber.await(command), maxDelay)
     }
     isFlushing = false
   })
 
-  return Effect.fnUntraced(function*(item: A): Effect.fn.Return<B | undefined, E> {
-    if (isClosed) return yield* Effect.interrupt
-    const result = yield* Deferred.make<B | undefined, E>()
+  const enqueue = (item: A, result: Pending<A, B, E>["result"]): Effect.Effect<unknown> => {
+    if (isClosed) return Deferred.interrupt(result)
+    awaited.add(result)
     waiting.push({ item, result })
-    if (!isFlushing) {
-      isFlushing = true
-      yield* Effect.forkIn(flush, scope, { startImmediately: true })
-    }
-    return yield* Deferred.await(result)
-  })
+    if (isFlushing) return Effect.void
+    isFlushing = true
+    return Effect.forkIn(flush, scope, { startImmediately: true })
+  }
+
+  // Only the wait is interruptible. An interruption between setting `isFlushing` and forking would block all callers.
+  return (item: A): Effect.Effect<B | undefined, E> =>
+    Effect.uninterruptibleMask((restore) => {
+      const result = Deferred.makeUnsafe<B | undefined, E>()
+      return enqueue(item, result).pipe(
+        Effect.andThen(restore(Deferred.await(result))),
+        Effect.ensuring(Effect.sync(() => awaited.delete(result)))
+      )
+    })
 })

@@ -52,8 +52,9 @@ const storeAll = (mailboxes: Mailboxes["Service"]) => {
     return yield* Effect.catchTag(
       mailboxes.SaveAll({ requests }),
       "Busy",
-      Effect.fnUntraced(function*({ retryAfter }) {
-        rejectedUntil = (yield* Monotonic.now) + retryAfter
+      Effect.fnUntraced(function*(busy) {
+        if (busy.kind !== "Unsupported") return yield* busy
+        rejectedUntil = (yield* Monotonic.now) + busy.retryAfter
         return yield* new OlderMember()
       })
     )

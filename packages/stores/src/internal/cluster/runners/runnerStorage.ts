@@ -5,6 +5,7 @@ import { ShardingConfig } from "effect/cluster/ShardingConfig"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import * as LeaseRequests from "../../leaseRequests.ts"
 import { orFallback } from "../../retry.ts"
 import { readClocks } from "../elapsedTime.ts"
 import { leaseRead } from "../mailboxRequests.ts"
@@ -60,11 +61,14 @@ const fromMemory = Effect.fnUntraced(
 /** Acquires, renews and releases shard locks. */
 const locking = (mailboxes: Mailboxes["Service"], self: LocalRunner["Service"]) => {
   const { requests: { call, bestEffortOnShutdown }, lockExpiration: millis, locks, nameOf } = self
+  // Effect trusts a grant until its next renewal has timed out, which takes up to two thirds of the expiration time.
+  const send = LeaseRequests.make({ barrier: mailboxes.Runners(undefined, leaseRead), maxAge: millis / 3 })
   const lease = (command: "Acquire" | "Refresh"): Lease =>
     Effect.fnUntraced(function*(address, shards) {
-      const [runner, now] = [nameOf(address), yield* readClocks]
-      const held = yield* call(mailboxes[command]({ address: runner, shards, millis }))
-      locks.record(runner, shards, held, now)
+      const runner = nameOf(address)
+      const request = mailboxes[command]({ address: runner, shards, millis })
+      const { sentAt, value: held } = yield* call(send(request, (held) => held.length > 0))
+      locks.record(runner, shards, held, sentAt)
       return [...held]
     })
   const renew = lease("Refresh")
@@ -121,6 +125,7 @@ export const make = Effect.gen(function*() {
       self.runner = { address, text }
       const runner = { address: nameOf(address), text, isHealthy, millis }
       const once = yield* name
+      yield* call(orFallback(mailboxes.RotateIds(), Effect.void))
       const machine = yield* call(orFallback(mailboxes.Register({ ...runner, once }), mailboxes.Register(runner)))
       // Evict after registering, so that the machine ID differs from the previous process's. The clock may have been
       // set back.

@@ -114,6 +114,8 @@ export const commands = {
     payload: { address: Text, text: Text, isHealthy: Flag, millis: Finite, once },
     success: Int
   }),
+  /** Makes later registrations assign machine IDs in rotation. Older versions assign the lowest unused ID. */
+  RotateIds: Replicated.command({}),
   Unregister: Replicated.command({ payload: { address: Text }, success: Void }),
   /** Releases a runner's locks and unregisters it, unless its expiry has changed since `until` was read. */
   Evict: Replicated.command({ payload: { address: Text, until: Finite }, success: Void }),

@@ -27,6 +27,7 @@ export class Mailboxes extends Replicated.Service<Mailboxes>()("effect-raft/stor
       ClearAddress: (state, address, _, now) => [WriteHandlers.clearAddress(state, address, now), undefined],
       DeleteFinished: (state, request, _, now) => Retention.deleteFinished(state, request, now),
       Register: (state, runner, _, now) => RunnerHandlers.register(state, runner, now),
+      RotateIds: (state) => [RunnerHandlers.rotateIds(state), undefined],
       Unregister: (state, { address }) => [RunnerHandlers.unregister(state, address), undefined],
       Evict: (state, runner) => [RunnerHandlers.evict(state, runner), undefined],
       SetHealth: (state, runner, _, now) => [RunnerHandlers.setHealth(state, runner, now), undefined],

@@ -76,6 +76,8 @@ export const MailboxesState = Schema.Struct({
   /** The earliest time of the next retention sweep. */
   forgetsFrom: Finite,
   runners: Hashed(Text, Runner),
+  /** The last machine ID assigned. Tracked from the first `RotateIds` onward. */
+  lastMachine: Schema.optionalKey(Schema.Int),
   locks: Hashed(Text, Lock),
   /** The last position assigned to a message. Tracked from the first `SaveAll` onward. */
   placed: Schema.optionalKey(Schema.Int),

@@ -19,7 +19,7 @@ const machineIdRetention = 86_400_000
 export const ownerOf = (state: MailboxesState, shard: string, now: number): string | undefined =>
   Option.getOrUndefined(Option.filter(HashMap.get(state.locks, shard), ({ until }) => until > now))?.owner
 
-/** Returns the lowest unused machine ID. */
+/** Returns the lowest unused machine ID. Entries before `RotateIds` replay with this rule. */
 const freeMachine = (runners: MailboxesState["runners"]): number => {
   const taken = new Set(Array.from(HashMap.values(runners), ({ machine }) => machine))
   let machine = 1
@@ -27,15 +27,38 @@ const freeMachine = (runners: MailboxesState["runners"]): number => {
   return machine % machines
 }
 
+/**
+ * Returns the first unused machine ID after `last`. A runner still generates IDs after it has unregistered or been
+ * evicted, so its machine ID is reused as late as possible. If all are retained, it takes that of an expired runner.
+ */
+const nextMachine = (runners: MailboxesState["runners"], last: number, now: number): number => {
+  const expiries = new Map<number, number>()
+  for (const { machine, until } of HashMap.values(runners)) {
+    expiries.set(machine, Math.max(until, expiries.get(machine) ?? until))
+  }
+  const rotation = Array.from({ length: machines }, (_, offset) => (last + 1 + offset) % machines)
+  return rotation.find((machine) => !expiries.has(machine))
+    ?? rotation.find((machine) => (expiries.get(machine) ?? now) <= now)
+    ?? (last + 1) % machines
+}
+
+export const rotateIds = (state: MailboxesState): MailboxesState =>
+  state.lastMachine !== undefined
+    ? state
+    : { ...state, lastMachine: HashMap.reduce(state.runners, 0, (max, { machine }) => Math.max(max, machine)) }
+
 export const register = (state: MailboxesState, request: Payload<"Register">, now: number) => {
   const { address, isHealthy, millis, once, text } = request
   const known = HashMap.filter(state.runners, ({ until }, each) => each === address || until > now - machineIdRetention)
   const before = Option.getOrUndefined(HashMap.get(known, address))
-  const machine = before?.machine ?? freeMachine(known)
+  const { lastMachine } = state
+  const machine = before?.machine ??
+    (lastMachine === undefined ? freeMachine(known) : nextMachine(known, lastMachine, now))
+  const rotated = lastMachine !== undefined && before === undefined && { lastMachine: machine }
   // A retry must not overwrite a health status that was set since.
   const health = Deduplication.isDuplicate(state, once) ? before?.isHealthy ?? isHealthy : isHealthy
   const runners = HashMap.set(known, address, { text, isHealthy: health, machine, until: now + millis })
-  return [Deduplication.record({ ...state, runners }, once, now), machine] as const
+  return [Deduplication.record({ ...state, ...rotated, runners }, once, now), machine] as const
 }
 
 export const unregister = (state: MailboxesState, address: string): MailboxesState => ({

@@ -1,0 +1,118 @@
+/** Tests the try-lock, the limit on waiting, late grants and dead waiters. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, describe, it } from "@effect/vitest"
+import { Clock, Effect, Exit, Fiber, Option } from "effect"
+import * as Locks from "effect-raft/Locks"
+
+const config = { electionTimeout: 500, heartbeatInterval: 75 }
+
+const onLeader = <E>(program: Effect.Effect<void, E, Locks.Locks>) =>
+  TestCluster.scenario(Locks.layer, (cluster) => cluster.leader.run(program), { config })
+
+/** Returns an effect's result, and its duration in milliseconds. */
+const timed = Effect.fnUntraced(function*<A, E, R>(effect: Effect.Effect<A, E, R>) {
+  const start = yield* Clock.currentTimeMillis
+  const result = yield* effect
+  return [result, (yield* Clock.currentTimeMillis) - start] as const
+})
+
+const hold = (millis: number) =>
+  Effect.tap(Effect.forkChild(Locks.withLock(Effect.sleep(millis), "a")), Effect.sleep(100))
+
+/** A lock with an abandoned grant or waiter would take seconds. */
+const assertIsFree = Effect.map(timed(Locks.withLock(Effect.void, "a")), ([, millis]) => assert.isBelow(millis, 100))
+
+const mustNotRun = Effect.die("the work started without the lock")
+
+describe("withLockIfAvailable", () => {
+  it.effect("runs the work if the lock is free, in each call style", () =>
+    onLeader(Effect.gen(function*() {
+      assert.deepStrictEqual(yield* Effect.succeed(1).pipe(Locks.withLockIfAvailable("a")), Option.some(1))
+      assert.deepStrictEqual(yield* Locks.withLockIfAvailable(Effect.succeed(2), "a"), Option.some(2))
+      assert.deepStrictEqual(
+        yield* Locks.withLockIfAvailable("a", (token) => Effect.succeed(token > 0)),
+        Option.some(true)
+      )
+      yield* assertIsFree
+    })))
+
+  it.effect.each([0, 1000])(
+    "with maxWait %i, gives up on a held lock and leaves the queue",
+    (maxWait) =>
+      onLeader(Effect.gen(function*() {
+        const holder = yield* hold(3000)
+        const [result, millis] = yield* timed(mustNotRun.pipe(Locks.withLockIfAvailable("a", { maxWait })))
+        assert.isTrue(Option.isNone(result))
+        assert.closeTo(millis, maxWait + 50, 50)
+        yield* Fiber.join(holder)
+        yield* assertIsFree
+      }))
+  )
+
+  it.effect("limits the wait, and not the work", () =>
+    onLeader(Effect.gen(function*() {
+      yield* hold(500)
+      const work = Effect.as(Effect.sleep("30 seconds"), "done")
+      assert.deepStrictEqual(yield* Locks.withLockIfAvailable(work, "a", { maxWait: "1 second" }), Option.some("done"))
+    })))
+
+  it.effect("releases a lock whose grant is in flight when the wait ends", () =>
+    onLeader(Effect.gen(function*() {
+      const locks = yield* Locks.Locks
+      const slow: typeof locks = {
+        ...locks,
+        Acquire: (request) => Effect.tap(locks.Acquire(request), Effect.sleep(500))
+      }
+      const attempt = Locks.withLockIfAvailable(mustNotRun, "a", { maxWait: 200 })
+      assert.isTrue(Option.isNone(yield* Effect.provideService(attempt, Locks.Locks, slow)))
+      yield* assertIsFree
+    })))
+})
+
+describe("a grant that arrives late", () => {
+  const withLateGrant = <A>(delay: number, work: Effect.Effect<A>) =>
+    Effect.flatMap(Locks.Locks, (locks) =>
+      Locks.withLock(work, "a", { lease: "3 seconds" }).pipe(
+        Effect.provideService(Locks.Locks, {
+          ...locks,
+          Acquire: (request) => Effect.tap(locks.Acquire(request), Effect.sleep(delay))
+        }),
+        Effect.exit
+      ))
+
+  it.effect("does not start the work if another caller has the lock by then", () =>
+    onLeader(Effect.gen(function*() {
+      const late = yield* Effect.forkChild(withLateGrant(5000, mustNotRun))
+      yield* Effect.delay(hold(10_000), 100)
+      assert.deepStrictEqual(yield* Fiber.join(late), Exit.fail(new Locks.Lost({ lock: "a" })))
+    })))
+
+  it.effect("starts the work if the lease can still be renewed", () =>
+    onLeader(Effect.map(withLateGrant(2600, Effect.sleep(5000)), (exit) => assert.isTrue(Exit.isSuccess(exit)))))
+})
+
+describe("dead waiters", () => {
+  it.effect.each([["casualty", 13_500], ["survivor", 12_000]] as const)(
+    "delay the lock by a constant time if the holder is a %s, and live waiters keep their order",
+    ([holder, limit]) =>
+      TestCluster.scenario(Locks.layer, (cluster) =>
+        Effect.gen(function*() {
+          const order: Array<number> = []
+          const work = holder === "casualty" ? Effect.never : Effect.sleep(8000)
+          yield* Effect.sleep(3000)
+          yield* Effect.forkScoped(cluster.node(holder === "casualty" ? "n3" : "n1").run(Locks.withLock(work, "a")))
+          const dead = Effect.replicateEffect(Locks.withLock(Effect.never, "a"), 150, { concurrency: "unbounded" })
+          yield* Effect.forkScoped(Effect.delay(cluster.node("n3").run(dead), 1000))
+          yield* Effect.sleep(3000)
+          yield* cluster.node("n3").kill
+          const live = (i: number) =>
+            cluster.node(i % 2 === 0 ? "n2" : "n1").run(Locks.withLock(Effect.sync(() => order.push(i)), "a")).pipe(
+              Effect.delay(2000 + 100 * i)
+            )
+          const [, millis] = yield* timed(Effect.forEach([0, 1, 2, 3, 4], live, { concurrency: "unbounded" }))
+          assert.isBelow(millis, limit + 1000)
+          assert.deepStrictEqual(order, [0, 1, 2, 3, 4])
+          yield* cluster.start("n3")
+        }), { config })
+  )
+})
