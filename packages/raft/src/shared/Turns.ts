@@ -16,6 +16,7 @@
  *
  * @since 0.1.0
  */
+import * as InternalCommands from "./InternalCommands.ts"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as HashMap from "effect/HashMap"
@@ -47,11 +48,11 @@ export const Turns = Struct({
   places: SortedMap.schema(Tuple([Text, Text]), Int),
   /** The waiters, ordered by expiry time. */
   ends: SortedMap.schema(Tuple([Finite, Text, Int]), Null),
-  /** The number of consecutive missed wake-ups for each queue that has any. Empty after `enableProbes`. */
+  /** The number of consecutive missed wake-ups for each queue that has any. Empty after `EnableProbes`. */
   missed: Schema.HashMap(Text, Int),
   /** The position to assign to the next waiter. */
   nextPlace: Int,
-  /** The deadline of the latest probe of each queue. Absent until `enableProbes`. */
+  /** The deadline of the latest probe of each queue. Absent until `EnableProbes`. */
   probes: Schema.optionalKey(Schema.HashMap(Text, Finite))
 })
 /**
@@ -232,21 +233,26 @@ const wakeFirst = (turns: Turns, name: string, count: number, now: number): Turn
 }
 
 /**
- * Checks whether `enableProbes` was applied.
+ * Checks whether `EnableProbes` was applied.
  *
  * @category getters
  * @since 0.1.0
  */
 export const hasProbes = ({ probes }: Turns): boolean => probes !== undefined
 
+/** Switches all queues to probes and strict FIFO order. */
+const enableProbes = (turns: Turns = empty): Turns =>
+  hasProbes(turns) ? turns : { ...turns, missed: HashMap.empty(), probes: HashMap.empty() }
+
 /**
- * Switches all queues to probes and strict FIFO order, for a service's `EnableProbes` command.
+ * The handler of the internal command `EnableProbes`, for a service whose state has the field `turns`.
  *
  * @category transforming
  * @since 0.1.0
  */
-export const enableProbes = (turns: Turns = empty): Turns =>
-  hasProbes(turns) ? turns : { ...turns, missed: HashMap.empty(), probes: HashMap.empty() }
+export const probeHandlers: Record<never, never> = InternalCommands.hide({
+  EnableProbes: (state: { readonly turns?: Turns }) => [{ ...state, turns: enableProbes(state.turns) }, undefined]
+})
 
 /** The clients that have sent `EnableProbes`, unless it failed. */
 const probingClients = new WeakSet<object>()
@@ -258,20 +264,18 @@ const probingClients = new WeakSet<object>()
  * @category running
  * @since 0.1.0
  */
-export const requestProbes = <E>(
-  client: { readonly EnableProbes: () => Effect.Effect<unknown, E> }
-): Effect.Effect<void> =>
+export const requestProbes = (client: object): Effect.Effect<void> =>
   Effect.uninterruptibleMask((restore) => {
     if (probingClients.has(client)) return Effect.void
     probingClients.add(client)
-    return Effect.map(Effect.exit(restore(client.EnableProbes())), (exit) => {
+    return Effect.map(Effect.exit(restore(InternalCommands.send(client, "EnableProbes"))), (exit) => {
       if (Exit.isFailure(exit)) probingClients.delete(client)
     })
   })
 
 /**
  * Wakes every waiter of a queue, so that dead waiters expire together. Call it on a sign that a process has died. It
- * does nothing before `enableProbes`.
+ * does nothing before `EnableProbes`.
  *
  * @category transforming
  * @since 0.1.0

@@ -1,4 +1,5 @@
 /** The service behind a `ReplicatedRef`, and the caller's optimistic update loop. */
+import * as InternalCommands from "../../shared/InternalCommands.ts"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
@@ -26,8 +27,8 @@ const definitionOf = <A>(value: Schema.Codec<A, unknown>) => ({
     /** A keep-alive: the caller is still computing its new value. */
     Stay: Replicated.command({ payload: ticket }),
     Leave: Replicated.command({ payload: ticket }),
-    /** Enables probes of the wait queue, and the rejection of writes that bypass it. */
-    EnableProbes: Replicated.command({})
+    // Enables probes of the wait queue, and the rejection of writes that bypass it.
+    ...InternalCommands.hide({ EnableProbes: Replicated.command({}) })
   },
   queries: {
     Get: Replicated.query({ success: value }),
@@ -64,7 +65,7 @@ export const Service =
         Join: (state, { ticket }, _, now) => [RefState.join(state, ticket, now), undefined],
         Stay: (state, { ticket }, _, now) => [RefState.keepAlive(state, ticket, now), undefined],
         Leave: (state, { ticket }, _, now) => [RefState.leave(state, ticket, now), undefined],
-        EnableProbes: (state) => [{ ...state, turns: Turns.enableProbes(state.turns) }, undefined],
+        ...Turns.probeHandlers,
         // The selector keeps changes to the wait queue from rerunning watches of the value.
         Get: Replicated.select(({ value }) => value, (value) => value),
         Read: (state, { ticket }) => ({

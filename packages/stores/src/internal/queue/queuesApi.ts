@@ -3,6 +3,7 @@
  *
  * Older clients use `Offer` and `Take`, and so do current clients while any member runs an older version.
  */
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Replicated from "effect-raft/Replicated"
 import * as Schema from "effect/Schema"
 import { Status } from "./queuesState.ts"
@@ -42,8 +43,8 @@ export const commands = {
   Next: Replicated.command({ payload: Work, success: Taken, error: TicketTaken }),
   /** Removes the worker from the wait queue, and requeues any element that it was assigned. */
   Leave: Replicated.command({ payload: { queue: Text, ticket: Text } }),
-  /** Enables probes of the wait queues, which remove any number of dead workers in one round. */
-  EnableProbes: Replicated.command({}),
+  // Enables probes of the wait queues, which remove any number of dead workers in one round.
+  ...InternalCommands.hide({ EnableProbes: Replicated.command({}) }),
   /** Renews the worker's lease. */
   Renew: Replicated.command({ payload: { ticket: Text, lease: Finite }, success: Void }),
   /**

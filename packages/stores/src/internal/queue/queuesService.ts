@@ -60,7 +60,7 @@ export class Queues
       Take: (state, request, _, now) => QueueHandlers.take(state, request, now),
       Next: (state, request, _, now) => QueueHandlers.next(state, request, now),
       Leave: (state, request, _, now) => [QueueHandlers.leave(state, request, now), undefined],
-      EnableProbes: (state) => [{ ...state, turns: Turns.enableProbes(state.turns) }, undefined],
+      ...Turns.probeHandlers,
       Renew: (state, request, _, now) => [QueueHandlers.renew(state, request, now), undefined],
       Settle: (state, request, _, now) => [QueueHandlers.settle(state, request, now), undefined],
       Forget: (state, request, _, now) => QueueHandlers.forget(state, request, now),

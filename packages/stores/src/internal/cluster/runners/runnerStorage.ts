@@ -1,4 +1,5 @@
 /** Effect's `RunnerStorage`, backed by the `Mailboxes` service. */
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import type { PersistenceError } from "effect/cluster/ClusterError"
 import * as RunnerStorage from "effect/cluster/RunnerStorage"
 import { ShardingConfig } from "effect/cluster/ShardingConfig"
@@ -125,7 +126,7 @@ export const make = Effect.gen(function*() {
       self.runner = { address, text }
       const runner = { address: nameOf(address), text, isHealthy, millis }
       const once = yield* name
-      yield* call(orFallback(mailboxes.RotateIds(), Effect.void))
+      yield* call(orFallback(InternalCommands.send(mailboxes, "RotateIds"), Effect.void))
       const machine = yield* call(orFallback(mailboxes.Register({ ...runner, once }), mailboxes.Register(runner)))
       // Evict after registering, so that the machine ID differs from the previous process's. The clock may have been
       // set back.

@@ -1,4 +1,5 @@
 /** The commands and queries of the `Mailboxes` service. */
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Replicated from "effect-raft/Replicated"
 import * as Schema from "effect/Schema"
 import * as Deduplication from "../../deduplication.ts"
@@ -114,8 +115,8 @@ export const commands = {
     payload: { address: Text, text: Text, isHealthy: Flag, millis: Finite, once },
     success: Int
   }),
-  /** Makes later registrations assign machine IDs in rotation. Older versions assign the lowest unused ID. */
-  RotateIds: Replicated.command({}),
+  // Makes later registrations assign machine IDs in rotation. Older versions assign the lowest unused ID.
+  ...InternalCommands.hide({ RotateIds: Replicated.command({}) }),
   Unregister: Replicated.command({ payload: { address: Text }, success: Void }),
   /** Releases a runner's locks and unregisters it, unless its expiry has changed since `until` was read. */
   Evict: Replicated.command({ payload: { address: Text, until: Finite }, success: Void }),

@@ -1,4 +1,5 @@
 /** The replicated service that backs `MessageStorage` and `RunnerStorage`. */
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Replicated from "effect-raft/Replicated"
 import * as HashMap from "effect/HashMap"
 import { commands, queries } from "./mailboxesApi.ts"
@@ -27,7 +28,7 @@ export class Mailboxes extends Replicated.Service<Mailboxes>()("effect-raft/stor
       ClearAddress: (state, address, _, now) => [WriteHandlers.clearAddress(state, address, now), undefined],
       DeleteFinished: (state, request, _, now) => Retention.deleteFinished(state, request, now),
       Register: (state, runner, _, now) => RunnerHandlers.register(state, runner, now),
-      RotateIds: (state) => [RunnerHandlers.rotateIds(state), undefined],
+      ...InternalCommands.hide({ RotateIds: (state: MailboxesState) => [RunnerHandlers.rotateIds(state), undefined] }),
       Unregister: (state, { address }) => [RunnerHandlers.unregister(state, address), undefined],
       Evict: (state, runner) => [RunnerHandlers.evict(state, runner), undefined],
       SetHealth: (state, runner, _, now) => [RunnerHandlers.setHealth(state, runner, now), undefined],

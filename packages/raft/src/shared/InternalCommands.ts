@@ -1,0 +1,34 @@
+/**
+ * Internal commands: commands of a built-in service that its public type omits.
+ *
+ * A new command in the type would break applications that implement the service's client, for example as a test double.
+ * An internal command has no payload, and a client may lack it.
+ *
+ * @since 0.1.0
+ */
+import * as Effect from "effect/Effect"
+import type { Busy, Fatal, NotLeader, Unknown } from "../RaftError.ts"
+
+type Command = () => Effect.Effect<void, NotLeader | Busy | Unknown | Fatal>
+
+/**
+ * Hides the type of commands or their handlers, to spread them into a service's definition.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const hide = (members: object): Record<never, never> => members
+
+/** A client's functions are the commands and queries of its service. */
+const isCommand = (member: unknown): member is Command => typeof member === "function"
+
+/**
+ * Sends an internal command. Does nothing if the client lacks it.
+ *
+ * @category running
+ * @since 0.1.0
+ */
+export const send = (client: object, tag: string): ReturnType<Command> => {
+  const command: unknown = Reflect.get(client, tag)
+  return isCommand(command) ? command() : Effect.void
+}
