@@ -120,8 +120,7 @@ it.effect.each(ways)(
         const built = yield* Layer.build(Layer.provide(Caches.layer, Layer.succeed(Keys, faulty)))
         const store = yield* Context.get(built, Persistence.BackingPersistence).make("s")
         const exit = yield* Effect.exit<unknown, Persistence.PersistenceError, never>(requests[tag](store))
-        // A batch that older versions reject falls back to single requests.
-        assert.strictEqual(Exit.isSuccess(exit), way === "is rejected by a busy node")
+        assert.isTrue(Exit.isFailure(exit), tag)
         assert.isTrue(fault.hasHappened)
         yield* requests[tag](store)
         assert.deepStrictEqual(yield* store.getMany(["a", "b", "c"]), [{ is: 1 }, { is: 2 }, undefined])

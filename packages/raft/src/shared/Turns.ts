@@ -16,7 +16,6 @@
  *
  * @since 0.1.0
  */
-import * as InternalCommands from "./InternalCommands.ts"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as HashMap from "effect/HashMap"
@@ -24,6 +23,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SessionKey from "../internal/commands/sessions/sessionKey.ts"
 import * as SortedMap from "../SortedMap.ts"
+import * as InternalCommands from "./InternalCommands.ts"
 
 const { Boolean: Flag, Finite, Int, Null, String: Text, Struct, Tuple } = Schema
 

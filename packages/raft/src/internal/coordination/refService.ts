@@ -1,10 +1,10 @@
 /** The service behind a `ReplicatedRef`, and the caller's optimistic update loop. */
-import * as InternalCommands from "../../shared/InternalCommands.ts"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Busy } from "../../RaftError.ts"
 import * as Replicated from "../../Replicated.ts"
+import * as InternalCommands from "../../shared/InternalCommands.ts"
 import * as Turns from "../../shared/Turns.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
 import { releaseBestEffort } from "./bestEffortRelease.ts"

@@ -3,8 +3,8 @@
  *
  * Older clients use `Offer` and `Take`, and so do current clients while any member runs an older version.
  */
-import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Replicated from "effect-raft/Replicated"
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Schema from "effect/Schema"
 import { Status } from "./queuesState.ts"
 

@@ -1,6 +1,6 @@
 /** The commands and queries of the `Mailboxes` service. */
-import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Replicated from "effect-raft/Replicated"
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Schema from "effect/Schema"
 import * as Deduplication from "../../deduplication.ts"
 import * as IndexSet from "./indexSet.ts"

@@ -1,6 +1,6 @@
 /** The replicated service that backs `MessageStorage` and `RunnerStorage`. */
-import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Replicated from "effect-raft/Replicated"
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as HashMap from "effect/HashMap"
 import { commands, queries } from "./mailboxesApi.ts"
 import { initial, MailboxesState } from "./mailboxesState.ts"
