@@ -144,7 +144,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "head.error._tag === \"NotLeader\" || !isCommand ? 0 : undefined",
     replace: "0",
     removes: "leaves it to the program to repeat a write that may have happened",
-    test: "packages/sql/test/oneFault.test.ts"
+    test: "test/upgrade/sqlClients.test.ts"
   },
   {
     name: "rows-are-lost-with-an-answer",
@@ -224,5 +224,45 @@ export const sql: ReadonlyArray<Row> = [
     find: "others !== \"\" && !isForced",
     replace: "false",
     removes: "needs --force to skip an entry that a member may have finished"
+  },
+  {
+    name: "statements-of-a-transaction-overlap",
+    file: "sql/permit.ts",
+    find: "if (!this.#isHeld) {",
+    replace: "if (this.#waiters.size === 0) {",
+    removes: "runs the statements of a transaction one at a time",
+    test: "packages/sql/test/differential.test.ts"
+  },
+  {
+    name: "half-of-a-nested-transaction-commits",
+    file: "sql/clientTransaction.ts",
+    find: "if (this.#aborted !== undefined) return Exit.failCause(this.#aborted)",
+    replace: "",
+    removes: "aborts a transaction whose savepoint could not be rolled back",
+    test: "packages/sql/test/remoteTransactions.test.ts"
+  },
+  {
+    name: "evicted-commit-is-applied-again",
+    file: "sql/commitTable.ts",
+    find: "this.#isAfterHorizon(id) ? undefined : expired",
+    replace: "undefined",
+    removes: "rejects a commit that is too old to deduplicate",
+    test: "packages/sql/test/commitTable.test.ts"
+  },
+  {
+    name: "repeated-commit-did-not-happen",
+    file: "sql/failover.ts",
+    find: "result.head._tag === \"Failed\" : !result.isCertain",
+    replace: "false : !result.isCertain",
+    removes: "keeps a commit in doubt when a member fails its repeat",
+    test: "packages/sql/test/remoteTransactions.test.ts"
+  },
+  {
+    name: "reservation-is-not-renewed",
+    file: "sql/reservations.ts",
+    find: "activity.inFlight > 0 || activity.wasUsed",
+    replace: "false",
+    removes: "renews the reservation of an active transaction",
+    test: "packages/sql/test/progress.test.ts"
   }
 ]

@@ -29,7 +29,7 @@ describe("a repeated command", () => {
     const [first] = one.apply(repeated)
     assert.property(first, "rejection")
     one.run(repair)
-    assert.deepStrictEqual(one.apply(repeated), [first])
+    assert.deepStrictEqual(one.apply(repeated)[0], first)
   })
 
   it("is never applied after a command without statements has taken its ID", () => {

@@ -73,10 +73,10 @@ describe.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)("one re
     (work) =>
       Effect.gen(function*() {
         const { count, sql } = yield* make("propose", way)
-        const isRejected = way.startsWith("is refused")
+        const isRejected = way.startsWith("is rejected")
         assert.deepStrictEqual(yield* observe(works[work](sql)), isRejected ? didNotHappen : unknown)
         // Work executed ahead of the log must not leak into another command.
-        const before = way === "loses its answer" ? 1 : 0
+        const before = way === "loses its response" ? 1 : 0
         yield* insert(sql)
         assert.strictEqual(count(), before + 1)
         yield* works[work](sql)
@@ -197,10 +197,11 @@ it.live.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
     }).pipe(Effect.provide(Reactivity.layer))
 )
 
-it.effect("a reactive query reports its error and can be run again", () =>
+it.live("a reactive query is retried after a node-local error, and fails with an error of its statement", () =>
   Effect.gen(function*() {
-    const { sql } = yield* make(undefined, "is lost", "query")
-    const first = Stream.runHead(sql.reactive(["t"], works.read(sql)))
-    assert.deepStrictEqual(yield* observe(first), didNotHappen)
-    assert.deepStrictEqual(yield* observe(first), Exit.succeed("done"))
+    const { hasFaulted, sql } = yield* make(undefined, "is lost", "query")
+    assert.deepStrictEqual(yield* observe(Stream.runHead(sql.reactive(["t"], works.read(sql)))), Exit.succeed("done"))
+    assert.isTrue(hasFaulted())
+    const invalid = Stream.runHead(sql.reactive(["t"], sql`SELECT * FROM missing`))
+    assert.isTrue(Exit.isFailure(yield* observe(invalid)))
   }).pipe(Effect.provide(Reactivity.layer)))

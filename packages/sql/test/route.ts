@@ -1,7 +1,7 @@
 /** Helpers that serve a member's route on a loopback port. */
 import * as Sql from "@effect-raft/sql"
 import { NodeHttpServer } from "@effect/platform-node"
-import { Context, Effect, Layer } from "effect"
+import { Context, type Duration, Effect, Layer } from "effect"
 import { HttpRouter } from "effect/http"
 import { SqlClient } from "effect/sql"
 import { createServer, type Server } from "node:http"
@@ -23,5 +23,5 @@ export const serve = Effect.fnUntraced(function*(sql: SqlClient.SqlClient, optio
 })
 
 /** Creates a remote client. */
-export const clientOf = (options: Sql.HttpOptions) =>
+export const clientOf = (options: Sql.HttpOptions<Duration.Input>) =>
   Effect.map(Layer.build(Layer.fresh(Sql.layerHttp(options))), (services) => Context.get(services, SqlClient.SqlClient))

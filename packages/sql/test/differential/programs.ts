@@ -1,8 +1,8 @@
 /**
  * Random SQL programs whose results do not depend on timing, and their interpreter.
  *
- * Concurrent statements of a transaction run in the order in which they were issued, so they can be arbitrary. Where the
- * order is open, statements insert rows with fresh keys, which commutes.
+ * Concurrent statements of a transaction run in the order in which they were issued, so they can be arbitrary. Where
+ * the order is open, statements insert rows with fresh keys, which commutes.
  */
 import { Cause, Effect, Exit, Fiber, Latch, Random, Stream } from "effect"
 import { SqlClient, SqlError } from "effect/sql"

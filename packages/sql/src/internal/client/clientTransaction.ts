@@ -27,7 +27,9 @@ export class ClientTransaction {
     this.state = state
   }
 
-  /** Executes a statement. A statement that fails without a result, or is interrupted, is not part of the transaction. */
+  /**
+   * Executes a statement. A statement that fails without a result, or is interrupted, is not part of the transaction.
+   */
   execute(request: Request): Effect.Effect<ResultSet, SqlError.SqlError> {
     return this.#permit.hold(this.#execute(request))
   }

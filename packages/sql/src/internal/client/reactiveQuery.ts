@@ -22,7 +22,9 @@ const keysOf = (keys: Keys): Keys =>
     ? withFoldedCase(keys)
     : { ...Object.fromEntries(Object.keys(keys).map((name) => [foldCase(name), []])), ...keys }
 
-/** Retries an effect that failed during an outage, even if it has mapped the `SqlError` to its own error or a defect. */
+/**
+ * Retries an effect that failed during an outage, even if it has mapped the `SqlError` to its own error or a defect.
+ */
 const retryOutages = <A, E, R>(effect: Effect.Effect<A, E, R>, delay: number): Effect.Effect<A, E, R> =>
   Effect.suspend(() => {
     let hadOutage = false

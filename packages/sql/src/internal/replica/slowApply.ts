@@ -1,6 +1,6 @@
 /**
- * Lets a write take longer than `requestTimeout`. Raft times out a proposal even while the node is applying it, or a slow
- * command before it. The caller then keeps waiting, and takes its reply from the state machine.
+ * Lets a write take longer than `requestTimeout`. Raft times out a proposal even while the node is applying it, or a
+ * slow command before it. The caller then keeps waiting, and takes its reply from the state machine.
  */
 import type { Raft } from "effect-raft/Raft"
 import type { Unknown } from "effect-raft/RaftError"
@@ -67,7 +67,10 @@ export class SlowApply {
     return { ...machine, apply }
   }
 
-  /** Wraps `propose`, so that it fails with `Unknown` only after a whole `timeout` without a slow batch, or once `isOverdue`. */
+  /**
+   * Wraps `propose`, so that it fails with `Unknown` only after a whole `timeout` without a slow batch, or once
+   * `isOverdue`.
+   */
   extend(
     propose: Raft["Service"]["propose"],
     timeout: number,

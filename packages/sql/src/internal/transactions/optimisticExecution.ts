@@ -95,8 +95,8 @@ export class OptimisticExecution {
   }
 
   /**
-   * Runs a call for a transaction. After a failure or an interruption, the database's copy of the transaction is missing
-   * or may have an extra statement, so the next call sends the state again.
+   * Runs a call for a transaction. After a failure or an interruption, the database's copy of the transaction is
+   * missing or may have an extra statement, so the next call sends the state again.
    */
   #callFor<A>(
     transaction: Transaction,

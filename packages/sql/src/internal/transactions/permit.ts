@@ -1,4 +1,7 @@
-/** A first-in, first-out mutex. Effect's `Semaphore` lets a new caller overtake a waiter, which would reorder statements. */
+/**
+ * A first-in, first-out mutex. Effect's `Semaphore` lets a new caller overtake a waiter, which would reorder
+ * statements.
+ */
 import * as Effect from "effect/Effect"
 import * as Latch from "effect/Latch"
 

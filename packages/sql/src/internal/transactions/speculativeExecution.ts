@@ -62,7 +62,9 @@ export class SpeculativeExecution {
     this.#maxBytes = maxBytes
   }
 
-  /** Proposes a command, encoded as `bytes`. A `Pending` reply is replaced with the speculative reply if that is valid. */
+  /**
+   * Proposes a command, encoded as `bytes`. A `Pending` reply is replaced with the speculative reply if that is valid.
+   */
   send<E>(
     command: Command,
     bytes: Uint8Array,
