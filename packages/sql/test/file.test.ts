@@ -146,6 +146,8 @@ it.live("stops on a node-local SQLite error, and has lost nothing after a restar
         yield* sql((sql) => sql`CREATE TABLE notes (text)`)
         // Proves the statement, so that the next one reaches the log without a trial.
         yield* insert("zero")
+        // Waits until the writer has committed it.
+        yield* allNotes
         const other = new DatabaseSync(join(directory, "data/app.db"))
         other.exec("BEGIN IMMEDIATE")
         const first = yield* Effect.flip(insert("one"))

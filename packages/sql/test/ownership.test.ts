@@ -99,7 +99,7 @@ it.live("a truncated database behind a symbolic link is set aside and rebuilt, a
     assert.isTrue(fs.lstatSync(link).isSymbolicLink())
   }))
 
-it.live("a node whose database is replaced while it runs acknowledges no further write", () =>
+it.live("a node whose database is replaced while it runs stops, and serves no rows of the other file", () =>
   Effect.gen(function*() {
     const directory = yield* temporaryDirectory
     const file = join(directory, "app.db")
@@ -107,9 +107,11 @@ it.live("a node whose database is replaced while it runs acknowledges no further
       fs.copyFileSync(file, `${file}.copy`)
       fs.renameSync(`${file}.copy`, file)
     })
-    const write = Effect.andThen(Effect.ignore(query("DELETE FROM notes")), count)
-    const exit = yield* run(directory, fill.pipe(Effect.andThen(replace), Effect.andThen(Effect.exit(write))))
-    assert.isTrue(Exit.isFailure(exit))
+    const writes = Effect.forever(Effect.delay(Effect.ignore(query("DELETE FROM notes")), 100))
+    const stopped = Effect.raceFirst(writes, Effect.flatMap(Raft.Raft, ({ stopped }) => stopped))
+    const [, , fatal, read] = yield* run(directory, Effect.all([fill, replace, stopped, Effect.exit(count)]))
+    assert.include(String(fatal.cause), "deleted or replaced")
+    assert.isTrue(Exit.isFailure(read))
   }))
 
 it.live("after a disaster recovery, a database that is ahead of the log is set aside and no write is skipped", () =>

@@ -11,7 +11,7 @@ import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
-import type { Sampled } from "./appliedIndex.ts"
+import { type Sampled, secondOf } from "./appliedIndex.ts"
 import { allNames } from "./catalog.ts"
 import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
 import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
@@ -159,7 +159,8 @@ export class Database {
       entries.push({ term, index, now: times[at] ?? 0, command: effective, bytes })
       offsets.push(at)
     }
-    this.#store.assertInPlace()
+    // Once per second, because it costs a sixth of a lone write.
+    if (secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second) this.#store.assertInPlace()
     this.#executor.onEntry = this.#supervision.onEntry
     if (entries.length > 0) this.#hasApplied = true
     const { replies, tables } = this.#executor.apply(entries)

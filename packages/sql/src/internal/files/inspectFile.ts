@@ -72,7 +72,7 @@ const read = (file: string, isCorrupt: boolean): Found => {
   }
 }
 
-/** Whether SQLite reported `SQLITE_CORRUPT` or `SQLITE_NOTADB`. Other errors, such as a denied permission, say nothing. */
+/** Whether SQLite reported `SQLITE_CORRUPT` or `SQLITE_NOTADB`. Other errors do not depend on the content. */
 const isCorruption = (error: unknown): boolean =>
   error instanceof Error && "errcode" in error && [11, 26].includes(Number(error.errcode) & 0xff)
 
