@@ -67,3 +67,20 @@ it.effect("a member reports a command's outcome, so that the client can decide w
     // A client of an older version does not support the `busy` outcome.
     assert.deepStrictEqual(yield* handle(busy), { lost: true })
   }))
+
+it.effect("a member that applies nothing forwards no command, so that the client fails over", () =>
+  Effect.gen(function*() {
+    const options: CommandHandler.Options = {
+      deadlines: yield* Deadlines.make,
+      admission: { admitsAll: () => true, rejectionOf: () => undefined },
+      sessions: { submit: () => assert.fail("the command was forwarded") },
+      wake: () => {},
+      applied: () => 1,
+      state: () => ({ ...leading(), isBlocked: true }),
+      nameOf: () => 1,
+      lastOf: () => 1,
+      services: new Map()
+    }
+    const request = { do: [["app/Counter", "Add", {}]], key: "0102030405060708", first: 1, wait: 0 } as const
+    assert.deepStrictEqual(yield* CommandHandler.handle(options, request, 1000), { not: "now" })
+  }))
