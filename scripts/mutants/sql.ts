@@ -171,9 +171,25 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/different.test.ts"
   },
   {
+    name: "changed-rows-are-not-hashed",
+    file: "sql/executor.ts",
+    find: "    this.outcomes.afterStatement(request, outcome)\n",
+    replace: "",
+    removes: "notices that a statement changed another number of rows on one member",
+    test: "packages/sql/test/outcomeHash.test.ts"
+  },
+  {
+    name: "write-needs-no-quorum-of-outcomes",
+    file: "sql/mixedVersions.ts",
+    find: "(yield* isAgreed(options)) ? reply : yield* unconfirmed",
+    replace: "reply",
+    removes: "acknowledges a write only if a quorum has its outcome, while SQLite versions differ",
+    test: "packages/sql/test/mixedVersions.test.ts"
+  },
+  {
     name: "changed-file-is-trusted-until-a-write",
-    file: "sql/index.ts",
-    find: "if (hadContent) yield* Effect.forkScoped(StartupSample.request(raft))",
+    file: "sql/selfRepair.ts",
+    find: "if (hadContent) this.#needsSample.openUnsafe()",
     replace: "",
     removes: "has its database compared after a start, also if nobody writes",
     test: "packages/sql/test/different.test.ts"
