@@ -64,6 +64,8 @@ export interface Supervision {
   readonly onEntry?: (index: number) => void
   /** The log indexes whose commands are rejected without running them. */
   readonly skipped?: ReadonlyArray<number>
+  /** A monotonic clock in milliseconds, for measuring statements. Without it they take no time. */
+  readonly now?: () => number
 }
 
 export class Database {
@@ -289,7 +291,7 @@ export class Database {
   #open(): { readonly database: DatabaseSync; readonly executor: Executor } {
     if (this.#opened !== undefined) return this.#opened
     const database = this.#store.open()
-    return this.#opened = { database, executor: new Executor(database) }
+    return this.#opened = { database, executor: new Executor(database, this.#supervision.now) }
   }
 
   #closeDatabase(): void {

@@ -100,6 +100,7 @@ export class Executor {
   readonly #rows: RowHash
   readonly outcomes: OutcomeHash
   readonly #commits: CommitTable
+  readonly #now: () => number
   /** The index of the last entry that may have changed data. */
   #changed: number
   /** Whether SQLite defers work until commit. If so, each command needs its own SQLite transaction. */
@@ -127,7 +128,8 @@ export class Executor {
     reservation: () => ({ resultSets: [] })
   }
 
-  constructor(database: DatabaseSync) {
+  constructor(database: DatabaseSync, now: () => number = () => 0) {
+    this.#now = now
     this.#connection = new SqliteConnection(database)
     this.appliedIndex = new AppliedIndex(this.#connection)
     this.#sample = new ContentSample(this.#connection)
@@ -239,9 +241,9 @@ export class Executor {
   /** Executes a statement in a transaction. Some statements, such as `INSERT OR ROLLBACK`, end the transaction. */
   execute(transaction: OpenTransaction, request: Request): Executed {
     this.resume(transaction)
-    const start = performance.now()
+    const start = this.#now()
     const outcome = this.#runOptimistically(request)
-    const replayCost = performance.now() - start
+    const replayCost = this.#now() - start
     const resultDigest = this.#digest(outcome)
     transaction.steps.push({ ...request, resultDigest })
     return { outcome, resultDigest, hasEnded: !this.#isTransaction, isFinal: this.#isFinal, replayCost }

@@ -1,5 +1,7 @@
 /** Opens a member's database, in a file or in memory. */
+import * as Monotonic from "effect-raft/shared/Monotonic"
 import { Failed, StorageError } from "effect-raft/Storage"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import { availableParallelism } from "node:os"
@@ -25,9 +27,10 @@ const openCopy = (bytes: Uint8Array) => (): DatabaseSync => {
 }
 
 const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*() {
+  const clock = yield* Clock.Clock
   const call = inThread(
     yield* Effect.acquireRelease(
-      Effect.sync(() => new Database(new MemoryStore())),
+      Effect.sync(() => new Database(new MemoryStore(), { now: () => Monotonic.nowOf(clock) })),
       (database) => Effect.sync(() => database.close())
     )
   )

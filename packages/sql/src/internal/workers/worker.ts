@@ -80,7 +80,7 @@ class Server {
       if (this.#suspect !== undefined) send([{ started: this.#suspect, entry }])
     }
     this.#target = writes
-      ? new Database(new FileStore(file), { onEntry, skipped })
+      ? new Database(new FileStore(file), { onEntry, skipped, now: () => performance.now() })
       : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }))
   }
 
