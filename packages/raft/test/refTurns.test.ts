@@ -42,3 +42,17 @@ it.effect("an update whose read times out says only that the value was not chang
       assert.strictEqual(error._tag === "Busy" && error.kind, "Unavailable")
       assert.notInclude(error.message, "may have happened")
     })), { config }))
+
+it.effect("a caller that read the value before the queue formed cannot write ahead of the first waiter", () =>
+  TestCluster.scenario(Visits.layer, (cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      const visits = yield* Visits
+      const update = Effect.fnUntraced(function*(after: number, takes: number) {
+        let runs = 0
+        yield* Effect.sleep(after)
+        yield* ReplicatedRef.updateEffect(visits, (count) => Effect.as(Effect.sleep(takes), count + (++runs, 1)))
+        return runs
+      })
+      const runs = yield* Effect.all([update(0, 1000), update(100, 100), update(500, 1000)], { concurrency: 3 })
+      assert.deepStrictEqual([runs, yield* ReplicatedRef.get(visits)], [[2, 1, 2], 3])
+    })), { config }))
