@@ -16,11 +16,12 @@ const start = Effect.fnUntraced(function*(options: Partial<Options>) {
     return true
   }
   let done = 0
-  const reach = (index: number) => Effect.andThen(Effect.sync(() => divergenceCheck.reached(done = index)), Effect.yieldNow)
+  const reach = (index: number) =>
+    Effect.andThen(Effect.sync(() => divergenceCheck.reached(done = index)), Effect.yieldNow)
   const divergenceCheck: DivergenceCheck = new DivergenceCheck({
     id: "n1",
     clock: new EngineClock(clock),
-    alarms: { has: () => false, raise: () => {} },
+    alarms: { all: [], resolve: () => {}, has: () => false, raise: () => {} },
     membership: () => (seen.membershipReads++, membership(["n1", "n2", "n3"])),
     notes: { send, listen: () => {} },
     leaderLastIndex: () => undefined,

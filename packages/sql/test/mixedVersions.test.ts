@@ -30,7 +30,7 @@ const start = Effect.gen(function*() {
       const { function: define } = DatabaseSync.prototype
       // A function that computes another value on n3, as an older SQLite version might.
       DatabaseSync.prototype.function = function(this: DatabaseSync, ...args: ReadonlyArray<unknown>) {
-        define.call(this, "digits", {}, () => id === "n3" ? 15 : 17)
+        Reflect.apply(define, this, ["digits", () => id === "n3" ? 15 : 17])
         Reflect.apply(define, this, args)
       }
       const node = Sql.layer({ id, bootstrap: { members }, file: ":memory:" }).pipe(

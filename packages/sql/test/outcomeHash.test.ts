@@ -74,3 +74,23 @@ it("a database is unverified from a checked command until the next verify", () =
 it("a version 1 database has no outcome hash, so it compares equal with older versions", () => {
   assert.strictEqual(open(1).one.database.outcomeHash(), "")
 })
+
+it.each([
+  [
+    "the bytes of a string, which Node versions convert differently",
+    "CAST(x'ff' AS TEXT)",
+    "CAST(x'fe' AS TEXT)",
+    true
+  ],
+  ["the size of a large value", "zeroblob(20000)", "zeroblob(20001)", true],
+  ["not the content of a large value", "printf('%20000d', 1)", "printf('%20000d', 2)", false]
+])("a sample adds to the hash %s", (_, first, second, differs) => {
+  const [left, right] = [first, second].map((value) => {
+    const { modify, one } = open()
+    modify(`INSERT INTO queue VALUES (${value})`)
+    // The tenth command after this is in the next second.
+    for (let n = 0; n < 11; n++) one.apply(command())
+    return one.database.outcomeHash()
+  })
+  assert.strictEqual(left !== right, differs)
+})

@@ -57,12 +57,18 @@ export class ContentSample {
     return hash("sha256", [tables.length, ...found].join("\n"), "base64url").slice(0, 22)
   }
 
-  /** The select list for a table. SQLite finds the size of a value without reading it. */
+  /**
+   * The select list for a table. SQLite finds the size of a value without reading it. Strings and blobs are read as
+   * hex, because Node versions convert NUL characters and empty blobs differently.
+   */
   #columnsOf(table: string): string {
     if (this.#connection.version === 1) return "*"
-    return storedColumns(this.#connection, table).map((name, at) =>
-      `CASE WHEN octet_length(${name}) > ${maxValueBytes} THEN octet_length(${name}) ELSE ${name} END AS effect_raft_${at}`
-    ).join()
+    return storedColumns(this.#connection, table).map((
+      name,
+      at
+    ) => `CASE WHEN octet_length(${name}) > ${maxValueBytes} THEN octet_length(${name})
+        WHEN typeof(${name}) IN ('text', 'blob') THEN typeof(${name}) || hex(${name})
+        ELSE ${name} END AS effect_raft_${at}`).join()
   }
 
   #sampleByRowId(name: string, second: number): string {
