@@ -11,6 +11,7 @@ import { reads } from "./reads.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
 import { sql } from "./sql.ts"
+import { states } from "./states.ts"
 import { stores } from "./stores.ts"
 
 export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "../.."), [
@@ -23,6 +24,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...outcomes,
   ...durability,
   ...releases,
+  ...states,
   ...stores,
   ...sql
 ])

@@ -135,9 +135,9 @@ export const durability: ReadonlyArray<Row> = [
   },
   {
     name: "state-that-no-snapshot-holds",
-    file: "raft/stripUnknownFields.ts",
-    find: "this.error = this.#checks.checkState(",
-    replace: "this.#checks.checkState(",
+    file: "raft/roundTripCheck.ts",
+    find: "    if (change !== undefined) throw new Rejection(change)\n",
+    replace: "    if (change === \"\") throw new Rejection(change)\n",
     removes: "refuses a state that would not come back from a snapshot",
     test: "packages/raft/test/roundTripCheck.test.ts"
   },

@@ -2,10 +2,12 @@
 import { assert, it } from "@effect/vitest"
 import { HashMap, Option, type SchemaAST } from "effect"
 import { inspect } from "node:util"
-import type { Check } from "../../packages/raft/src/internal/service/determinism/incrementalCheck.ts"
-import { make, noState } from "../../packages/raft/src/internal/service/determinism/stateCheck.ts"
+import { type Check, make } from "../../packages/raft/src/internal/service/legacy/stateCheck.ts"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
 import { type Random, randomOf, schemaOf, valueOf } from "./RandomStates.ts"
+
+/** The previous state for a check of the whole state. */
+const noState = Symbol("noState")
 
 const isObject = (value: unknown): value is object =>
   typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype

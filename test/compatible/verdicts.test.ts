@@ -4,7 +4,7 @@
  * state.
  */
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, type Schema, Stream } from "effect"
+import { Effect, Logger, Schema, Stream } from "effect"
 import * as Today from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
 import { join } from "node:path"
@@ -24,10 +24,14 @@ const nodeOf = Effect.fnUntraced(function*(replicated: typeof Today, schema: Sch
   const Any = replicated.Service()("test/Any", {
     state: schema,
     commands: { Become: replicated.command({}), Write: replicated.command({ payload: schema }) },
-    queries: {}
+    queries: { Show: replicated.query({ success: Schema.String }) }
   })
   const become = () => [next, undefined] as const
-  const layer = Any.toLayer(undefined, { Become: become, Write: become })
+  const layer = Any.toLayer(undefined, {
+    Become: become,
+    Write: become,
+    Show: (state) => inspect(state, { depth: 12 })
+  })
   const command = { payload: Any.encodeCommand("Become", {}), position: { term: 1, index: 2 } }
   const stateOf = (machine: StateMachine["Service"]) =>
     Effect.flatMap(machine.snapshot, (pieces) => Stream.runCollect(pieces)).pipe(
@@ -46,6 +50,7 @@ const nodeOf = Effect.fnUntraced(function*(replicated: typeof Today, schema: Sch
       const applied = Effect.provideService(machine.apply([command]), replicated.RefusesInvalidStates, isStrict)
       const [reply] = yield* applied
       said.push(Object(reply)._tag ?? "kept", yield* stateOf(machine))
+      said.push(String(yield* machine.read({ tag: "Show", payload: {} }, 2)))
     }
     try {
       said.push(new TextDecoder().decode(Any.encodeCommand("Write", value)))

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Random, Schema } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
+import * as Codecs from "../src/internal/service/codec/codecs.ts"
 import { DueHandlers } from "../src/internal/service/dueHandlers.ts"
 import * as TypedCluster from "./TypedCluster.ts"
 import * as TypedNodes from "./TypedNodes.ts"
@@ -58,24 +59,26 @@ describe("a cluster keeps running", () => {
   })
 })
 
+const rulesOf = (state: Schema.Codec<unknown, unknown>) => Codecs.make({ state, commands: {} }).rules
+
 it.effect("a changed state that fails a check is kept, and logged once", () => {
   const { layer, lines } = TypedNodes.logged()
   return Effect.gen(function*() {
     const logged: Array<Effect.Effect<void>> = []
     const changes = new DueHandlers({
       id: "app/Counter",
-      codecs: {
-        checkState: (_, __, onInvalid) => void onInvalid("it is too large"),
-        stripUnknown: (_, state) => state
-      },
+      rules: rulesOf(Schema.Int.check(Schema.isLessThan(5, { message: "it is too large" }))),
       due: undefined,
       onDue: () => 5,
       log: (line) => void logged.push(line)
     })
-    assert.deepStrictEqual([changes.change(1, 0), changes.change(1, 0)], [5, 5])
+    assert.deepStrictEqual([changes.change(1, 0, []), changes.change(1, 0, [])], [5, 5])
     yield* Effect.all(logged)
     assert.lengthOf(lines, 1)
-    assert.match(lines.join(), /the onDue function of app\/Counter returned a state that fails a check: it is too large/)
+    assert.match(
+      lines.join(),
+      /the onDue function of app\/Counter returned a state that fails a check: it is too large/
+    )
   }).pipe(Effect.provide(layer))
 })
 
@@ -83,17 +86,17 @@ it("a stack overflow in due or onDue is rethrown, because other nodes may have a
   const exhausted = () => {
     throw new RangeError("Maximum call stack size exceeded")
   }
-  const codecs = { checkState: () => undefined, stripUnknown: (_: unknown, state: unknown) => state }
-  const changes = new DueHandlers({ id: "app/Counter", codecs, due: exhausted, onDue: exhausted, log: () => {} })
+  const rules = rulesOf(Schema.Any)
+  const changes = new DueHandlers({ id: "app/Counter", rules, due: exhausted, onDue: exhausted, log: () => {} })
   assert.throws(() => changes.dueOf(1), RangeError)
-  assert.throws(() => changes.change(1, 0), RangeError)
+  assert.throws(() => changes.change(1, 0, []), RangeError)
 })
 
 it("due is called once per state change, because it may scan the whole state", () => {
   const calls: Array<unknown> = []
   const due = (state: unknown) => calls.push(state)
-  const codecs = { checkState: () => undefined, stripUnknown: (_: unknown, state: unknown) => state }
-  const changes = new DueHandlers({ id: "app/Counter", codecs, due, onDue: undefined, log: () => {} })
+  const rules = rulesOf(Schema.Any)
+  const changes = new DueHandlers({ id: "app/Counter", rules, due, onDue: undefined, log: () => {} })
   assert.deepStrictEqual(["a", "a", "b", "b", "a"].map((state) => changes.dueOf(state)), [1, 1, 2, 2, 3])
   assert.deepStrictEqual(calls, ["a", "b", "a"])
 })

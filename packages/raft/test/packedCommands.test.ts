@@ -72,7 +72,7 @@ const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entrie
   }
   return {
     results: results.filter((each) => each !== undefined),
-    state: [...machine.keep?.()?.bytes() ?? []].map(Text.decode)
+    state: [...machine.keep?.()?.bytes() ?? []].join()
   }
 })
 

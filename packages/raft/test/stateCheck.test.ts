@@ -1,8 +1,10 @@
 /** Tests the cost of the state check: it inspects only what a command changed, for any state structure. */
 import { assert, describe, it } from "@effect/vitest"
-import { HashMap, HashSet, Option, Schema, SchemaTransformation } from "effect"
+import { Equal, HashMap, HashSet, Option, Schema, type SchemaAST, SchemaTransformation } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
-import { make, noState } from "../src/internal/service/determinism/stateCheck.ts"
+import * as Normalize from "../src/internal/service/determinism/normalize.ts"
+import type { Accept, Findings } from "../src/internal/service/determinism/stateRule.ts"
+import * as LegacyCheck from "../src/internal/service/legacy/stateCheck.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -95,26 +97,35 @@ const casesWith = (text: string): ReadonlyArray<Case> => {
   ]
 }
 
-describe("the state check", () => {
+const legacyCheck = (ast: SchemaAST.AST): Accept => (before, after, findings) => {
+  const error = LegacyCheck.make(ast)(before, after, (reason) => findings.invalid = reason)
+  if (error !== undefined) throw new Error(error)
+  return after
+}
+
+describe.each([["normalization", Normalize.make], ["the legacy check", legacyCheck]])("%s", (_, make) => {
+  const noFindings = (): Findings => ({ invalid: undefined })
+
   it.each(casesWith("new"))("inspects only the new item: %s", (_, schema, before, after) => {
-    const check = make(schema.ast)
-    assert.isUndefined(check(noState, before, () => {}))
+    const accept = make(schema.ast)
+    assert.isTrue(Equal.equals(accept(undefined, before, noFindings()), before))
     written = 0
 
-    assert.isUndefined(check(before, after, () => {}))
+    const kept = accept(before, after, noFindings())
     assert.isAtLeast(written, 1)
     assert.isAtMost(written, 3)
+    assert.isTrue(Equal.equals(kept, after))
   })
 
   it.each(casesWith("lost"))("finds an item that does not round-trip: %s", (_, schema, before, after) => {
-    assert.match(make(schema.ast)(before, after, () => {}) ?? "", /text: a string would be restored as a string/)
+    assert.throws(() => make(schema.ast)(before, after, noFindings()), /text: a string would be restored as a string/)
   })
 
   it("reports which collection check fails", () => {
-    const found: Array<string> = []
-    const check = make(Schema.Struct({ items: Schema.Array(Item).check(Schema.isMaxLength(size)) }).ast)
+    const findings = noFindings()
+    const accept = make(Schema.Struct({ items: Schema.Array(Item).check(Schema.isMaxLength(size)) }).ast)
 
-    assert.isUndefined(check({ items }, { items: [...items, item(1)] }, (reason) => found.push(reason)))
-    assert.match(found.join(), /at most 3000/)
+    accept({ items }, { items: [...items, item(1)] }, findings)
+    assert.match(findings.invalid ?? "", /at most 3000/)
   })
 })

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { HashMap, HashSet, Option, Schema } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
+import * as Codecs from "../src/internal/service/codec/codecs.ts"
 import * as ChunkPlan from "../src/internal/service/snapshot/chunkPlan.ts"
 import { JsonScanner } from "../src/internal/service/snapshot/jsonScanner.ts"
 import * as StreamingEncoder from "../src/internal/service/snapshot/streamingEncoder.ts"
@@ -17,7 +18,7 @@ const read = (
   const source = new JsonScanner()
   const reading = StateMigrations.make({
     id: "test",
-    codecs: { state: plan, checkState: () => undefined, stateFingerprint: "", stripUnknown: (_, state) => state }
+    codecs: { ...Codecs.make({ state: Schema.Null, commands: {} }), state: plan }
   }, []).decode(
     source
   )
@@ -56,8 +57,7 @@ const normalize = (value: unknown): unknown => {
 }
 
 const long = "x".repeat(50_000)
-const many = <A>(count: number, element: (i: number) => A) =>
-  Array.from({ length: count }, (_, i) => element(i))
+const many = <A>(count: number, element: (i: number) => A) => Array.from({ length: count }, (_, i) => element(i))
 
 const Rooms = Schema.Struct({
   name: Schema.String,

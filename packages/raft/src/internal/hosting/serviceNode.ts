@@ -3,6 +3,7 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
 import * as Raft from "../../Raft.ts"
 import { RaftConfig } from "../../RaftConfig.ts"
 import { Busy } from "../../RaftError.ts"
@@ -15,7 +16,8 @@ import * as Deadlines from "../primitives/deadlines.ts"
 import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
 import * as RequestFraming from "../remote/protocol/requestFraming.ts"
 import { RequestServer } from "../remote/server/clientServer.ts"
-import { noState } from "../service/determinism/stateCheck.ts"
+import { copyOf } from "../service/determinism/resultCopy.ts"
+import { Rejection } from "../service/determinism/stateRule.ts"
 import * as TypedClient from "../service/localClient.ts"
 import { checkNames, optionsOf, type Part, type Parts, prefixOf, serviceCapability } from "../service/multiService.ts"
 import type { Described } from "../service/registry.ts"
@@ -106,7 +108,7 @@ const clientsOf = Effect.fnUntraced(function*(
     if (watchable === undefined) return client
     const source = sourceOf(watchable.feed, parts, part, codecs)
     return ClientStreams.attach(client, {
-      watch: (watched) => WatchStream.results(watchable, { ...watched, tag: prefix + watched.tag }),
+      watch: (watched) => Stream.map(WatchStream.results(watchable, { ...watched, tag: prefix + watched.tag }), copyOf),
       changes: (after) => ChangeStream.stream(after, (from) => ChangeStream.next(source, from))
     })
   }
@@ -128,14 +130,18 @@ const servicesOf = Effect.fnUntraced(function*(parts: Parts, { codecs }: Machine
 /** Creates one node's state machine. Warns if an initial state does not round-trip through a snapshot. */
 const machineOf = Effect.fnUntraced(function*(parts: Parts) {
   for (const { described: { codecs, id }, initial } of [parts.first, ...parts.others]) {
-    const problem = codecs.checkState(noState, initial, () => {})
-    if (problem === undefined) continue
-    yield* Effect.logWarning(`the initial state of ${id} does not round-trip through a snapshot: ${problem}`)
+    try {
+      codecs.rules.normalize(undefined, initial, { invalid: undefined })
+    } catch (error) {
+      if (!Rejection.is(error)) throw error
+      yield* Effect.logWarning(`the initial state of ${id} does not round-trip through a snapshot: ${error.message}`)
+    }
   }
   const options = optionsOf(parts, Effect.runSyncWith(yield* Effect.context<never>()))
   const { codecs, id, nameOf = (tag: string) => `${id}.${tag}` } = options
   const checked = { first: id, commands: commandsIn(parts), codecs, nameOf }
-  return StateMachine.of({ ...Machine.make(options), checkFor: (others) => CommandCompatibility.make(checked, others) })
+  const machine = Machine.make(options, yield* Machine.NormalizesStates)
+  return StateMachine.of({ ...machine, checkFor: (others) => CommandCompatibility.make(checked, others) })
 }, withGuardedLoggers)
 
 const run = <Self>(parts: Parts, options: Raft.Options): ReturnType<NodeLayer<Self>> => {

@@ -6,14 +6,13 @@
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import type { Codecs } from "./codec/codecs.ts"
-import { StateValidator } from "./determinism/stripUnknownFields.ts"
+import { type Findings, Rejection, ruleFor, type Rules } from "./determinism/stateRule.ts"
 import { isExhaustion } from "./resourceErrors.ts"
 
 export interface Options {
   /** The service ID. */
   readonly id: string
-  readonly codecs: Pick<Codecs, "checkState" | "stripUnknown">
+  readonly rules: Rules
   readonly due: ((state: unknown) => number) | undefined
   readonly onDue: ((state: unknown, now: number) => unknown) | undefined
   /** Runs a logging effect. */
@@ -24,7 +23,6 @@ const never = Number.POSITIVE_INFINITY
 
 export class DueHandlers {
   private readonly options: Options
-  private readonly validator: StateValidator
   /** The functions whose failure has been logged. A failure recurs, so it is logged only once. */
   private readonly logged = new Set<string>()
   /** The most recent argument and result of `due`, cached because each state is queried several times. */
@@ -32,7 +30,6 @@ export class DueHandlers {
 
   constructor(options: Options) {
     this.options = options
-    this.validator = new StateValidator(options.codecs)
   }
 
   /** Returns the time of the next timed state change. */
@@ -57,23 +54,24 @@ export class DueHandlers {
     return never
   }
 
-  /** Applies `onDue` and returns the state as of `now`. */
-  change(state: unknown, now: number): unknown {
-    const { validator, options: { onDue } } = this
+  /** Applies `onDue` and returns the state as of `now`. `agreed` lists the enabled capabilities. */
+  change(state: unknown, now: number, agreed: ReadonlyArray<string>): unknown {
+    const { onDue, rules } = this.options
     if (onDue === undefined) return state
     try {
-      const accepted = validator.accept(state, onDue(state, now))
-      if (validator.error !== undefined) {
-        this.logOnce(
-          "onDue",
-          `returned a state that cannot be stored in a snapshot: ${validator.error}. The state is unchanged`
-        )
-      } else if (validator.invalid !== undefined) {
-        this.logOnce("onDue", `returned a state that fails a check: ${validator.invalid}. The state is kept anyway`)
+      const findings: Findings = { invalid: undefined }
+      const accepted = rules[ruleFor(agreed)](state, onDue(state, now), findings)
+      if (findings.invalid !== undefined) {
+        this.logOnce("onDue", `returned a state that fails a check: ${findings.invalid}. The state is kept anyway`)
       }
       return accepted
     } catch (defect) {
-      this.logOnce("onDue", "threw; the state is unchanged", defect)
+      if (Rejection.is(defect)) {
+        this.logOnce(
+          "onDue",
+          `returned a state that cannot be stored in a snapshot: ${defect.message}. The state is unchanged`
+        )
+      } else this.logOnce("onDue", "threw; the state is unchanged", defect)
     }
     return state
   }

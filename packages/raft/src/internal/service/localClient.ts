@@ -1,11 +1,17 @@
-/** The in-process client of a typed service. It encodes commands for the log and passes queries through unchanged. */
+/**
+ * The in-process client of a typed service. It encodes commands for the log and passes queries through unchanged.
+ * Callers receive copies of the results.
+ */
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Text from "../../shared/Text.ts"
 import type { Event } from "../commands/changes/changeBuffer.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import type { RequestError } from "../driver/requests/requestErrors.ts"
 import * as CallSpans from "../observability/tracing/callSpans.ts"
 import type { Codecs } from "./codec/codecs.ts"
+import { isObject } from "./codec/shape.ts"
+import { copyOf } from "./determinism/resultCopy.ts"
 import { isWithoutEffect, replyOf } from "./stateMachine.ts"
 import type { Change } from "./watch/changeStream.ts"
 
@@ -47,9 +53,14 @@ export const make = <Options>(
   for (const tag of Object.keys(queries)) {
     const call = callOf(tag)
     client[tag] = (payload = {}, options) =>
-      CallSpans.during(call, () => node.read({ tag: prefix + tag, payload }, options))
+      CallSpans.during(call, () => Effect.mapEager(node.read({ tag: prefix + tag, payload }, options), copyOf))
   }
   return client
+}
+
+const resultOf = (exit: Parameters<Resume>[0], hasErrors: boolean): Effect.Effect<unknown, unknown> => {
+  if (Exit.isFailure(exit) || !isObject(exit.value)) return exit
+  return hasErrors ? replyOf(copyOf(exit.value)) : Effect.succeed(copyOf(exit.value))
 }
 
 const commandOf = (
@@ -62,15 +73,14 @@ const commandOf = (
   if (submit === undefined) {
     return (payload = {}) =>
       CallSpans.during(call, (applied) => {
-        const reply = propose(encode(payload), applied)
+        const reply = Effect.map(propose(encode(payload), applied), copyOf)
         return hasErrors ? Effect.flatMap(reply, replyOf) : reply
       })
   }
   return (payload = {}) =>
     CallSpans.callback(
       call,
-      (resume, applied) =>
-        submit(encode(payload), hasErrors ? (exit) => resume(Effect.flatMap(exit, replyOf)) : resume, applied)
+      (resume, applied) => submit(encode(payload), (exit) => resume(resultOf(exit, hasErrors)), applied)
     )
 }
 
@@ -89,5 +99,7 @@ export const changeOf =
     if (isWithoutEffect(reply)) return undefined
     const [name, payload] = codecs.decodeCommand(Text.decode(command.payload))
     const tag = tagOf(name)
-    return tag === undefined ? undefined : { _tag: "Applied", tag, payload, reply, at, now: command.now ?? 0 }
+    return tag === undefined
+      ? undefined
+      : { _tag: "Applied", tag, payload, reply: copyOf(reply), at, now: command.now ?? 0 }
   }

@@ -9,6 +9,7 @@ import type * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Text from "../../shared/Text.ts"
 import * as Codecs from "./codec/codecs.ts"
+import { type Accept, Rejection, type Rules } from "./determinism/stateRule.ts"
 import { DueHandlers } from "./dueHandlers.ts"
 import * as HandlerResult from "./handlerResult.ts"
 import type { Described } from "./registry.ts"
@@ -50,7 +51,7 @@ const never = Number.POSITIVE_INFINITY
 type Log = (line: Effect.Effect<void>) => void
 
 const dueHandlersOf = ({ described, due, onDue }: Part, log: Log): DueHandlers =>
-  new DueHandlers({ id: described.id, codecs: described.codecs, due, onDue, log })
+  new DueHandlers({ id: described.id, rules: described.codecs.rules, due, onDue, log })
 
 /**
  * Returns the options for a node's state machine. Call it once per node. `log` receives errors from `due` and `onDue`.
@@ -81,7 +82,7 @@ const singleService = (part: Part, log: Log): Options => {
     ...(due !== undefined && {
       abilities: [dueCapability(id)],
       due: (state, agreed) => agreed.includes(dueCapability(id)) ? timed.dueOf(state) : never,
-      onDue: (state, now) => ({ state: timed.change(state, now), parts: undefined })
+      onDue: (state, now, agreed) => ({ state: timed.change(state, now, agreed), parts: undefined })
     })
   }
 }
@@ -90,6 +91,8 @@ const singleService = (part: Part, log: Log): Options => {
 interface Cell {
   readonly value: unknown
   readonly revision: number
+  /** Whether the value is the normalized initial state, which snapshots omit. */
+  readonly isInitial?: true
 }
 
 type Cells = ReadonlyMap<string, Cell>
@@ -110,6 +113,23 @@ class States {
     return Object.is(value, this.of(part))
       ? this
       : new States(new Map(this.cells).set(part.described.id, { value, revision }))
+  }
+
+  isInitial(part: Part): boolean {
+    return this.cells.get(part.described.id)?.isInitial ?? Object.is(this.of(part), part.initial)
+  }
+
+  /** Normalizes the initial state of a service that has no other state yet. */
+  normalizeInitial({ described: { codecs, id }, initial }: Part, revision: number): States {
+    if (this.cells.has(id)) return this
+    try {
+      const value = codecs.rules.normalize(undefined, initial, { invalid: undefined })
+      return new States(new Map(this.cells).set(id, { value, revision, isInitial: true }))
+    } catch (error) {
+      // The node has logged this at startup.
+      if (Rejection.is(error)) return this
+      throw error
+    }
   }
 }
 
@@ -190,6 +210,8 @@ const multipleServices = (parts: Parts, log: Log): Options => {
     snapshots: snapshotsOf(parts, replace),
     initial: new States(new Map()),
     handlers: handlersOf(parts, replace),
+    normalizeOmitted: (state) =>
+      others.reduce((states, part) => states.normalizeInitial(part, ++revision), statesOf(state)),
     abilities: [
       ...others.map(({ described: { id } }) => serviceCapability(id, parts)),
       ...all.filter(({ due }) => due !== undefined).map(({ described: { id } }) => dueCapability(id)),
@@ -201,7 +223,7 @@ const multipleServices = (parts: Parts, log: Log): Options => {
       const before = statesOf(state)
       const dueNow = timedIn(agreed).filter(({ changes, part }) => changes.dueOf(before.of(part)) <= now)
       const after = dueNow.reduce(
-        (states, { changes, part }) => replace(states, part, changes.change(states.of(part), now)),
+        (states, { changes, part }) => replace(states, part, changes.change(states.of(part), now, agreed)),
         before
       )
       return { state: after, parts: dueNow.map(({ part }) => part.described.id) }
@@ -256,27 +278,22 @@ const codecsOf = (parts: Parts, replace: Replace): Codecs.Codecs => {
   )
   const codecs = Codecs.make({ commands, state: Schema.Null, nameOf: nameIn(parts) })
   const retired = parts.retired.map((id) => `[${JSON.stringify(`${id}/`).slice(0, -1)}`)
+  const acceptBy = (rule: keyof Rules): Accept => (before, after, findings) =>
+    all.reduce((states, part) => {
+      const [old, value] = [statesOf(before).of(part), states.of(part)]
+      return Object.is(old, value)
+        ? states
+        : replace(states, part, part.described.codecs.rules[rule](old, value, findings))
+    }, statesOf(after))
   return {
     ...codecs,
-    decodeCommand: (text) =>
-      retired.some((head) => text.startsWith(head)) ? [ignored, undefined] : codecs.decodeCommand(text),
-    checkState: (before, after, onInvalid) => {
-      for (const part of all) {
-        const error = part.described.codecs.checkState(statesOf(before).of(part), statesOf(after).of(part), onInvalid)
-        if (error !== undefined) return error
-      }
-      return undefined
-    },
-    stripUnknown: (before, after) =>
-      all.reduce((states, part) => {
-        const value = part.described.codecs.stripUnknown(statesOf(before).of(part), states.of(part))
-        return replace(states, part, value)
-      }, statesOf(after))
+    decodeCommand: (text, isStrict) =>
+      retired.some((head) => text.startsWith(head)) ? [ignored, undefined] : codecs.decodeCommand(text, isStrict),
+    rules: { normalize: acceptBy("normalize"), legacy: acceptBy("legacy") }
   }
 }
 
 const opening = "[\"effect-raft/services\","
-const comma = Text.encode(",")
 
 /**
  * The snapshot format is `["effect-raft/services",{"app/A":…,"app/B":…},["app/C"]]`, with retired service IDs last.
@@ -319,7 +336,7 @@ const snapshotsOf = ({ first, others, retired }: Parts, replace: Replace): State
   return {
     *encode(state) {
       const states = statesOf(state)
-      const changed = others.filter((part) => !Object.is(states.of(part), part.initial))
+      const changed = others.filter((part) => !states.isInitial(part))
       if (changed.length + retired.length === 0) return yield* first.snapshots.encode(states.of(first))
       let before = `${opening}{`
       for (const part of [first, ...changed]) {
@@ -329,16 +346,14 @@ const snapshotsOf = ({ first, others, retired }: Parts, replace: Replace): State
       }
       yield Text.encode(`},${JSON.stringify(retired)}]`)
     },
-    // Covers all states, including unchanged ones that a snapshot omits.
-    keep(state) {
-      const kept = all.map((part) => part.snapshots.keep(statesOf(state).of(part)))
+    // Covers all states, including unchanged ones that a snapshot omits. The order of the services does not matter.
+    keep(state, rule) {
+      const kept = all.toSorted((one, other) => one.described.id < other.described.id ? -1 : 1)
+        .map((part) => part.snapshots.keep(statesOf(state).of(part), rule))
       return {
         form: kept.map(({ form }) => form).join("+"),
         *bytes() {
-          for (const { bytes } of kept) {
-            yield* bytes()
-            yield comma
-          }
+          for (const { bytes } of kept) yield* bytes()
         }
       }
     },

@@ -8,6 +8,7 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
 import type { Index, LogPosition } from "../../engine/data/LogPosition.ts"
 import * as Text from "../../shared/Text.ts"
 import * as StateMachine from "../../StateMachine.ts"
@@ -16,7 +17,7 @@ import { messageOf } from "../primitives/defects.ts"
 import * as Eager from "../primitives/eager.ts"
 import { type Codecs, Unsupported } from "./codec/codecs.ts"
 import { MutationCheck } from "./determinism/mutationCheck.ts"
-import { StateValidator } from "./determinism/stripUnknownFields.ts"
+import { capability, type Findings, Rejection, ruleFor, type Rules } from "./determinism/stateRule.ts"
 import * as HandlerResult from "./handlerResult.ts"
 import { isQueryRequest, noResult, type QueryRequest, type QueryResult, RerunBatch } from "./localQueries.ts"
 import { isExhaustion } from "./resourceErrors.ts"
@@ -55,6 +56,9 @@ export const RefusesInvalidStates = Context.Reference<boolean>("effect-raft/Refu
   defaultValue: () => false
 })
 
+/** See `Replicated.NormalizesStates`. */
+export const NormalizesStates = Context.Reference<boolean>("effect-raft/NormalizesStates", { defaultValue: () => true })
+
 export interface Options {
   /** The service ID. */
   readonly id: string
@@ -62,6 +66,8 @@ export interface Options {
   readonly snapshots: StateCodec
   readonly initial: unknown
   readonly handlers: object
+  /** Normalizes the initial states that a restored snapshot omits, if the node runs several services. */
+  readonly normalizeOmitted?: (state: unknown) => unknown
   /** See `StateMachine`. */
   readonly abilities?: ReadonlyArray<string>
   readonly due?: (state: unknown, agreed: ReadonlyArray<string>) => number
@@ -88,7 +94,10 @@ class Machine {
   /** Increases with every state change. */
   private revision = 0
   private isStrict = false
-  private readonly validator: StateValidator
+  private rule: keyof Rules = "legacy"
+  /** The revision of the state that was last restored from a snapshot. */
+  private restoredRevision: number | undefined
+  private readonly findings: Findings = { invalid: undefined }
   /** Commands that have returned a state that fails a check. Each is logged only once. */
   private readonly logged = new Set<string>()
   private warnings: Array<Effect.Effect<void>> = []
@@ -100,7 +109,6 @@ class Machine {
 
   constructor(options: Options) {
     this.options = options
-    this.validator = new StateValidator(options.codecs)
     this.mutationCheck = new MutationCheck(options.snapshots.encode)
     this.handlers = new Map(Object.entries(options.handlers))
     this.state = options.initial
@@ -210,11 +218,40 @@ class Machine {
   }
 
   keep(): StateMachine.KeptState {
-    return this.options.snapshots.keep(this.state)
+    return this.options.snapshots.keep(this.state, this.rule)
   }
 
-  /** Replaces the state, for example with one restored from a snapshot. */
-  setState(state: unknown): void {
+  restore<E>(chunks: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E> {
+    return Effect.map(restoreFrom(this.options.id, this.options.snapshots, chunks), (state) => {
+      this.setState(state)
+      this.restoredRevision = this.revision
+    })
+  }
+
+  /** Selects the rule for states. Normalization visits only changes, so it must start from a restored state. */
+  agree(agreed: ReadonlyArray<string>): Effect.Effect<void> {
+    const [before, rule] = [this.rule, ruleFor(agreed)]
+    const isRestored = this.restoredRevision === this.revision
+    const select = Effect.sync(() => {
+      const { normalizeOmitted } = this.options
+      if (rule === "normalize" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state))
+      this.rule = rule
+    })
+    if (rule === before || rule === "legacy" || isRestored) return select
+    return this.restore(Stream.fromIterable(this.snapshot(), { chunkSize: 1 })).pipe(
+      // Only an initial state or the legacy rule can cause this, on every member alike.
+      Effect.catchDefect((defect) =>
+        isExhaustion(defect)
+          ? Effect.die(defect)
+          : Effect.logError(
+            `the state cannot be stored in a snapshot until a command replaces it: ${messageOf(defect)}`
+          )
+      ),
+      Effect.andThen(select)
+    )
+  }
+
+  private setState(state: unknown): void {
     if (!Object.is(state, this.state)) this.revision++
     this.state = state
   }
@@ -239,7 +276,7 @@ class Machine {
     let name = "a command"
     try {
       const command = codecs.readCommand(commands.bytes, commands.startOf(offset), commands.endOf(offset))
-        ?? codecs.decodeCommand(textOf(offset))
+        ?? codecs.decodeCommand(textOf(offset), this.rule === "normalize")
       name = command[0]
       const outcome = this.run(name, command[1], position, commands.nowOf(offset))
       if (!HandlerResult.isPair(outcome)) {
@@ -263,13 +300,18 @@ class Machine {
 
   /** Returns the state to keep. Throws if the new state is rejected. */
   private accept(after: unknown, tag: string, index: Index): unknown {
-    const { validator } = this
-    const accepted = validator.accept(this.state, after)
-    if (validator.error !== undefined) {
-      throw new TypeError(`${this.label(tag)} returned a state that cannot be stored in a snapshot: ${validator.error}`)
+    const { findings } = this
+    findings.invalid = undefined
+    let accepted: unknown
+    try {
+      accepted = this.options.codecs.rules[this.rule](this.state, after, findings)
+    } catch (error) {
+      if (!Rejection.is(error)) throw error
+      const message = `${this.label(tag)} returned a state that cannot be stored in a snapshot: ${error.message}`
+      throw new TypeError(message, { cause: error })
     }
-    if (validator.invalid === undefined) return accepted
-    const reason = `the state that ${this.label(tag)} returned in entry ${index} fails a check: ${validator.invalid}`
+    if (findings.invalid === undefined) return accepted
+    const reason = `the state that ${this.label(tag)} returned in entry ${index} fails a check: ${findings.invalid}`
     if (this.isStrict) throw new TypeError(reason)
     if (!this.logged.has(tag)) this.warnings.push(Effect.logWarning(`${reason}. The state is kept anyway`))
     this.logged.add(tag)
@@ -286,7 +328,8 @@ const whyUnsupported = (defect: unknown): string | undefined => {
   }
 }
 
-export const make = (options: Options): StateMachine.StateMachine["Service"] => {
+/** Without `normalizes`, the node asks the cluster to disable normalization; see `Replicated.NormalizesStates`. */
+export const make = (options: Options, normalizes = true): StateMachine.StateMachine["Service"] => {
   const machine = new Machine(options)
   const applyIn = (context: Context.Context<never>): ApplyPacked => {
     const isStrict = Context.get(context, RefusesInvalidStates)
@@ -304,8 +347,7 @@ export const make = (options: Options): StateMachine.StateMachine["Service"] => 
     }),
     apply: applyPacked.attach(apply, applyIn),
     timeInFunctions: () => machine.timeInFunctions(),
-    restore: (chunks) =>
-      Effect.map(restoreFrom(options.id, options.snapshots, chunks), (state) => machine.setState(state)),
+    restore: (chunks) => machine.restore(chunks),
     read: Eager.read.attach(
       (query: unknown, applied: Index, now = 0) => Effect.suspend(() => machine.read(query, applied, now)),
       (query, applied, now = 0) => {
@@ -318,7 +360,8 @@ export const make = (options: Options): StateMachine.StateMachine["Service"] => 
     ),
     nameOf: (work) => machine.nameOf(work),
     keep: () => machine.keep(),
-    ...(options.abilities !== undefined && { abilities: options.abilities }),
+    abilities: [...options.abilities ?? [], normalizes ? capability : `-${capability}`],
+    agree: (agreed) => Effect.suspend(() => machine.agree(agreed)),
     ...(options.due !== undefined && {
       due: (agreed) => machine.due(agreed),
       wake: (now, agreed) => machine.wake(now, agreed)

@@ -30,7 +30,7 @@ export const newMembers = <A>(before: ReadonlyArray<A>, after: ReadonlyArray<A>)
 const maxSearches = 8
 
 /** Creates a function that returns an index of an element, or -1. */
-const finder = <A>(array: ReadonlyArray<A>) => {
+export const finder = <A>(array: ReadonlyArray<A>) => {
   let remaining = maxSearches
   let indexes: Map<A, number> | undefined
   return (element: A, expected: number): number => {

@@ -109,6 +109,6 @@ const compareEntries = (old: Entries, found: Entries, changes: Array<Change>): v
       continue
     }
     const before = old.values[index++]
-    if (before !== value) changes.push([[key, before], [key, value]])
+    if (!Object.is(before, value)) changes.push([[key, before], [key, value]])
   }
 }

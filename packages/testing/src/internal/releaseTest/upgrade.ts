@@ -63,7 +63,10 @@ class Node {
       return machine.apply([command])
     })
     return Effect.flatMap(
-      NondeterministicPlatform.platform(seed + 10 * steps, applied),
+      NondeterministicPlatform.platform(
+        seed + 10 * steps,
+        Effect.andThen(machine.agree?.(agreed) ?? Effect.void, applied)
+      ),
       ([reply]) =>
         reply instanceof CommandUnsupported
           ? Effect.fail({ _tag: "Stuck", steps, why: reply.detail } as const)
@@ -142,5 +145,10 @@ export const compare = Effect.fnUntraced(function*(versions: Versions, steps: Re
   return state !== initial
 })
 
-const expectSame = (_tag: "Upgraded" | "Alike", expected: string, found: string, steps: number): Effect.Effect<void, Failure> =>
+const expectSame = (
+  _tag: "Upgraded" | "Alike",
+  expected: string,
+  found: string,
+  steps: number
+): Effect.Effect<void, Failure> =>
   expected === found ? Effect.void : Effect.fail({ _tag, steps, states: [expected, found] })

@@ -37,14 +37,14 @@ export const peek = (entries: Entries): ReadonlyArray<Uint8Array> =>
 /**
  * Reads entries, and returns the commands that the session table accepts.
  *
- * With `stopsAtChanges`, stops before an entry that can change the state without a command: one that advances the
- * cluster time or sets the agreed capabilities. At that point the state machine must have applied all earlier commands
- * and no later ones.
+ * Stops before an entry that can change the state without a command: one that sets the agreed capabilities or, with
+ * `stopsAtTime`, advances the cluster time. At that point the state machine must have applied all earlier commands and
+ * no later ones.
  */
 export const read = (
   { bytes, ends, first, runs }: Entries,
   sessionTable: SessionTable,
-  stopsAtChanges: boolean
+  stopsAtTime: boolean
 ): Batch => {
   const commands = new PackedCommands(bytes, ends.length)
   const sent: Array<Series> = []
@@ -71,8 +71,9 @@ export const read = (
     } else if (kind === Kind.marked) {
       const metadata = find(bytes, start + 1, end)
       if (metadata === undefined) throw new Error(`the metadata of entry ${index} is corrupt`)
-      const isChange = metadata.agreed !== undefined || (metadata.time !== undefined && metadata.time > now)
-      if (stopsAtChanges && index > first && isChange) break
+      const isChange = metadata.agreed !== undefined ||
+        (stopsAtTime && metadata.time !== undefined && metadata.time > now)
+      if (index > first && isChange) break
       const isAccepted = sessionTable.admit(index, metadata)
       now = sessionTable.now
       if (isAccepted && metadata.start !== undefined) {

@@ -69,14 +69,23 @@ export class SessionStateMachine implements ApplyTarget {
 
   apply(entries: Entries): Effect.Effect<Applied> {
     const { clock, sessionTable, machine } = this.options
-    const { now } = sessionTable
+    const { agreed, now } = sessionTable
     const readAt = clock.now()
-    const { commands, last, sent } = Deduplicate.read(entries, sessionTable, machine.wake !== undefined)
-    const { bytes: { length: bytes }, first, runs } = entries
+    const read = Deduplicate.read(entries, sessionTable, machine.wake !== undefined)
     const blockedReason = this.missingCapability()
     if (blockedReason !== undefined) {
-      return Effect.succeed({ last: first - 1, commands: none, replies: [], startedAt: readAt, blockedReason })
+      return Effect.succeed({ last: entries.first - 1, commands: none, replies: [], startedAt: readAt, blockedReason })
     }
+    return sessionTable.agreed === agreed || machine.agree === undefined
+      ? this.applyBatch(entries, read, now, readAt)
+      : Effect.flatMap(machine.agree(sessionTable.agreed), () => this.applyBatch(entries, read, now, readAt))
+  }
+
+  /** `now` is the cluster time before the entries. */
+  private applyBatch(entries: Entries, read: Deduplicate.Batch, now: number, readAt: number): Effect.Effect<Applied> {
+    const { clock, sessionTable } = this.options
+    const { commands, last, sent } = read
+    const { bytes: { length: bytes }, first, runs } = entries
     const due = sessionTable.now > now ? this.advanceTime(sessionTable.now, readAt) : undefined
     const startedAt = due === undefined ? readAt : clock.now()
     const batch: AppliedBatch = { first, last, runs, bytes, due, commands, sent, replies: [], startedAt }
@@ -119,7 +128,11 @@ export class SessionStateMachine implements ApplyTarget {
   }
 
   restore<E>(snapshot: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E> {
-    return SessionTableSnapshot.restore(this.options.machine, this.options.sessionTable, snapshot)
+    const { machine, sessionTable } = this.options
+    return Effect.flatMap(
+      SessionTableSnapshot.restore(machine, sessionTable, snapshot),
+      () => machine.agree?.(sessionTable.agreed) ?? Effect.void
+    )
   }
 
   restored(position: LogPosition): string | undefined {

@@ -33,6 +33,8 @@ export class LeaderEntries {
   private tickedAt = Number.NEGATIVE_INFINITY
   /** The earliest time at which this node may log the agreed capabilities again. */
   private nextAgreementAt = Number.NEGATIVE_INFINITY
+  /** The arguments of the last comparison that found no change. The loop compares in every iteration. */
+  private unchanged: { readonly agreed: ReadonlyArray<string>; readonly common: ReadonlyArray<string> } | undefined
 
   constructor(options: Options) {
     this.options = options
@@ -40,8 +42,7 @@ export class LeaderEntries {
 
   /** Whether `next` may have something to write. */
   get hasWork(): boolean {
-    const { common, sessionTable } = this.options
-    return this.due < never || sessionTable.agreed.length > 0 || common().length > 0
+    return this.due < never || this.changedCapabilities() !== undefined
   }
 
   /** Returns the entries to append now. `time` is the cluster time. */
@@ -60,13 +61,13 @@ export class LeaderEntries {
   private changedCapabilities(): ReadonlyArray<string> | undefined {
     const { agreed } = this.options.sessionTable
     const common = this.options.common()
-    if (agreed.length + common.length === 0) return undefined
+    if (this.unchanged?.agreed === agreed && this.unchanged.common === common) return undefined
     // `common` contains `-name` once all members have retired the capability `name`.
     const wanted = [...new Set([...agreed, ...common])]
       .filter((capability) => !capability.startsWith("-") && !common.includes(`-${capability}`))
-    return wanted.length !== agreed.length || !wanted.every((capability) => agreed.includes(capability))
-      ? wanted
-      : undefined
+    if (wanted.length !== agreed.length || !wanted.every((capability) => agreed.includes(capability))) return wanted
+    this.unchanged = { agreed, common }
+    return undefined
   }
 
   /** When a single-member leader must next try to log its capabilities. Other leaders are woken by heartbeats. */

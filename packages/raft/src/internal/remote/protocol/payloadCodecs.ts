@@ -1,6 +1,7 @@
 /** JSON codecs for the payloads, replies and errors of a service, as exchanged with remote clients. */
 import * as Schema from "effect/Schema"
 import * as CompiledParsers from "../../service/codec/compiledParsers.ts"
+import * as PayloadEncoder from "../../service/codec/payloadEncoder.ts"
 import type { Described } from "../../service/registry.ts"
 
 /** The codecs of one command or query. Each function throws if the value does not match the schema. */
@@ -28,7 +29,7 @@ export const of = ({ commands, prefix = "", queries }: Described) => {
     new Map(
       Object.entries(operations).map(([tag, { error, payload, success }]) => [tag, {
         name: prefix + tag,
-        payload: coderOf(payload),
+        payload: { ...coderOf(payload), encode: PayloadEncoder.make(payload) },
         success: coderOf(success),
         error: error === undefined ? undefined : coderOf(error)
       }])

@@ -13,16 +13,18 @@ import type * as SchemaAST from "effect/SchemaAST"
 import * as Json from "../../../shared/Json.ts"
 import * as Text from "../../../shared/Text.ts"
 import { lineOf } from "../../primitives/defects.ts"
-import type { Check } from "../determinism/incrementalCheck.ts"
+import * as Normalize from "../determinism/normalize.ts"
 import * as RoundTripCheck from "../determinism/roundTripCheck.ts"
 import { confusesNumbers } from "../determinism/schemaCheck.ts"
-import * as StateCheck from "../determinism/stateCheck.ts"
-import * as StripUnknownFields from "../determinism/stripUnknownFields.ts"
+import * as StateHash from "../determinism/stateHash.ts"
+import type { Rules } from "../determinism/stateRule.ts"
+import * as LegacyCheck from "../legacy/stateCheck.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as ChunkPlan from "../snapshot/chunkPlan.ts"
-import * as CompiledParsers from "./compiledParsers.ts"
+import type * as CompiledParsers from "./compiledParsers.ts"
 import { isTooDeep, tooDeep } from "./depthLimit.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
+import * as PayloadEncoder from "./payloadEncoder.ts"
 import { idOf, isTrusted, isUnbounded, partsOf } from "./schemaAst.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
@@ -73,7 +75,8 @@ interface Definition {
 
 export interface Codecs {
   readonly encodeCommand: (tag: string, payload: unknown) => string
-  readonly decodeCommand: (text: string) => readonly [tag: string, payload: unknown]
+  /** With `isStrict`, a field of an empty struct is an unknown field. Older versions logged such fields by accident. */
+  readonly decodeCommand: (text: string, isStrict?: boolean) => readonly [tag: string, payload: unknown]
   /**
    * Fast path: decodes the command in `bytes[start, end)` if its payload has only numbers and booleans. Avoids building
    * a string, and takes half the time. Returns undefined if the caller must fall back to `decodeCommand`.
@@ -92,13 +95,9 @@ export interface Codecs {
   readonly writeAccepted: (tag: string, json: unknown) => string
   /** Returns the tag of an encoded command, or undefined if the bytes are not a command. */
   readonly tagOf: (command: Uint8Array) => string | undefined
-  /**
-   * Returns why a new state would not round-trip through a snapshot, or undefined if it would. Calls `onInvalid` if the
-   * state fails a schema check.
-   */
-  readonly checkState: Check
-  /** Strips the fields that `checkState` reported with `hasUnknownField`. */
-  readonly stripUnknown: StripUnknownFields.Strip
+  readonly rules: Rules
+  /** Hashes a normalized state in steps. */
+  readonly hashState: (state: unknown) => Iterable<Uint8Array>
   /** The chunk plan for writing the state to a snapshot. */
   readonly state: ChunkPlan.Plan
   /** The fingerprint of the state's encoding. */
@@ -115,6 +114,8 @@ interface Command {
   readonly name: string
   readonly encode: (payload: unknown) => unknown
   readonly decode: CompiledParsers.Parse
+  /** See `payloadEncoder.ts`. */
+  readonly prune: ((json: unknown) => unknown) | undefined
   readonly isTrusted: boolean
   /** Detects numbers that would be decoded as strings and vice versa. Undefined if the schema rules that out. */
   readonly test: RoundTripCheck.Test | undefined
@@ -144,9 +145,19 @@ const unknown = (tag: string): Unsupported =>
 const unknownField = (name: string, { message }: StrictDecoder.UnknownField): string =>
   `the payload of ${name} has a field unknown to this version: ${message}`
 
-const decodePayload = ({ decode, tag }: Command, json: unknown): unknown => {
+const decodeStrictly = ({ decode, prune }: Command, json: unknown): unknown => {
+  const payload = decode(json)
+  if (prune === undefined || prune(json) === json) return payload
+  throw new StrictDecoder.UnknownField(`expected ${JSON.stringify(prune(json)).slice(0, maxShown)}`)
+}
+
+/** The maximum number of JSON characters in a message. */
+const maxShown = 200
+
+const decodePayload = (command: Command, json: unknown, isStrict: boolean): unknown => {
+  const { decode, tag } = command
   try {
-    return decode(json)
+    return isStrict ? decodeStrictly(command, json) : decode(json)
   } catch (error) {
     if (isExhaustion(error)) throw error
     throw new Unsupported(
@@ -161,10 +172,10 @@ const decodePayload = ({ decode, tag }: Command, json: unknown): unknown => {
 
 const acceptPayload = (command: Command | undefined, tag: string, json: unknown): unknown => {
   if (command === undefined) throw unknown(tag)
-  const { decode, isUnbounded, name } = command
+  const { isUnbounded, name } = command
   if (isUnbounded && isTooDeep(json)) throw new TypeError(`the payload of ${name} is rejected: ${tooDeep}`)
   try {
-    return decode(json)
+    return decodeStrictly(command, json)
   } catch (cause) {
     if (cause instanceof StrictDecoder.UnknownField) throw new Unsupported(unknownField(name, cause))
     throw new TypeError(`the payload of ${name} does not match its schema: ${lineOf(cause)}`, { cause })
@@ -212,13 +223,13 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
   /** The command most recently decoded by the fast path. */
   let last: Command | undefined
   for (const [tag, { payload }] of Object.entries(commands)) {
-    const codec = Schema.toCodecJson(payload)
     const head = headOf(tag)
     const command = {
       tag,
       fast: FastCommandCodec.make(head, payload),
       name: nameOf(tag),
-      encode: CompiledParsers.encoder(codec),
+      encode: PayloadEncoder.make(payload),
+      prune: PayloadEncoder.prunerOf(payload),
       decode: StrictDecoder.decoder(payload),
       isTrusted: isTrusted(payload.ast),
       test: confusesNumbers(payload.ast) ? RoundTripCheck.make(payload.ast) : undefined,
@@ -230,16 +241,16 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
   const fast = [...byTag.values()].filter((command) => command.fast !== undefined)
   return {
     encodeCommand: (tag, payload) => encodeCommand(byTag.get(tag), tag, payload),
-    decodeCommand: (text) => {
+    decodeCommand: (text, isStrict = false) => {
       const start = text.indexOf(",") + 1
       const known = byHead.get(text.slice(0, start))
       if (known !== undefined && text.endsWith("]")) {
-        return [known.tag, decodePayload(known, Json.parse(text.slice(start, -1)))]
+        return [known.tag, decodePayload(known, Json.parse(text.slice(start, -1)), isStrict)]
       }
       const [tag, payload] = parse(text)
       const command = byTag.get(tag)
       if (command === undefined) throw unknown(tag)
-      return [tag, decodePayload(command, payload)]
+      return [tag, decodePayload(command, payload, isStrict)]
     },
     readCommand: (bytes, start, end) => {
       // Quicker: most commands have the same tag as the previous one.
@@ -262,8 +273,8 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
         return undefined
       }
     },
-    checkState: StateCheck.make(state.ast),
-    stripUnknown: StripUnknownFields.make(state.ast),
+    rules: { normalize: Normalize.make(state.ast), legacy: LegacyCheck.rule(state.ast) },
+    hashState: StateHash.make(state.ast),
     state: ChunkPlan.make(state.ast),
     stateFingerprint: fingerprint(state)
   }

@@ -115,3 +115,9 @@ export const hasOverlap = (schema: Schema.Codec<unknown, unknown>): boolean =>
       .filter((type) => type._tag === "Objects")
     return objects.length > 1 && tagOf(objects) === undefined
   })
+
+/** Whether a schema has a record whose keys have a check. Effect's codecs drop the keys that fail it. */
+export const hasCheckedKeys = (ast: SchemaAST.AST): boolean =>
+  some(ast, (each) =>
+    each._tag === "Objects"
+    && each.indexSignatures.some(({ parameter }) => some(parameter, ({ checks }) => checks !== undefined)))

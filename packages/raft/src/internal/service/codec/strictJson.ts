@@ -75,3 +75,9 @@ const writeExactly = (json: unknown): string => {
   if (typeof json !== "object" || json === null) return JSON.stringify(json)
   return `{${Object.entries(json).map(([name, field]) => `${JSON.stringify(name)}:${writeExactly(field)}`).join(",")}}`
 }
+
+/** Sets an own field. A plain assignment to `__proto__` would change the prototype. */
+export const setField = (fields: Record<string, unknown>, name: string, value: unknown): void => {
+  if (name !== "__proto__") fields[name] = value
+  else Object.defineProperty(fields, name, { value, configurable: true, enumerable: true, writable: true })
+}

@@ -7,7 +7,7 @@
 import * as Schema from "effect/Schema"
 import { isExhaustion } from "../resourceErrors.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
-import { hasOverlap } from "./schemaAst.ts"
+import { hasCheckedKeys, hasOverlap } from "./schemaAst.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
 export interface Codec {
@@ -51,10 +51,33 @@ export const closestIn = (
   }
 }
 
-export const make = (schema: Schema.Codec<unknown, unknown>): Codec => {
-  const json = Schema.toCodecJson(schema)
-  return {
-    encode: retryUnchecked(closestIn(schema, CompiledParsers.encoder(json))),
-    decode: retryUnchecked(StrictDecoder.decoder(schema, closestIn(schema, CompiledParsers.decoder(json))))
-  }
+const decoderOf = (schema: Schema.Codec<unknown, unknown>): Codec["decode"] =>
+  retryUnchecked(StrictDecoder.decoder(schema, closestIn(schema, CompiledParsers.decoder(Schema.toCodecJson(schema)))))
+
+export const make = (schema: Schema.Codec<unknown, unknown>): Codec => ({
+  encode: retryUnchecked(closestIn(schema, CompiledParsers.encoder(Schema.toCodecJson(schema)))),
+  decode: decoderOf(schema)
+})
+
+/**
+ * Makes a parser retain the record keys that fail their check. Effect treats such a key as an undeclared field, unless
+ * checks are disabled.
+ */
+export const retainingKeys = (
+  schema: Schema.Codec<unknown, unknown>,
+  parse: CompiledParsers.Parse
+): (input: unknown) => unknown => {
+  const closest = closestIn(schema, parse)
+  return retryUnchecked(
+    hasCheckedKeys(schema.ast)
+      ? (input, options) =>
+        options === undefined ? parse(input, { onExcessProperty: "error" }) : closest(input, options)
+      : closest
+  )
 }
+
+/** Like `make`, but also encodes the record keys that fail their check. Snapshots use this codec. */
+export const lossless = (schema: Schema.Codec<unknown, unknown>): Codec => ({
+  encode: retainingKeys(schema, CompiledParsers.encoder(Schema.toCodecJson(schema))),
+  decode: decoderOf(schema)
+})

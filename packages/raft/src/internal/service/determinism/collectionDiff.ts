@@ -3,8 +3,7 @@
  *
  * `HashMap` has no diff function, and comparing all elements on every command is too slow. Two versions of a map share
  * their unchanged tree nodes, so this module compares tree nodes. Those are not part of Effect's public API. If another
- * Effect version changes them, this module finds no new elements, and elements are checked only when the next snapshot
- * is written. `changes.test.ts` detects that.
+ * Effect version changes them, this module reports every element as new. `changes.test.ts` detects that.
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
@@ -13,7 +12,7 @@ import * as Predicate from "effect/Predicate"
 import { newMembers } from "../../sortedMap/arrayDiff.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
 import { empty, SortedMap } from "../../sortedMap/sortedMap.ts"
-import type { Kind } from "../snapshot/chunkPlan.ts"
+import type { Kind } from "../codec/shape.ts"
 
 /** A new element and the element it replaced, if known. Map elements are key-value pairs. */
 type Change = readonly [before: unknown, after: unknown]
@@ -65,8 +64,10 @@ const inHashMap = (before: AnyMap | undefined, after: AnyMap): ReadonlyArray<Cha
 
 type AnySet = HashSet.HashSet<unknown>
 
+/** The `HashMap` that holds the members of a `HashSet`. */
+export const keyMapOf = (set: unknown): unknown => Predicate.hasProperty(set, "keyMap") ? set.keyMap : undefined
+
 function* inHashSet(before: AnySet | undefined, after: AnySet): Generator<Change, void> {
-  const keyMapOf = (set: AnySet | undefined) => Predicate.hasProperty(set, "keyMap") ? set.keyMap : undefined
   for (const { key: member } of newLeaves(keyMapOf(before), keyMapOf(after))) {
     if (before === undefined || !HashSet.has(before, member)) yield [undefined, member]
   }
@@ -103,9 +104,12 @@ const slotsOf = ({ bitmap, children }: Inner): ReadonlyArray<unknown> => {
 }
 
 /** Returns the entries in those tree nodes of `after` that are not shared with `before`. */
-const newLeaves = (before: unknown, after: unknown): ReadonlyArray<Leaf> => {
+export const newLeaves = (before: unknown, after: unknown): ReadonlyArray<Leaf> => {
   const found: Array<Leaf> = []
   const rootOf = (map: unknown) => Predicate.hasProperty(map, "_root") ? map._root : undefined
+  if (rootOf(after) === undefined && HashMap.isHashMap(after)) {
+    return Array.from(after, ([key, value]) => ({ key, value }))
+  }
   if (rootOf(after) !== rootOf(before)) collect(rootOf(before), rootOf(after), found)
   return found
 }

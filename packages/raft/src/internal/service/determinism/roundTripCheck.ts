@@ -12,10 +12,12 @@ import { lineOf } from "../../primitives/defects.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { isTooDeep, tooDeep } from "../codec/depthLimit.ts"
 import * as KnownFields from "../codec/knownFields.ts"
-import { isUnbounded, tagOf } from "../codec/schemaAst.ts"
+import { hasCheckedKeys, isUnbounded, tagOf } from "../codec/schemaAst.ts"
+import { isObject } from "../codec/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
 import { isExhaustion } from "../resourceErrors.ts"
+import { type Findings, Rejection } from "./stateRule.ts"
 
 /**
  * Returns why a value would not round-trip, or undefined if it does. Calls `onInvalid` if it round-trips but fails a
@@ -23,7 +25,7 @@ import { isExhaustion } from "../resourceErrors.ts"
  */
 export type Test = (value: unknown, onInvalid: (reason: string) => void) => string | undefined
 
-/** See `stripUnknownFields.ts`. */
+/** See `legacy/stripUnknownFields.ts`. */
 export const hasUnknownField = "it has a field that the schema does not declare"
 
 /** `hasOnlyKnownFields` is a fast test that a value has no undeclared fields. */
@@ -61,6 +63,65 @@ export const make = (ast: SchemaAST.AST, hasOnlyKnownFields = KnownFields.make(a
   }
 }
 
+/** Creates a function that returns a value as a snapshot restores it, or throws `Rejection` if it loses content. */
+export const restorer = (ast: SchemaAST.AST): (value: unknown, findings: Findings) => unknown => {
+  const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
+  const keepsPrimitives = alwaysRoundTrips(ast)
+  const codec = UncheckedCodec.lossless(schema)
+  const isValid = CompiledParsers.guard(schema)
+  const typed = CompiledParsers.decoder(Schema.toType(schema))
+  const validate: CompiledParsers.Parse = (value) => typed(value, { onExcessProperty: "error" })
+  const withoutExcess = UncheckedCodec.retainingKeys(schema, typed)
+  const [needsDepthCheck, needsKeyCheck] = [isUnbounded(ast), hasCheckedKeys(ast)]
+  const roundTrip = (value: unknown, findings: Findings): unknown => {
+    if (needsDepthCheck && isTooDeep(value)) throw new Rejection(tooDeep)
+    const declared = withoutExcess(value)
+    const restored = codec.decode(Json.parse(StrictJson.write(codec.encode(value))))
+    const change = findChange(declared, restored, "")
+    if (change !== undefined) throw new Rejection(change)
+    if (!isValid(restored)) findings.invalid = whyInvalid(typed, restored)
+    else if (needsKeyCheck && !succeeds(validate, restored)) findings.invalid = whyInvalid(validate, restored)
+    return restored
+  }
+  return (value, findings) => {
+    if (keepsPrimitives && !isObject(value) && typeof value !== "function" && isValid(value)) return value
+    try {
+      return roundTrip(value, findings)
+    } catch (error) {
+      throw isExhaustion(error) || error instanceof Rejection ? error : new Rejection(lineOf(error))
+    }
+  }
+}
+
+const succeeds = (parse: CompiledParsers.Parse, value: unknown, options?: SchemaAST.ParseOptions): boolean => {
+  try {
+    parse(value, options)
+    return true
+  } catch (error) {
+    if (isExhaustion(error)) throw error
+    return false
+  }
+}
+
+/** Creates a test that a value has the schema's type and no undeclared fields. It ignores checks. */
+export const matchesExactly = (schema: Schema.Codec<unknown, unknown>): (value: unknown) => boolean => {
+  const typed = CompiledParsers.decoder(Schema.toType(schema))
+  const needsDepthCheck = isUnbounded(schema.ast)
+  return (value) => {
+    if (needsDepthCheck && isTooDeep(value)) throw new Rejection(tooDeep)
+    return succeeds(typed, value, { onExcessProperty: "error", disableChecks: true })
+  }
+}
+
+/** Creates a function that returns why a whole collection or struct fails its own checks, such as its size. */
+export const ownChecks = ({ checks }: SchemaAST.AST): ((value: unknown) => string | undefined) | undefined => {
+  if (checks === undefined) return undefined
+  const schema = Schema.Unknown.check(...checks)
+  const isValid = CompiledParsers.guard(schema)
+  const parse = CompiledParsers.decoder(schema)
+  return (value) => isValid(value) ? undefined : whyInvalid(parse, value)
+}
+
 /** Describes the first part that would change, with its path. */
 const findChange = (value: unknown, restored: unknown, path: string): string | undefined => {
   if (Equal.equals(value, restored)) return undefined
@@ -90,7 +151,7 @@ const isPlain = (value: unknown): value is object =>
   || typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
 
 /** Returns the error that a parser reports for a value. */
-export const whyInvalid = (parse: CompiledParsers.Parse, value: unknown): string => {
+const whyInvalid = (parse: CompiledParsers.Parse, value: unknown): string => {
   try {
     parse(value)
     return "it fails a check"

@@ -7,9 +7,8 @@
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
-import { schemaId } from "../../sortedMap/sortedMap.ts"
-import { idOf } from "../codec/schemaAst.ts"
-import { type Codec, make as makeCodec } from "../codec/uncheckedCodec.ts"
+import { type Kind, kindOf } from "../codec/shape.ts"
+import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
 
 export type Plan = Whole | Members | Entries | Pair | Fields | Nullable
 
@@ -61,28 +60,7 @@ export interface Nullable {
   readonly value: Plan
 }
 
-export type Kind = "Array" | "HashMap" | "ReadonlyMap" | "SortedMap" | "HashSet" | "ReadonlySet"
-
-/** Collection kinds by schema representation ID. */
-const kinds: ReadonlyMap<unknown, Kind> = new Map([
-  ["effect/schema/HashMap", "HashMap"],
-  ["effect/schema/ReadonlyMap", "ReadonlyMap"],
-  [schemaId, "SortedMap"],
-  ["effect/schema/HashSet", "HashSet"],
-  ["effect/schema/ReadonlySet", "ReadonlySet"]
-])
-
-/** Returns the collection kind of a schema, if it has one. */
-export const kindOf = (ast: SchemaAST.AST): Kind | undefined => {
-  if (ast._tag === "Arrays") {
-    // A non-empty array has one leading element of the same type as the rest.
-    const isUniform = ast.rest.length === 1 && ast.elements.every((element) => element === ast.rest[0])
-    return isUniform ? "Array" : undefined
-  }
-  return kinds.get(idOf(ast))
-}
-
-const codecOf = (ast: SchemaAST.AST): Codec => makeCodec(Schema.make<Schema.Codec<unknown, unknown>>(ast))
+const codecOf = (ast: SchemaAST.AST): Codec => lossless(Schema.make<Schema.Codec<unknown, unknown>>(ast))
 
 const whole = (ast: SchemaAST.AST): Whole => ({ _tag: "Whole", codec: codecOf(ast) })
 

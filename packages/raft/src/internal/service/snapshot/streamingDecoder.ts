@@ -7,9 +7,11 @@ import * as HashSet from "effect/HashSet"
 import * as Json from "../../../shared/Json.ts"
 import * as SortedMap from "../../../SortedMap.ts"
 import type { Key } from "../../sortedMap/keyOrder.ts"
+import type { Kind } from "../codec/shape.ts"
 import { UnknownField } from "../codec/strictDecoder.ts"
+import { setField } from "../codec/strictJson.ts"
 import type { Codec } from "../codec/uncheckedCodec.ts"
-import type { Entries, Fields, Kind, Members, Pair, Plan } from "./chunkPlan.ts"
+import type { Entries, Fields, Members, Pair, Plan } from "./chunkPlan.ts"
 import type { JsonScanner, Reading } from "./jsonScanner.ts"
 
 /** Elements are decoded in batches of about this many bytes. See `chunkLength` in `streamingEncoder.ts`. */
@@ -81,20 +83,20 @@ function* readMembers({ codec, kind, member }: Members, source: JsonScanner): Re
 }
 
 function* readEntries({ codec, value }: Entries, source: JsonScanner): Reading<unknown> {
-  const record = {}
+  const record: Record<string, unknown> = {}
   yield* source.expect("{")
   yield* inBatches(
     source,
     "}",
     function*(text) {
       for (const [name, member] of Object.entries(Object(codec.decode(Json.parse(`{${text}}`))))) {
-        define(record, name, member)
+        setField(record, name, member)
       }
     },
     canBeSplit(value)
       ? function*() {
         const name = yield* readName(source)
-        define(record, name, yield* read(value, source))
+        setField(record, name, yield* read(value, source))
       }
       : undefined
   )
@@ -103,11 +105,6 @@ function* readEntries({ codec, value }: Entries, source: JsonScanner): Reading<u
 
 const canBeSplit = (plan: Plan): boolean =>
   plan._tag !== "Whole" && !(plan._tag === "Pair" && plan.value._tag === "Whole")
-
-/** A plain assignment to `__proto__` would change the prototype. */
-const define = (record: object, name: string, value: unknown): void => {
-  Object.defineProperty(record, name, { value, configurable: true, enumerable: true, writable: true })
-}
 
 function* readName(source: JsonScanner): Reading<string> {
   const name: unknown = Json.parse(yield* source.value())
@@ -140,7 +137,7 @@ function* isEmpty(source: JsonScanner, end: string): Reading<boolean> {
   return true
 }
 
-function* readFields({ large, required, small }: Fields, source: JsonScanner): Reading<unknown> {
+function* readFields({ large, names, required, small }: Fields, source: JsonScanner): Reading<unknown> {
   const others: Array<readonly [string, unknown]> = []
   const found = new Map<string, unknown>()
   yield* source.expect("{")
@@ -154,8 +151,12 @@ function* readFields({ large, required, small }: Fields, source: JsonScanner): R
   }
   const missing = required.find((name) => !found.has(name))
   if (missing !== undefined) throw new Error(`the field ${missing} is missing`)
-  const value = Object(small.decode(Object.fromEntries(others)))
-  for (const [name, field] of found) define(value, name, field)
+  const decoded = Object(small.decode(Object.fromEntries(others)))
+  const value: Record<string, unknown> = {}
+  for (const name of names) {
+    if (found.has(name)) setField(value, name, found.get(name))
+    else if (Object.hasOwn(decoded, name)) setField(value, name, decoded[name])
+  }
   return value
 }
 

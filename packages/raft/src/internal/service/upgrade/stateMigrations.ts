@@ -9,11 +9,11 @@ import * as Text from "../../../shared/Text.ts"
 import type { KeptState } from "../../../StateMachine.ts"
 import { lineOf, messageOf } from "../../primitives/defects.ts"
 import { type Codecs, Unsupported } from "../codec/codecs.ts"
-import { noState } from "../determinism/stateCheck.ts"
-import { StateValidator } from "../determinism/stripUnknownFields.ts"
+import * as StateHash from "../determinism/stateHash.ts"
+import { Rejection, type Rules } from "../determinism/stateRule.ts"
 import { isExhaustion } from "../resourceErrors.ts"
 import type { Plan } from "../snapshot/chunkPlan.ts"
-import type { JsonScanner, Reading } from "../snapshot/jsonScanner.ts"
+import { JsonScanner, type Reading } from "../snapshot/jsonScanner.ts"
 import * as StreamingDecoder from "../snapshot/streamingDecoder.ts"
 import * as StreamingEncoder from "../snapshot/streamingEncoder.ts"
 
@@ -26,8 +26,8 @@ export interface Migration {
 export interface StateCodec {
   /** Lazily encodes the state in chunks. */
   readonly encode: (state: unknown) => Iterable<Uint8Array>
-  /** Retains a state for the divergence check. */
-  readonly keep: (state: unknown) => KeptState
+  /** Retains a state for the divergence check. `rule` is the rule that accepted the state. */
+  readonly keep: (state: unknown, rule: keyof Rules) => KeptState
   /** Decodes the state from chunks as they arrive. */
   readonly decode: (source: JsonScanner) => Reading<unknown>
   /** Like `decode`, but leaves any trailing bytes to the caller. */
@@ -38,7 +38,7 @@ const opening = `{"effect-raft/state":`
 
 interface Service {
   readonly id: string
-  readonly codecs: Pick<Codecs, "checkState" | "stripUnknown" | "state" | "stateFingerprint">
+  readonly codecs: Pick<Codecs, "hashState" | "rules" | "state" | "stateFingerprint">
 }
 
 /** `earlier` has one entry per older version, oldest first. */
@@ -55,11 +55,11 @@ export const make = (
   const migrate = (earlier: Migration, version: number, state: unknown): unknown => {
     const what = `the migration for state version ${version} in \`earlier\``
     try {
-      const validator = new StateValidator(codecs)
-      const accepted = validator.accept(noState, earlier.migrate(state))
-      if (validator.error === undefined) return accepted
-      throw new Unsupported(`${what} returned an invalid state: ${validator.error}. Fix it in a new version`)
+      return codecs.rules.normalize(undefined, earlier.migrate(state), { invalid: undefined })
     } catch (cause) {
+      if (Rejection.is(cause)) {
+        throw new Unsupported(`${what} returned an invalid state: ${cause.message}. Fix it in a new version`)
+      }
       if (cause instanceof Unsupported || isExhaustion(cause)) throw cause
       throw new Unsupported(`${what} threw: ${messageOf(cause)}. Fix it in a new version`, { cause })
     }
@@ -77,7 +77,7 @@ export const make = (
     if (isWrapped) yield* source.expect("}")
     return version === newest ? state : migrate(found, version, state)
   }
-  const form = `${Checksum.crc32(Text.encode(`${id} ${newest} ${stateFingerprint}`))}`
+  const form = `${StateHash.version}-${Checksum.crc32(Text.encode(`${id} ${newest} ${stateFingerprint}`))}`
   function* encode(state: unknown): Iterable<Uint8Array> {
     try {
       yield* chunks(state)
@@ -85,15 +85,30 @@ export const make = (
       throw new TypeError(`the state of ${id} cannot be encoded: ${lineOf(cause)}`, { cause })
     }
   }
+  // Under the legacy rule, a live state may differ from a restored one on healthy members.
+  function* hashRestored(state: unknown): Iterable<Uint8Array> {
+    yield* codecs.hashState(yield* roundTrip(encode(state), read))
+  }
   return {
     encode,
-    keep: (state) => ({ form, bytes: () => encode(state) }),
+    keep: (state, rule) => ({ form, bytes: () => rule === "legacy" ? hashRestored(state) : codecs.hashState(state) }),
     read,
     *decode(source) {
       const state = yield* read(source)
       yield* source.finish()
       return state
     }
+  }
+}
+
+/** Decodes chunks as they are encoded, and yields an empty chunk after each unit of work. */
+function* roundTrip(chunks: Iterable<Uint8Array>, read: StateCodec["read"]): Generator<Uint8Array, unknown> {
+  const [input, source, pause] = [chunks[Symbol.iterator](), new JsonScanner(), new Uint8Array(0)]
+  const reading = read(source)
+  for (let step = reading.next();; step = reading.next()) {
+    if (step.done === true) return step.value
+    if (step.value === "more") source.push(input.next().value)
+    yield pause
   }
 }
 

@@ -1,9 +1,7 @@
 /**
  * Strips fields that the schema does not declare from a new state, because a snapshot would drop them.
  *
- * Such fields pass type checking, for example when a command stores its whole payload in the state. A node restored
- * from a snapshot would then get a different `Object.keys(state)` than the other nodes. So every node strips them
- * immediately.
+ * **Frozen**, like `stateCheck.ts`, which calls it.
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
@@ -14,48 +12,13 @@ import * as Json from "../../../shared/Json.ts"
 import * as SortedMap from "../../../SortedMap.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import { idOf, structOf } from "../codec/schemaAst.ts"
+import { canGrow, type Kind, kindOf } from "../codec/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
-import { type Kind, kindOf } from "../snapshot/chunkPlan.ts"
-import { changesOf } from "./collectionDiff.ts"
-import { canGrow, type Check } from "./incrementalCheck.ts"
-import { hasUnknownField } from "./roundTripCheck.ts"
+import { changesOf } from "../determinism/collectionDiff.ts"
 
 /** Returns `after`, or a copy without unknown fields. Objects shared with `before` were already stripped. */
-export type Strip = (before: unknown, after: unknown) => unknown
-
-interface Checks {
-  readonly checkState: Check
-  readonly stripUnknown: Strip
-}
-
-/** Validates the new states of one service. Its fields hold the findings for the most recent state. */
-export class StateValidator {
-  readonly #checks: Checks
-  #hasOnlyKnownFields = true
-  /** Why the state cannot be stored in a snapshot; undefined if it can. */
-  error: string | undefined
-  /** Why the state fails a schema check; undefined if it passes. */
-  invalid: string | undefined
-
-  constructor(checks: Checks) {
-    this.#checks = checks
-  }
-
-  /** Returns the state to keep, which is `before` if `error` is set. */
-  accept(before: unknown, after: unknown): unknown {
-    this.#hasOnlyKnownFields = true
-    this.invalid = undefined
-    this.error = this.#checks.checkState(before, after, this.#onInvalid)
-    if (this.error !== undefined) return before
-    return this.#hasOnlyKnownFields ? after : this.#checks.stripUnknown(before, after)
-  }
-
-  readonly #onInvalid = (reason: string): void => {
-    if (reason === hasUnknownField) this.#hasOnlyKnownFields = false
-    else this.invalid = reason
-  }
-}
+type Strip = (before: unknown, after: unknown) => unknown
 
 export const make = (ast: SchemaAST.AST): Strip => {
   const strip = (canGrow(ast) ? ofParts(ast) : undefined) ?? ofWhole(ast)

@@ -1,14 +1,21 @@
-/** Incremental round-trip check for collections, structs and unions: skips the parts that did not change. */
+/**
+ * The rule for log entries from before the capability in `determinism/stateRule.ts`: it checks the changed parts of a
+ * state, and keeps them as the handler returned them.
+ *
+ * **Frozen.** Its verdicts, including the wrong ones, are part of the meaning of those entries, and members of older
+ * versions reach the same verdicts. `test/compatible/verdicts.test.ts` compares them with the last release.
+ */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
 import { newMembers } from "../../sortedMap/arrayDiff.ts"
 import * as CompiledParsers from "../codec/compiledParsers.ts"
 import * as KnownFields from "../codec/knownFields.ts"
-import { idOf, partsOf, structOf, tagOf } from "../codec/schemaAst.ts"
-import { kindOf } from "../snapshot/chunkPlan.ts"
-import { changesOf } from "./collectionDiff.ts"
-import * as RoundTripCheck from "./roundTripCheck.ts"
+import { canGrow, isObject, type Of, shapeOf } from "../codec/shape.ts"
+import { changesOf } from "../determinism/collectionDiff.ts"
+import * as RoundTripCheck from "../determinism/roundTripCheck.ts"
+import { type Accept, Rejection } from "../determinism/stateRule.ts"
+import * as StripUnknownFields from "./stripUnknownFields.ts"
 
 /**
  * Returns why a part of `after` that changed since `before` would not round-trip through a snapshot, or undefined if
@@ -16,26 +23,59 @@ import * as RoundTripCheck from "./roundTripCheck.ts"
  */
 export type Check = (before: unknown, after: unknown, onInvalid: (reason: string) => void) => string | undefined
 
-/** Creates the check for a child schema. */
-type Make = (ast: SchemaAST.AST) => Check
-
-/** Whether values of a type can have an unbounded number of elements. */
-export const canGrow = (ast: SchemaAST.AST): boolean =>
-  ast._tag !== "Suspend" && (
-    (ast._tag === "Objects" && ast.indexSignatures.length > 0) || (ast._tag === "Arrays" && ast.rest.length > 0)
-    || kindOf(ast) !== undefined || partsOf(ast).some(canGrow)
-  )
-
-/** Creates the incremental check for a type, or returns undefined if its values must be checked as a whole. */
-export const checkParts = (ast: SchemaAST.AST, make: Make): Check | undefined => {
-  if (ast._tag === "Declaration") return canGrow(ast) ? ofDeclaration(ast, make) : undefined
-  if (ast.encoding !== undefined) return undefined
-  if (ast._tag === "Objects") return ast.indexSignatures.length === 0 ? ofStruct(ast, make) : ofRecord(ast, make)
-  if (!canGrow(ast)) return undefined
-  return ast._tag === "Arrays" ? ofArray(ast, make) : ast._tag === "Union" ? ofUnion(ast, make) : undefined
+/** Creates the rule for a schema. */
+export const rule = (ast: SchemaAST.AST): Accept => {
+  const [check, strip] = [make(ast), StripUnknownFields.make(ast)]
+  return (before, after, findings) => {
+    let hasUnknownField = false
+    const error = check(before, after, (reason) => {
+      if (reason === RoundTripCheck.hasUnknownField) hasUnknownField = true
+      else findings.invalid = reason
+    })
+    if (error !== undefined) throw new Rejection(error)
+    return hasUnknownField ? strip(before, after) : after
+  }
 }
 
-const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
+/** Creates the check for the changed parts of a value. */
+export const make = (ast: SchemaAST.AST): Check => {
+  const isWhole = !canGrow(ast) && (ast._tag !== "Objects" || RoundTripCheck.alwaysRoundTrips(ast))
+  const check = isWhole ? undefined : ofParts(ast)
+  if (check === undefined) {
+    const test = RoundTripCheck.make(ast)
+    return (before, after, onInvalid) => after === before ? undefined : test(after, onInvalid)
+  }
+  const own = RoundTripCheck.ownChecks(ast)
+  return (before, after, onInvalid) => {
+    if (after === before) return undefined
+    const error = check(before, after, onInvalid)
+    const invalid = error === undefined ? own?.(after) : undefined
+    if (invalid !== undefined) onInvalid(invalid)
+    return error
+  }
+}
+
+const ofParts = (ast: SchemaAST.AST): Check | undefined => {
+  const shape = shapeOf(ast)
+  switch (shape._tag) {
+    case "Struct":
+      return ofStruct(shape)
+    case "Record":
+      return ofRecord(shape)
+    case "Array":
+      return ofArray(shape)
+    case "Collection":
+      return ofCollection(shape)
+    case "Option":
+      return ofOption(make(shape.value))
+    case "Class":
+      return ofClass(ast, shape.struct)
+    case "Union":
+      return ofUnion(shape, RoundTripCheck.make(ast))
+    case "Opaque":
+      return undefined
+  }
+}
 
 const within = (name: string, found: string | undefined): string | undefined =>
   found === undefined ? undefined : `${name}: ${found}`
@@ -59,8 +99,7 @@ interface Field {
  * Small fields that always round-trip are checked together, and every other field only if it changed. A small field is
  * wrapped in a struct for the check, so that the reason includes its path.
  */
-const ofStruct = ({ propertySignatures }: SchemaAST.Objects, make: Make): Check | undefined => {
-  if (propertySignatures.some(({ name }) => typeof name !== "string")) return undefined
+const ofStruct = ({ fields: propertySignatures }: Of<"Struct">): Check => {
   const isSimple = ({ type }: SchemaAST.PropertySignature) => RoundTripCheck.alwaysRoundTrips(type) && !canGrow(type)
   // This test receives the whole struct. The other fields are checked below.
   const known = propertySignatures.map((each) =>
@@ -89,14 +128,9 @@ const ofStruct = ({ propertySignatures }: SchemaAST.Objects, make: Make): Check 
   }
 }
 
-const ofRecord = ({ indexSignatures, propertySignatures }: SchemaAST.Objects, make: Make): Check | undefined => {
-  const [signature, ...others] = indexSignatures
-  if (signature === undefined || others.length + propertySignatures.length > 0) return undefined
-  const { parameter, type } = signature
-  // If keys have an encoding or a pattern, two keys may encode to the same string.
-  if (parameter._tag !== "String" || parameter.encoding !== undefined) return undefined
-  const testName = parameter.checks === undefined ? undefined : RoundTripCheck.make(parameter)
-  const check = make(type)
+const ofRecord = ({ key, value }: Of<"Record">): Check => {
+  const testName = key.checks === undefined ? undefined : RoundTripCheck.make(key)
+  const check = make(value)
   return (before, after, onInvalid) => {
     if (!isObject(after)) return "is not a record"
     const [old, record] = [Object(before), Object(after)]
@@ -107,13 +141,10 @@ const ofRecord = ({ indexSignatures, propertySignatures }: SchemaAST.Objects, ma
   }
 }
 
-/** An array, optionally with leading elements of their own type, as in a tuple or a non-empty array. */
-const ofArray = ({ elements, rest }: SchemaAST.Arrays, make: Make): Check | undefined => {
-  const [others, ...last] = rest
-  if (last.length > 0 || elements.some(SchemaAST.isOptional)) return undefined
+const ofArray = ({ elements, rest }: Of<"Array">): Check => {
   const checks = elements.map(make)
   const { length } = checks
-  const check = others === undefined ? undefined : make(others)
+  const check = rest && make(rest)
   return (before, after, onInvalid) => {
     if (!Array.isArray(after)) return "is not an Array"
     if (after.length < length || (check === undefined && after.length > length)) return `has ${after.length} elements`
@@ -125,37 +156,16 @@ const ofArray = ({ elements, rest }: SchemaAST.Arrays, make: Make): Check | unde
   }
 }
 
-/** A union of object types and scalars. The JSON of an object is never confused with that of a scalar. */
-const ofUnion = (union: SchemaAST.Union, make: Make): Check | undefined => {
-  const [type, ...others] = union.types.filter((each) => !isScalar(each))
-  if (type === undefined) return undefined
-  const test = RoundTripCheck.make(union)
-  if (others.length === 0 && checkParts(type, make) !== undefined) {
-    const check = make(type)
-    return (before, after, onInvalid) => isObject(after) ? check(before, after, onInvalid) : test(after, onInvalid)
+const ofUnion = ({ indexOf, members }: Of<"Union">, test: RoundTripCheck.Test): Check => {
+  const checks = members.map(make)
+  return (before, after, onInvalid) => {
+    const check = checks[indexOf(after)]
+    return check === undefined ? test(after, onInvalid) : check(before, after, onInvalid)
   }
-  const types = [type, ...others]
-  const structs = types.map((each) => each._tag === "Objects" && each.encoding === undefined ? each : structOf(each))
-  const tag = tagOf(structs, false)
-  if (tag === undefined) return undefined
-  const checks = new Map<unknown, Check>(types.map((each, index) => [tag.tags[index], make(each)]))
-  return (before, after, onInvalid) =>
-    (checks.get(Object(after)[tag.name]) ?? ((_, value) => test(value, onInvalid)))(before, after, onInvalid)
 }
 
-const scalars = ["Null", "Undefined", "Void", "String", "Number", "Boolean", "BigInt", "Literal", "Enum"]
-
-const isScalar = ({ _tag, encoding }: SchemaAST.AST): boolean => encoding === undefined && scalars.includes(_tag)
-
-const ofDeclaration = (ast: SchemaAST.Declaration, make: Make): Check | undefined => {
-  const struct = structOf(ast)
-  if (struct !== undefined) return ofClass(ast, struct, make)
-  const [first, second] = ast.typeParameters
-  if (ast.encoding !== undefined || first === undefined) return undefined
-  if (idOf(ast) === "effect/schema/Option") return ofOption(make(first))
-  const kind = kindOf(ast)
-  if (kind === undefined) return undefined
-  const check = second === undefined ? make(first) : ofPair(RoundTripCheck.make(first), make(second))
+const ofCollection = ({ key, kind, value }: Of<"Collection">): Check => {
+  const check = value === undefined ? make(key) : ofPair(RoundTripCheck.make(key), make(value))
   return (before, after, onInvalid) => {
     const changes = changesOf(kind, before, after)
     return changes === undefined ? `is not a ${kind}` : firstOf(changes, ([old, one]) => check(old, one, onInvalid))
@@ -173,7 +183,7 @@ const ofOption = (check: Check): Check => (before, after, onInvalid) => {
   return Option.isSome(after) ? check(old, after.value, onInvalid) : undefined
 }
 
-const ofClass = (ast: SchemaAST.Declaration, struct: SchemaAST.Objects, make: Make): Check => {
+const ofClass = (ast: SchemaAST.AST, struct: SchemaAST.Objects): Check => {
   const isInstance = CompiledParsers.guard(Schema.make(ast))
   const test = RoundTripCheck.make(ast)
   const check = make(struct)

@@ -1,0 +1,120 @@
+/**
+ * The shape of a schema: the one description of how each kind of schema divides its values into parts.
+ *
+ * A value round-trips through a snapshot if each of its parts does, so normalization and hashing handle the parts
+ * separately. A schema whose JSON need not consist of its parts' JSON is `Opaque`.
+ */
+import * as SchemaAST from "effect/SchemaAST"
+import { schemaId } from "../../sortedMap/sortedMap.ts"
+import { idOf, partsOf, structOf, tagOf } from "./schemaAst.ts"
+
+type AST = SchemaAST.AST
+
+export type Kind = "Array" | "HashMap" | "ReadonlyMap" | "SortedMap" | "HashSet" | "ReadonlySet"
+
+export type Shape =
+  | { readonly _tag: "Struct"; readonly fields: ReadonlyArray<SchemaAST.PropertySignature> }
+  | { readonly _tag: "Record"; readonly key: AST; readonly value: AST }
+  /** An array or tuple: `elements` come first, and any further elements are of type `rest`. */
+  | { readonly _tag: "Array"; readonly elements: ReadonlyArray<AST>; readonly rest: AST | undefined }
+  /** A map, or a set if it has no `value`. */
+  | {
+    readonly _tag: "Collection"
+    readonly kind: Exclude<Kind, "Array">
+    readonly key: AST
+    readonly value: AST | undefined
+  }
+  | { readonly _tag: "Option"; readonly value: AST }
+  | { readonly _tag: "Class"; readonly struct: SchemaAST.Objects }
+  /** `indexOf` returns the index of a value's member. It returns -1 for a scalar, which is opaque. */
+  | { readonly _tag: "Union"; readonly members: ReadonlyArray<AST>; readonly indexOf: (value: unknown) => number }
+  | { readonly _tag: "Opaque" }
+
+/** The shape with this tag. */
+export type Of<Tag extends Shape["_tag"]> = Extract<Shape, { readonly _tag: Tag }>
+
+const opaque: Shape = { _tag: "Opaque" }
+
+/** Collection kinds by schema representation ID. */
+const kinds: ReadonlyMap<unknown, Of<"Collection">["kind"]> = new Map([
+  ["effect/schema/HashMap", "HashMap"],
+  ["effect/schema/ReadonlyMap", "ReadonlyMap"],
+  [schemaId, "SortedMap"],
+  ["effect/schema/HashSet", "HashSet"],
+  ["effect/schema/ReadonlySet", "ReadonlySet"]
+])
+
+/** Returns the collection kind of a schema, if it has one. */
+export const kindOf = (ast: AST): Kind | undefined => {
+  if (ast._tag !== "Arrays") return kinds.get(idOf(ast))
+  // A non-empty array has one leading element of the same type as the rest.
+  return ast.rest.length === 1 && ast.elements.every((element) => element === ast.rest[0]) ? "Array" : undefined
+}
+
+/** Whether values of a type can have an unbounded number of elements. */
+export const canGrow = (ast: AST): boolean =>
+  ast._tag !== "Suspend" && (
+    (ast._tag === "Objects" && ast.indexSignatures.length > 0) || (ast._tag === "Arrays" && ast.rest.length > 0)
+    || kindOf(ast) !== undefined || partsOf(ast).some(canGrow)
+  )
+
+export const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
+
+export const shapeOf = (ast: AST): Shape => {
+  const struct = structOf(ast)
+  if (struct !== undefined) return { _tag: "Class", struct }
+  if (ast.encoding !== undefined) return opaque
+  switch (ast._tag) {
+    case "Objects":
+      return ofObjects(ast)
+    case "Arrays":
+      return ast.rest.length > 1 || ast.elements.some(SchemaAST.isOptional)
+        ? opaque
+        : { _tag: "Array", elements: ast.elements, rest: ast.rest[0] }
+    case "Union":
+      return ofUnion(ast)
+    case "Declaration":
+      return ofDeclaration(ast)
+    default:
+      return opaque
+  }
+}
+
+const ofObjects = (
+  { indexSignatures: [signature, ...others], propertySignatures: fields }: SchemaAST.Objects
+): Shape => {
+  // A struct without fields accepts every value.
+  if (signature === undefined) {
+    return fields.length > 0 && fields.every(({ name }) => typeof name === "string")
+      ? { _tag: "Struct", fields }
+      : opaque
+  }
+  const { parameter: key, type: value } = signature
+  // If keys have an encoding, two keys may encode to the same string.
+  const isRecord = others.length + fields.length === 0 && key._tag === "String" && key.encoding === undefined
+  return isRecord ? { _tag: "Record", key, value } : opaque
+}
+
+const ofDeclaration = (ast: SchemaAST.Declaration): Shape => {
+  const [key, value] = ast.typeParameters
+  if (key === undefined) return opaque
+  if (idOf(ast) === "effect/schema/Option") return { _tag: "Option", value: key }
+  const kind = kinds.get(idOf(ast))
+  return kind === undefined ? opaque : { _tag: "Collection", kind, key, value }
+}
+
+const scalars = ["Null", "Undefined", "Void", "String", "Number", "Boolean", "BigInt", "Literal", "Enum"]
+
+/** Scalars with one object type, or with structs that have a discriminant. An object's JSON is never a scalar's. */
+const ofUnion = ({ types }: SchemaAST.Union): Shape => {
+  const members = types.filter(({ _tag, encoding }) => encoding !== undefined || !scalars.includes(_tag))
+  const [only, ...others] = members
+  if (only !== undefined && others.length === 0 && shapeOf(only) !== opaque) {
+    return { _tag: "Union", members, indexOf: (value) => isObject(value) ? 0 : -1 }
+  }
+  const structs = members.map((each) => each._tag === "Objects" && each.encoding === undefined ? each : structOf(each))
+  const tag = tagOf(structs, false)
+  if (tag === undefined) return opaque
+  const indexes = new Map<unknown, number>(tag.tags.map((each, index) => [each, index]))
+  return { _tag: "Union", members, indexOf: (value) => indexes.get(Object(value)[tag.name]) ?? -1 }
+}

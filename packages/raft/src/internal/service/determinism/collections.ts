@@ -1,0 +1,141 @@
+/**
+ * Normalizes the new elements of arrays, sets and maps. The result is always a new object, so that no collection occurs
+ * twice in a state. Arrays, `Map` and `Set` are copied, as the handler had to do; the other collections share their
+ * unchanged tree nodes.
+ */
+import { constVoid } from "effect/Function"
+import * as HashMap from "effect/HashMap"
+import * as HashSet from "effect/HashSet"
+import * as Option from "effect/Option"
+import * as Sorted from "../../../SortedMap.ts"
+import { finder } from "../../sortedMap/arrayDiff.ts"
+import { newEntries } from "../../sortedMap/mapDiff.ts"
+import { SortedMap } from "../../sortedMap/sortedMap.ts"
+import { isObject, type Of } from "../codec/shape.ts"
+import { keyMapOf, newLeaves } from "./collectionDiff.ts"
+import { type Accept, type Findings, Rejection } from "./stateRule.ts"
+
+/** Each object of `before` is used at most once: either it is retained, or a new element shares parts with it. */
+export const normalizeArray = (
+  accept: Accept,
+  before: ReadonlyArray<unknown>,
+  after: ReadonlyArray<unknown>,
+  findings: Findings
+): Array<unknown> => {
+  const kept = [...after]
+  if (before.length === 0) return kept.map((element) => accept(undefined, element, findings))
+  const isUsed = new Uint8Array(before.length)
+  const indexOf = finder(before)
+  const added: Array<readonly [index: number, replaces: number]> = []
+  for (let index = 0, expected = 0; index < kept.length; index++, expected++) {
+    const element = kept[index]
+    const found = Object.is(before[expected], element) ? expected : indexOf(element, expected)
+    const isOld = element !== undefined && found >= 0 && Object.is(before[found], element)
+    if (isOld && (isUsed[found] === 0 || !isObject(element))) isUsed[expected = found] = 1
+    else added.push([index, expected])
+  }
+  for (const [index, replaces] of added) {
+    kept[index] = accept(isUsed[replaces] === 0 ? before[replaces] : undefined, kept[index], findings)
+    isUsed[replaces] = 1
+  }
+  return kept
+}
+
+const duplicate = () => new Rejection("has two keys that would be restored as the same key")
+
+const unchanged: Accept = (_, after) => after
+
+type AnyHashMap = HashMap.HashMap<unknown, unknown>
+
+const ofHashMap = (acceptKey: Accept, accept: Accept) => (before: unknown, after: AnyHashMap, findings: Findings) => {
+  const old = HashMap.isHashMap(before) ? before : undefined
+  const rekeyed: Array<readonly [unknown, unknown]> = []
+  let kept = HashMap.mutate(after, constVoid)
+  for (const { key, replaced, value } of newLeaves(old, after)) {
+    const oldValue = replaced === undefined ? old && Option.getOrUndefined(HashMap.get(old, key)) : replaced.value
+    const keptKey = replaced !== undefined && Object.is(replaced.key, key) ? key : acceptKey(undefined, key, findings)
+    const keptValue = accept(oldValue, value, findings)
+    if (!Object.is(keptKey, key)) {
+      kept = HashMap.remove(kept, key)
+      rekeyed.push([keptKey, keptValue])
+    } else if (!Object.is(keptValue, value)) kept = HashMap.set(kept, key, keptValue)
+  }
+  for (const [key, value] of rekeyed) kept = HashMap.set(kept, key, value)
+  if (HashMap.size(kept) !== HashMap.size(after)) throw duplicate()
+  return kept
+}
+
+const ofHashSet = (accept: Accept) => {
+  const ofKeys = ofHashMap(accept, unchanged)
+  return (before: unknown, after: HashSet.HashSet<unknown>, findings: Findings): unknown => {
+    const keyMap = keyMapOf(after)
+    if (HashMap.isHashMap(keyMap)) {
+      const copy: object = Object.create(Object.getPrototypeOf(after))
+      return Object.assign(copy, after, { keyMap: ofKeys(keyMapOf(before), keyMap, findings) })
+    }
+    const kept = HashSet.map(after, (member) => accept(undefined, member, findings))
+    if (HashSet.size(kept) !== HashSet.size(after)) throw duplicate()
+    return kept
+  }
+}
+
+type AnySortedMap = SortedMap<Sorted.Key, unknown>
+
+/** An array key is only validated: replacing it would double the cost of an insertion. */
+const ofSortedMap =
+  (acceptKey: Accept, accept: Accept) => (before: unknown, after: AnySortedMap, findings: Findings) => {
+    let kept = new SortedMap(after.root)
+    for (
+      const [old, [key, value]] of newEntries((before instanceof SortedMap ? before : Sorted.empty()).root, after.root)
+    ) {
+      const isZeroRestored = Object.is(acceptKey(undefined, key, findings), 0) && Object.is(key, -0)
+      const keptValue = accept(old?.[1], value, findings)
+      if (isZeroRestored) kept = Sorted.set(Sorted.remove(kept, key), 0, keptValue)
+      else if (!Object.is(keptValue, value)) kept = Sorted.set(kept, key, keptValue)
+    }
+    return kept
+  }
+
+const ofMap =
+  (acceptKey: Accept, accept: Accept) => (before: unknown, after: Map<unknown, unknown>, findings: Findings) => {
+    const old = before instanceof Map ? before : new Map<unknown, unknown>()
+    const kept = new Map<unknown, unknown>()
+    for (const [key, value] of after) {
+      kept.set(old.has(key) ? key : acceptKey(undefined, key, findings), accept(old.get(key), value, findings))
+    }
+    if (kept.size !== after.size) throw duplicate()
+    return kept
+  }
+
+const ofSet = (accept: Accept) => (before: unknown, after: Set<unknown>, findings: Findings) => {
+  const old = before instanceof Set ? before : new Set<unknown>()
+  const kept = new Set<unknown>()
+  for (const member of after) kept.add(old.has(member) ? member : accept(undefined, member, findings))
+  if (kept.size !== after.size) throw duplicate()
+  return kept
+}
+
+/** Creates the normalizer for a map, or for a set, which has only keys. */
+export const normalizeCollection = (kind: Of<"Collection">["kind"], acceptKey: Accept, accept = unchanged): Accept => {
+  const guarded =
+    <A>(
+      is: (value: unknown) => value is A,
+      normalize: (before: unknown, after: A, findings: Findings) => unknown
+    ): Accept =>
+    (before, after, findings) => {
+      if (!is(after)) throw new Rejection(`is not a ${kind}`)
+      return normalize(before, after, findings)
+    }
+  switch (kind) {
+    case "HashMap":
+      return guarded<AnyHashMap>(HashMap.isHashMap, ofHashMap(acceptKey, accept))
+    case "HashSet":
+      return guarded<HashSet.HashSet<unknown>>(HashSet.isHashSet, ofHashSet(acceptKey))
+    case "SortedMap":
+      return guarded((value): value is AnySortedMap => value instanceof SortedMap, ofSortedMap(acceptKey, accept))
+    case "ReadonlyMap":
+      return guarded((value) => value instanceof Map, ofMap(acceptKey, accept))
+    case "ReadonlySet":
+      return guarded((value) => value instanceof Set, ofSet(acceptKey))
+  }
+}

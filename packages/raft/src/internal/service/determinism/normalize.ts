@@ -1,0 +1,204 @@
+/**
+ * Normalizes a new state: replaces every part that a command changed with what a snapshot would restore.
+ *
+ * New parts are always copied. A normalized state therefore has its fields in schema order, has no undeclared fields,
+ * and contains no object twice and none that a handler or caller also holds. Unchanged parts are already normalized, so
+ * the cost depends on the size of the change.
+ */
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import * as CompiledParsers from "../codec/compiledParsers.ts"
+import { isCollection } from "../codec/isCollection.ts"
+import { hasOverlap } from "../codec/schemaAst.ts"
+import { isObject, type Of, type Shape, shapeOf } from "../codec/shape.ts"
+import { setField } from "../codec/strictJson.ts"
+import { lengthOf } from "../snapshot/streamingEncoder.ts"
+import { normalizeArray, normalizeCollection } from "./collections.ts"
+import * as RoundTripCheck from "./roundTripCheck.ts"
+import { type Accept, type Findings, Rejection } from "./stateRule.ts"
+
+/** Creates the normalizer for a schema. */
+export const make = (ast: SchemaAST.AST): Accept => {
+  const shape = shapeOf(ast)
+  const accept = ofShape(ast, shape)
+  const check = shape._tag === "Opaque" ? undefined : RoundTripCheck.ownChecks(ast)
+  return (before, after, findings) => {
+    // An undefined `before` may mean that there was no value.
+    if (Object.is(before, after) && after !== undefined) return after
+    const kept = accept(before, after, findings)
+    if (check !== undefined) findings.invalid = check(kept) ?? findings.invalid
+    return kept
+  }
+}
+
+const ofShape = (ast: SchemaAST.AST, shape: Shape): Accept => {
+  switch (shape._tag) {
+    case "Struct":
+      return ofStruct(shape)
+    case "Record":
+      return ofRecord(shape)
+    case "Array":
+      return ofArray(shape)
+    case "Collection":
+      return normalizeCollection(shape.kind, make(shape.key), shape.value && make(shape.value))
+    case "Option":
+      return ofOption(make(shape.value))
+    case "Class":
+      return ofClass(ast, make(shape.struct))
+    case "Union":
+      return ofUnion(shape, ofOpaque(ast))
+    case "Opaque":
+      return ofOpaque(ast)
+  }
+}
+
+/** Calls `accept` for the field `name`, and adds the name to its findings. */
+const within = (name: string, accept: Accept, before: unknown, after: unknown, findings: Findings): unknown => {
+  const { invalid } = findings
+  try {
+    const kept = accept(before, after, findings)
+    if (findings.invalid !== invalid) findings.invalid = `${name}: ${findings.invalid}`
+    return kept
+  } catch (error) {
+    throw error instanceof Rejection ? new Rejection(`${name}: ${error.message}`) : error
+  }
+}
+
+type Fields = Record<string, unknown>
+
+const noFields: Fields = {}
+
+const fieldsOf = (value: unknown, what: string): Fields => {
+  const isPlain = isObject(value) && Object.getPrototypeOf(value) === Object.prototype
+  if (!isPlain && (!isObject(value) || isCollection(value))) throw new Rejection(`is not a ${what}`)
+  return Object(value)
+}
+
+/** Normalizes one field of `after` into `kept`. */
+type Field = (before: Fields, after: Fields, kept: Fields, findings: Findings) => void
+
+const ofStruct = (shape: Of<"Struct">): Accept => {
+  const fields = shape.fields.map(ofField)
+  return (before, after, findings) => {
+    const old: Fields = isObject(before) ? Object(before) : noFields
+    const value = fieldsOf(after, "struct")
+    const kept: Fields = {}
+    for (const field of fields) field(old, value, kept, findings)
+    return kept
+  }
+}
+
+const ofField = (signature: SchemaAST.PropertySignature): Field => {
+  const { type } = signature
+  const name = String(signature.name)
+  if (type.encoding !== undefined && shapeOf(type)._tag === "Opaque") return ofEncodedField(name, signature)
+  const accept = make(type)
+  const isOptional = SchemaAST.isOptional(type)
+  return (before, after, kept, findings) => {
+    if (Object.hasOwn(after, name)) setField(kept, name, within(name, accept, before[name], after[name], findings))
+    else if (!isOptional) throw new Rejection(`${name}: is missing`)
+  }
+}
+
+/** A transformation may add or omit the field itself, so the field round-trips inside a struct. */
+const ofEncodedField = (name: string, signature: SchemaAST.PropertySignature): Field => {
+  const accept = ofOpaque(new SchemaAST.Objects([signature], []))
+  return (before, after, kept, findings) => {
+    const isPresent = Object.hasOwn(after, name)
+    const isSame = isPresent && Object.hasOwn(before, name) && Object.is(before[name], after[name])
+    const restored = isSame ? after : Object(accept(undefined, isPresent ? { [name]: after[name] } : {}, findings))
+    if (Object.hasOwn(restored, name)) setField(kept, name, restored[name])
+  }
+}
+
+const ofRecord = (shape: Of<"Record">): Accept => {
+  const [acceptKey, accept] = [make(shape.key), make(shape.value)]
+  return (before, after, findings) => {
+    const old: Fields = isObject(before) ? Object(before) : noFields
+    const record = fieldsOf(after, "record")
+    const kept: Fields = {}
+    for (const name of Object.keys(record)) {
+      const isNew = !Object.hasOwn(old, name)
+      if (isNew) within(name, acceptKey, undefined, name, findings)
+      setField(kept, name, within(name, accept, isNew ? undefined : old[name], record[name], findings))
+    }
+    return kept
+  }
+}
+
+const ofArray = (shape: Of<"Array">): Accept => {
+  const elements = shape.elements.map(make)
+  const rest = shape.rest && make(shape.rest)
+  const { length } = elements
+  return (before, after, findings) => {
+    if (!Array.isArray(after)) throw new Rejection("is not an Array")
+    if (after.length < length || (rest === undefined && after.length > length)) {
+      throw new Rejection(`has ${after.length} elements`)
+    }
+    const old: ReadonlyArray<unknown> = Array.isArray(before) ? before : []
+    if (length === 0 && rest !== undefined) return normalizeArray(rest, old, after, findings)
+    const kept = elements.map((accept, index) => accept(old[index], after[index], findings))
+    return rest === undefined
+      ? kept
+      : kept.concat(normalizeArray(rest, old.slice(length), after.slice(length), findings))
+  }
+}
+
+const ofOption = (accept: Accept): Accept => (before, after, findings) => {
+  if (!Option.isOption(after)) throw new Rejection("is not an Option")
+  const old = Option.isOption(before) ? Option.getOrUndefined(before) : undefined
+  return Option.map(after, (value) => accept(old, value, findings))
+}
+
+/** An instance is rebuilt from its fields by the class's own decoder. */
+const ofClass = (ast: SchemaAST.AST, accept: Accept): Accept => {
+  const acceptWhole = ofOpaque(ast)
+  const transformation = ast.encoding?.[0].transformation
+  if (transformation?._tag !== "Transformation") return acceptWhole
+  const codec = Schema.make<Schema.Codec<unknown, unknown>>(Schema.decodeTo(Schema.Any, transformation)(Schema.Any).ast)
+  const [encode, decode] = [CompiledParsers.encoder(codec), CompiledParsers.decoder(codec)]
+  const isInstance = CompiledParsers.guard(Schema.make(ast))
+  return (before, after, findings) => {
+    if (!isInstance(after)) return acceptWhole(before, after, findings)
+    return decode(accept(isInstance(before) ? encode(before) : undefined, encode(after), findings))
+  }
+}
+
+const ofUnion = ({ indexOf, members }: Of<"Union">, acceptScalar: Accept): Accept => {
+  const all = members.map(make)
+  return (before, after, findings) => {
+    const index = indexOf(after)
+    // Parts of another member were normalized by another schema.
+    return (all[index] ?? acceptScalar)(indexOf(before) === index ? before : undefined, after, findings)
+  }
+}
+
+/** Encodes and decodes the whole value. */
+const ofOpaque = (ast: SchemaAST.AST): Accept => {
+  const restore = RoundTripCheck.restorer(ast)
+  const schema = Schema.make<Schema.Codec<unknown, unknown>>(ast)
+  if (!hasOverlap(schema)) return (_, after, findings) => restore(after, findings)
+  // With an undeclared field, a value matches no member exactly. The first member that matches may lack its fields.
+  const isExact = RoundTripCheck.matchesExactly(schema)
+  const members = ast._tag === "Union" && ast.encoding === undefined ? ast.types.map(make) : []
+  return (_, after, findings) => {
+    if (isExact(after)) return restore(after, findings)
+    const [closest] = members.flatMap((accept) => attempt(accept, after))
+      .sort((one, other) => lengthOf(other, Infinity) - lengthOf(one, Infinity))
+    if (closest === undefined) {
+      throw new Rejection("has an undeclared or invalid field in a union without a discriminant")
+    }
+    return restore(closest, findings)
+  }
+}
+
+/** Returns the normalized value, or nothing if it is rejected. */
+const attempt = (accept: Accept, value: unknown): ReadonlyArray<unknown> => {
+  try {
+    return [accept(undefined, value, { invalid: undefined })]
+  } catch (error) {
+    if (error instanceof Rejection) return []
+    throw error
+  }
+}

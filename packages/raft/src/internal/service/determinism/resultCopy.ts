@@ -1,0 +1,59 @@
+/**
+ * Copies a result for a caller on the same node, so that mutating the result cannot change the node's state.
+ *
+ * `HashMap`, `HashSet` and `SortedMap` are returned as they are, because a query would otherwise cost as much as the
+ * collection is large. So are instances of classes other than `Schema.Class`, which cannot be copied from outside.
+ */
+import * as Option from "effect/Option"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import { isObject } from "../codec/shape.ts"
+import { setField } from "../codec/strictJson.ts"
+
+/** Objects below this depth are tracked, because a result may be cyclic. Few results are that deep. */
+const untrackedDepth = 6
+
+/** Objects below this depth are not copied, so that the stack cannot overflow. */
+const maxDepth = 1000
+
+const isUrl = (value: object): boolean => Reflect.get(value, Symbol.toStringTag) === "URL"
+
+type Seen = Set<object> | undefined
+
+export const copyOf = (result: unknown): unknown => copyAt(result, 0, undefined)
+
+const copyAt = (value: unknown, depth: number, seen: Seen): unknown => {
+  if (!isObject(value) || depth > maxDepth || seen?.has(value) === true) return value
+  const ancestors = depth < untrackedDepth ? undefined : (seen ?? new Set<object>()).add(value)
+  const copy = copyObject(value, depth + 1, ancestors)
+  ancestors?.delete(value)
+  return copy
+}
+
+const copyFields = (value: object, depth: number, seen: Seen): object => {
+  const fields: Record<string, unknown> = { ...value }
+  for (const name in fields) if (isObject(fields[name])) setField(fields, name, copyAt(fields[name], depth, seen))
+  return fields
+}
+
+const copyObject = (value: object, depth: number, seen: Seen): unknown => {
+  const prototype: unknown = Object.getPrototypeOf(value)
+  if (prototype === Object.prototype) return copyFields(value, depth, seen)
+  const copy = (part: unknown) => copyAt(part, depth, seen)
+  if (Array.isArray(value)) return value.map(copy)
+  if (value instanceof Date) return new Date(value)
+  // `Buffer.slice` would return a view.
+  if (value instanceof Uint8Array) return Uint8Array.prototype.slice.call(value)
+  if (value instanceof Map) return new Map(Array.from(value, ([key, each]) => [copy(key), copy(each)]))
+  if (value instanceof Set) return new Set(Array.from(value, copy))
+  if (Option.isOption(value)) return Option.map(value, copy)
+  if (Result.isResult(value)) return Result.mapBoth(value, { onFailure: copy, onSuccess: copy })
+  if (isUrl(value)) return Reflect.construct(value.constructor, [String(value)])
+  if (value instanceof Error || !Schema.isSchema(value.constructor)) return value
+  try {
+    return Reflect.construct(value.constructor, [copyFields(value, depth, seen), { disableChecks: true }])
+  } catch {
+    // The instance does not match its schema.
+    return value
+  }
+}

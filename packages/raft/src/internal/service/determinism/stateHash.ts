@@ -1,0 +1,207 @@
+/**
+ * The content hash of a normalized state, for the divergence check.
+ *
+ * It reads the live values, so it also covers what a snapshot would drop. It includes the order of arrays, records,
+ * `Map` and `Set`, which snapshots preserve. It excludes the order of `HashMap` and `HashSet`, which depends on the
+ * process and on the version of Effect. Change `version` whenever the hash of any state changes.
+ */
+import * as Chunk from "effect/Chunk"
+import * as HashMap from "effect/HashMap"
+import * as HashSet from "effect/HashSet"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as Redacted from "effect/Redacted"
+import * as Result from "effect/Result"
+import * as Schema from "effect/Schema"
+import type * as SchemaAST from "effect/SchemaAST"
+import { isCollection } from "../codec/isCollection.ts"
+import { some } from "../codec/schemaAst.ts"
+import { isObject, kindOf, type Of, shapeOf } from "../codec/shape.ts"
+import * as UncheckedCodec from "../codec/uncheckedCodec.ts"
+import { isExhaustion } from "../resourceErrors.ts"
+
+/** Part of `KeptState.form`. */
+export const version = "content1"
+
+/** The number of words hashed between two yields. */
+const wordsPerStep = 16 * 1024
+
+const float = new DataView(new ArrayBuffer(8))
+
+/** A running 64-bit hash. It detects accidents, not attacks. */
+class Digest {
+  low = 1
+  high = 2
+  /** The words hashed since the last yield. */
+  words = 0
+
+  word(word: number): void {
+    const low = Math.imul(this.low ^ word, 0x9e3779b1)
+    const high = Math.imul(this.high + low | 0, 0x85ebca6b)
+    this.low = low ^ low >>> 15
+    this.high = high ^ high >>> 13
+    this.words++
+  }
+
+  string(text: string): void {
+    this.word(text.length)
+    for (let index = 0; index < text.length; index++) this.word(text.charCodeAt(index))
+  }
+
+  primitive(value: unknown): void {
+    this.word(types.indexOf(typeof value))
+    if (typeof value !== "number" || Number.isNaN(value)) return this.string(String(value))
+    float.setFloat64(0, value)
+    this.word(float.getInt32(0))
+    this.word(float.getInt32(4))
+  }
+}
+
+const types = ["string", "number", "boolean", "object", "undefined", "bigint", "symbol", "function"]
+
+/** Yields an empty chunk whenever other fibers should run. */
+type Steps = Generator<Uint8Array, void>
+
+/** Adds an object to the digest. */
+type Visit = (value: object, digest: Digest) => Steps
+
+const nothing = new Uint8Array(0)
+
+/** Adds values in order. `visitAt` returns the visitor for an index. */
+function* ordered(values: Iterable<unknown>, visitAt: (index: number) => Visit, digest: Digest): Steps {
+  let count = 0
+  digest.word(-1)
+  for (const value of values) {
+    if (isObject(value)) yield* visitAt(count)(value, digest)
+    else digest.primitive(value)
+    count++
+    if (digest.words < wordsPerStep) continue
+    digest.words = 0
+    yield nothing
+  }
+  digest.word(-2 - count)
+}
+
+/** Adds the sum of the values' hashes. */
+function* unordered(values: Iterable<unknown>, visit: Visit, digest: Digest): Steps {
+  const { high, low } = digest
+  const visitAt = () => visit
+  let [lows, highs] = [0, 0]
+  for (const value of values) {
+    digest.low = 1
+    digest.high = 2
+    yield* ordered([value], visitAt, digest)
+    lows = lows + digest.low | 0
+    highs = highs + digest.high | 0
+  }
+  digest.low = low
+  digest.high = high
+  digest.string("unordered")
+  digest.word(lows)
+  digest.word(highs)
+}
+
+const isUnordered = (value: object): value is Iterable<unknown> => HashMap.isHashMap(value) || HashSet.isHashSet(value)
+
+/** Adds the names and values of an object's fields. */
+function* fields(value: object, names: ReadonlyArray<string>, visitOf: (name: string) => Visit, digest: Digest): Steps {
+  yield* ordered(names, anyAt, digest)
+  yield* ordered(names.map((name) => Reflect.get(value, name)), (index) => visitOf(names[index] ?? ""), digest)
+}
+
+/** Adds a value without a schema. */
+const any: Visit = (value, digest) => {
+  if (isUnordered(value)) return unordered(value, any, digest)
+  if (isCollection(value) || Chunk.isChunk(value) || value instanceof Uint8Array) return ordered(value, anyAt, digest)
+  if (Redacted.isRedacted(value)) return ordered([Redacted.value(value)], anyAt, digest)
+  // Other instances may have caches in their fields, or keep their content in private fields.
+  const isTransparent = Option.isOption(value) || Result.isResult(value) || Schema.isSchema(value.constructor)
+  return !isTransparent && Predicate.hasProperty(value, "toJSON") && typeof value.toJSON === "function"
+    ? ordered(["toJSON", value.toJSON()], anyAt, digest)
+    : fields(value, Object.keys(value), anyAt, digest)
+}
+
+const anyAt = (): Visit => any
+
+const visitorOf = (ast: SchemaAST.AST): Visit => {
+  const shape = shapeOf(ast)
+  switch (shape._tag) {
+    case "Struct":
+      return ofStruct(shape.fields, Object.keys)
+    case "Class": {
+      // The constructor derives any other fields.
+      const names = shape.struct.propertySignatures.map(({ name }) => String(name))
+      return ofStruct(
+        shape.struct.propertySignatures,
+        (value) => Object.keys(value).filter((key) => names.includes(key))
+      )
+    }
+    case "Record": {
+      const visit = visitorOf(shape.value)
+      return (value, digest) => fields(value, Object.keys(value), () => visit, digest)
+    }
+    case "Array": {
+      const [elements, rest] = [shape.elements.map(visitorOf), shape.rest === undefined ? any : visitorOf(shape.rest)]
+      return ofIterable((index) => elements[index] ?? rest)
+    }
+    case "Collection":
+      return ofCollection(shape)
+    case "Option": {
+      const visit = visitorOf(shape.value)
+      return (value, digest) => ordered(Option.isOption(value) ? Option.toArray(value) : [value], () => visit, digest)
+    }
+    case "Union": {
+      const members = shape.members.map(visitorOf)
+      return (value, digest) => (members[shape.indexOf(value)] ?? any)(value, digest)
+    }
+    case "Opaque":
+      return ofOpaque(ast)
+  }
+}
+
+const ofStruct = (
+  signatures: ReadonlyArray<SchemaAST.PropertySignature>,
+  namesOf: (value: object) => ReadonlyArray<string>
+): Visit => {
+  const visitors = new Map<PropertyKey, Visit>(signatures.map(({ name, type }) => [name, visitorOf(type)]))
+  const visitOf = (name: string) => visitors.get(name) ?? any
+  return (value, digest) => fields(value, namesOf(value), visitOf, digest)
+}
+
+const ofIterable = (visitAt: (index: number) => Visit): Visit => (value, digest) =>
+  isCollection(value) ? ordered(value, visitAt, digest) : any(value, digest)
+
+const ofCollection = (shape: Of<"Collection">): Visit => {
+  const [key, value] = [visitorOf(shape.key), shape.value && visitorOf(shape.value)]
+  const visit = value === undefined ? key : ofIterable((index) => index === 0 ? key : value)
+  const inOrder = ofIterable(() => visit)
+  return (collection, digest) =>
+    isUnordered(collection) ? unordered(collection, visit, digest) : inOrder(collection, digest)
+}
+
+/** Only the encoder can read an opaque value, such as a `Duration`. It would add the order of a hash collection. */
+const ofOpaque = (ast: SchemaAST.AST): Visit => {
+  if (some(ast, (each) => kindOf(each) === "HashMap" || kindOf(each) === "HashSet")) return any
+  const { encode } = UncheckedCodec.lossless(Schema.make<Schema.Codec<unknown, unknown>>(ast))
+  return (value, digest) => {
+    try {
+      return ordered([encode(value)], anyAt, digest)
+    } catch (error) {
+      if (isExhaustion(error)) throw error
+      return any(value, digest)
+    }
+  }
+}
+
+/** Creates the hash function for a schema. Its last chunk is the hash, and the others are empty. */
+export const make = (ast: SchemaAST.AST): (state: unknown) => Steps => {
+  let visit: Visit | undefined
+  return function*(state) {
+    const digest = new Digest()
+    yield* ordered([state], () => visit ??= visitorOf(ast), digest)
+    const hash = new DataView(new ArrayBuffer(8))
+    hash.setInt32(0, digest.low)
+    hash.setInt32(4, digest.high)
+    yield new Uint8Array(hash.buffer)
+  }
+}

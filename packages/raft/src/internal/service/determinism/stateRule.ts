@@ -1,0 +1,41 @@
+/**
+ * The rule for states: after every command, the live state is the state that a snapshot of it restores, or the command
+ * fails. `normalize.ts` implements it.
+ *
+ * Which commands fail is part of the meaning of the log. The rule therefore applies from the entry at which all members
+ * agree on `capability`. Earlier entries are applied by the rule in `legacy`.
+ */
+
+/** See `StateMachine.abilities`. */
+export const capability = "effect-raft/normalized-states"
+
+/** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
+export class Rejection extends Error {
+  readonly #isRejection = true
+
+  /** Unlike `instanceof`, this cannot throw for an object that a handler threw, such as a revoked proxy. */
+  static is(error: unknown): error is Rejection {
+    return typeof error === "object" && error !== null && #isRejection in error && error.#isRejection
+  }
+}
+
+export interface Findings {
+  /** Why the state fails a schema check; undefined if it passes. */
+  invalid: string | undefined
+}
+
+/**
+ * Returns the value to keep in place of `after`, or throws `Rejection`. `before` is the value that was kept at this
+ * position, or undefined. Parts that `after` shares with `before` are not visited.
+ */
+export type Accept = (before: unknown, after: unknown, findings: Findings) => unknown
+
+/** The two rules for the states of one schema. */
+export interface Rules {
+  readonly normalize: Accept
+  readonly legacy: Accept
+}
+
+/** Selects the rule for the capabilities that the cluster has enabled. */
+export const ruleFor = (agreed: ReadonlyArray<string>): keyof Rules =>
+  agreed.includes(capability) ? "normalize" : "legacy"

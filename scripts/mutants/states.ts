@@ -1,0 +1,45 @@
+/** A live state is what its snapshot restores, and its hash depends on its content alone. */
+import type { Row } from "./Mutant.ts"
+
+export const states: ReadonlyArray<Row> = [
+  {
+    name: "normalization-starts-before-all-agree",
+    file: "raft/stateRule.ts",
+    find: "agreed.includes(capability) ?",
+    replace: "agreed.length >= 0 ?",
+    removes: "applies the legacy rule until all members support normalization",
+    test: "test/upgrade/normalization.test.ts"
+  },
+  {
+    name: "legacy-state-is-taken-as-normalized",
+    file: "raft/stateMachine.ts",
+    find: " || isRestored) return select",
+    replace: " || isRestored || this.revision >= 0) return select",
+    removes: "normalizes the whole state when the capability is enabled",
+    test: "packages/raft/test/normalize.test.ts"
+  },
+  {
+    name: "parts-of-another-union-member-are-trusted",
+    file: "raft/normalize.ts",
+    find: "indexOf(before) === index ? before : undefined",
+    replace: "before",
+    removes: "normalizes the parts that move to another member of a union",
+    test: "test/states/states.test.ts"
+  },
+  {
+    name: "order-of-a-hash-collection-is-hashed",
+    file: "raft/stateHash.ts",
+    find: "HashMap.isHashMap(value) || HashSet.isHashSet(value)",
+    replace: "HashMap.isHashMap(value) && HashSet.isHashSet(value)",
+    removes: "hashes a HashSet independently of the process",
+    test: "test/states/states.test.ts"
+  },
+  {
+    name: "escaped-keys-reach-json-parse",
+    file: "raft/Json.ts",
+    find: "if (keys.size === 0) return",
+    replace: "if (keys.size >= 0) return",
+    removes: "parses escaped keys as they were written",
+    test: "packages/raft/test/escapedKeys.test.ts"
+  }
+]
