@@ -3,6 +3,7 @@ import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, describe, it } from "@effect/vitest"
 import { Duration, Effect, HashMap, HashSet, Option, Result, Schema, SchemaTransformation, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
+import { DerivedCache } from "effect-raft/shared/DerivedCache"
 import * as Text from "effect-raft/shared/Text"
 import { CommandFailed, CommandUnsupported, type StateMachine } from "effect-raft/StateMachine"
 import { inspect } from "node:util"
@@ -133,6 +134,16 @@ it.effect.each<readonly [string, Codec, unknown, RegExp]>([
     const reply = yield* put(machine)
     assert.match(reply instanceof CommandFailed ? String(reply.defect) : "kept", message)
     assert.deepStrictEqual(yield* get(machine), {})
+  }))
+
+it.effect("data derived from a collection stays cached for its normalized copy", () =>
+  Effect.gen(function*() {
+    const [cache, seats] = [new DerivedCache<string>(), HashMap.make(["a", booking])]
+    const machine = yield* layerOf(Schema.HashMap(Schema.String, Seat), HashMap.empty(), seats).machine
+    yield* agree(machine)
+    cache.set(seats, "index")
+    yield* put(machine)
+    assert.strictEqual(cache.get(Object(yield* get(machine))), "index")
   }))
 
 describe("the state hash", () => {

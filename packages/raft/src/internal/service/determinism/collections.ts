@@ -7,6 +7,7 @@ import { constVoid } from "effect/Function"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
+import * as DerivedCache from "../../../shared/DerivedCache.ts"
 import * as Sorted from "../../../SortedMap.ts"
 import { finder } from "../../sortedMap/arrayDiff.ts"
 import { newEntries } from "../../sortedMap/mapDiff.ts"
@@ -67,7 +68,7 @@ const ofHashMap = (acceptKey: Accept, accept: Accept) => (before: unknown, after
 
 const ofHashSet = (accept: Accept) => {
   const ofKeys = ofHashMap(accept, unchanged)
-  return (before: unknown, after: HashSet.HashSet<unknown>, findings: Findings): unknown => {
+  return (before: unknown, after: HashSet.HashSet<unknown>, findings: Findings): object => {
     const keyMap = keyMapOf(after)
     if (HashMap.isHashMap(keyMap)) {
       const copy: object = Object.create(Object.getPrototypeOf(after))
@@ -118,13 +119,15 @@ const ofSet = (accept: Accept) => (before: unknown, after: Set<unknown>, finding
 /** Creates the normalizer for a map, or for a set, which has only keys. */
 export const normalizeCollection = (kind: Of<"Collection">["kind"], acceptKey: Accept, accept = unchanged): Accept => {
   const guarded =
-    <A>(
+    <A extends object>(
       is: (value: unknown) => value is A,
-      normalize: (before: unknown, after: A, findings: Findings) => unknown
+      normalize: (before: unknown, after: A, findings: Findings) => object
     ): Accept =>
     (before, after, findings) => {
       if (!is(after)) throw new Rejection(`is not a ${kind}`)
-      return normalize(before, after, findings)
+      const kept = normalize(before, after, findings)
+      DerivedCache.move(after, kept)
+      return kept
     }
   switch (kind) {
     case "HashMap":

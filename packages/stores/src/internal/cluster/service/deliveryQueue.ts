@@ -4,6 +4,7 @@
  * The queue is derived from the requests. It is cached separately from the replicated state because older versions must
  * be able to read the snapshots. A node builds it when a runner first reads messages from that node.
  */
+import { DerivedCache } from "effect-raft/shared/DerivedCache"
 import * as SortedMap from "effect-raft/SortedMap"
 import type { MailboxesState, Request } from "./mailboxesState.ts"
 
@@ -49,7 +50,7 @@ const remove = (queue: DeliveryQueue, message: Waiting): void => {
 }
 
 /** Caches the queue for the latest version of the requests. A query on an older version builds its own queue. */
-const queues = new WeakMap<MailboxesState["requests"], DeliveryQueue>()
+const queues = new DerivedCache<DeliveryQueue>()
 
 export const deliveryQueueOf = ({ requests }: MailboxesState): DeliveryQueue => {
   const known = queues.get(requests)

@@ -1,0 +1,48 @@
+/**
+ * A cache of data derived from a map or set in a replicated state, such as an index that snapshots must not contain.
+ *
+ * A `WeakMap` cannot serve: normalization replaces the collection that a handler returns with an equal one. This cache
+ * follows that replacement.
+ *
+ * @since 0.1.0
+ */
+
+/** The cached values of each collection, by cache. */
+const derived = new WeakMap<object, Map<object, unknown>>()
+
+/**
+ * A cache with one value per collection, which is released with the collection.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export class DerivedCache<A> {
+  /** Returns the value for a collection, if there is one. */
+  get(collection: object): A | undefined {
+    // Only `set` stores values under this cache.
+    return derived.get(collection)?.get(this) as A | undefined
+  }
+
+  /** Stores the value for a collection. */
+  set(collection: object, value: A): void {
+    derived.set(collection, (derived.get(collection) ?? new Map<object, unknown>()).set(this, value))
+  }
+
+  /** Removes the value for a collection. */
+  delete(collection: object): void {
+    derived.get(collection)?.delete(this)
+  }
+}
+
+/**
+ * Moves the values of all caches to an equal collection that replaces `from`.
+ *
+ * @category combinators
+ * @since 0.1.0
+ */
+export const move = (from: object, to: object): void => {
+  const values = derived.get(from)
+  if (values === undefined) return
+  derived.delete(from)
+  derived.set(to, values)
+}
