@@ -32,6 +32,7 @@ const make = Effect.fnUntraced(function*(allowsChanges: boolean) {
     snapshot: note("snapshot", 3)(),
     readSnapshot: note("readSnapshot", { snapshot, bytes: Uint8Array.of(7) }),
     force: note("force", 4),
+    skipEntry: note("skipEntry", undefined),
     clearAlarms: note("clearAlarms", [])
   }
   let [deliver, respond]: Array<Parameters<Notes["listen"]>[0]> = []

@@ -67,7 +67,8 @@ it.live("cancelling the writer under load loses no command, reply or open transa
 it.live("a statement that crashes SQLite fails, and statements sent with it succeed", () =>
   Effect.gen(function*() {
     const { sql } = yield* startAlone()
-    for (const run of [<A, E>(effect: Effect.Effect<A, E>) => effect, sql.withTransaction]) {
+    for (const isTransaction of [false, true]) {
+      const run = <A, E>(effect: Effect.Effect<A, E>) => isTransaction ? sql.withTransaction(effect) : effect
       const [before, error, after] = yield* Effect.all(
         [run(sql`SELECT 1`.values), Effect.flip(run(sql.unsafe(crashing))), run(sql`SELECT 2`.values)],
         { concurrency: "unbounded" }

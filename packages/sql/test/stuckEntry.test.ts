@@ -2,6 +2,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Schedule } from "effect"
 import { MemoryNetwork, Operator, type Raft } from "effect-raft"
+import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
 import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { request } from "./OneDatabase.ts"
 import { cluster, crashing, endlessIf, reasonOf } from "./runaway.ts"
@@ -72,3 +74,28 @@ it.live(
     }).pipe(Effect.scoped),
   60_000
 )
+
+it.live("a member that has finished a skipped entry rebuilds its database", () =>
+  Effect.gen(function*() {
+    const ids = ["n1", "n2", "n3"]
+    const nodes = yield* cluster(ids, { statementTimeout: "1 second" })
+    const all = yield* Effect.forEach(ids, nodes.start, { concurrency: 3 })
+    yield* all[0]!.sql`CREATE TABLE t (n)`
+    for (const { sql } of all) yield* sql`SELECT * FROM t`
+    const { leader } = yield* all[0]!.raft.status
+    const finisher = all.find(({ id }) => id !== leader)!
+    // The statement ends on this member only. No sample covers the file header.
+    const file = new DatabaseSync(join(nodes.directory, `${finisher.id}.db`), { timeout: 5000 })
+    file.exec("PRAGMA user_version = 1")
+    file.close()
+    const stuck = all.filter((node) => node !== finisher)
+    const { index } = yield* poison(
+      stuck,
+      `INSERT INTO t ${endlessIf("(SELECT user_version = 0 FROM pragma_user_version)")}`
+    )
+    const rows = Effect.orElseSucceed(finisher.sql`SELECT n FROM t`.values, () => [])
+    assert.deepStrictEqual(yield* rows, [[1]])
+    yield* (yield* connect(nodes)).node(leader!).skipEntry!(index)
+    yield* stuck[0]!.sql`INSERT INTO t VALUES ('later')`
+    yield* until(rows, (found) => JSON.stringify(found) === `[["later"]]`)
+  }).pipe(Effect.scoped), 90_000)

@@ -7,8 +7,8 @@ import { hasBoundedPlan } from "./boundedPlan.ts"
 import type { Executor } from "./executor.ts"
 import { OpenTransaction } from "./openTransaction.ts"
 
-/** A slower statement is tried every time, in milliseconds. */
-const maxProvenMillis = 100
+/** A slower statement is tried every time, in nanoseconds. */
+const maxProvenNanos = 100_000_000n
 
 const isExplainable = (sql: string): boolean =>
   ["change", "read"].includes(kindOf(sql)) && !["pragma", "explain"].includes(tokenize(sql).next().value ?? "")
@@ -23,12 +23,12 @@ export const runTrial = (
   const fast = new Set<string>()
   try {
     for (const step of steps) {
-      const start = performance.now()
+      const start = process.hrtime.bigint()
       const { hasEnded, outcome, resultDigest } = executor.execute(transaction, step)
       // The log stops at the same statement.
       const fails = step.resultDigest === undefined ? "rejection" in outcome : resultDigest !== step.resultDigest
       if (fails || hasEnded) break
-      if (performance.now() - start < maxProvenMillis) fast.add(step.sql)
+      if (process.hrtime.bigint() - start < maxProvenNanos) fast.add(step.sql)
     }
   } finally {
     executor.rollBack()

@@ -12,7 +12,7 @@ import * as Latch from "effect/Latch"
 import type { Applied, Batch } from "../database/database.ts"
 import { timeoutIn } from "./statementTimeout.ts"
 import type { CallResponse } from "./worker.ts"
-import { effectOf, type WorkerClient } from "./workerClient.ts"
+import { effectOf, type Resume } from "./workerClient.ts"
 
 /** Backpressure limits: the node waits when more bytes or batches than this are in flight. */
 const [maxBytes, maxBatches] = [4 * 1024 * 1024, 64] as const
@@ -33,6 +33,11 @@ export class Pending {
   }
 }
 
+interface Worker {
+  readonly scheduleFlush: () => void
+  readonly enqueue: <A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>) => void
+}
+
 interface Waiter {
   /** The caller's statement timeout, in milliseconds. */
   readonly timeout: number
@@ -46,7 +51,7 @@ interface Sent {
 }
 
 export class ApplyPipeline {
-  readonly #worker: Pick<WorkerClient, "scheduleFlush" | "enqueue">
+  readonly #worker: Worker
   readonly #hasBuffered = Latch.makeUnsafe()
   #bytes = 0
   readonly #inFlight = new Set<Sent>()
@@ -55,7 +60,7 @@ export class ApplyPipeline {
   /** The error that stopped the database, such as a full disk. */
   failure: string | undefined
 
-  constructor(worker: Pick<WorkerClient, "scheduleFlush" | "enqueue">, timeout = Number.POSITIVE_INFINITY) {
+  constructor(worker: Worker, timeout = Number.POSITIVE_INFINITY) {
     this.#timeout = timeout
     this.#worker = worker
   }

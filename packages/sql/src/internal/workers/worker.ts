@@ -59,8 +59,8 @@ const send = (messages: ReadonlyArray<CallResponse<unknown> | Started>): void =>
   for (let at = 0; at < frame.length;) at += writeSync(Frames.descriptors.responses, frame, at)
 }
 
-/** A call is slow if it takes this many milliseconds. Responses are also buffered for at most this long. */
-const slowMillis = 1
+/** A call is slow if it takes this many nanoseconds. Responses are also buffered for at most this long. */
+const slowNanos = 1_000_000n
 
 const failureOf = (id: number, error: unknown): CallResponse<never> => ({
   id,
@@ -80,13 +80,13 @@ class Server {
       if (this.#suspect !== undefined) send([{ started: this.#suspect, entry }])
     }
     this.#target = writes
-      ? new Database(new FileStore(file), { onEntry, skipped, now: () => performance.now() })
+      ? new Database(new FileStore(file), { onEntry, skipped, now: () => Number(process.hrtime.bigint()) / 1e6 })
       : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }))
   }
 
   readonly serve = (calls: ReadonlyArray<CallRequest>): void => {
     const responses: Array<CallResponse<unknown>> = []
-    let sentAt = performance.now()
+    let sentAt = process.hrtime.bigint()
     for (const call of calls) {
       this.#suspect = call.isSuspect ? call.id : undefined
       if (call.isSuspect) send([...responses.splice(0), { started: call.id, entry: 0 }])
@@ -94,9 +94,9 @@ class Server {
       const response = this.#handle(call)
       watchdog.leave()
       if (response !== undefined) responses.push(response)
-      if (call.isRepeatable && !call.isSuspect && performance.now() - sentAt < slowMillis) continue
+      if (call.isRepeatable && !call.isSuspect && process.hrtime.bigint() - sentAt < slowNanos) continue
       send(responses.splice(0))
-      sentAt = performance.now()
+      sentAt = process.hrtime.bigint()
     }
     send(responses)
   }
@@ -105,9 +105,9 @@ class Server {
   #handle({ args, id, name }: CallRequest): CallResponse<unknown> | undefined {
     if (this.#broken !== undefined && name !== "close") return failureOf(id, this.#broken)
     try {
-      const start = performance.now()
+      const start = process.hrtime.bigint()
       const value = callByName(this.#target, name, args)
-      if (!(value instanceof Promise)) return { id, value, isSlow: performance.now() - start >= slowMillis }
+      if (!(value instanceof Promise)) return { id, value, isSlow: process.hrtime.bigint() - start >= slowNanos }
       value.then((value) => send([{ id, value }]), (error) => send([failureOf(id, error)]))
       return undefined
     } catch (error) {

@@ -33,7 +33,7 @@ const inheritedFlag = /^--(?:max[-_]old[-_]space[-_]size(?:-percentage)?=|condit
 /** With these in `NODE_OPTIONS`, a worker would compete for the debugger's port or wait for a debugger. */
 const debuggerFlags = /(?<=^|\s)--(?:inspect|debug-port)\S*(?:\s+[^-\s]\S*)?/g
 
-/** The environment of a worker. SQLite's temporary files go next to the database, the one place known to be writable. */
+/** The environment of a worker. SQLite's temporary files go next to the database, which is writable. */
 export const environmentOf = (file: string, parent: NodeJS.ProcessEnv): NodeJS.ProcessEnv => ({
   ...parent,
   NODE_OPTIONS: parent["NODE_OPTIONS"]?.replaceAll(debuggerFlags, ""),
