@@ -21,6 +21,7 @@ const start = Effect.fnUntraced(function*(options: Partial<Options>) {
   const divergenceCheck: DivergenceCheck = new DivergenceCheck({
     id: "n1",
     clock: new EngineClock(clock),
+    repairs: false,
     alarms: { all: [], resolve: () => {}, has: () => false, raise: () => {} },
     membership: () => (seen.membershipReads++, membership(["n1", "n2", "n3"])),
     notes: { send, listen: () => {} },

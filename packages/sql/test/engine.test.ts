@@ -228,6 +228,7 @@ describe("speculation returns no replies", () => {
   it("on an I/O error, and closes the SQLite transaction", () => {
     const store = new CountingStore()
     const one = new OneDatabase(store)
+    one.database.bindToDisk(1)
     store.database!.function("fails", () => {
       throw Object.assign(new Error("disk I/O error"), { code: "ERR_SQLITE_ERROR", errcode: 10 })
     })

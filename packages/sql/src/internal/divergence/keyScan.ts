@@ -10,7 +10,7 @@ import type { Value } from "../protocol/statement.ts"
 
 type Rows = Iterable<Readonly<Record<string, Value>>>
 
-/** Whether a string changed when converted to JavaScript: invalid UTF-8 is replaced, and Node 24.10 truncates at NUL. */
+/** Whether a string changed in JavaScript: invalid UTF-8 is replaced, and Node 24.10 truncates at NUL. */
 const isAltered = ({ bytes, value }: Readonly<Record<string, Value>>): boolean =>
   typeof value === "string" && Buffer.from(value).toString("hex").toUpperCase() !== bytes
 
