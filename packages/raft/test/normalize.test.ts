@@ -237,8 +237,10 @@ describe("a caller that mutates a result", () => {
   it("fails a TestCluster scenario if the result is a shared collection", async () => {
     const exit = await Effect.runPromiseExit(TestCluster.scenario(layer, (cluster) =>
       Effect.gen(function*() {
-        yield* cluster.leader.run(Offers.use(({ Touch }) => Touch()))
+        const touch = cluster.leader.run(Offers.use(({ Touch }) => Touch()))
+        yield* Effect.andThen(touch, Effect.sleep("5 seconds"))
         for (const [, date] of yield* cluster.node("n3").run(Offers.use(({ All }) => All()))) date.setTime(1)
+        yield* touch
       })))
     assert.match(String(exit), /Failure.*state/s)
   })
