@@ -241,4 +241,4 @@ export const layerConfig: Layer.Layer<never, ConfigError | Config.ConfigError> =
     Environment.check(["RAFT"], fields, true),
     Effect.flatMap(Config.all(settings), (options) => Effect.catch(make(options), failWithSettingName))
   )
-)
+).pipe(Layer.fresh)
