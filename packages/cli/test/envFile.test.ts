@@ -39,3 +39,12 @@ it("a comment after a secret produces a warning", () => {
     assert.isUndefined(EnvFile.warningOf(line), line)
   }
 })
+
+it("a member list that continues on a second line is an error", () => {
+  for (const rest of [",\nn2=b:1", ",\\\r\n  n2=b:1", "\n,n2=b:1", "\n  n2=b:1", ", # first\nb:1"]) {
+    assert.match(EnvFile.errorOf(`RAFT_members=n1=a:1${rest}`) ?? "", /^RAFT_members continues on a second line/, rest)
+  }
+  for (const value of ["n1=a:1,\nRAFT_id=n1", "n1=a:1,\n", "n1=a:1\ndb=b:1", "\"n1=a:1,\nn2=b:1\""]) {
+    assert.isUndefined(EnvFile.errorOf(`RAFT_members=${value}`), value)
+  }
+})

@@ -184,3 +184,25 @@ describe("effect-raft release", () => {
       assert.deepStrictEqual([status, stderr.trim()], [2, "Nothing was changed: git is not installed or not in PATH"])
     }))
 })
+
+it.effect("a checkout writes nothing through tracked links, and accepts a directory named like a source file", () =>
+  Effect.gen(function*() {
+    const outside = realpathSync(yield* temporary)
+    const source = "import \"@app/a.ts\""
+    write(outside, { "shared.ts": source, "rates/index.js": source })
+    const tsconfig = JSON.stringify({ compilerOptions: { paths: { "@app/*": ["./src/*"] } } })
+    const files = { "package.json": "{}", "tsconfig.json": tsconfig, "src/a.ts": "", "chart.js/index.js": "" }
+    const root = yield* repository(files, { "src/a.ts": "1" })
+    symlinkSync(join(outside, "shared.ts"), join(root, "src/shared.ts"))
+    symlinkSync(join(outside, "shared.ts"), join(root, ".effect-raft-release"))
+    symlinkSync(outside, join(root, "node_modules"))
+    git(root, "add", "--force", ".")
+    git(root, "commit", "--quiet", "-m", "links")
+    git(root, "tag", "v13")
+
+    yield* CopyRelease.make("v13", root)
+
+    for (const name of ["shared.ts", "rates/index.js"]) {
+      assert.strictEqual(readFileSync(join(outside, name), "utf8"), source)
+    }
+  }))

@@ -159,6 +159,8 @@ const withFile = (path: string) =>
         ({ reason }) =>
           usageError(`Cannot read ${path}: ${reason._tag === "NotFound" ? "it does not exist" : reason.message}`)
       )
+      const error = EnvFile.errorOf(text)
+      if (error !== undefined) return yield* usageError(`${path}: ${error}`)
       const warning = EnvFile.warningOf(text)
       if (warning !== undefined) yield* Console.error(`${path}: ${warning}`)
       const file = ConfigProvider.fromDotEnvContents(EnvFile.keepHashes(text), { preserveEmptyStrings: true })

@@ -26,3 +26,18 @@ export const warningOf = (text: string): string | undefined => {
     `the text after # in ${name} is read as a comment here, but Docker and systemd read it as part of the `
       + "secret: move the comment to its own line"
 }
+
+/** Matches an unquoted member list and the line after it. */
+const memberList = /^[ \t]*(?:export\s+)?(RAFT_members)[ \t]*=[ \t]*(?![ \t"'`])([^\r\n]*)\r?\n([^\r\n]*)/gim
+
+/** An error message for a member list that continues on a second line, which every parser would drop. */
+export const errorOf = (text: string): string | undefined => {
+  for (const [, name, value = "", next = ""] of text.matchAll(memberList)) {
+    const isOpen = /(^|[,\\])$/.test(value.replace(/\s+#.*$/, "").trim())
+    const isSetting = /^\s*(#|$|(export\s+)?(RAFT_\w+|[A-Z][A-Z_]+)\s*=)/.test(next)
+    if (!isSetting && (isOpen || /^\s*,|^\s+[\w.-]+=\S+:\d+/.test(next))) {
+      return `${name} continues on a second line, which would be ignored. Put the whole list on one line`
+    }
+  }
+  return undefined
+}

@@ -66,7 +66,7 @@ export const make = Effect.fnUntraced(function*(name: string, directory: string)
         yield* GitRepository.extract(
           commit,
           temporary,
-          (file) => !isTest(file) && !file.startsWith(`${releasesDirectory}/`)
+          (file) => !isTest(file) && file !== marker && !file.startsWith(`${releasesDirectory}/`)
         )
         mkdirSync(temporary, { recursive: true })
         writeFileSync(join(temporary, marker), "incomplete")

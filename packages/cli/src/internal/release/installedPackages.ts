@@ -6,6 +6,7 @@
  */
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from "node:fs"
 import { dirname, isAbsolute, join, relative, sep } from "node:path"
+import { isInside } from "./containment.ts"
 
 /** The package names in a `node_modules`, including scoped ones. */
 const namesIn = (folder: string): ReadonlyArray<string> =>
@@ -48,12 +49,14 @@ export const linkAll = (root: string, release: string): ReadonlyArray<string> =>
     const installed = join(root, folder, "node_modules")
     if (!existsSync(installed)) continue
     for (const name of namesIn(installed)) {
+      const destination = join(release, folder, "node_modules", name)
+      if (!isInside(release, dirname(destination))) continue
       const path = join(installed, name)
       const relativePath = existsSync(path) ? workspacePath(root, realpathSync(path)) : undefined
       const checkedOut = relativePath === undefined ? undefined : join(release, relativePath)
       const isInCheckout = checkedOut !== undefined && existsSync(join(checkedOut, "package.json"))
       if (isInCheckout && !hasEntryPoints(checkedOut)) built.add(name)
-      link(isInCheckout && !built.has(name) ? checkedOut : path, join(release, folder, "node_modules", name))
+      link(isInCheckout && !built.has(name) ? checkedOut : path, destination)
     }
   }
   return [...built]

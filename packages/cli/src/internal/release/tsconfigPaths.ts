@@ -5,8 +5,9 @@
  * checkout.
  */
 import { createPathsMatcher, getTsconfig } from "get-tsconfig"
-import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, globSync, lstatSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, join, relative } from "node:path"
+import { isInside } from "./containment.ts"
 
 type Matcher = (name: string) => ReadonlyArray<string>
 
@@ -54,6 +55,7 @@ export const resolveAll = (release: string): void => {
     exclude: (each) => each === "node_modules"
   })) {
     const file = join(release, name)
+    if (!lstatSync(file).isFile() || !isInside(release, file)) continue
     const matcher = matcherOf(dirname(file))
     if (matcher === undefined) continue
     const text = readFileSync(file, "utf8")
