@@ -40,9 +40,9 @@ export type MakeNetwork<E> = Effect.Effect<
  */
 export const suite = <E>(name: string, makeNetwork: MakeNetwork<E>): void => {
   const on: Declare = (title, body) =>
-    it.live(title, () =>
+    it.live(title, ({ skip }) =>
       Effect.orDie(makeNetwork).pipe(
-        Effect.flatMap((makeEndpoint) => body(new Stage((node) => Effect.orDie(makeEndpoint(node))))),
+        Effect.flatMap((makeEndpoint) => body(new Stage((node) => Effect.orDie(makeEndpoint(node))), skip)),
         // The cases cause errors deliberately, and a transport may log them.
         Effect.provideService(References.MinimumLogLevel, "None")
       ))

@@ -55,6 +55,22 @@ const inCents = (earlier: (total: number) => { readonly cents: number }) =>
     { earlier: [Replicated.earlierState(Int, earlier)] }
   )
 
+class Stoppable extends Replicated.Service<Stoppable>()("app/Shop", {
+  state: Struct({ total: Int, isTimed: Schema.Boolean }),
+  commands: { Order: Replicated.command({ payload: euros }), StopTimer: Replicated.command({}) },
+  queries: {}
+}) {}
+
+/** A version that keeps the timed changes of `ending` until a command turns them off. */
+const stoppable = Stoppable.toLayer({ total: 0, isTimed: true }, {
+  Order: (state, order) => [{ ...state, total: add(state.total, order) }, undefined],
+  StopTimer: (state) => [{ ...state, isTimed: false }, undefined]
+}, {
+  due: ({ isTimed, total }) => isTimed ? ending.due(total) : Infinity,
+  onDue: (state) => ({ ...state, total: 0 }),
+  earlier: [Replicated.migrateFrom(Int, (total) => ({ total, isTimed: true }))]
+})
+
 type Services = ReleaseTest.Services
 
 interface Row {
@@ -97,9 +113,9 @@ const rows: Readonly<Record<string, Row>> = {
     wrong: inCents((total) => ({ cents: total }))
   },
   "remove time-based changes": {
-    before: shop({ Order: [euros, add] }, { due: () => Infinity }),
-    right: shop({ Order: [euros, add] }, { due: () => Infinity }),
-    wrong: first
+    before: shop({ Order: [euros, add] }, ending),
+    right: stoppable,
+    wrong: shop({ Order: [euros, add] }, { due: () => Infinity })
   },
   "remove a command": {
     before: shop({ Order: [euros, add], Gift: [euros, (total) => total] }),
@@ -136,3 +152,24 @@ it.effect("a version must keep the timed changes of the previous one", () =>
     assert.isTrue(yield* passes(shop(orders, ending), shop(orders, ending)))
     assert.isFalse(yield* passes(shop(orders, ending), shop(orders, { due: () => Infinity })))
   }))
+
+describe("a rollback", () => {
+  it.effect.each(["add a command", "add an optional field", "remove a field"])(
+    "is possible after you %s",
+    (name) =>
+      Effect.gen(function*() {
+        const { before = first, right } = rows[name] ?? assert.fail(name)
+        assert.deepStrictEqual(yield* ReleaseTest.rollback(before, right), { isPossible: true })
+      })
+  )
+
+  it.effect.each<[string, Services, RegExp]>([
+    ["a new state schema", inCents((total) => ({ cents: 100 * total })), /stops applying entries/],
+    ["a new `due`", shop({ Order: [euros, add] }, ending), /the older version does not/],
+    ["a changed handler", shop({ Order: [euros, (total) => total + 1] }), /diverges/]
+  ])("is impossible after %s", ([, after, reason]) =>
+    Effect.map(
+      ReleaseTest.rollback(first, after),
+      (result) => assert.match(result.isPossible ? "possible" : result.reason, reason)
+    ))
+})

@@ -101,19 +101,19 @@ interface ClusterContext {
 }
 
 /** Returns the cluster's capabilities before and after the upgrade. Fails if the new version lacks an old one. */
-const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions) {
+const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, target: string) {
   const all = [(yield* before.machine).abilities ?? [], (yield* after.machine).abilities ?? []] as const
   const [known, next] = all.map((capabilities) => capabilities.filter((each) => !each.startsWith("-")))
   const lacked = known?.filter((each) => !all[1].includes(each) && !all[1].includes(`-${each}`)) ?? []
   if (lacked.length === 0) return { known, next }
-  const why = `all members support ${lacked.join(", ")}, but the new version does not`
+  const why = `all members support ${lacked.join(", ")}, but the ${target} version does not`
   return yield* Effect.fail<Failure>({ _tag: "Stuck", steps: 0, why })
 })
 
-/** Runs the comparison and fails at the first difference. Returns whether the commands changed the state. */
-export const compare = Effect.fnUntraced(function*(versions: Versions, steps: ReadonlyArray<Step>) {
+/** Runs the comparison and fails at the first difference. Returns whether the commands changed the state. `target` names `after` in messages. */
+export const compare = Effect.fnUntraced(function*(versions: Versions, steps: ReadonlyArray<Step>, target: "new" | "older" = "new") {
   const { after, before } = versions
-  const capabilities = yield* capabilitiesOf(versions)
+  const capabilities = yield* capabilitiesOf(versions, target)
   const reference = new Node(yield* after.machine, 1)
   const older = new Node(yield* before.machine, 2)
   /** Creates a node that is upgraded at this point, and compares it with the node that always ran the new version. */

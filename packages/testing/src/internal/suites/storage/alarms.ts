@@ -5,22 +5,21 @@ import { commands, withStorage, load, type MakeDisk, write } from "./fixtures.ts
 
 export const alarmCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("the alarm store", () => {
-    it.effect("returns the latest value after reopening, and leaves the log unchanged", () =>
+    it.effect("returns the latest value after reopening, and leaves the log unchanged", ({ skip }) =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
-        const keepsAlarms = yield* withStorage(layer, ({ keepAlarms, write: save }) =>
+        yield* withStorage(layer, ({ keepAlarms, write: save }) =>
           Effect.gen(function*() {
             yield* save([write({ entries: commands(1, 1, 3) })])
-            if (keepAlarms === undefined) return false
+            if (keepAlarms === undefined) return skip("the storage lacks `keepAlarms`")
             yield* keepAlarms("a long text that is not the last one")
             yield* Effect.all([save([write({ entries: commands(4, 1, 1) })]), keepAlarms("\"ä\" \u0000")], {
               concurrency: "unbounded"
             })
-            return true
           }))
 
         const { alarms, log } = yield* load(layer)
 
-        assert.deepStrictEqual([alarms, log.last], [keepsAlarms ? "\"ä\" \u0000" : undefined, 4])
+        assert.deepStrictEqual([alarms, log.last], ["\"ä\" \u0000", 4])
       }))
   })

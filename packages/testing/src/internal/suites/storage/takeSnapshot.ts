@@ -114,21 +114,23 @@ export const takingCases = <E>(makeDisk: MakeDisk<E>) =>
         assert.isUndefined((yield* load(layer)).snapshot)
       }))
 
-    it.live("is reflected in `snapshotAge` and `size`, if the storage reports them", () =>
+    it.live("is reflected in `snapshotAge` and `size`, if the storage reports them", ({ skip }) =>
       Effect.gen(function*() {
         const layer = yield* filled(makeDisk)
         const start = yield* Clock.currentTimeMillis
-        const [before = 0, after = 1] = yield* withStorage(layer, (storage) =>
+        const [before, after] = yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {
             const sizeBefore = storage.size?.()
             yield* storage.takeSnapshot(6, inChunks(stateOf(200_000)))
             yield* storage.write([write({ snapshot: snapshotOf(6, 1, stateOf(200_000)) })])
             return [sizeBefore, storage.size?.()]
           }))
-        assert.isAbove(after, before)
-        const { snapshotAge = 0 } = yield* load(layer)
+        if (before !== undefined) assert.isAbove(after ?? 0, before)
+        const { snapshotAge } = yield* load(layer)
+        if (snapshotAge === undefined) return skip("the storage does not report `snapshotAge`")
         // Some file systems round modification times.
         assert.isAtMost(Math.abs(snapshotAge), (yield* Clock.currentTimeMillis) - start + 2000)
+        if (before === undefined) skip("the storage lacks `size`")
       }))
   })
 

@@ -4,7 +4,10 @@ import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Stage } from "../../../Stage.ts"
 
-type Case = (stage: Stage) => Effect.Effect<void, TransportError, Scope.Scope>
+/** Ends the test as skipped, because the transport lacks an optional feature. */
+type Skip = (reason: string) => never
+
+type Case = (stage: Stage, skip: Skip) => Effect.Effect<void, TransportError, Scope.Scope>
 
 /** Declares a test with its own network. */
 export type Declare = (title: string, body: Case) => void

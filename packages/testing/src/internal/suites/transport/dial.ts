@@ -1,4 +1,4 @@
-/** `TransportTest` cases for clients that dial. A transport without `dial` passes. */
+/** `TransportTest` cases for clients that dial. They are skipped for a transport without `dial`. */
 import { assert } from "@effect/vitest"
 import type { Contact } from "effect-raft/Transport"
 import * as Effect from "effect/Effect"
@@ -8,13 +8,13 @@ import type { Declare } from "./declareCase.ts"
 export const dialling = (on: Declare): void => {
   on(
     "connects to a node by address, and gets its ID",
-    Effect.fnUntraced(function*(stage) {
+    Effect.fnUntraced(function*(stage, skip) {
       const senders: Array<string> = []
       const a = yield* stage.join("a")
       a.notes?.listen((_, from, isClient) => void (isClient && senders.push(from)))
       const client = yield* stage.join("client", { isClient: true })
       const { dial, notes } = client
-      if (dial === undefined || notes === undefined) return
+      if (dial === undefined || notes === undefined) return skip("the transport lacks `dial` or `notes`")
       const { address } = yield* stage.member("a")
 
       for (const contact of [{ address }, { id: "a", address }]) {
@@ -27,11 +27,11 @@ export const dialling = (on: Declare): void => {
 
   on(
     "gets the reason for a failed connection",
-    Effect.fnUntraced(function*(stage) {
+    Effect.fnUntraced(function*(stage, skip) {
       yield* stage.join("a", { cluster: "another" })
       yield* stage.join("b")
       const { dial } = yield* stage.join("client", { isClient: true })
-      if (dial === undefined) return
+      if (dial === undefined) return skip("the transport lacks `dial`")
       const [a, b, absent] = [yield* stage.member("a"), yield* stage.member("b"), yield* stage.member("nobody")]
 
       const outcome = (contact: Contact) =>

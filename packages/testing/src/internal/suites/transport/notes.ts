@@ -1,4 +1,4 @@
-/** `TransportTest` cases for side-channel messages. A transport without `notes` passes. */
+/** `TransportTest` cases for side-channel messages. They are skipped for a transport without `notes`. */
 import { assert } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { type Actor, carry, eventually } from "../../../Stage.ts"
@@ -17,10 +17,10 @@ const listen = (actor: Actor): ReadonlyArray<Received> => {
 export const notes = (on: Declare): void => {
   on(
     "arrive unchanged at any size, alongside Raft messages",
-    Effect.fnUntraced(function*(stage) {
+    Effect.fnUntraced(function*(stage, skip) {
       const [a, b] = yield* stage.company("a", "b")
       const { notes } = a
-      if (notes === undefined) return
+      if (notes === undefined) return skip("the transport lacks `notes`")
       const received = listen(b)
 
       for (const size of [0, 1, 1000, 200_000]) {
@@ -49,11 +49,11 @@ export const notes = (on: Declare): void => {
 
   on(
     "are rejected beyond their own limit, which leaves capacity for Raft messages",
-    Effect.fnUntraced(function*(stage) {
+    Effect.fnUntraced(function*(stage, skip) {
       const [a, b] = yield* stage.company("a", "b")
       const { notes } = a
       yield* carry(a, b, vote("a"))
-      if (notes === undefined) return
+      if (notes === undefined) return skip("the transport lacks `notes`")
 
       const flood = Effect.gen(function*() {
         yield* carry(a, b, vote("a"))
