@@ -68,7 +68,7 @@ export const start = Effect.fnUntraced(function*(options: Options) {
   const raft = Context.get(services, Raft.Raft)
   const peers = Peers.make({ id, http: found }, raft)
   const writeTimes = new WriteTimes()
-  const recorder = yield* Recorder.make(raft, writeTimes)
+  const recorder = yield* Effect.annotateLogs(Recorder.make(raft, writeTimes), { cluster, node: id })
   const guard = Guard.make(found, allowedHosts)
   yield* listener.serve(Api.make({ kv: Context.get(services, Kv), raft, peers, recorder, writeTimes, guard }))
   return { http: listener.address, stopped: raft.stopped }

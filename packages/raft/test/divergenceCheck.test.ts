@@ -2,8 +2,10 @@
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Option, Schedule, Schema, Stream } from "effect"
+import * as Operator from "effect-raft/Operator"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
+import { Transport } from "effect-raft/Transport"
 import { TestClock } from "effect/testing"
 import * as TestNodes from "./TestNodes.ts"
 import * as TypedCluster from "./TypedCluster.ts"
@@ -349,4 +351,50 @@ describe("two services on a node", () => {
       yield* Effect.sleep("5 seconds")
       assert.include((yield* found(cluster)).join(), "the state of n3 has diverged from n1, n2")
     }).pipe(Effect.provide(RunningClock.layer), Effect.scoped))
+})
+
+describe("a lasting divergence", () => {
+  it.effect.each([[{ n1: 1, n2: 2, n3: 1 }, "n2"], [{ n1: 1, n2: 2 }, "n1, n2"]] as const)(
+    "raises a cleared alarm again without a write: %j",
+    ([factors, about]) =>
+      seeded(Effect.gen(function*() {
+        const nodes = yield* start(factors)
+        yield* TypedNodes.propose(nodes, add)
+        yield* TestClock.adjust(30_000)
+        for (const { raft } of nodes.running()) yield* Effect.provideService(Raft.clearAlarms(), Raft.Raft, raft)
+        yield* TestClock.adjust(5000)
+        assert.include(yield* alarms(nodes), about)
+      }))
+  )
+
+  it.effect("is detected within two seconds while a member is down, and the leader's snapshot is withheld", () =>
+    seeded(Effect.gen(function*() {
+      const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1 }
+      const nodes = yield* start(factors, { config: { entriesKept: 1 } })
+      const { id } = yield* nodes.awaitLeader
+      const [absent = "", correct = ""] = Object.keys(factors).filter((other) => other !== id)
+      yield* nodes.stop(id)
+      factors[id] = 2
+      yield* nodes.start(id)
+      yield* TestClock.adjust(10_000)
+      yield* elapse((yield* nodes.awaitLeader).raft.transfer(id), 5000)
+      yield* nodes.stop(absent)
+      for (let count = 0; count < 5; count++) yield* TypedNodes.propose(nodes, add)
+      yield* TestClock.adjust(2100)
+      assert.match(yield* reasonsOf(nodes, correct), /no majority agrees/)
+
+      assert.strictEqual((yield* nodes.awaitLeader).id, id)
+      assert.isTrue(Exit.isSuccess(yield* elapse(nodes.get(id).raft.snapshot, 5000)))
+      yield* nodes.start(absent)
+      yield* TestClock.adjust(30_000)
+      assert.deepStrictEqual(yield* total(nodes, correct), Exit.succeed(5))
+      assert.notDeepEqual(yield* total(nodes, absent), Exit.succeed(10))
+      assert.match(yield* reasonsOf(nodes, id), /its snapshot is withheld/)
+      const operator = yield* Effect.provideService(
+        Operator.connect({ members: [TestNodes.member(id)] }),
+        Transport,
+        Transport.of({ join: nodes.network.join })
+      )
+      assert.match(String(yield* elapse(operator.node(id).readSnapshot, 5000)), /exports no snapshot/)
+    })))
 })

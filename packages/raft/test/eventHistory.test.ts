@@ -166,3 +166,23 @@ describe("the event history", () => {
       assert.isBelow((nodes.disks.get(id)?.alarms ?? "").length, 128 * 1024)
     })))
 })
+
+it.effect("a lost member that is removed has not returned, and a retried change is recorded once", () =>
+  seeded(Effect.gen(function*() {
+    const nodes = yield* TestNodes.make()
+    const { id, raft } = yield* nodes.awaitLeader
+    const lost = id === "n3" ? "n2" : "n3"
+    yield* nodes.network.cut(id, lost)
+    yield* nodes.network.cut(lost, id)
+    const countOf = (kind: string) =>
+      Effect.map(eventsOf(nodes, id), (events) => events.filter((event) => event.kind === kind).length)
+    yield* TestClock.adjust(20_000)
+    yield* result(raft.remove(lost))
+    yield* TestClock.adjust(20_000)
+    assert.deepStrictEqual([yield* countOf("lost"), yield* countOf("returned")], [1, 0])
+
+    for (let attempt = 0; attempt < 3; attempt++) {
+      assert.match(String(yield* TestNodes.elapse(raft.addVoter(TestNodes.member("n9")), 20_000)), /Unknown/)
+    }
+    assert.strictEqual(yield* countOf("changed"), 2)
+  })))

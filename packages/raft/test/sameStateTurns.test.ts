@@ -83,3 +83,20 @@ it.effect("an iteration without entries does not wake the divergence check after
     for (let iteration = 0; iteration < 100; iteration++) yield* reach(5)
     assert.strictEqual(seen.membershipReads, before)
   }))
+
+it.effect("a process pause during hashing does not suspend the checks", () =>
+  Effect.gen(function*() {
+    const clock = new EngineClock(yield* Clock.Clock)
+    const now = clock.now.bind(clock)
+    let [paused, last] = [0, 1]
+    clock.now = () => now() + paused
+    const bytes = () => (paused = 60_000, [new Uint8Array(1)])
+    const keep = () => ({ form: "a", bytes })
+    const { reach, seen } = yield* start({ clock, keep, lastAtStart: 0, leaderLastIndex: () => last })
+    yield* reach(1)
+    yield* TestClock.adjust(2000)
+    const before = seen.requests.length
+    yield* reach(last = 2)
+    yield* TestClock.adjust(15_000)
+    assert.isAbove(seen.requests.length, before)
+  }))

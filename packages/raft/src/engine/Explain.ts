@@ -184,12 +184,24 @@ export const whyHandsOver = ({ isBlocked, isStalled }: State): string => {
   return isBlocked === true ? "its state machine needs a different application version" : "it is still applying its log"
 }
 
-const asLeader = (state: State<Leader>, index: Index): ReadonlyArray<string> => {
+/** Whether the uncommitted entries are ordinary traffic: this term has a commit, and every voter responds. */
+const isReplicating = ({ commit, isStalled, log, now, role, settings }: State<Leader>): boolean =>
+  commit < log.last && commit >= role.since && !isStalled &&
+  role.progress.every(({ acknowledged, heardAt, id }) =>
+    !Membership.isVoter(Log.membership(log), id) || (acknowledged > 0 && now - heardAt < settings.electionTimeout / 2)
+  )
+
+const inFlight = ({ commit, log }: State): string =>
+  `entry ${commit} is committed, and the entries up to ${log.last} are in flight`
+
+const asLeader = (state: State<Leader>, index: Index | undefined): ReadonlyArray<string> => {
   const left = Math.round(Heartbeat.quorumDeadline(state) - state.now)
   const { transfer } = state
   return [
     `${state.id} is the leader of term ${state.term}`,
-    ...uncommitted(state, index),
+    ...(index === undefined && isReplicating(state)
+      ? [`${inFlight(state)}. All voters respond`]
+      : uncommitted(state, index ?? state.log.last)),
     ...(left < state.settings.electionTimeout / 2
       ? [`${state.id} has no recent response from a quorum. Without one, it steps down in ${Math.max(0, left)} ms`]
       : []),
@@ -218,10 +230,10 @@ const losses = (state: State): ReadonlyArray<string> =>
   })
 
 /**
- * Explains which node is the leader or why there is none, and why the entry at `index` is not committed. `index`
- * defaults to the last entry.
+ * Explains which node is the leader or why there is none, and why the entry at `index` is not committed. Without
+ * `index`, explains the last entry, unless it is only in flight.
  */
-export const explain = (state: State, index: Index = state.log.last): Explanation => {
+export const explain = (state: State, index?: Index): Explanation => {
   const { commit, log, snapshot } = state
   const known = {
     state: Describe.state(state),
@@ -246,8 +258,10 @@ export const explain = (state: State, index: Index = state.log.last): Explanatio
   const leaderStatus = `${state.leader} is the leader of term ${state.term}, last seen ${
     ago(state, state.heardLeaderAt)
   } ms ago`
-  const commitStatus = index <= state.commit
-    ? `entry ${index} is committed`
+  const commitStatus = (index ?? log.last) <= commit
+    ? `entry ${index ?? log.last} is committed`
+    : index === undefined
+    ? inFlight(state)
     : `entry ${index} is not known to be committed on ${state.id}. Query the leader, ${state.leader}`
   const repair = state.lost === undefined ? [] : [underRepair(state, state.lost)]
   return {

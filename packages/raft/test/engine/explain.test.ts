@@ -51,6 +51,15 @@ describe("the explanation of an uncommitted entry", () => {
     ])
   })
 
+  it("reports entries as in flight while all voters respond, unless an entry is requested", () => {
+    const [first] = receiveMessage(leading(), accepted("n2", 1, 1, 1))
+    const [leader] = receiveMessage(first, accepted("n3", 1, 1, 1))
+    const busy = { ...leader, log: { ...leader.log, last: 2 } }
+    assert.match(Explain.explain(busy).reasons[1] ?? "", /up to 2 are in flight. All voters respond/)
+    assert.match(Explain.explain(busy, 2).reasons[1] ?? "", /not yet durable/)
+    assert.match(Explain.explain({ ...busy, now: busy.now + 60_000 }).reasons[1] ?? "", /not yet durable/)
+  })
+
   it("reports that the entry is committed or does not exist", () => {
     const [leader] = receiveMessage(leading(), accepted("n2", 1, 1, 1))
     assert.include(Explain.explain(leader).reasons, "entry 1 is committed")

@@ -16,16 +16,19 @@ interface TimedOutCommand {
   readonly position: LogPosition | undefined
   /** Whether this node still has other entries to apply, for example after a restart. */
   readonly isBehind: boolean
+  /** Whether this node has stopped applying entries, so that waiting does not help. */
+  readonly isBlocked?: boolean
 }
 
 /** The retry delay suggested to callers while the node replays its log, in milliseconds. */
 const retryAfter = 1000
 
 /** The error for a command that timed out. */
-export const errorOf = ({ outcome, isBehind, position }: TimedOutCommand): Busy | NotLeader | Unknown => {
+export const errorOf = ({ outcome, isBehind, isBlocked, position }: TimedOutCommand): Busy | NotLeader | Unknown => {
+  const lag = isBlocked === true ? "this node has stopped applying its log" : "this node is still replaying its log"
   if (outcome === "DidNotHappen") {
     return isBehind
-      ? new Busy({ kind: "Lagging", retryAfter, reason: "this node is still replaying its log" })
+      ? new Busy({ kind: isBlocked === true ? "Blocked" : "Lagging", retryAfter, reason: lag })
       : new NotLeader({ leader: undefined })
   }
   if (outcome === "Happened") {
@@ -34,6 +37,6 @@ export const errorOf = ({ outcome, isBehind, position }: TimedOutCommand): Busy 
       reason: "the command is committed and will take effect, but this node has not applied it yet"
     })
   }
-  const reason = "this node is still replaying its log, so the outcome is unknown; the command may have happened"
+  const reason = `${lag}, so the outcome is unknown; the command may have happened`
   return new Unknown({ position, ...(isBehind && { reason }) })
 }

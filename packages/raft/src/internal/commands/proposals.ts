@@ -86,7 +86,7 @@ const blocked = Exit.fail(
   new Busy({
     kind: "Blocked",
     retryAfter: 1000,
-    reason: "this node has stopped applying its log, so it rejects commands; run `effect-raft alarms` for details"
+    reason: "this node has stopped applying its log, so it rejects commands; run `effect-raft explain` for details"
   })
 )
 
@@ -353,6 +353,7 @@ const errorOf = (proposal: Proposal, state: State): RequestError =>
   CommandResult.errorOf({
     outcome: outcomeOf(proposal, state),
     position: positionOf(proposal),
+    isBlocked: state.isBlocked === true,
     // This node's apply lag is irrelevant to a command that only ever waited for another leader.
     isBehind: state.applied < state.commit && (proposal.isForwarded || proposal.index > 0 || state.leader === state.id)
   })

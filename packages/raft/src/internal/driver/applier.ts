@@ -71,6 +71,9 @@ const divergedError = new Busy({
     "this node's state has diverged from the majority, so it rejects queries; run `effect-raft alarms` for details"
 })
 
+const disputedWarning = "no majority has confirmed this node's state since it differed from another member's, so " +
+  "its snapshot is withheld from voters and backups. To override this, stop the other member and clear the alarm"
+
 const toFatal = (cause: unknown) => new Fatal({ reason: "StateMachine", cause })
 
 export class Applier {
@@ -196,14 +199,21 @@ export class Applier {
     return this.options.snapshots.failure()
   }
 
+  /** Whether this node's snapshot may contain a diverged state. `Disputed`: states differ, and no majority decides. */
+  get snapshotTrust(): "Trusted" | "Disputed" | "Diverged" {
+    if (this.isDiverged || this.rebuild?.hasSuspectSnapshot === true) return "Diverged"
+    return this.divergenceCheck.isDisputed ? "Disputed" : "Trusted"
+  }
+
   /** Warnings about the state machine, for operators. */
   get warnings(): ReadonlyArray<string> {
     const failure = this.snapshotFailure
-    const isStarting = this.lastApplied < Math.min(this.applyLimit, this.options.lastAtStart)
+    const isStarting = !this.blocked.isOpen() && this.lastApplied < Math.min(this.applyLimit, this.options.lastAtStart)
     const starting = isStarting
       ? [`this node is still replaying its log, and has reached entry ${this.lastApplied}`]
       : []
-    const warnings = [...starting, ...this.log.warnings]
+    const disputed = this.snapshotTrust === "Disputed" ? [disputedWarning] : []
+    const warnings = [...starting, ...disputed, ...this.log.warnings]
     return failure === undefined ? warnings : [...warnings, `snapshots are failing, so the log is growing: ${failure}`]
   }
 

@@ -51,6 +51,12 @@ export const make = (
 ) => {
   const application = `the application on ${current.state.id}`
   const record = (message: string, by: string) => Effect.sync(() => events.add("changed", message, by))
+  /** A caller retries a slow change after each timeout, and these attempts are one change. */
+  const recordUnknown = (change: Change, by: string) => {
+    const message = `it is not known whether ${describeChange(change)}`
+    const last = events.all.findLast(({ kind }) => kind === "changed")
+    return last !== undefined && message.startsWith(last.message) ? Effect.void : record(message, by)
+  }
   return {
     changeMembership: (change: Change, options: ChangeOptions = {}, by = application) =>
       spans.ofRequest("changeMembership", { "raft.change": change._tag }, () => {
@@ -60,7 +66,7 @@ export const make = (
         return operations.change(change, options).pipe(
           // A change that was already in effect returns an older index, and is not recorded.
           Effect.tap((index) => index > before ? record(describeChange(change), by) : Effect.void),
-          Effect.tapErrorTag("Unknown", () => record(`it is not known whether ${describeChange(change)}`, by))
+          Effect.tapErrorTag("Unknown", () => recordUnknown(change, by))
         )
       }),
     transfer: (to: NodeId, by = application) =>

@@ -3,7 +3,7 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Log from "../../engine/data/Log.ts"
 import type { NodeId } from "../../engine/data/LogPosition.ts"
-import { isWitness } from "../../engine/data/membership/Membership.ts"
+import { isVoter, isWitness } from "../../engine/data/membership/Membership.ts"
 import { isLeader } from "../../engine/data/State.ts"
 import * as Engine from "../../engine/Engine.ts"
 import * as SnapshotSending from "../../engine/rules/snapshots/SnapshotSending.ts"
@@ -127,7 +127,14 @@ export const assemble = Effect.fnUntraced(
     const isAWitness = (id: NodeId) => isWitness(Log.membershipOf(current.state.log, id), id)
 
     const network = activity.sending(connection)
-    const chunks = yield* ChunkSender.make({ storage, connection: network, unsent: inbox.chunkUnsent })
+    // A member that received a diverged snapshot would side with this node, and outvote the correct member.
+    // Learners are exempt from a dispute, so that an operator can replace members with the state of their choice.
+    const isWithheld = (to: NodeId): boolean => {
+      const trust = applier.snapshotTrust
+      if (trust === "Trusted" || isAWitness(to)) return false
+      return trust === "Diverged" || isVoter(Log.membership(current.state.log), to)
+    }
+    const chunks = yield* ChunkSender.make({ isWithheld, storage, connection: network, unsent: inbox.chunkUnsent })
     const { maxHeldMessages, maxMessageBytes } = config
     const limits = { maxHeldMessages, maxMessageBytes }
     const sender = yield* MessageSender.make({

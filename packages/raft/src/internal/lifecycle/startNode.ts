@@ -17,7 +17,7 @@ import * as LastResort from "../../engine/rules/membership/LastResort.ts"
 import { Journal } from "../../Journal.ts"
 import * as MembershipCodec from "../../MembershipCodec.ts"
 import { defaults, type Options as Config, RaftConfig } from "../../RaftConfig.ts"
-import { type Fatal, MembershipError } from "../../RaftError.ts"
+import { type Fatal, MembershipError, Unreachable } from "../../RaftError.ts"
 import { crc32 } from "../../shared/Checksum.ts"
 import { StateMachine, type StuckEntries } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
@@ -34,7 +34,7 @@ import * as Loop from "../driver/loop.ts"
 import { ignoredBootstrapWarning, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import { type ReadOptions } from "../driver/requests/reads.ts"
-import type { ChunkRequest } from "../driver/snapshots/snapshotExport.ts"
+import type { ChunkRequest, SnapshotExport } from "../driver/snapshots/snapshotExport.ts"
 import * as Timer from "../driver/timer.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
@@ -142,6 +142,18 @@ const explanationOf =
       return { ...explanation, reasons: [...new Set(reasons)] }
     })
 
+/** Reads a chunk of the snapshot for a backup, unless the snapshot may contain a diverged state. */
+const exportChunk = (
+  node: string,
+  { applier, exporter }: Pick<Loop.Options, "applier"> & { readonly exporter: SnapshotExport },
+  request: ChunkRequest
+) =>
+  Effect.suspend(() => {
+    if (applier.snapshotTrust === "Trusted") return exporter.read(request)
+    const detail = "its state may have diverged, so it exports no snapshot; run `effect-raft alarms` for details"
+    return Effect.fail(new Unreachable({ node, reason: "Refused", detail }))
+  })
+
 const watchStuck = (
   { alarms, current, tail }: NodeContext,
   storage: Storage["Service"],
@@ -204,7 +216,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     ),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
     ...AdminActions.make(context, parts, connection, stuck),
-    readSnapshot: (request: ChunkRequest) => parts.exporter.read(request),
+    readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
     explain: explanationOf(context, parts, handshake),
     outcomeOf: (position: LogPosition) => Effect.sync(() => Engine.outcomeOf(current.state, position)),

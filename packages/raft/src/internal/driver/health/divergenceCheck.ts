@@ -78,6 +78,12 @@ const sleepFactor = 4
 /** An urgent check is repeated after this many milliseconds if no quorum has responded. */
 const urgentTimeout = 250
 
+/**
+ * The most that one uninterrupted step of hashing is charged, in milliseconds. A longer step is taken for a process
+ * pause, which would otherwise suspend checks for a hundred times its length.
+ */
+const maxStepMillis = burstMillis / 2
+
 const never = Number.POSITIVE_INFINITY
 
 /**
@@ -140,6 +146,10 @@ export class DivergenceCheck {
   /** The last index at which a divergence was found, and at which an alarm was resolved. */
   private divergedAt: Index = 0
   private resolvedAt: Index = 0
+  /** The latest divergence that involves this node. Its alarm returns if it is cleared while the cause lasts. */
+  private ownDivergence: Divergence | undefined
+  /** The last index at which this node was not part of a majority; 0 if it always was. */
+  private ownDivergedAt: Index = 0
 
   constructor(options: Options) {
     this.options = options
@@ -149,6 +159,14 @@ export class DivergenceCheck {
   /** The index at which the applier must stop so that the state can be captured; infinity if there is none. */
   get stop(): Index {
     return this.captureAt > this.lastApplied ? this.captureAt : never
+  }
+
+  /** Whether an alarm names this node, and no majority has had this node's state since. Alarms survive a restart. */
+  get isDisputed(): boolean {
+    const { alarms, id, membership } = this.options
+    const isAlone = this.members.every((member) => member === id)
+    return !isAlone && alarms.all.some(({ about, kind }) => kind === "state" && about.split(", ").includes(id)) &&
+      this.hashes.lastAgreement([id], membership()) < Math.max(1, this.ownDivergedAt)
   }
 
   /** Must be called between batches of commands, with the last applied index. */
@@ -163,7 +181,7 @@ export class DivergenceCheck {
     const startedAt = clock.now()
     const state = lastApplied === captureAt ? keep?.() : undefined
     if (state === undefined) return
-    this.captured = { after: lastApplied, state, worked: clock.now() - startedAt }
+    this.captured = { after: lastApplied, state, worked: Math.min(maxStepMillis, clock.now() - startedAt) }
     this.wakeup.openUnsafe()
   }
 
@@ -182,6 +200,7 @@ export class DivergenceCheck {
   forgetOwnHashes(): void {
     this.hashes.forget(this.options.id)
     this.generation++
+    this.ownDivergence = undefined
     this.captured = undefined
   }
 
@@ -201,9 +220,29 @@ export class DivergenceCheck {
     const asLeader = this.requestAsLeader()
     this.isIdle = asLeader === never
     const delay = Math.min(forWaiters, asLeader, this.requestAfterStartup())
-    const next = delay === never ? this.wakeup.await : Effect.timeoutOption(this.wakeup.await, Math.max(1, delay))
-    return this.reportDivergences().pipe(Effect.andThen(() => this.resolveAlarms()), Effect.andThen(next))
+    return this.renewAlarm().pipe(
+      Effect.andThen(() => this.reportDivergences()),
+      Effect.andThen(() => this.resolveAlarms()),
+      Effect.andThen(() => this.awaitWork(delay))
+    )
   }).pipe(Effect.forever)
+
+  /** Waits for a wakeup, for `limit` milliseconds, or until a comparison or an alarm needs attention. */
+  private awaitWork(limit: number): Effect.Effect<unknown> {
+    const { clock, id } = this.options
+    const forAlarm = this.ownDivergence === undefined ? never : maxInterval
+    const delay = Math.min(limit, forAlarm, this.hashes.nextDeadline(id) - clock.now())
+    return delay === never ? this.wakeup.await : Effect.timeoutOption(this.wakeup.await, Math.max(1, delay))
+  }
+
+  /** Raises a cleared alarm again if this node is blocked. Without a majority, requests a new comparison instead. */
+  private renewAlarm(): Effect.Effect<void> {
+    const { options: { alarms }, ownDivergence } = this
+    if (ownDivergence === undefined || alarms.has("state", ownDivergence.members.join(", "))) return Effect.void
+    if (ownDivergence.majority !== undefined) return this.report(ownDivergence)
+    this.ownDivergence = undefined
+    return Effect.sync(() => this.send({ after: this.lastApplied }))
+  }
 
   /** Resumes the waiters whose state is agreed. Returns the milliseconds until the next request for the others. */
   private serveWaiters(): number {
@@ -282,7 +321,7 @@ export class DivergenceCheck {
       for (const chunk of state.bytes()) {
         sum = Checksum.crc32(chunk, sum)
         size += chunk.length
-        workMillis += clock.now() - startedAt
+        workMillis += Math.min(maxStepMillis, clock.now() - startedAt)
         if (workMillis > maxWorkMillis) {
           total += workMillis
           yield* Effect.sleep(sleepFactor * workMillis)
@@ -339,12 +378,16 @@ export class DivergenceCheck {
     return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }
 
-  private report({ after, majority, members, message }: Divergence): Effect.Effect<void> {
+  private report(divergence: Divergence): Effect.Effect<void> {
+    const { after, majority, members, message } = divergence
     const { alarms, id, onDiverged, repairs } = this.options
     const line = `${message}. ${repairs && majority !== undefined ? repairAdvice : advice}`
     if (majority !== undefined && members.includes(id)) onDiverged(line, majority)
     else if (after <= this.resolvedAt) return Effect.void
     this.divergedAt = Math.max(this.divergedAt, after)
+    const isOwn = members.includes(id)
+    if (isOwn) this.ownDivergedAt = Math.max(this.ownDivergedAt, after)
+    if (isOwn && this.ownDivergence?.majority === undefined) this.ownDivergence = divergence
     const about = members.join(", ")
     if (alarms.has("state", about)) return Effect.void
     alarms.raise("state", about, message)

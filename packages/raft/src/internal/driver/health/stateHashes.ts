@@ -74,6 +74,14 @@ export class StateHashes {
     return membersOf(membership).every((id) => this.get(after, id) !== undefined)
   }
 
+  /** When `findDivergences` stops waiting for the remaining members in a comparison that has a mismatch. */
+  nextDeadline(id: NodeId): number {
+    const waiting = [...this.all.values()].filter(({ isPending, states }) =>
+      isPending && states.has(id) && new Set(states.values()).size > 1
+    )
+    return Math.min(...waiting.map(({ since }) => since + reportTimeout))
+  }
+
   /**
    * Compares the hash of `id` with the other members' hashes in each pending comparison. While no majority agrees,
    * waits up to `reportTimeout` for the remaining members.

@@ -83,7 +83,8 @@ export class Rebuild {
     return Effect.raceFirst(this.peers.run, Effect.forever(this.rebuild))
   }
 
-  private get hasSuspectSnapshot(): boolean {
+  /** Whether this node's snapshot may still contain the state from before the rebuild. */
+  get hasSuspectSnapshot(): boolean {
     return this.options.current.state.snapshot.index <= this.suspectUpTo
   }
 

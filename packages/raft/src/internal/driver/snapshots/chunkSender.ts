@@ -19,10 +19,12 @@ export interface ChunkSender {
 export interface Options {
   readonly storage: Storage["Service"]
   readonly connection: Pick<Connection, "send">
+  /** Whether the member must not receive this node's snapshot now. Its chunks then count as unsent. */
+  readonly isWithheld?: (to: NodeId) => boolean
   readonly unsent: (to: NodeId, offset: number) => void
 }
 
-export const make = Effect.fnUntraced(function*({ connection, storage, unsent }: Options) {
+export const make = Effect.fnUntraced(function*({ connection, isWithheld, storage, unsent }: Options) {
   const fork = yield* FiberSet.makeRuntime<never, void, never>()
   /** The queued chunks, by member. A member has a queue while a fiber is reading chunks for it. */
   const waiting = new Map<NodeId, Array<InstallSnapshot>>()
@@ -33,7 +35,7 @@ export const make = Effect.fnUntraced(function*({ connection, storage, unsent }:
   /** Returns whether the chunk was sent. The read fails if a newer snapshot has replaced this one. */
   const sendOne = (to: NodeId, message: InstallSnapshot): Effect.Effect<boolean> =>
     read(message).pipe(
-      Effect.map((chunk) => connection.send(to, { message, entries: undefined, chunk })),
+      Effect.map((chunk) => isWithheld?.(to) !== true && connection.send(to, { message, entries: undefined, chunk })),
       Effect.catch(() => Effect.succeed(false))
     )
 

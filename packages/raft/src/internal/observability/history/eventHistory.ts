@@ -124,7 +124,7 @@ export class EventHistory {
 
   /** On the leader, records members that have been unresponsive for too long, and members that respond again. */
   private checkMembers(now: number, silent: ReadonlyArray<NodeId>): void {
-    const { id } = this.options.current.state
+    const { id, log } = this.options.current.state
     for (const node of silent) {
       const since = this.silentSince.get(node) ?? now
       const isLong = now - since >= minOutageMillis
@@ -138,7 +138,9 @@ export class EventHistory {
     for (const node of this.silentSince.keys()) {
       if (silent.includes(node)) continue
       this.silentSince.delete(node)
-      if (this.lastLifecycleEventOf(node)?.kind === "lost") {
+      // A removed member also leaves `silent`, without having responded.
+      const isMember = reachable(Log.membership(log)).some((member) => member.id === node)
+      if (isMember && this.lastLifecycleEventOf(node)?.kind === "lost") {
         this.publish({ node, kind: "returned", message: `${node} responds to ${id} again` })
       }
     }

@@ -128,7 +128,7 @@ export class RequestServer {
     const known = request !== undefined && "knows" in request ? request.knows : undefined
     const response = {
       ...this.#members.for(known, state),
-      ...withReason(body, { applied: applied(), commit: state.commit }, form),
+      ...withReason(body, { applied: applied(), commit: state.commit, isBlocked: state.isBlocked === true }, form),
       seen: applied(),
       origin: feed.recent.originOf(),
       ...(state.leader !== undefined && { leader: state.leader })
@@ -169,12 +169,14 @@ export class RequestServer {
  */
 const withReason = (
   body: ResponseBody,
-  { applied, commit }: { readonly applied: Index; readonly commit: Index },
+  { applied, commit, isBlocked }: { readonly applied: Index; readonly commit: Index; readonly isBlocked: boolean },
   { isChange }: Truncation
 ): ResponseBody => {
   const { outcomes = [] } = body
   if (applied >= commit || outcomes.length === 0 || !outcomes.every((outcome) => "open" in outcome)) return body
-  const detail = `it is still applying its log, and has reached entry ${applied} of ${commit}`
+  const detail = isBlocked
+    ? `it has stopped applying entries after entry ${applied}; run \`effect-raft explain\` for the reason`
+    : `it is still applying its log, and has reached entry ${applied} of ${commit}`
   return isChange ? { ...body, detail } : { not: "now", pause: retryWhenFull, detail }
 }
 
