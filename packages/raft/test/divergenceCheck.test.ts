@@ -142,7 +142,9 @@ describe("diverged states without a majority", () => {
         const nodes = yield* start(factors)
         yield* TypedNodes.propose(nodes, add)
         const all = Object.keys(factors)
-        for (const id of all) yield* awaitReason(nodes, id, /the states of n1, n2.* have diverged after entry \d+, and no majority/)
+        for (const id of all) {
+          yield* awaitReason(nodes, id, /the states of n1, n2.* have diverged after entry \d+, and no majority/)
+        }
 
         assert.isTrue(Exit.isSuccess(yield* TypedNodes.propose(nodes, add)))
         yield* TestClock.adjust(5000)
@@ -207,7 +209,10 @@ describe("a new version in an idle cluster", () => {
       const { first, nodes, upgrade } = yield* quiet
       yield* upgrade(first, 2)
       assert.deepStrictEqual(yield* alarms(nodes), [first, first, first])
-      assert.match(String(yield* total(nodes, first)), /this node's state has diverged from the majority, so it rejects queries/)
+      assert.match(
+        String(yield* total(nodes, first)),
+        /this node's state has diverged from the majority, so it rejects queries/
+      )
       // It has applied the whole log, so only the divergence prevents a snapshot.
       assert.isTrue(Exit.isFailure(yield* elapse(nodes.get(first).raft.snapshot, 20_000)))
     })))
@@ -217,7 +222,10 @@ describe("a new version in an idle cluster", () => {
       const { first, leader, nodes, second, upgrade } = yield* quiet
       yield* upgrade(first, 2)
       yield* upgrade(second, 2)
-      assert.match(String(yield* total(nodes, leader)), /this node's state has diverged from the majority, so it rejects queries/)
+      assert.match(
+        String(yield* total(nodes, leader)),
+        /this node's state has diverged from the majority, so it rejects queries/
+      )
     })))
 
   it.effect("does not raise a cleared alarm again when the member is rolled back", () =>
@@ -269,10 +277,13 @@ describe("a new version in an idle cluster", () => {
         {
           transport: (_, __, transport) => ({
             join: (self, receive) =>
-              Effect.map(transport.join(self, receive), ({ notes = assert.fail("no side channel"), ...connection }) => ({
-                ...connection,
-                notes: { ...notes, send: (to, note) => (sent++, notes.send(to, note)) }
-              }))
+              Effect.map(
+                transport.join(self, receive),
+                ({ notes = assert.fail("no side channel"), ...connection }) => ({
+                  ...connection,
+                  notes: { ...notes, send: (to, note) => (sent++, notes.send(to, note)) }
+                })
+              )
           })
         }
       )

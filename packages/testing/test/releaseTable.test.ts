@@ -62,14 +62,18 @@ class Stoppable extends Replicated.Service<Stoppable>()("app/Shop", {
 }) {}
 
 /** A version that keeps the timed changes of `ending` until a command turns them off. */
-const stoppable = Stoppable.toLayer({ total: 0, isTimed: true }, {
-  Order: (state, order) => [{ ...state, total: add(state.total, order) }, undefined],
-  StopTimer: (state) => [{ ...state, isTimed: false }, undefined]
-}, {
-  due: ({ isTimed, total }) => isTimed ? ending.due(total) : Infinity,
-  onDue: (state) => ({ ...state, total: 0 }),
-  earlier: [Replicated.migrateFrom(Int, (total) => ({ total, isTimed: true }))]
-})
+const stoppable = Stoppable.toLayer(
+  { total: 0, isTimed: true },
+  {
+    Order: (state, order) => [{ ...state, total: add(state.total, order) }, undefined],
+    StopTimer: (state) => [{ ...state, isTimed: false }, undefined]
+  },
+  {
+    due: ({ isTimed, total }) => isTimed ? ending.due(total) : Infinity,
+    onDue: (state) => ({ ...state, total: 0 }),
+    earlier: [Replicated.migrateFrom(Int, (total) => ({ total, isTimed: true }))]
+  }
+)
 
 type Services = ReleaseTest.Services
 

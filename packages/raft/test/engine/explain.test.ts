@@ -1,12 +1,18 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Explain, Membership } from "effect-raft/engine"
-import { accepted, described, flushed, snapshotReply, receiveMessage, leading, node, step, timer } from "../Nodes.ts"
+import { accepted, described, flushed, leading, node, receiveMessage, snapshotReply, step, timer } from "../Nodes.ts"
 
 describe("the explanation of a missing leader", () => {
   it("lists the nodes that denied their vote, granted it or did not respond", () => {
     const [preCandidate] = timer(node({ term: 1 }))
     const round = preCandidate.role._tag === "PreCandidate" ? preCandidate.role.round : 0
-    const [rejected] = receiveMessage(preCandidate, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: false })
+    const [rejected] = receiveMessage(preCandidate, {
+      _tag: "PreVoteReply",
+      from: "n2",
+      term: 1,
+      round,
+      granted: false
+    })
 
     const { reasons } = Explain.explain({ ...rejected, now: rejected.now + 40 })
 

@@ -127,14 +127,12 @@ export const assemble = Effect.fnUntraced(
     const isAWitness = (id: NodeId) => isWitness(Log.membershipOf(current.state.log, id), id)
 
     const network = activity.sending(connection)
-    // A member that received a diverged snapshot would side with this node, and outvote the correct member.
-    // Learners are exempt from a dispute, so that an operator can replace members with the state of their choice.
-    const isWithheld = (to: NodeId): boolean => {
-      const trust = applier.snapshotTrust
-      if (trust === "Trusted" || isAWitness(to)) return false
-      return trust === "Diverged" || isVoter(Log.membership(current.state.log), to)
-    }
-    const chunks = yield* ChunkSender.make({ isWithheld, storage, connection: network, unsent: inbox.chunkUnsent })
+    const chunks = yield* ChunkSender.make({
+      isWithheld: (to) => isWithheld(applier, current.state, to),
+      storage,
+      connection: network,
+      unsent: inbox.chunkUnsent
+    })
     const { maxHeldMessages, maxMessageBytes } = config
     const limits = { maxHeldMessages, maxMessageBytes }
     const sender = yield* MessageSender.make({
@@ -156,7 +154,13 @@ export const assemble = Effect.fnUntraced(
     const exporter = new SnapshotExport({ storage, clock, current, maxBytes: maxNoteBytes, onChunk: countChunk })
     const takeSnapshot: Effect.Effect<void> = Effect.ignore(Effect.suspend(() => operations.snapshot()))
     const snapshots = { exporter, takeSnapshot }
-    const applier = yield* applierOf({ ...context, config }, commandParts.machine, notes, countChunk, snapshots)
+    const applier: Applier = yield* applierOf(
+      { ...context, config },
+      commandParts.machine,
+      notes,
+      countChunk,
+      snapshots
+    )
     const checkStaleness = (maxAge: number) => {
       const { id, leader } = current.state
       const isStale = maxAge < Number.POSITIVE_INFINITY
@@ -193,3 +197,12 @@ export const assemble = Effect.fnUntraced(
     return { ...commandParts, clients, sender, applier, reads, operations, operators, ...histories, exporter, writer }
   }
 )
+
+/**
+ * Whether this node's snapshot is withheld from a member, which would otherwise adopt a diverged state and outvote the
+ * correct member. Learners are exempt from a dispute, so that an operator can replace members with a chosen state.
+ */
+const isWithheld = ({ snapshotTrust }: Applier, { log }: Loop.Current["state"], to: NodeId): boolean => {
+  if (snapshotTrust === "Trusted" || isWitness(Log.membership(log), to)) return false
+  return snapshotTrust === "Diverged" || isVoter(Log.membership(log), to)
+}

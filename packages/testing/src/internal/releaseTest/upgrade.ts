@@ -110,40 +110,45 @@ const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, 
   return yield* Effect.fail<Failure>({ _tag: "Stuck", steps: 0, why })
 })
 
-/** Runs the comparison and fails at the first difference. Returns whether the commands changed the state. `target` names `after` in messages. */
-export const compare = Effect.fnUntraced(function*(versions: Versions, steps: ReadonlyArray<Step>, target: "new" | "older" = "new") {
-  const { after, before } = versions
-  const capabilities = yield* capabilitiesOf(versions, target)
-  const reference = new Node(yield* after.machine, 1)
-  const older = new Node(yield* before.machine, 2)
-  /** Creates a node that is upgraded at this point, and compares it with the node that always ran the new version. */
-  const upgrade = Effect.fnUntraced(function*(source: Node, expected: string, position: number) {
-    const node = new Node(yield* after.machine, 3)
-    yield* node.restore(yield* source.state, position)
-    yield* expectSame(source === older ? "Upgraded" : "Alike", expected, yield* node.state, position)
-    return node
-  })
+/**
+ * Runs the comparison and fails at the first difference. Returns whether the commands changed the state.
+ * `target` names `after` in messages.
+ */
+export const compare = Effect.fnUntraced(
+  function*(versions: Versions, steps: ReadonlyArray<Step>, target: "new" | "older" = "new") {
+    const { after, before } = versions
+    const capabilities = yield* capabilitiesOf(versions, target)
+    const reference = new Node(yield* after.machine, 1)
+    const older = new Node(yield* before.machine, 2)
+    /** Creates a node that is upgraded at this point, and compares it with the node that always ran the new version. */
+    const upgrade = Effect.fnUntraced(function*(source: Node, expected: string, position: number) {
+      const node = new Node(yield* after.machine, 3)
+      yield* node.restore(yield* source.state, position)
+      yield* expectSame(source === older ? "Upgraded" : "Alike", expected, yield* node.state, position)
+      return node
+    })
 
-  const initial = yield* reference.state
-  let state = initial
-  let now = 0
-  let upgraded = yield* upgrade(older, initial, 0)
-  for (const [before, step] of steps.entries()) {
-    const position = before + 1
-    const agreed = (step.isShared ? capabilities.known : capabilities.next) ?? []
-    const due = reference.due(agreed)
-    const later = step.delay === "due" ? (Number.isFinite(due) ? Math.max(due, now) : now) : now + step.delay
-    const context = { now: later, hasPassed: later > now, agreed }
-    now = later
-    yield* reference.apply(step, position, context)
-    yield* upgraded.apply(step, position, context)
-    state = yield* reference.state
-    yield* expectSame("Alike", state, yield* upgraded.state, position)
-    if (step.isShared) yield* older.apply(step, position, context)
-    upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position)
+    const initial = yield* reference.state
+    let state = initial
+    let now = 0
+    let upgraded = yield* upgrade(older, initial, 0)
+    for (const [before, step] of steps.entries()) {
+      const position = before + 1
+      const agreed = (step.isShared ? capabilities.known : capabilities.next) ?? []
+      const due = reference.due(agreed)
+      const later = step.delay === "due" ? (Number.isFinite(due) ? Math.max(due, now) : now) : now + step.delay
+      const context = { now: later, hasPassed: later > now, agreed }
+      now = later
+      yield* reference.apply(step, position, context)
+      yield* upgraded.apply(step, position, context)
+      state = yield* reference.state
+      yield* expectSame("Alike", state, yield* upgraded.state, position)
+      if (step.isShared) yield* older.apply(step, position, context)
+      upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position)
+    }
+    return state !== initial
   }
-  return state !== initial
-})
+)
 
 const expectSame = (
   _tag: "Upgraded" | "Alike",

@@ -1,7 +1,7 @@
 /** `StorageTest` cases for the optional alarm store. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { commands, withStorage, load, type MakeDisk, write } from "./fixtures.ts"
+import { commands, load, type MakeDisk, withStorage, write } from "./fixtures.ts"
 
 export const alarmCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("the alarm store", () => {

@@ -13,11 +13,11 @@ import {
   commands,
   emptySnapshot,
   expected,
-  withStorage,
   load,
   type MakeDisk,
   type Opened,
   reasonOf,
+  withStorage,
   write
 } from "./fixtures.ts"
 
