@@ -59,7 +59,8 @@ it.live("clients and nodes of all releases work together, during an upgrade and 
 it.live("what a member does not know yet is refused to all clients, and stops nobody", () =>
   Effect.gen(function*() {
     const cluster = yield* KvCluster.three({ name: "counts" })
-    yield* cluster.start("n1", today.launch)
+    // n2 is rolled back below.
+    yield* cluster.start("n1", { ...today.launch, flags: ["--reversible"] })
     yield* cluster.start("n3", today.launch)
     yield* cluster.start("n2", { ...today.launch, flags: ["--next"] })
     const { clients, rest } = yield* Mixed.begin(cluster, versions)

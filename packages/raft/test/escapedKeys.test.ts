@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option, Schema, Stream } from "effect"
 import * as Replicated from "effect-raft/Replicated"
 import * as Json from "effect-raft/shared/Json"
+import { readRequest } from "../src/internal/remote/protocol/clientMessages.ts"
 
 /** A backslash comes first: V8 then returns it in place of the keys that follow. */
 const keys = ["\\", "\\", "\n", "\"", "\t", "a\\n", "a\nx", "\ue0000", "\u0000", "\ud800", "__proto__", "\":"]
@@ -21,6 +22,13 @@ describe("Json.parse", () => {
   it.each(["{\"\\n\":}", "{\"\\x\":1}", "{\"\\n", "[\"\\n\":1]", "{\"\\n\":1}}"])("rejects %s", (text) => {
     assert.throws(() => Json.parse(text), SyntaxError)
   })
+})
+
+it("a member reads the escaped keys in a client's request unchanged", () => {
+  for (const record of records) {
+    const request = JSON.stringify({ see: ["test/Store", "Get", record], seen: 0, wait: 0 })
+    assert.strictEqual(JSON.stringify(readRequest(request)), request)
+  }
 })
 
 const Tags = Schema.Record(Schema.String, Schema.Int)
