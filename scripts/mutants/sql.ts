@@ -5,7 +5,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "transaction-counts-whatever-it-saw",
     file: "sql/executor.ts",
-    find: "return isUnchanged || digest(outcome) === step.resultDigest",
+    find: "return isUnchanged || this.#digest(outcome) === step.resultDigest",
     replace: "return isUnchanged || step.resultDigest !== undefined",
     removes: "validates a transaction's reads at its position in the log",
     test: "packages/sql/test/engines.test.ts"
@@ -68,17 +68,65 @@ export const sql: ReadonlyArray<Row> = [
   },
   {
     name: "database-of-another-log-is-taken-over",
-    file: "sql/database.ts",
-    find: "appliedIndex.log !== log && appliedIndex.index > 0",
-    replace: "false",
-    removes: "replaces a database that belongs to another log",
-    test: "packages/sql/test/crashes.test.ts"
+    file: "sql/ownership.ts",
+    find: "log === null || Math.abs(log) !== own.incarnation",
+    replace: "log === null",
+    removes: "rejects a database that belongs to another log",
+    test: "packages/sql/test/ownership.test.ts"
+  },
+  {
+    name: "abandoned-history-is-kept",
+    file: "sql/logBinding.ts",
+    find: "if (!(yield* isCommitted(raft, position))) {",
+    replace: "if (position.index < 0 && !(yield* isCommitted(raft, position))) {",
+    removes: "sets aside a database whose last commands a disaster recovery has dropped",
+    test: "packages/sql/test/ownership.test.ts"
+  },
+  {
+    name: "failed-statement-keeps-rows",
+    file: "sql/atomicWrite.ts",
+    find: "isTransaction() && !isResolved(error)) control(undo)",
+    replace: "false) control(undo)",
+    removes: "undoes the rows that a failed statement has written",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
+    name: "digest-omits-the-error-message",
+    file: "sql/resultDigest.ts",
+    find: " ${shortHash(message)}",
+    replace: "",
+    removes: "detects that a handled error names another constraint",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
+    name: "row-indexed-by-the-clock",
+    file: "sql/clockGuard.ts",
+    find: "if (guarded.length === 0) return run()",
+    replace: "if (guarded.length >= 0) return run()",
+    removes: "rejects a row that makes an index read the clock",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
+    name: "rebuild-deletes-child-rows",
+    file: "sql/foreignKeys.ts",
+    find: "      return isKey\n",
+    replace: "      return false\n",
+    removes: "suppresses cascading actions while foreign keys are off",
+    test: "packages/sql/test/semantics.test.ts"
+  },
+  {
+    name: "upgrade-keeps-old-indexes",
+    file: "sql/formatVersion.ts",
+    find: "callsChangedFunction(String(sql))",
+    replace: "sql === null",
+    removes: "rebuilds indexes on changed functions in the format upgrade",
+    test: "packages/sql/test/semantics.test.ts"
   },
   {
     name: "index-depends-on-the-time",
-    file: "sql/sqliteConnection.ts",
-    find: "isSchema && dependsOnTime(sql)",
-    replace: "false",
+    file: "sql/textRules.ts",
+    find: "dependsOnTime(sql) ?",
+    replace: "false ?",
     removes: "rejects an index that depends on the time of a statement",
     test: "packages/sql/test/commands.test.ts"
   },
@@ -96,7 +144,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "head.error._tag === \"NotLeader\" || !isCommand ? 0 : undefined",
     replace: "0",
     removes: "does not retry a write that may have happened",
-    test: "packages/sql/test/oneFault.test.ts"
+    test: "test/upgrade/sqlClients.test.ts"
   },
   {
     name: "rows-are-lost-with-an-answer",
@@ -115,17 +163,33 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/outside.test.ts"
   },
   {
-    name: "other-members-keep-a-wrong-database",
-    file: "sql/discardDiverged.ts",
-    find: "return differing.includes(id) && ",
-    replace: "return ",
-    removes: "keeps its database if another member has diverged",
-    test: "packages/sql/test/discardDiverged.test.ts"
+    name: "diverged-database-is-not-marked",
+    file: "sql/selfRepair.ts",
+    find: "discard: Effect.suspend(() => call(\"markForDiscard\")),",
+    replace: "discard: Effect.void,",
+    removes: "sets a diverged database aside before it is rebuilt",
+    test: "packages/sql/test/different.test.ts"
+  },
+  {
+    name: "changed-rows-are-not-hashed",
+    file: "sql/executor.ts",
+    find: "    this.outcomes.afterStatement(request, outcome)\n",
+    replace: "",
+    removes: "notices that a statement changed another number of rows on one member",
+    test: "packages/sql/test/outcomeHash.test.ts"
+  },
+  {
+    name: "write-needs-no-quorum-of-outcomes",
+    file: "sql/mixedVersions.ts",
+    find: "(yield* isAgreed(options)) ? reply : yield* unconfirmed",
+    replace: "reply",
+    removes: "acknowledges a write only if a quorum has its outcome, while SQLite versions differ",
+    test: "packages/sql/test/mixedVersions.test.ts"
   },
   {
     name: "changed-file-is-trusted-until-a-write",
-    file: "sql/index.ts",
-    find: "if (hadContent) yield* Effect.forkScoped(StartupSample.request(raft))",
+    file: "sql/selfRepair.ts",
+    find: "if (hadContent) this.#needsSample.openUnsafe()",
     replace: "",
     removes: "checks its database for divergence after a restart, even without writes",
     test: "packages/sql/test/different.test.ts"
@@ -137,5 +201,84 @@ export const sql: ReadonlyArray<Row> = [
     replace: "",
     removes: "does not return a speculative result before deferred foreign keys are checked",
     test: "packages/sql/test/localBackend.test.ts"
+  },
+  {
+    name: "abandoned-statement-keeps-running",
+    file: "sql/workerClient.ts",
+    find: "if (millis >= Math.min(timeout, grace))",
+    replace: "if (millis >= timeout)",
+    removes: "cancels a statement whose caller was interrupted",
+    test: "packages/sql/test/readerScheduling.test.ts"
+  },
+  {
+    name: "worker-outlives-its-node",
+    file: "sql/watchdog.ts",
+    find: "socket.on(\"error\", kill).on(\"end\", kill)",
+    replace: "",
+    removes: "kills a worker process when its node has exited",
+    test: "packages/sql/test/workerProcesses.test.ts"
+  },
+  {
+    name: "write-is-logged-without-a-trial",
+    file: "sql/writeTrial.ts",
+    find: "command.steps.some(needsTrial)",
+    replace: "command.steps.every(needsTrial)",
+    removes: "tries a command if any of its statements is unproven",
+    test: "packages/sql/test/writeTrial.test.ts"
+  },
+  {
+    name: "fast-recursion-counts-as-proven",
+    file: "sql/boundedPlan.ts",
+    find: "else if (isLoop && head !== \"Yield\") return false",
+    replace: "",
+    removes: "tries a recursive write every time",
+    test: "packages/sql/test/writeTrial.test.ts"
+  },
+  {
+    name: "skip-undoes-an-acknowledged-write",
+    file: "cli/skip.ts",
+    find: "others !== \"\" && !isForced",
+    replace: "false",
+    removes: "needs --force to skip an entry that a member may have finished"
+  },
+  {
+    name: "statements-of-a-transaction-overlap",
+    file: "sql/permit.ts",
+    find: "if (!this.#isHeld) {",
+    replace: "if (this.#waiters.size === 0) {",
+    removes: "runs the statements of a transaction one at a time",
+    test: "packages/sql/test/differential.test.ts"
+  },
+  {
+    name: "half-of-a-nested-transaction-commits",
+    file: "sql/clientTransaction.ts",
+    find: "if (this.#aborted !== undefined) return Exit.failCause(this.#aborted)",
+    replace: "",
+    removes: "aborts a transaction whose savepoint could not be rolled back",
+    test: "packages/sql/test/remoteTransactions.test.ts"
+  },
+  {
+    name: "evicted-commit-is-applied-again",
+    file: "sql/commitTable.ts",
+    find: "this.#isAfterHorizon(id) ? undefined : expired",
+    replace: "undefined",
+    removes: "rejects a commit that is too old to deduplicate",
+    test: "packages/sql/test/commitTable.test.ts"
+  },
+  {
+    name: "repeated-commit-did-not-happen",
+    file: "sql/failover.ts",
+    find: "result.head._tag === \"Failed\" : !result.isCertain",
+    replace: "false : !result.isCertain",
+    removes: "keeps a commit in doubt when a member fails its repeat",
+    test: "packages/sql/test/remoteTransactions.test.ts"
+  },
+  {
+    name: "reservation-is-not-renewed",
+    file: "sql/reservations.ts",
+    find: "activity.inFlight > 0 || activity.wasUsed",
+    replace: "false",
+    removes: "renews the reservation of an active transaction",
+    test: "packages/sql/test/progress.test.ts"
   }
 ]

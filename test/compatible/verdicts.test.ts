@@ -3,7 +3,7 @@
  * whether a command takes effect, so any change would make a node that replays the log reach a different state.
  */
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, type Schema, Stream } from "effect"
+import { Effect, Logger, Schema, Stream } from "effect"
 import * as Current from "effect-raft/Replicated"
 import type { StateMachine } from "effect-raft/StateMachine"
 import { join } from "node:path"
@@ -23,10 +23,14 @@ const nodeOf = Effect.fnUntraced(function*(replicated: typeof Current, schema: S
   const Any = replicated.Service()("test/Any", {
     state: schema,
     commands: { Become: replicated.command({}), Write: replicated.command({ payload: schema }) },
-    queries: {}
+    queries: { Show: replicated.query({ success: Schema.String }) }
   })
   const become = () => [next, undefined] as const
-  const layer = Any.toLayer(undefined, { Become: become, Write: become })
+  const layer = Any.toLayer(undefined, {
+    Become: become,
+    Write: become,
+    Show: (state) => inspect(state, { depth: 12 })
+  })
   const command = { payload: Any.encodeCommand("Become", {}), position: { term: 1, index: 2 } }
   const stateOf = (machine: StateMachine["Service"]) =>
     Effect.flatMap(machine.snapshot, (chunks) => Stream.runCollect(chunks)).pipe(
@@ -45,6 +49,7 @@ const nodeOf = Effect.fnUntraced(function*(replicated: typeof Current, schema: S
       const applied = Effect.provideService(machine.apply([command]), replicated.RefusesInvalidStates, isStrict)
       const [reply] = yield* applied
       outcomes.push(Object(reply)._tag ?? "accepted", yield* stateOf(machine))
+      outcomes.push(String(yield* machine.read({ tag: "Show", payload: {} }, 2)))
     }
     try {
       outcomes.push(new TextDecoder().decode(Any.encodeCommand("Write", value)))

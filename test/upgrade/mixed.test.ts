@@ -66,7 +66,8 @@ it.live("clients and nodes of all versions interoperate during an upgrade and a 
 it.live("a command that some member does not support fails for all clients, and stops no node", () =>
   Effect.gen(function*() {
     const cluster = yield* KvCluster.three({ name: "counts" })
-    yield* cluster.start("n1", current.launch)
+    // n2 is rolled back below.
+    yield* cluster.start("n1", { ...current.launch, flags: ["--reversible"] })
     yield* cluster.start("n3", current.launch)
     yield* cluster.start("n2", { ...current.launch, flags: ["--next"] })
     const { clients, stopClients } = yield* Mixed.start(cluster, versions)

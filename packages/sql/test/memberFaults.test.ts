@@ -197,10 +197,11 @@ it.live.each(Object.keys(OneFault.ways) as ReadonlyArray<OneFault.Way>)(
     }).pipe(Effect.provide(Reactivity.layer))
 )
 
-it.effect("a reactive query reports its error and can be run again", () =>
+it.live("a reactive query is retried after a node-local error, and fails with an error of its statement", () =>
   Effect.gen(function*() {
-    const { sql } = yield* make(undefined, "is lost", "query")
-    const first = Stream.runHead(sql.reactive(["t"], works.read(sql)))
-    assert.deepStrictEqual(yield* observe(first), didNotHappen)
-    assert.deepStrictEqual(yield* observe(first), Exit.succeed("done"))
+    const { hasFaulted, sql } = yield* make(undefined, "is lost", "query")
+    assert.deepStrictEqual(yield* observe(Stream.runHead(sql.reactive(["t"], works.read(sql)))), Exit.succeed("done"))
+    assert.isTrue(hasFaulted())
+    const invalid = Stream.runHead(sql.reactive(["t"], sql`SELECT * FROM missing`))
+    assert.isTrue(Exit.isFailure(yield* observe(invalid)))
   }).pipe(Effect.provide(Reactivity.layer)))

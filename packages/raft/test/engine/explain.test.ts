@@ -1,12 +1,18 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Explain, Membership } from "effect-raft/engine"
-import { accepted, described, flushed, snapshotReply, receiveMessage, leading, node, step, timer } from "../Nodes.ts"
+import { accepted, described, flushed, leading, node, receiveMessage, snapshotReply, step, timer } from "../Nodes.ts"
 
 describe("the explanation of a missing leader", () => {
   it("lists the nodes that denied their vote, granted it or did not respond", () => {
     const [preCandidate] = timer(node({ term: 1 }))
     const round = preCandidate.role._tag === "PreCandidate" ? preCandidate.role.round : 0
-    const [rejected] = receiveMessage(preCandidate, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: false })
+    const [rejected] = receiveMessage(preCandidate, {
+      _tag: "PreVoteReply",
+      from: "n2",
+      term: 1,
+      round,
+      granted: false
+    })
 
     const { reasons } = Explain.explain({ ...rejected, now: rejected.now + 40 })
 
@@ -49,6 +55,15 @@ describe("the explanation of an uncommitted entry", () => {
       "n2 has not responded since n1 became leader",
       "n3 has not responded since n1 became leader"
     ])
+  })
+
+  it("reports entries as in flight while all voters respond, unless an entry is requested", () => {
+    const [first] = receiveMessage(leading(), accepted("n2", 1, 1, 1))
+    const [leader] = receiveMessage(first, accepted("n3", 1, 1, 1))
+    const busy = { ...leader, log: { ...leader.log, last: 2 } }
+    assert.match(Explain.explain(busy).reasons[1] ?? "", /up to 2 are in flight. All voters respond/)
+    assert.match(Explain.explain(busy, 2).reasons[1] ?? "", /not yet durable/)
+    assert.match(Explain.explain({ ...busy, now: busy.now + 60_000 }).reasons[1] ?? "", /not yet durable/)
   })
 
   it("reports that the entry is committed or does not exist", () => {

@@ -3,6 +3,7 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
 import * as Raft from "../../Raft.ts"
 import { RaftConfig } from "../../RaftConfig.ts"
 import { Busy } from "../../RaftError.ts"
@@ -15,9 +16,10 @@ import * as Deadlines from "../primitives/deadlines.ts"
 import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
 import * as RequestFraming from "../remote/protocol/requestFraming.ts"
 import { RequestServer } from "../remote/server/clientServer.ts"
-import { noState } from "../service/determinism/stateCheck.ts"
+import { copyOf } from "../service/determinism/resultCopy.ts"
+import { Rejection } from "../service/determinism/stateRule.ts"
 import * as TypedClient from "../service/localClient.ts"
-import { optionsOf, type Part, type Parts, prefixOf, serviceCapability } from "../service/multiService.ts"
+import { checkNames, optionsOf, type Part, type Parts, prefixOf, serviceCapability } from "../service/multiService.ts"
 import type { Described } from "../service/registry.ts"
 import type { Description, NodeLayer } from "../service/serviceDefinition.ts"
 import * as Machine from "../service/stateMachine.ts"
@@ -69,11 +71,8 @@ const sourceOf = (
   part: Part,
   codecs: Machine.Options["codecs"]
 ): ChangeStream.Source => {
-  const prefix = prefixOf(part, parts)
-  const foreign = prefix === "" ? parts.others.map((other) => prefixOf(other, parts)) : []
-  const isOwn = (name: string) => name.startsWith(prefix) && !foreign.some((each) => name.startsWith(each))
-  const tagOf = (name: string) => isOwn(name) ? name.slice(prefix.length) : undefined
-  return { feed, read: TypedClient.changeOf(part.described.id, codecs, tagOf) }
+  const tags = new Map(Object.keys(part.described.commands).map((tag) => [prefixOf(part, parts) + tag, tag]))
+  return { feed, read: TypedClient.changeOf(part.described.id, codecs, (name) => tags.get(name)) }
 }
 
 /** Creates the local client of each service. */
@@ -96,7 +95,10 @@ const clientsOf = Effect.fnUntraced(function*(
       ? Effect.void
       : Effect.timeoutOrElse(feed.untilAgreed(serviceCapability(id, parts)), {
         duration: requestTimeout,
-        orElse: () => Effect.fail(new Busy({ retryAfter, reason: `${id} is unavailable until all members run it` }))
+        orElse: () =>
+          Effect.fail(
+            new Busy({ kind: "ServicePending", retryAfter, reason: `${id} is unavailable until all members run it` })
+          )
       })
     const callOf = CallSpans.ofService(id, "internal", CallSpans.attributesOf(node))
     const proposeLater = (command: string, applied?: CallSpans.Applied) =>
@@ -106,7 +108,7 @@ const clientsOf = Effect.fnUntraced(function*(
     if (watchable === undefined) return client
     const source = sourceOf(watchable.feed, parts, part, codecs)
     return ClientStreams.attach(client, {
-      watch: (watched) => WatchStream.results(watchable, { ...watched, tag: prefix + watched.tag }),
+      watch: (watched) => Stream.map(WatchStream.results(watchable, { ...watched, tag: prefix + watched.tag }), copyOf),
       changes: (after) => ChangeStream.stream(after, (from) => ChangeStream.next(source, from))
     })
   }
@@ -128,14 +130,18 @@ const servicesOf = Effect.fnUntraced(function*(parts: Parts, { codecs }: Machine
 /** Creates one node's state machine. Warns if an initial state does not round-trip through a snapshot. */
 const machineOf = Effect.fnUntraced(function*(parts: Parts) {
   for (const { described: { codecs, id }, initial } of [parts.first, ...parts.others]) {
-    const problem = codecs.checkState(noState, initial, () => {})
-    if (problem === undefined) continue
-    yield* Effect.logWarning(`the initial state of ${id} does not round-trip through a snapshot: ${problem}`)
+    try {
+      codecs.rules.normalize(undefined, initial, { invalid: undefined })
+    } catch (error) {
+      if (!Rejection.is(error)) throw error
+      yield* Effect.logWarning(`the initial state of ${id} does not round-trip through a snapshot: ${error.message}`)
+    }
   }
   const options = optionsOf(parts, Effect.runSyncWith(yield* Effect.context<never>()))
   const { codecs, id, nameOf = (tag: string) => `${id}.${tag}` } = options
   const checked = { first: id, commands: commandsIn(parts), codecs, nameOf }
-  return StateMachine.of({ ...Machine.make(options), checkFor: (others) => CommandCompatibility.make(checked, others) })
+  const machine = Machine.make(options, yield* Machine.NormalizesStates)
+  return StateMachine.of({ ...machine, checkFor: (others) => CommandCompatibility.make(checked, others) })
 }, withGuardedLoggers)
 
 const run = <Self>(parts: Parts, options: Raft.Options): ReturnType<NodeLayer<Self>> => {
@@ -195,13 +201,7 @@ const partsOf = (layers: ReadonlyArray<NodeLayer<never>>): Parts => {
     others: others.filter((part) => typeof part === "object"),
     retired: others.filter((part) => typeof part === "string")
   }
-  const ids = [first, ...parts.others].map((part) => part.described.id).concat(parts.retired)
-  const ambiguous = Object.keys({ ...first.described.commands, ...first.described.queries })
-    .find((tag) => ids.some((id) => tag.startsWith(`${id}/`)))
-  if (new Set(ids).size < ids.length) throw new TypeError(`a service is listed twice: ${ids.join(", ")}`)
-  if (ambiguous !== undefined) {
-    throw new TypeError(`${ambiguous} starts with the id of another service, so its name in the log would be ambiguous`)
-  }
+  checkNames(parts)
   return parts
 }
 

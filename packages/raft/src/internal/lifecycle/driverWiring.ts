@@ -3,12 +3,13 @@ import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Log from "../../engine/data/Log.ts"
 import type { NodeId } from "../../engine/data/LogPosition.ts"
-import { isWitness } from "../../engine/data/membership/Membership.ts"
+import { isVoter, isWitness } from "../../engine/data/membership/Membership.ts"
 import { isLeader } from "../../engine/data/State.ts"
 import * as Engine from "../../engine/Engine.ts"
 import * as SnapshotSending from "../../engine/rules/snapshots/SnapshotSending.ts"
 import type { Options as Config } from "../../RaftConfig.ts"
 import { NotLeader } from "../../RaftError.ts"
+import { StateMachine } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import type { Connection } from "../../Transport.ts"
 import { Applier } from "../driver/applier.ts"
@@ -80,8 +81,9 @@ const applierOf = Effect.fnUntraced(
     machine: ApplyTarget,
     notes: ReturnType<typeof share>,
     onChunk: () => void,
-    exporter: SnapshotExport
+    { exporter, takeSnapshot }: { readonly exporter: SnapshotExport; readonly takeSnapshot: Effect.Effect<unknown> }
   ) {
+    const { repair } = yield* StateMachine
     const storage = yield* Storage
     const snapshots = yield* SaveAndRestore.make({
       machine,
@@ -110,7 +112,8 @@ const applierOf = Effect.fnUntraced(
       electionTimeout: config.electionTimeout,
       lastIterationAt: () => current.state.now,
       lastAtStart: current.state.log.last,
-      onApplied: inbox.applied
+      onApplied: inbox.applied,
+      rebuild: repair && { repair, notes: notes("rebuilds"), exporter, current, takeSnapshot }
     })
   }
 )
@@ -124,7 +127,12 @@ export const assemble = Effect.fnUntraced(
     const isAWitness = (id: NodeId) => isWitness(Log.membershipOf(current.state.log, id), id)
 
     const network = activity.sending(connection)
-    const chunks = yield* ChunkSender.make({ storage, connection: network, unsent: inbox.chunkUnsent })
+    const chunks = yield* ChunkSender.make({
+      isWithheld: (to) => isWithheld(applier, current.state, to),
+      storage,
+      connection: network,
+      unsent: inbox.chunkUnsent
+    })
     const { maxHeldMessages, maxMessageBytes } = config
     const limits = { maxHeldMessages, maxMessageBytes }
     const sender = yield* MessageSender.make({
@@ -144,7 +152,15 @@ export const assemble = Effect.fnUntraced(
     const countChunk = () => void snapshotChunks++
     const maxNoteBytes = connection.maxEntryBytes ?? Number.POSITIVE_INFINITY
     const exporter = new SnapshotExport({ storage, clock, current, maxBytes: maxNoteBytes, onChunk: countChunk })
-    const applier = yield* applierOf({ ...context, config }, commandParts.machine, notes, countChunk, exporter)
+    const takeSnapshot: Effect.Effect<void> = Effect.ignore(Effect.suspend(() => operations.snapshot()))
+    const snapshots = { exporter, takeSnapshot }
+    const applier: Applier = yield* applierOf(
+      { ...context, config },
+      commandParts.machine,
+      notes,
+      countChunk,
+      snapshots
+    )
     const checkStaleness = (maxAge: number) => {
       const { id, leader } = current.state
       const isStale = maxAge < Number.POSITIVE_INFINITY
@@ -181,3 +197,12 @@ export const assemble = Effect.fnUntraced(
     return { ...commandParts, clients, sender, applier, reads, operations, operators, ...histories, exporter, writer }
   }
 )
+
+/**
+ * Whether this node's snapshot is withheld from a member, which would otherwise adopt a diverged state and outvote the
+ * correct member. Learners are exempt from a dispute, so that an operator can replace members with a chosen state.
+ */
+const isWithheld = ({ snapshotTrust }: Applier, { log }: Loop.Current["state"], to: NodeId): boolean => {
+  if (snapshotTrust === "Trusted" || isWitness(Log.membership(log), to)) return false
+  return snapshotTrust === "Diverged" || isVoter(Log.membership(log), to)
+}

@@ -17,22 +17,24 @@ import * as LastResort from "../../engine/rules/membership/LastResort.ts"
 import { Journal } from "../../Journal.ts"
 import * as MembershipCodec from "../../MembershipCodec.ts"
 import { defaults, type Options as Config, RaftConfig } from "../../RaftConfig.ts"
-import { type Fatal, MembershipError } from "../../RaftError.ts"
+import { type Fatal, MembershipError, Unreachable } from "../../RaftError.ts"
 import { crc32 } from "../../shared/Checksum.ts"
-import { StateMachine } from "../../StateMachine.ts"
+import { StateMachine, type StuckEntries } from "../../StateMachine.ts"
 import { Storage } from "../../Storage.ts"
 import { type Connection, type Envelope, type Past, Transport } from "../../Transport.ts"
+import * as Deduplicate from "../commands/sessions/deduplicate.ts"
 import { EngineClock } from "../driver/engineClock.ts"
 import { Alarms } from "../driver/health/alarms.ts"
 import * as DiskAlarms from "../driver/health/diskAlarms.ts"
 import { OperatorStore } from "../driver/health/operatorStore.ts"
+import * as StuckEntry from "../driver/health/stuckEntry.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
 import * as Loop from "../driver/loop.ts"
 import { ignoredBootstrapWarning, PeerHandshake, peersOf } from "../driver/peers/peerHandshake.ts"
 import type { Resume } from "../driver/requests/pendingRequests.ts"
 import { type ReadOptions } from "../driver/requests/reads.ts"
-import type { ChunkRequest } from "../driver/snapshots/snapshotExport.ts"
+import type { ChunkRequest, SnapshotExport } from "../driver/snapshots/snapshotExport.ts"
 import * as Timer from "../driver/timer.ts"
 import { Counters } from "../observability/metrics/counters.ts"
 import * as Diagnostics from "../observability/status/diagnostics.ts"
@@ -140,6 +142,24 @@ const explanationOf =
       return { ...explanation, reasons: [...new Set(reasons)] }
     })
 
+/** Reads a chunk of the snapshot for a backup, unless the snapshot may contain a diverged state. */
+const exportChunk = (
+  node: string,
+  { applier, exporter }: Pick<Loop.Options, "applier"> & { readonly exporter: SnapshotExport },
+  request: ChunkRequest
+) =>
+  Effect.suspend(() => {
+    if (applier.snapshotTrust === "Trusted") return exporter.read(request)
+    const detail = "its state may have diverged, so it exports no snapshot; run `effect-raft alarms` for details"
+    return Effect.fail(new Unreachable({ node, reason: "Refused", detail }))
+  })
+
+const watchStuck = (
+  { alarms, current, tail }: NodeContext,
+  storage: Storage["Service"],
+  stuck: StuckEntries | undefined
+) => StuckEntry.run({ stuck, alarms, storage, tail, commit: () => current.state.commit, commandsIn: Deduplicate.peek })
+
 export const make = Effect.fnUntraced(function*(options: Options) {
   const config = yield* RaftConfig
   const clock = new EngineClock(yield* Clock.Clock)
@@ -156,7 +176,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   // still open.
   const networkScope = yield* Scope.fork(yield* Effect.scope)
   const { maxDiskStall, maxLogFormat = defaults.maxLogFormat, shutdownTimeout = defaults.shutdownTimeout } = config
-  const { abilities = [] } = yield* StateMachine
+  const { abilities = [], stuck } = yield* StateMachine
   const handshake = new PeerHandshake(current, inbox.wake, options.attributes, maxLogFormat, abilities)
   const connection = yield* Scope.provide(join(options, context, handshake), networkScope)
   yield* Scope.provide(pollPeers(connection, handshake), networkScope)
@@ -179,7 +199,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     yield* parts.events.end(reason)
     yield* Scope.close(networkScope, Exit.void)
   })
-  const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk]
+  const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk, watchStuck(context, yield* Storage, stuck)]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
   // These finalizers run in reverse order, before the fibers above are interrupted.
   yield* Effect.addFinalizer(() => shutDownGracefully({ clock, commands, current, reads, operations, shutdownTimeout }))
@@ -195,8 +215,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
       }
     ),
     read: (query: unknown, options: ReadOptions) => reads.read(query, options),
-    ...AdminActions.make(context, parts, connection),
-    readSnapshot: (request: ChunkRequest) => parts.exporter.read(request),
+    ...AdminActions.make(context, parts, connection, stuck),
+    readSnapshot: (request: ChunkRequest) => exportChunk(options.id, parts, request),
     summary: Effect.sync(() => LastResort.summarize(current.state)),
     explain: explanationOf(context, parts, handshake),
     outcomeOf: (position: LogPosition) => Effect.sync(() => Engine.outcomeOf(current.state, position)),

@@ -1,17 +1,22 @@
 /**
  * A node's database: the executor, the open optimistic transactions, and snapshot and restore.
  *
- * It runs in a worker thread, or in the main thread if it is in memory, so all arguments and results must be
+ * It runs in a worker process, or in the node's process if it is in memory, so all arguments and results must be
  * structured-cloneable. Methods are called by name: see `workers/calls.ts`.
  */
 import type { DatabaseSync } from "node:sqlite"
+import { isAdopted } from "../files/inspectFile.ts"
+import type { Category } from "../files/setAside.ts"
+import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
-import type { Outcome, Reply, Request } from "../protocol/statement.ts"
-import type { Sampled } from "./appliedIndex.ts"
+import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
+import { type Sampled, secondOf } from "./appliedIndex.ts"
+import { allNames } from "./catalog.ts"
 import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
-import { Conflict, OpenTransaction, type TransactionState } from "./openTransaction.ts"
-import type { Copy, Replacement, Store } from "./store.ts"
+import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
+import type { Copy, Inspection, Replacement, Store } from "./store.ts"
+import { runTrial } from "./trial.ts"
 
 /** A batch of committed commands. */
 export interface Batch extends PackedCommands {
@@ -36,6 +41,8 @@ export interface Applied {
   readonly tables: ReadonlyArray<string>
   /** The latest content sample, for the divergence check. Undefined if the database is ahead of the batch. */
   readonly sampled: Sampled | undefined
+  /** Present if query plans may have changed. */
+  readonly hasChangedSchema?: true
 }
 
 /** Speculative replies. They are valid if the commands commit contiguously, directly after the command at `base`. */
@@ -46,43 +53,93 @@ export interface Speculation {
 
 export type ExecuteResult = Executed & { readonly base: number } | { readonly conflict: string }
 
-/** A disk ID that matches no disk. */
-const noDisk = -1
+/** A diverged database that a restore has set aside. */
+export interface SetAside {
+  readonly path: string
+  readonly category: Category
+}
+
+/** The means to find and to skip an entry that does not finish. */
+export interface Supervision {
+  readonly onEntry?: (index: number) => void
+  /** The log indexes whose commands are rejected without running them. */
+  readonly skipped?: ReadonlyArray<number>
+  /** A monotonic clock in milliseconds, for measuring statements. Without it they take no time. */
+  readonly now?: () => number
+}
 
 export class Database {
+  readonly #supervision: Supervision
   readonly #store: Store
-  #executor: Executor
-  #database: DatabaseSync
+  /** Opened on first use, so that a foreign file can be rejected untouched. */
+  #opened: { readonly database: DatabaseSync; readonly executor: Executor } | undefined
+  #setAside: SetAside | undefined
   readonly #transactions = new Map<number, OpenTransaction>()
   #replacement: Replacement | undefined
   /** Whether any command has been applied since the database was opened. */
   #hasApplied = false
 
-  constructor(store: Store) {
+  constructor(store: Store, supervision: Supervision = {}) {
+    this.#supervision = supervision
     this.#store = store
-    this.#database = store.open()
-    this.#executor = new Executor(this.#database)
   }
 
-  /**
-   * Binds the database to the log with this disk ID, deleting its content if it belongs to a different log. Returns
-   * whether the database has content afterwards.
-   */
+  get #database(): DatabaseSync {
+    return this.#open().database
+  }
+
+  get #executor(): Executor {
+    return this.#open().executor
+  }
+
+  /** Examines the stored database without opening it for writing. Must be the first call. */
+  inspect(): Inspection {
+    return this.#store.inspect()
+  }
+
+  /** Gives up the database, so that the next call starts an empty one. Returns the paths of the files that are kept. */
+  setAside(category: Category): ReadonlyArray<string> {
+    this.#closeDatabase()
+    return this.#store.setAside(category)
+  }
+
+  /** Binds the database to the log with this disk ID, and returns whether it has content. See `files/ownership.ts`. */
   bindToDisk(log: number): boolean {
-    const { appliedIndex } = this.#executor
-    if (appliedIndex.log !== log && appliedIndex.index > 0) {
-      this.#database.close()
-      this.#store.remove()
-      this.#open()
-    }
     this.#executor.appliedIndex.log = log
     return this.#executor.appliedIndex.index > 0
   }
 
-  /** Marks a diverged database so that its content is deleted at the next startup. */
+  /** The format version of the database, and whether it has applied no command. */
+  format(): { readonly version: FormatVersion; readonly isEmpty: boolean } {
+    return { version: this.#executor.version, isEmpty: this.#executor.appliedIndex.index === 0 }
+  }
+
+  /** See `divergence/outcomeHash.ts`. */
+  outcomeHash(): string {
+    return this.#executor.outcomes.value
+  }
+
+  /** Whether a checked command has been applied since the last comparison of all rows. */
+  isUnverified(): boolean {
+    return this.#executor.appliedIndex.isUnverified
+  }
+
+  /** Marks a diverged database by negating its disk ID. The next restore or startup sets it aside. */
   markForDiscard(): void {
+    const { appliedIndex } = this.#executor
     this.#executor.rollBack()
-    this.#executor.appliedIndex.log = noDisk
+    appliedIndex.log = -Math.abs(appliedIndex.log ?? 1)
+  }
+
+  get #isMarked(): boolean {
+    return (this.#executor.appliedIndex.log ?? 0) < 0
+  }
+
+  /** Returns the file that the last restore has set aside, once. */
+  takeSetAside(): SetAside | undefined {
+    const moved = this.#setAside
+    this.#setAside = undefined
+    return moved
   }
 
   apply(batch: Batch): Applied {
@@ -95,17 +152,29 @@ export class Database {
       const command = index <= this.#executor.appliedIndex.index
         ? { alreadyApplied: true } as const
         : decodeCommand(bytes)
-      results.push("steps" in command ? { resultSets: [] } : command)
+      results.push(isCommand(command) ? { resultSets: [] } : command)
       if ("unsupported" in command) break
-      if (!("steps" in command)) continue
-      entries.push({ term: terms[at] ?? 0, index, now: times[at] ?? 0, command, bytes })
+      if (!isCommand(command)) continue
+      const term = terms[at] ?? 0
+      const isSkipped = this.#supervision.skipped?.includes(index) === true
+      const effective = isSkipped ? { kind: "skip", term, index, id: command.id } as const : command
+      entries.push({ term, index, now: times[at] ?? 0, command: effective, bytes })
       offsets.push(at)
     }
+    // Once per second, because it costs a sixth of a lone write.
+    if (secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second) this.#store.assertInPlace()
+    this.#executor.onEntry = this.#supervision.onEntry
     if (entries.length > 0) this.#hasApplied = true
     const { replies, tables } = this.#executor.apply(entries)
     replies.forEach((reply, at) => results[offsets[at] ?? 0] = reply)
     const { appliedIndex } = this.#executor
-    return { results, tables, sampled: appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined }
+    const sampled = appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined
+    return { results, tables, sampled, ...entries.some(changesSchema) && { hasChangedSchema: true } }
+  }
+
+  /** Runs a command and rolls it back. Returns the SQL strings that need no further trial. */
+  trial(command: Pick<Command, "ignoresForeignKeys" | "steps">): ReadonlyArray<string> {
+    return runTrial(this.#executor, this.#database, command)
   }
 
   /** Speculatively executes commands that are being replicated. Returns undefined if their outcome is uncertain. */
@@ -118,6 +187,16 @@ export class Database {
     }
     const replies = this.#executor.speculate(commands)
     return replies && { base: this.#executor.appliedIndex.index, replies }
+  }
+
+  /** The number of recorded commits of remote clients. Undefined at format version 1. */
+  commitSequence(): number | undefined {
+    return this.#executor.appliedCommits()?.sequence
+  }
+
+  /** The reply that a repeat of this commit gets. Undefined if the commit is new. */
+  firstReply(id: string): Reply | undefined {
+    return this.#executor.appliedCommits()?.find(id)
   }
 
   read(request: Request): Outcome {
@@ -154,10 +233,11 @@ export class Database {
     }
   }
 
-  /** Pins the current state for a snapshot. Returns its log position and a handle for `copy`. */
-  pin(): { readonly term: number; readonly index: number; readonly pin: number } {
+  /** Pins the current state for a snapshot. Returns its log position, its version and a handle for `copy`. */
+  pin(): { readonly term: number; readonly index: number; readonly version: FormatVersion; readonly pin: number } {
     this.#executor.rollBack()
-    return { ...this.#executor.appliedIndex.now, pin: this.#store.pin(this.#database) }
+    this.#store.assertInPlace()
+    return { ...this.#executor.appliedIndex.now, version: this.#executor.version, pin: this.#store.pin(this.#database) }
   }
 
   copy(pin: number): Copy | Promise<Copy> {
@@ -173,7 +253,7 @@ export class Database {
    * everything up to `index`.
    */
   beginRestore(index: number): boolean {
-    if (!this.#hasApplied && index <= this.#executor.appliedIndex.index) return false
+    if (!this.#hasApplied && !this.#isMarked && index <= this.#executor.appliedIndex.index) return false
     this.#replacement?.discard()
     this.#replacement = this.#store.replacement()
     return true
@@ -185,37 +265,53 @@ export class Database {
 
   /** Replaces the database with the restored one and returns its table names. */
   finishRestore(): ReadonlyArray<string> {
-    const { log } = this.#executor.appliedIndex
-    this.#executor.rollBack()
-    this.#replacement?.finish()
+    const marked = this.#executor.appliedIndex.log
+    const [isMarked, log] = [this.#isMarked, marked === null ? null : Math.abs(marked)]
+    this.#store.assertInPlace()
+    this.#closeDatabase()
+    const replacement = this.#replacement
+    const losesRows = isAdopted(this.#store.inspect().found) && !isAdopted(replacement?.inspect())
+    if (isMarked || losesRows) {
+      const category = losesRows ? "orphaned" : "replaced"
+      const [path] = this.#store.setAside(category)
+      this.#setAside = path === undefined ? undefined : { path, category }
+    }
     this.#replacement = undefined
-    this.#database.close()
-    this.#open()
+    replacement?.finish(log)
     if (log !== null) this.#executor.appliedIndex.log = log
-    return this.#database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all().map(({ name }) =>
-      `${name}`
-    )
+    return allNames(this.#database)
   }
 
   close(): void {
-    this.#executor.rollBack()
     this.#replacement?.discard()
-    this.#database.close()
+    this.#closeDatabase()
     this.#store.close()
   }
 
-  #open(): void {
-    this.#database = this.#store.open()
-    this.#executor = new Executor(this.#database)
+  #open(): { readonly database: DatabaseSync; readonly executor: Executor } {
+    if (this.#opened !== undefined) return this.#opened
+    const database = this.#store.open()
+    return this.#opened = { database, executor: new Executor(database, this.#supervision.now) }
+  }
+
+  #closeDatabase(): void {
+    this.#opened?.executor.rollBack()
+    this.#opened?.database.close()
+    this.#opened = undefined
   }
 
   #transactionOf(id: number, state: TransactionState | undefined): OpenTransaction {
-    const transaction = this.#transactions.get(id) ??
-      new OpenTransaction(state ?? { steps: [], base: 0, ignoresForeignKeys: false })
+    const transaction = this.#transactions.get(id) ?? (state && new OpenTransaction(state))
+    if (transaction === undefined) throw new Error(unknownTransaction)
     this.#transactions.set(id, transaction)
     return transaction
   }
 }
+
+const changesSchema = ({ command }: Entry): boolean =>
+  "steps" in command && command.steps.some(({ sql }) => kindOf(sql) === "schema")
+
+const isCommand = (decoded: LogCommand | Result): decoded is LogCommand => "steps" in decoded || "kind" in decoded
 
 const decodeCommand = (
   bytes: Uint8Array

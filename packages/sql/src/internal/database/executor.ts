@@ -14,17 +14,33 @@ import { Buffer } from "node:buffer"
 import type { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
 import { ContentSample } from "../divergence/contentSample.ts"
+import { OutcomeHash } from "../divergence/outcomeHash.ts"
+import { RowHash } from "../divergence/rowHash.ts"
 import { kindOf } from "../parsing/statementKind.ts"
+import { versionOf } from "../protocol/commandCodec.ts"
 import { digest } from "../protocol/resultDigest.ts"
-import type { Command, Outcome, Reply, Request, ResultSet, Step } from "../protocol/statement.ts"
+import type {
+  Command,
+  ControlCommand,
+  ControlKind,
+  FormatVersion,
+  LogCommand,
+  Outcome,
+  Reply,
+  Request,
+  ResultSet,
+  Step
+} from "../protocol/statement.ts"
 import { AppliedIndex, secondOf } from "./appliedIndex.ts"
 import { defersWork } from "./catalog.ts"
+import { cancelled, CommitTable } from "./commitTable.ts"
 import { Conflict, describeStatement, type OpenTransaction } from "./openTransaction.ts"
-import { SqliteConnection } from "./sqliteConnection.ts"
+import { maxResultBytes, memoryOfRows, ResultTooLarge } from "./rowChunks.ts"
+import { rolledBack, SqliteConnection } from "./sqliteConnection.ts"
 
 /** A command and its encoding in the log. */
 export interface EncodedCommand {
-  readonly command: Command
+  readonly command: LogCommand
   readonly bytes: Uint8Array
 }
 
@@ -37,7 +53,7 @@ export interface Entry extends EncodedCommand {
 
 export interface Applied {
   readonly replies: ReadonlyArray<Reply>
-  /** The tables that may have changed. */
+  /** The tables that may have changed and the views on them, each as it was defined and in lower case. */
   readonly tables: ReadonlyArray<string>
 }
 
@@ -49,14 +65,18 @@ export interface Executed {
   readonly hasEnded: boolean
   /** Whether the commit is certain to succeed, provided that no other command precedes it. */
   readonly isFinal: boolean
+  /** The milliseconds that the statement took, and that each replay of it takes again. */
+  readonly replayCost: number
 }
 
 /**
  * A schema change needs its own SQLite transaction, so that later commands get the same query plans on all nodes.
- * Detecting it from the SQL avoids executing the preceding commands twice.
+ * Detecting it from the SQL avoids executing the preceding commands twice. Control commands are never batched or
+ * executed speculatively, so they run exactly once.
  */
-const needsOwnTransaction = ({ ignoresForeignKeys, steps }: Command): boolean =>
-  ignoresForeignKeys || steps.some(({ sql }) => kindOf(sql) === "schema")
+const needsOwnTransaction = (command: LogCommand): boolean =>
+  "kind" in command || command.ignoresForeignKeys || command.isChecked === true ||
+  command.steps.some(({ sql }) => kindOf(sql) === "schema")
 
 const noBytes = new Uint8Array()
 
@@ -67,10 +87,20 @@ const needsTransaction: Reply = {
   rejection: { errcode: 1, message: "a savepoint can only be used inside a transaction" }
 }
 
+const skipped: Reply = {
+  rejection: { errcode: 1, message: "an operator skipped this command because it did not finish; it changed nothing" }
+}
+
 export class Executor {
+  /** Called before each entry is applied. */
+  onEntry: ((index: number) => void) | undefined
   readonly #connection: SqliteConnection
   readonly appliedIndex: AppliedIndex
   readonly #sample: ContentSample
+  readonly #rows: RowHash
+  readonly outcomes: OutcomeHash
+  readonly #commits: CommitTable
+  readonly #now: () => number
   /** The index of the last entry that may have changed data. */
   #changed: number
   /** Whether SQLite defers work until commit. If so, each command needs its own SQLite transaction. */
@@ -79,12 +109,39 @@ export class Executor {
   #loaded: OpenTransaction | undefined
   #speculated: { readonly commands: ReadonlyArray<EncodedCommand>; readonly replies: ReadonlyArray<Reply> } | undefined
 
-  constructor(database: DatabaseSync) {
+  /** Applies each kind of control command, inside a SQLite transaction. `index` is the command's log index. */
+  readonly #controls: { readonly [Kind in ControlKind]: (command: ControlCommand<Kind>, index: number) => Reply } = {
+    // The skip command has no effect at its own index. It also stands in for the entry that it skips.
+    skip: ({ id, index: target }, index) => {
+      if (target !== index) return { resultSets: [] }
+      // A repeat of the skipped commit must not get stuck too.
+      this.#record({ steps: [], base: 0, ignoresForeignKeys: false, id }, skipped)
+      return skipped
+    },
+    // `#applyAlone` has already upgraded the database.
+    upgrade: () => ({ resultSets: [] }),
+    verify: () => {
+      this.appliedIndex.isUnverified = false
+      return { resultSets: [{ rows: [{ hash: this.#rows.ofDatabase() }] }] }
+    },
+    // `transactions/reservations.ts` applies these before they reach the database.
+    reservation: () => ({ resultSets: [] })
+  }
+
+  constructor(database: DatabaseSync, now: () => number = () => 0) {
+    this.#now = now
     this.#connection = new SqliteConnection(database)
     this.appliedIndex = new AppliedIndex(this.#connection)
     this.#sample = new ContentSample(this.#connection)
+    this.#rows = new RowHash(this.#connection)
+    this.outcomes = new OutcomeHash(this.#connection, this.appliedIndex)
+    this.#commits = new CommitTable(database)
     this.#changed = this.appliedIndex.index
     this.#defersWork = defersWork(database)
+  }
+
+  get version(): FormatVersion {
+    return this.#connection.version
   }
 
   get #isTransaction(): boolean {
@@ -97,6 +154,12 @@ export class Executor {
     return this.#connection.run(request, "query")
   }
 
+  /** The commit table without speculative records. Undefined at format version 1. */
+  appliedCommits(): CommitTable | undefined {
+    if (this.#speculated !== undefined) this.rollBack()
+    return this.version === 2 ? this.#commits : undefined
+  }
+
   // ---- optimistic and speculative execution ----
 
   /** Rolls back any optimistic or speculative work. */
@@ -104,6 +167,7 @@ export class Executor {
     const transaction = this.#loaded
     this.#loaded = undefined
     this.#speculated = undefined
+    this.outcomes.rollBack()
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
     this.#connection.restorePlans()
     if (transaction?.ignoresForeignKeys === true) this.#connection.control("PRAGMA foreign_keys = ON")
@@ -129,13 +193,36 @@ export class Executor {
     this.#loaded = transaction
     this.#connection.touched = new Set()
     this.appliedIndex.persist()
+    this.outcomes.beginCommand()
     // The results may come from a node that is ahead of this one.
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
-      if (isUnchanged && kindOf(step.sql) === "read") continue // Quicker: the result is unchanged.
-      const outcome = this.#connection.run(step, "log")
-      if (!isUnchanged && digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
+      if (isUnchanged && this.#connection.kindOf(step.sql) === "read") continue // Quicker: the result is unchanged.
+      const outcome = this.#runOptimistically(step)
+      if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
+  }
+
+  /** Runs a statement that is not in the log, unless an earlier one has ended SQLite's transaction. */
+  #runOptimistically(request: Request): Outcome {
+    return this.#isTransaction ? this.#run(request) : rolledBack
+  }
+
+  #run(request: Request, isAlone = false): Outcome {
+    const outcome = this.#connection.run(request, "log", isAlone)
+    this.outcomes.afterStatement(request, outcome)
+    return outcome
+  }
+
+  /** Commits the SQLite transaction, together with the applied index and the outcome hash. */
+  #commit(): void {
+    this.outcomes.persist()
+    this.#connection.control("COMMIT")
+    this.outcomes.settle()
+  }
+
+  #digest(outcome: Outcome): string {
+    return digest(outcome, this.version)
   }
 
   /** Rolls back earlier uncommitted work. Interleaved transactions reuse one SQLite transaction. */
@@ -154,10 +241,12 @@ export class Executor {
   /** Executes a statement in a transaction. Some statements, such as `INSERT OR ROLLBACK`, end the transaction. */
   execute(transaction: OpenTransaction, request: Request): Executed {
     this.resume(transaction)
-    const outcome = this.#connection.run(request, "log")
-    const resultDigest = digest(outcome)
+    const start = this.#now()
+    const outcome = this.#runOptimistically(request)
+    const replayCost = this.#now() - start
+    const resultDigest = this.#digest(outcome)
     transaction.steps.push({ ...request, resultDigest })
-    return { outcome, resultDigest, hasEnded: !this.#isTransaction, isFinal: this.#isFinal }
+    return { outcome, resultDigest, hasEnded: !this.#isTransaction, isFinal: this.#isFinal, replayCost }
   }
 
   /** Whether an optimistic transaction is loaded and has changed only rows. */
@@ -176,7 +265,7 @@ export class Executor {
   speculate(commands: ReadonlyArray<EncodedCommand>): ReadonlyArray<Reply> | undefined {
     const { index } = this.appliedIndex
     // A client has seen entries that this node has not applied yet.
-    if (commands.some(({ command }) => command.base > index)) return undefined
+    if (commands.some(({ command }) => "base" in command && command.base > index)) return undefined
     this.rollBack()
     this.#connection.touched = new Set()
     const before = this.#changed
@@ -205,9 +294,9 @@ export class Executor {
     const remaining = entries.slice(reused.length)
     // Quicker: with no entries there is nothing to commit.
     const batched = remaining.length === 0 ? [] : this.#executeBatch(remaining, (entry) => this.#applyEntry(entry))
-    if (this.#isTransaction) this.#connection.control("COMMIT")
+    if (this.#isTransaction) this.#commit()
     const replies = batched ?? remaining.map((entry) => this.#applyAlone(entry))
-    return { replies: [...reused, ...replies], tables: [...this.#connection.touched] }
+    return { replies: [...reused, ...replies], tables: this.#connection.schema.withViews(this.#connection.touched) }
   }
 
   /**
@@ -219,8 +308,9 @@ export class Executor {
     const last = entries[replies.length - 1]
     // A sample must be taken of the state before the command.
     if (last === undefined || secondOf(last.now) > this.appliedIndex.sampled.second) return []
-    this.appliedIndex.move({ term: last.term, index: last.index })
-    this.#connection.control("COMMIT")
+    if (this.#loaded !== undefined) replies.forEach((reply) => this.outcomes.endCommand(reply))
+    this.appliedIndex.now = { term: last.term, index: last.index }
+    this.#commit()
     this.#loaded = undefined
     this.#speculated = undefined
     this.#changed = entries[replies.findLastIndex((reply) => !("conflict" in reply))]?.index ?? this.#changed
@@ -230,7 +320,10 @@ export class Executor {
   /** The replies to the first entries, if the open SQLite transaction contains exactly their changes. */
   #repliesAhead(entries: ReadonlyArray<Entry>): ReadonlyArray<Reply> {
     const [first] = entries
-    if (first !== undefined && this.#isFinal && this.#loaded?.is(first.command) === true) return [{ resultSets: [] }]
+    const isLoaded = first !== undefined && "steps" in first.command && !this.#upgrades(first) &&
+      first.command.id === undefined && first.command.isChecked !== true && this.#isFinal &&
+      this.#loaded?.is(first.command) === true
+    if (isLoaded) return [{ resultSets: [] }]
     const { replies = [], commands = [] } = this.#speculated ?? {}
     const isNext = ({ bytes }: EncodedCommand, appliedIndex: number) =>
       Buffer.compare(bytes, entries[appliedIndex]?.bytes ?? noBytes) === 0
@@ -245,8 +338,10 @@ export class Executor {
     all: ReadonlyArray<A>,
     executeCommand: (each: A) => Reply
   ): ReadonlyArray<Reply> | undefined {
-    if (this.#defersWork || all.some(({ command }) => needsOwnTransaction(command))) return undefined
-    const before = this.#changed
+    if (this.#defersWork || all.some((each) => needsOwnTransaction(each.command) || this.#upgrades(each))) {
+      return undefined
+    }
+    const [before, rewind] = [this.#changed, this.appliedIndex.mark()]
     this.#connection.control("BEGIN IMMEDIATE")
     const replies: Array<Reply> = []
     for (const each of all) {
@@ -255,52 +350,103 @@ export class Executor {
       // changes the query plans of the following commands.
       if (this.#isTransaction && !this.#connection.hasChangedPlans) continue
       this.rollBack()
+      rewind()
       this.#changed = before
       return undefined
     }
     return replies
   }
 
+  /** Whether the command is the first in version 2. */
+  #upgrades({ bytes }: EncodedCommand): boolean {
+    return versionOf(bytes) > this.version
+  }
+
   /** Applies an entry in its own SQLite transaction. */
   #applyAlone(entry: Entry): Reply {
-    const { ignoresForeignKeys } = entry.command
+    if (this.#upgrades(entry)) {
+      // Open transactions have version 1 results, so they must be validated.
+      this.#changed = entry.index
+      const rejected = this.#connection.upgrade()
+      if (rejected !== undefined) {
+        this.appliedIndex.move({ term: entry.term, index: entry.index })
+        return rejected
+      }
+    }
+    const ignoresForeignKeys = "steps" in entry.command && entry.command.ignoresForeignKeys
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = OFF")
     this.#connection.control("BEGIN IMMEDIATE")
     const reply = this.#applyEntry(entry)
+    if (this.#isTransaction) this.outcomes.persist()
     const rejected = this.#isTransaction ? this.#connection.commit() : reply
     if (this.#isTransaction) this.#connection.control("ROLLBACK")
     const { hasChangedPlans } = this.#connection
     this.#connection.restorePlans()
     if (ignoresForeignKeys) this.#connection.control("PRAGMA foreign_keys = ON")
-    // The rollback also undid the applied index.
-    if (rejected !== undefined) this.appliedIndex.persist()
+    if (rejected === undefined) this.outcomes.settle()
+    else this.#persistRejection(entry.command, rejected)
     // Quicker: scanning 800 tables takes four times as long as an insert.
     if (hasChangedPlans) this.#defersWork = defersWork(this.#connection.database)
     return rejected ?? reply
+  }
+
+  /** Stores what the rollback of a command has also undone: the applied index and the record of its reply. */
+  #persistRejection(command: LogCommand, rejected: Reply): void {
+    this.#connection.control("BEGIN IMMEDIATE")
+    this.outcomes.amend(rejected)
+    if ("steps" in command) this.#record(command, rejected)
+    this.#commit()
+  }
+
+  #record({ id }: Command, reply: Reply): void {
+    // Speculation is valid only within the sampled second, so this time is the same on all members.
+    if (id !== undefined) this.#commits.record(id, reply, this.appliedIndex.sampled.second)
   }
 
   #applyEntry({ command, index, now, term }: Entry): Reply {
     const second = secondOf(now)
     if (second > this.appliedIndex.sampled.second) {
       this.appliedIndex.sampled = { second, hash: this.#sample.take(second) }
+      this.outcomes.addSample(this.appliedIndex.sampled.hash)
     }
+    this.onEntry?.(index)
     // This also makes last_insert_rowid() and changes() deterministic.
     this.appliedIndex.move({ term, index })
     return this.#executeAt(index, command)
   }
 
-  #executeAt(index: number, command: Command): Reply {
+  /** Executes a command and adds its outcome to the outcome hash. */
+  #executeAt(index: number, command: LogCommand): Reply {
+    this.outcomes.beginCommand()
+    const isChecked = "steps" in command && command.isChecked === true
+    if (isChecked) this.appliedIndex.isUnverified = true
+    const [reply, written] = isChecked
+      ? this.#rows.ofCommand(command, () => this.#executeOnce(index, command))
+      : [this.#executeOnce(index, command)]
+    this.outcomes.endCommand(reply, written)
+    return reply
+  }
+
+  #executeOnce(index: number, command: LogCommand): Reply {
+    if ("kind" in command) return this.#executeControl(command, index)
+    const first = command.id === undefined ? undefined : this.#commits.find(command.id)
+    if (first !== undefined) return first
     const reply = this.#executeCommand(command)
+    if (this.#isTransaction) this.#record(command, reply)
     if (!("conflict" in reply)) this.#changed = index
     return reply
   }
 
-  #executeCommand({ base, steps }: Command): Reply {
+  #executeControl<Kind extends ControlKind>(command: ControlCommand<Kind>, index: number): Reply {
+    return this.#controls[command.kind](command, index)
+  }
+
+  #executeCommand({ base, id, steps }: Command): Reply {
     const [first] = steps
-    if (first === undefined) return { resultSets: [] }
+    if (first === undefined) return id === undefined ? { resultSets: [] } : cancelled
     if (steps.length > 1 || first.resultDigest !== undefined) return this.#executeAtomically(base, steps)
-    if (kindOf(first.sql) === "savepoint") return needsTransaction
-    const outcome = this.#connection.run(first, "log")
+    if (this.#connection.kindOf(first.sql) === "savepoint") return needsTransaction
+    const outcome = this.#run(first, true)
     return "rejection" in outcome ? outcome : { resultSets: [outcome] }
   }
 
@@ -309,9 +455,12 @@ export class Executor {
     this.#connection.control(`SAVEPOINT ${ownTable}`)
     const isUnchanged = base >= this.#changed
     const resultSets: Array<ResultSet> = []
+    let bytes = 0
     for (const step of steps) {
-      if (isUnchanged && step.resultDigest !== undefined && kindOf(step.sql) === "read") continue
-      const reply = this.#step(step, isUnchanged)
+      if (isUnchanged && step.resultDigest !== undefined && this.#connection.kindOf(step.sql) === "read") continue
+      let reply = this.#step(step, isUnchanged)
+      if ("rows" in reply && this.version === 2) bytes += memoryOfRows(reply.rows)
+      if (bytes > maxResultBytes) reply = { rejection: this.#connection.rejectionOf(new ResultTooLarge()) }
       if ("rows" in reply) {
         if (step.resultDigest === undefined) resultSets.push(reply)
         continue
@@ -328,8 +477,12 @@ export class Executor {
 
   /** Executes one statement. An error that the client has already seen and handled does not fail the command. */
   #step(step: Step, isUnchanged: boolean): Outcome | { readonly conflict: string } {
-    const outcome = this.#connection.run(step, "log")
+    const outcome = this.#run(step)
     if (step.resultDigest === undefined) return outcome
-    return isUnchanged || digest(outcome) === step.resultDigest ? { rows: [] } : { conflict: describeStatement(step) }
+    // A client can handle an error, but it cannot commit a transaction that the error has rolled back.
+    if (this.version === 2 && !this.#isTransaction) return { conflict: describeStatement(step) }
+    return isUnchanged || this.#digest(outcome) === step.resultDigest
+      ? { rows: [] }
+      : { conflict: describeStatement(step) }
   }
 }

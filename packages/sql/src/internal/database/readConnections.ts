@@ -4,16 +4,6 @@ import type { Outcome, Request } from "../protocol/statement.ts"
 import type { Chunk } from "./rowChunks.ts"
 import { SqliteConnection } from "./sqliteConnection.ts"
 
-/** The result of one query in a batch. */
-export interface QueryResult {
-  readonly outcome: Outcome
-  /** Whether the query was fast enough to be batched with others. */
-  readonly isFast: boolean
-}
-
-/** The duration below which a query is fast, in nanoseconds. */
-const fastNanos = 1_000_000n
-
 /** A query whose rows are returned in chunks. */
 interface Streamed {
   readonly next: () => Chunk
@@ -47,14 +37,6 @@ export class ReadConnections {
   }
 
   /** `generation` increases each time a restore replaces the database. */
-  readAll(requests: ReadonlyArray<Request>, generation: number): ReadonlyArray<QueryResult> {
-    return requests.map((request) => {
-      const begin = process.hrtime.bigint()
-      const outcome = this.read(request, generation)
-      return { outcome, isFast: process.hrtime.bigint() - begin < fastNanos }
-    })
-  }
-
   read(request: Request, generation: number): Outcome {
     if (generation !== this.#generation) {
       this.#current?.database.close()
@@ -62,16 +44,20 @@ export class ReadConnections {
       this.#generation = generation
     }
     this.#current ??= new SqliteConnection(this.#open())
-    return this.#current.run(request, "query")
+    const connection = this.#current
+    try {
+      connection.beginRead()
+      return connection.run(request, "query")
+    } finally {
+      if (connection.database.isTransaction) connection.control("ROLLBACK")
+    }
   }
 
   /** Opens a view of the current state under this ID. */
   openView(view: number): void {
     const connection = new SqliteConnection(this.#open())
     this.#views.set(view, { connection, streamed: new Map() })
-    connection.control("BEGIN")
-    // SQLite fixes a transaction's snapshot at its first read.
-    connection.rowsOf("SELECT 1 FROM sqlite_schema LIMIT 1")
+    connection.beginRead()
   }
 
   readView(view: number, request: Request): Outcome {

@@ -59,7 +59,39 @@ export interface Command {
   readonly base: number
   /** Whether foreign key enforcement is off for this command. */
   readonly ignoresForeignKeys: boolean
+  /** Identifies the command for deduplication. Format version 1 does not store it. */
+  readonly id?: string | undefined
+  /** Whether members also compare the rows that it writes. It needs format version 2. */
+  readonly isChecked?: boolean | undefined
 }
+
+/** The fields of each kind of control command. A new kind also needs a row in `commandCodec.ts` and `executor.ts`. */
+export interface ControlFields {
+  /** Upgrades the database to format version 2, as every version 2 command does, and has no other effect. */
+  readonly upgrade: unknown
+  /** Hashes all rows, for the divergence check. The reply is one row with the column `hash`. */
+  readonly verify: unknown
+  /** Skips the earlier entry at this position, on members that are stuck at it. See `workers/stuckApply.ts`. */
+  readonly skip: { readonly term: number; readonly index: number }
+  /** Changes the queue of reservations, and not the database. `lease` is in milliseconds. */
+  readonly reservation: {
+    readonly action: "reserve" | "renew" | "release"
+    readonly name: string
+    readonly lease: number
+  }
+}
+
+export type ControlKind = keyof ControlFields
+
+/** A log command that has no statements. It needs format version 2. */
+export type ControlCommand<Kind extends ControlKind = ControlKind> = {
+  [Each in Kind]: { readonly kind: Each; readonly id?: string | undefined } & ControlFields[Each]
+}[Kind]
+
+export type LogCommand = Command | ControlCommand
+
+/** The format version of a database, a command or a snapshot. See `database/formatVersion.ts`. */
+export type FormatVersion = 1 | 2
 
 /** The outcome of a command. */
 export type Reply =

@@ -11,23 +11,25 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import { createReadStream } from "node:fs"
-import { type Sampled, secondOf } from "../database/appliedIndex.ts"
+import { type Position, type Sampled, secondOf } from "../database/appliedIndex.ts"
 import type { Applied, Batch, Result } from "../database/database.ts"
 import type { Copy } from "../database/store.ts"
 import { isSupported } from "../protocol/commandCodec.ts"
 import { pack } from "../protocol/packedCommands.ts"
+import type { FormatVersion } from "../protocol/statement.ts"
 import { Pending } from "../workers/applyPipeline.ts"
+import { StatementTimeout } from "../workers/statementTimeout.ts"
 import type { Replica } from "./replica.ts"
 
 // A snapshot is a 24-byte header followed by the database file. The header holds `RAFTSQL`, the format version, and the
-// term and index of the last applied command.
+// term and index of the last applied command. The version is that of the database, so older members can restore a
+// snapshot until the database is upgraded.
 
-const version = 1
 const magic = new TextEncoder().encode("RAFTSQL")
 
 const headBytes = 24
 
-const headOf = ({ index, term }: { readonly term: number; readonly index: number }): Uint8Array => {
+const headOf = ({ index, term }: Position, version: FormatVersion): Uint8Array => {
   const head = new Uint8Array(headBytes)
   head.set(magic)
   head[magic.length] = version
@@ -40,7 +42,7 @@ const headOf = ({ index, term }: { readonly term: number; readonly index: number
 /** Returns the index in a snapshot header, or undefined if the format is unsupported. */
 const indexIn = (head: Uint8Array): number | undefined => {
   const isOurs = head.length === headBytes && magic.every((byte, offset) => head[offset] === byte)
-  if (!isOurs || head[magic.length] !== version) return undefined
+  if (!isOurs || head[magic.length] !== 1 && head[magic.length] !== 2) return undefined
   return new DataView(head.buffer, head.byteOffset).getFloat64(16)
 }
 
@@ -109,7 +111,7 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
 
 /** `onChange` receives the names of the changed tables. */
 export const make = (
-  { call, onReplaced, pipeline }: Pick<Replica, "call" | "onReplaced" | "pipeline">,
+  { call, onReplaced, pipeline, stuck }: Pick<Replica, "call" | "onReplaced" | "pipeline" | "stuck">,
   onChange: (tables: ReadonlyArray<string>) => void
 ): StateMachine["Service"] => {
   /** The latest sample. Pipelined commands never take a new one. */
@@ -121,6 +123,7 @@ export const make = (
     if (tables.length > 0) onChange(tables)
   }
   return StateMachine.of({
+    stuck,
     apply: (commands) =>
       Effect.suspend(() => {
         const batch = batchOf(commands)
@@ -139,7 +142,9 @@ export const make = (
         const replies = batch.indexes.map((index, offset) =>
           new Pending(Effect.map(applied, ({ results }) => results[offset]), index, batch.indexes[offset - 1] ?? before)
         )
-        return pipeline.isFull ? Effect.as(applied, replies) : Effect.succeed(replies)
+        if (!pipeline.isFull) return Effect.succeed(replies)
+        // Unlike a caller, the node waits for a stuck entry indefinitely.
+        return Effect.as(Effect.provideService(applied, StatementTimeout, Number.POSITIVE_INFINITY), replies)
       }),
     // The divergence check compares the members' latest samples.
     keep: () => {
@@ -149,10 +154,12 @@ export const make = (
     },
     // Queries bypass the state machine. Clients use this no-op read only to wait until the node has caught up.
     read: () => Effect.void,
-    snapshot: Effect.map(call("pin"), ({ index, pin, term }) => {
+    snapshot: Effect.map(call("pin"), ({ index, pin, term, version }) => {
       const copy = withKeepalive(call("copy", pin))
-      const head = Stream.succeed(headOf({ term, index }))
-      return Stream.ensuring(Stream.concat(head, copy), call("unpin", pin))
+      const head = Stream.succeed(headOf({ term, index }, version))
+      // Not awaited, because a shutdown must not wait behind a stuck entry.
+      const unpin = Effect.forkChild(call("unpin", pin), { startImmediately: true })
+      return Stream.ensuring(Stream.concat(head, copy), unpin)
     }),
     restore: (snapshot) =>
       Effect.flatMap(receive(call, snapshot), (isNeeded) => {

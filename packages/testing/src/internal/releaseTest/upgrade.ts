@@ -63,7 +63,10 @@ class Node {
       return machine.apply([command])
     })
     return Effect.flatMap(
-      NondeterministicPlatform.platform(seed + 10 * steps, applied),
+      NondeterministicPlatform.platform(
+        seed + 10 * steps,
+        Effect.andThen(machine.agree?.(agreed) ?? Effect.void, applied)
+      ),
       ([reply]) =>
         reply instanceof CommandUnsupported
           ? Effect.fail({ _tag: "Stuck", steps, why: reply.detail } as const)
@@ -98,49 +101,59 @@ interface ClusterContext {
 }
 
 /** Returns the cluster's capabilities before and after the upgrade. Fails if the new version lacks an old one. */
-const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions) {
+const capabilitiesOf = Effect.fnUntraced(function*({ after, before }: Versions, target: string) {
   const all = [(yield* before.machine).abilities ?? [], (yield* after.machine).abilities ?? []] as const
   const [known, next] = all.map((capabilities) => capabilities.filter((each) => !each.startsWith("-")))
   const lacked = known?.filter((each) => !all[1].includes(each) && !all[1].includes(`-${each}`)) ?? []
   if (lacked.length === 0) return { known, next }
-  const why = `all members support ${lacked.join(", ")}, but the new version does not`
+  const why = `all members support ${lacked.join(", ")}, but the ${target} version does not`
   return yield* Effect.fail<Failure>({ _tag: "Stuck", steps: 0, why })
 })
 
-/** Runs the comparison and fails at the first difference. Returns whether the commands changed the state. */
-export const compare = Effect.fnUntraced(function*(versions: Versions, steps: ReadonlyArray<Step>) {
-  const { after, before } = versions
-  const capabilities = yield* capabilitiesOf(versions)
-  const reference = new Node(yield* after.machine, 1)
-  const older = new Node(yield* before.machine, 2)
-  /** Creates a node that is upgraded at this point, and compares it with the node that always ran the new version. */
-  const upgrade = Effect.fnUntraced(function*(source: Node, expected: string, position: number) {
-    const node = new Node(yield* after.machine, 3)
-    yield* node.restore(yield* source.state, position)
-    yield* expectSame(source === older ? "Upgraded" : "Alike", expected, yield* node.state, position)
-    return node
-  })
+/**
+ * Runs the comparison and fails at the first difference. Returns whether the commands changed the state.
+ * `target` names `after` in messages.
+ */
+export const compare = Effect.fnUntraced(
+  function*(versions: Versions, steps: ReadonlyArray<Step>, target: "new" | "older" = "new") {
+    const { after, before } = versions
+    const capabilities = yield* capabilitiesOf(versions, target)
+    const reference = new Node(yield* after.machine, 1)
+    const older = new Node(yield* before.machine, 2)
+    /** Creates a node that is upgraded at this point, and compares it with the node that always ran the new version. */
+    const upgrade = Effect.fnUntraced(function*(source: Node, expected: string, position: number) {
+      const node = new Node(yield* after.machine, 3)
+      yield* node.restore(yield* source.state, position)
+      yield* expectSame(source === older ? "Upgraded" : "Alike", expected, yield* node.state, position)
+      return node
+    })
 
-  const initial = yield* reference.state
-  let state = initial
-  let now = 0
-  let upgraded = yield* upgrade(older, initial, 0)
-  for (const [before, step] of steps.entries()) {
-    const position = before + 1
-    const agreed = (step.isShared ? capabilities.known : capabilities.next) ?? []
-    const due = reference.due(agreed)
-    const later = step.delay === "due" ? (Number.isFinite(due) ? Math.max(due, now) : now) : now + step.delay
-    const context = { now: later, hasPassed: later > now, agreed }
-    now = later
-    yield* reference.apply(step, position, context)
-    yield* upgraded.apply(step, position, context)
-    state = yield* reference.state
-    yield* expectSame("Alike", state, yield* upgraded.state, position)
-    if (step.isShared) yield* older.apply(step, position, context)
-    upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position)
+    const initial = yield* reference.state
+    let state = initial
+    let now = 0
+    let upgraded = yield* upgrade(older, initial, 0)
+    for (const [before, step] of steps.entries()) {
+      const position = before + 1
+      const agreed = (step.isShared ? capabilities.known : capabilities.next) ?? []
+      const due = reference.due(agreed)
+      const later = step.delay === "due" ? (Number.isFinite(due) ? Math.max(due, now) : now) : now + step.delay
+      const context = { now: later, hasPassed: later > now, agreed }
+      now = later
+      yield* reference.apply(step, position, context)
+      yield* upgraded.apply(step, position, context)
+      state = yield* reference.state
+      yield* expectSame("Alike", state, yield* upgraded.state, position)
+      if (step.isShared) yield* older.apply(step, position, context)
+      upgraded = yield* upgrade(step.isShared ? older : upgraded, state, position)
+    }
+    return state !== initial
   }
-  return state !== initial
-})
+)
 
-const expectSame = (_tag: "Upgraded" | "Alike", expected: string, found: string, steps: number): Effect.Effect<void, Failure> =>
+const expectSame = (
+  _tag: "Upgraded" | "Alike",
+  expected: string,
+  found: string,
+  steps: number
+): Effect.Effect<void, Failure> =>
   expected === found ? Effect.void : Effect.fail({ _tag, steps, states: [expected, found] })

@@ -1,8 +1,8 @@
 /** Extracts the commands from log entries, and filters out duplicates with the `SessionTable`. */
 import type { Index } from "../../../engine/data/LogPosition.ts"
-import { type Entries, Kind } from "../../../Entries.ts"
+import { type Entries, Kind, kindAt, payloadAt } from "../../../Entries.ts"
 import { PackedCommands } from "../../driver/packedCommands.ts"
-import { find, findNumbered, type SequenceId } from "../entryFormat.ts"
+import { decode, find, findNumbered, type SequenceId } from "../entryFormat.ts"
 import type { SessionTable } from "./sessionTable.ts"
 
 /** Adjacent log entries of one session, with consecutive sequence numbers starting at `number`. */
@@ -26,17 +26,25 @@ export interface AppliedCommands extends Omit<Batch, "last"> {
   readonly replies: ReadonlyArray<unknown>
 }
 
+/** Returns every command in the entries, including duplicates, without changing a session table. */
+export const peek = (entries: Entries): ReadonlyArray<Uint8Array> =>
+  entries.ends.flatMap((_, offset) => {
+    const [kind, payload] = [kindAt(entries, entries.first + offset), payloadAt(entries, entries.first + offset)]
+    const command = kind === Kind.marked ? decode(payload)?.command : kind === Kind.command ? payload : undefined
+    return command === undefined ? [] : [command]
+  })
+
 /**
  * Reads entries, and returns the commands that the session table accepts.
  *
- * With `stopsAtChanges`, stops before an entry that can change the state without a command: one that advances the
- * cluster time or sets the agreed capabilities. At that point the state machine must have applied all earlier commands
- * and no later ones.
+ * Stops before an entry that can change the state without a command: one that sets the agreed capabilities or, with
+ * `stopsAtTime`, advances the cluster time. At that point the state machine must have applied all earlier commands and
+ * no later ones.
  */
 export const read = (
   { bytes, ends, first, runs }: Entries,
   sessionTable: SessionTable,
-  stopsAtChanges: boolean
+  stopsAtTime: boolean
 ): Batch => {
   const commands = new PackedCommands(bytes, ends.length)
   const sent: Array<Series> = []
@@ -63,8 +71,9 @@ export const read = (
     } else if (kind === Kind.marked) {
       const metadata = find(bytes, start + 1, end)
       if (metadata === undefined) throw new Error(`the metadata of entry ${index} is corrupt`)
-      const isChange = metadata.agreed !== undefined || (metadata.time !== undefined && metadata.time > now)
-      if (stopsAtChanges && index > first && isChange) break
+      const isChange = metadata.agreed !== undefined ||
+        (stopsAtTime && metadata.time !== undefined && metadata.time > now)
+      if (index > first && isChange) break
       const isAccepted = sessionTable.admit(index, metadata)
       now = sessionTable.now
       if (isAccepted && metadata.start !== undefined) {

@@ -1,5 +1,6 @@
 /** The commands and queries of the `Mailboxes` service. */
 import * as Replicated from "effect-raft/Replicated"
+import * as InternalCommands from "effect-raft/shared/InternalCommands"
 import * as Schema from "effect/Schema"
 import * as Deduplication from "../../deduplication.ts"
 import * as IndexSet from "./indexSet.ts"
@@ -114,6 +115,8 @@ export const commands = {
     payload: { address: Text, text: Text, isHealthy: Flag, millis: Finite, once },
     success: Int
   }),
+  // Makes later registrations assign machine IDs in rotation. Older versions assign the lowest unused ID.
+  ...InternalCommands.hide({ RotateIds: Replicated.command({}) }),
   Unregister: Replicated.command({ payload: { address: Text }, success: Void }),
   /** Releases a runner's locks and unregisters it, unless its expiry has changed since `until` was read. */
   Evict: Replicated.command({ payload: { address: Text, until: Finite }, success: Void }),

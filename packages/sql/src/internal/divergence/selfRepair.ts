@@ -1,0 +1,67 @@
+/**
+ * Adds the outcome hash to the divergence check, and lets the node rebuild a diverged database from another member's
+ * snapshot. See `StateMachine.Repair`.
+ */
+import type { Raft } from "effect-raft/Raft"
+import * as Text from "effect-raft/shared/Text"
+import type { KeptState, RepairControl, StateMachine } from "effect-raft/StateMachine"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Latch from "effect/Latch"
+import { logSetAside } from "../replica/logBinding.ts"
+import type { Replica } from "../replica/replica.ts"
+import * as StartupSample from "./startupSample.ts"
+
+/** The hash is empty at format version 1, so members of older versions compute the same bytes. */
+const withOutcomes = ({ bytes, form }: KeptState, call: Replica["call"]): KeptState => {
+  let outcomes = ""
+  // Sent immediately: the database handles calls in order, so the hash covers exactly the commands so far.
+  const reading = Effect.runFork(Effect.map(call("outcomeHash"), (hash) => outcomes = hash))
+  return { form, ready: Fiber.join(reading), bytes: () => [...bytes(), Text.encode(outcomes)] }
+}
+
+export class SelfRepair {
+  readonly #call: Replica["call"]
+  readonly #needsSample = Latch.makeUnsafe()
+  #control: RepairControl | undefined
+
+  constructor(call: Replica["call"]) {
+    this.#call = call
+  }
+
+  /** Stops serving from this database, sets it aside and rebuilds it from another member. */
+  readonly rebuild = (reason: string): void => this.#control?.rebuild(reason)
+
+  /** See `RepairControl`. */
+  readonly awaitAgreement: Effect.Effect<boolean> = Effect.suspend(() =>
+    this.#control?.awaitAgreement ?? Effect.succeed(false)
+  )
+
+  extend(machine: StateMachine["Service"]): StateMachine["Service"] {
+    const call = this.#call
+    const report = Effect.flatMap(
+      Effect.suspend(() => call("takeSetAside")),
+      (moved) => moved === undefined ? Effect.void : logSetAside(moved.path, moved.category, "it had diverged")
+    )
+    return {
+      ...machine,
+      keep: () => {
+        const kept = machine.keep?.()
+        return kept && withOutcomes(kept, call)
+      },
+      restore: (snapshot) => Effect.andThen(machine.restore(snapshot), report),
+      repair: {
+        discard: Effect.suspend(() => call("markForDiscard")),
+        attach: (control) => void (this.#control = control),
+        onRebuilt: () => void this.#needsSample.openUnsafe()
+      }
+    }
+  }
+
+  /** Triggers a comparison after each rebuild, and at startup if the file `hadContent`. */
+  run(raft: Pick<Raft["Service"], "propose">, hadContent: boolean): Effect.Effect<never> {
+    if (hadContent) this.#needsSample.openUnsafe()
+    const next = Effect.andThen(this.#needsSample.await, this.#needsSample.close)
+    return Effect.forever(Effect.andThen(next, StartupSample.request(raft)))
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * The writer process of a file database.
+ *
+ * A new process resumes from the applied index in the file. No reply is lost when a statement is cancelled, because the
+ * process sends the response to each batch before it starts another call.
+ */
+import { Failed, Locked, StorageError } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import * as FiberSet from "effect/FiberSet"
+import type { Scope } from "effect/Scope"
+import type { Applied, Batch, Database } from "../database/database.ts"
+import { ApplyPipeline } from "./applyPipeline.ts"
+import type { Call, NameIn } from "./calls.ts"
+import { isOverdue, timeoutIn } from "./statementTimeout.ts"
+import { StuckApply } from "./stuckApply.ts"
+import type { CallResponse } from "./worker.ts"
+import { effectOf, type Resume, WorkerClient } from "./workerClient.ts"
+import * as WorkerProcess from "./workerProcess.ts"
+
+/** The calls that run an application's SQL outside the log. They can be cancelled: see `StatementStopped`. */
+const statements: ReadonlySet<string> = new Set<NameIn<Database>>(["execute", "check", "speculate", "trial"])
+
+/** The delay before a process that has crashed repeatedly is replaced, in milliseconds. */
+const restartDelay = 1000
+
+/** How long a call may delay the shutdown, in milliseconds. The log still has a command that is cut short. */
+const shutdownGrace = 1000
+
+/** The limits of the proven SQL strings: their number, and the length of each. */
+const [maxProven, maxProvenLength] = [1000, 10_000] as const
+
+const isBatch = (value: unknown): value is Batch => typeof value === "object" && value !== null && "indexes" in value
+
+const hasChangedSchema = (applied: unknown): boolean =>
+  typeof applied === "object" && applied !== null && ("hasChangedSchema" satisfies keyof Applied) in applied
+
+export class Writer {
+  readonly worker: WorkerClient
+  readonly pipeline: ApplyPipeline
+  readonly stuck: StuckApply
+  /** The SQL strings that need no trial. See `writeTrial.ts`. */
+  readonly proven = new Set<string>()
+  readonly #timeout: number
+  /** The batch of each `apply` call in flight. */
+  readonly #batches = new Map<number, Batch>()
+  /** Whether the process holds a partly received snapshot, which a new process would lack. */
+  #isRestoring = false
+  #isClosing = false
+  #onOpened: (() => void) | undefined
+
+  /** `timeout` is the default statement timeout in milliseconds. `fork` runs an effect until the writer is closed. */
+  constructor(file: string, timeout: number, fork: (effect: Effect.Effect<void>) => void) {
+    this.#timeout = timeout
+    this.stuck = new StuckApply({
+      batchOf: (call) => this.#batches.get(call),
+      restartDuring: (call) => this.worker.restartDuring(call)
+    }, timeout)
+    const role = { file, writes: true, skipped: this.stuck.skipped }
+    this.worker = new WorkerClient((events) => WorkerProcess.start(role, events), {
+      onIdle: () => this.#onOpened?.(),
+      onProgress: ({ entry, id, millis }) => {
+        if (this.#isClosing && millis >= shutdownGrace) return this.worker.stop({ thrown: "the database is closed" })
+        this.stuck.onProgress(id, entry, millis)
+        this.#failOverdue()
+      },
+      onExit: () => {
+        if (this.#isClosing) this.worker.stop({ thrown: "the database is closed" })
+        if (this.#isRestoring) this.worker.stop({ thrown: "the SQLite process exited while it restored a snapshot" })
+      },
+      onCrash: ({ entry, started }, cause, restart) => {
+        if (entry === 0) return this.worker.stop({ thrown: `the SQLite process crashed (${cause})` })
+        this.stuck.onCrash(started, entry, cause)
+        this.#failOverdue()
+        fork(Effect.delay(Effect.sync(restart), restartDelay))
+      }
+    })
+    this.pipeline = new ApplyPipeline({
+      enqueue: (name, args, resume) => this.#enqueue(name, args, resume),
+      scheduleFlush: () => this.worker.scheduleFlush()
+    }, timeout)
+  }
+
+  /** Waits until the first process has opened the database or failed to. */
+  readonly opened: Effect.Effect<void> = Effect.callback((resume) => {
+    if (this.worker.isOpen || this.worker.failure !== undefined) return resume(Effect.void)
+    this.#onOpened = () => {
+      this.#onOpened = undefined
+      resume(Effect.void)
+    }
+  })
+
+  readonly call: Call<Database> = (name, ...args) => this.#call(name, args)
+
+  readonly close: Effect.Effect<void> = Effect.suspend(() => {
+    this.#isClosing = true
+    const closed = this.worker.isOpen ? Effect.exit(this.call("close")) : Effect.void
+    return Effect.andThen(closed, this.worker.end)
+  })
+
+  /** Returns why the fiber must not submit a write now, if a log entry has been running for too long. */
+  whyBlocked(fiber: Fiber.Fiber<unknown, unknown>): string | undefined {
+    const { millis } = this.stuck
+    return millis > 0 && isOverdue(millis, timeoutIn(fiber, this.#timeout)) ? this.stuck.reason : undefined
+  }
+
+  #failOverdue(): void {
+    const { millis, reason } = this.stuck
+    const matches = (timeout: number) => isOverdue(millis, timeout)
+    this.worker.failStatements(matches, reason)
+    this.pipeline.failWaiters(matches, reason)
+  }
+
+  #call<A>(name: NameIn<Database>, args: ReadonlyArray<unknown>): Effect.Effect<A> {
+    return Effect.withFiber((fiber) =>
+      Effect.callback<A>((resume) => {
+        const timeout = statements.has(name) ? this.#timeoutOf(name, fiber) : undefined
+        if (timeout !== undefined && this.#isRestoring) {
+          return resume(Effect.die(new Error("this node is restoring a snapshot")))
+        }
+        const id = this.#enqueue(name, args, (response: CallResponse<A>) => resume(effectOf(response)), timeout)
+        this.worker.scheduleFlush()
+        return Effect.sync(() => this.worker.abandon(id))
+      })
+    )
+  }
+
+  /** Speculation must not hide a stuck entry for long. */
+  #timeoutOf(name: NameIn<Database>, fiber: Fiber.Fiber<unknown, unknown>): number {
+    return name === "speculate" ? this.stuck.stuckMillis : timeoutIn(fiber, this.#timeout)
+  }
+
+  #enqueue<A>(name: string, args: ReadonlyArray<unknown>, resume: Resume<A>, timeout?: number): number {
+    if (name === "beginRestore") this.#isRestoring = true
+    const id = this.worker.enqueue(name, args, (response: CallResponse<A>) => {
+      this.#batches.delete(response.id)
+      if ("value" in response) this.#observe(name, response.value)
+      resume(response)
+    }, timeout)
+    const [batch] = args
+    if (name === "apply" && isBatch(batch) && this.worker.failure === undefined) this.#batches.set(id, batch)
+    return id
+  }
+
+  /** Runs in the order of the calls, so that a trial cannot prove a statement for a schema that has since changed. */
+  #observe(name: string, result: unknown): void {
+    if (name === "finishRestore" || name === "beginRestore" && result === false) this.#isRestoring = false
+    if (name === "finishRestore" || name === "apply" && hasChangedSchema(result)) this.proven.clear()
+    if (name !== "trial" || !Array.isArray(result)) return
+    for (const sql of result) {
+      if (this.proven.size >= maxProven) this.proven.clear()
+      if (sql.length <= maxProvenLength) this.proven.add(sql)
+    }
+  }
+}
+
+/** Starts a writer that is closed with the scope. */
+export const open = Effect.fnUntraced(
+  function*(file: string, timeout: number): Effect.fn.Return<Writer, StorageError, Scope> {
+    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const writer = yield* Effect.acquireRelease(
+      Effect.sync(() => new Writer(file, timeout, fork)),
+      ({ close }) => close
+    )
+    yield* writer.opened
+    const { failure } = writer.worker
+    if (failure === undefined) return writer
+    const reason = failure.isLocked === true
+      ? new Locked({ path: file })
+      : new Failed({ operation: "open", path: file, cause: new Error(failure.thrown) })
+    return yield* new StorageError({ reason })
+  }
+)
