@@ -87,7 +87,10 @@ export const totalOf = (stage: Stage, bursts: ReadonlyArray<Burst>): Total => {
 }
 
 /** Measures all subjects in interleaved bursts, and returns the results of each. */
-export const interleave = async (plan: Plan, subjects: ReadonlyArray<RunningSubject>): Promise<ReadonlyArray<Measured>> => {
+export const interleave = async (
+  plan: Plan,
+  subjects: ReadonlyArray<RunningSubject>
+): Promise<ReadonlyArray<Measured>> => {
   for (const stage of plan.warmUps) for (const subject of subjects) await warmUp(subject, stage)
   const all = subjects.map((subject) => ({ subject, totals: [] as Array<Total>, bursts: [] as Array<Burst> }))
   for (const stage of plan.stages) {
@@ -113,7 +116,9 @@ export const profile = async ({ stages }: Plan, subject: RunningSubject): Promis
 /** Describes a plan's methodology. */
 export const describe = ({ length, bursts, warmUps }: Plan): string => {
   const warmUpStages = warmUps.map(({ callers, calls, seconds, work }) =>
-    `\`${work}\` by ${counted(callers, "caller")} for ${calls === undefined ? `${seconds} s` : `${calls.toLocaleString("en-US")} calls`}`
+    `\`${work}\` by ${counted(callers, "caller")} for ${
+      calls === undefined ? `${seconds} s` : `${calls.toLocaleString("en-US")} calls`
+    }`
   )
   return `All subjects are started together and measured in turn. Each result of a round comes from ${bursts} bursts of `
     + `${length} ms, each preceded by ${length / 4} ms of unmeasured load. Warm-up: `

@@ -6,7 +6,7 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFi
 import { join } from "node:path"
 import { type Chart, draw } from "./Chart.ts"
 import { ours, type Row } from "./Figures.ts"
-import { comparison, figures, type Results, roundsOf, formatValue } from "./Results.ts"
+import { comparison, figures, formatValue, type Results, roundsOf } from "./Results.ts"
 
 const markdown = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
   const [head = [], ...body] = cells
@@ -17,7 +17,12 @@ const markdown = (cells: ReadonlyArray<ReadonlyArray<string>>): string => {
 const headlineMetrics = [
   { label: "write latency, 1 client, p50 µs", table: "durable", what: "1 client", unit: "p50 µs" },
   { label: "write throughput, 256 clients, writes/s", table: "durable", what: "256 clients", unit: "writes/s" },
-  { label: "linearizable read throughput on the leader, 256 clients, reads/s", table: "reads", what: "ReadIndex", unit: "/s" },
+  {
+    label: "linearizable read throughput on the leader, 256 clients, reads/s",
+    table: "reads",
+    what: "ReadIndex",
+    unit: "/s"
+  },
   {
     label: "failover, from killing the leader to the next acknowledged write, ms",
     table: "failover",

@@ -113,6 +113,8 @@ export const lines = async (command: Command, count: number, milliseconds: numbe
   const timer = setTimeout(() => program.child.kill("SIGKILL"), milliseconds)
   await program.ended
   clearTimeout(timer)
-  if (output.length !== count) throw new Error(`${command.program} printed ${output.length} lines. ${program.diagnostics()}`)
+  if (output.length !== count) {
+    throw new Error(`${command.program} printed ${output.length} lines. ${program.diagnostics()}`)
+  }
   return output
 }

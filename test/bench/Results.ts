@@ -35,7 +35,8 @@ export const formatValue = (value: number): string => {
 
 export const roundsOf = ({ rounds }: Results): string => `${rounds} round${rounds === 1 ? "" : "s"}`
 
-export const bound = ({ unit }: Goal, value: number): string => `${isLessBetter(unit) ? "≤" : "≥"} ${formatValue(value)} ×`
+export const bound = ({ unit }: Goal, value: number): string =>
+  `${isLessBetter(unit) ? "≤" : "≥"} ${formatValue(value)} ×`
 
 /** The results table: one row per measurement, one column per subject. */
 export const figures = ({ rows }: Results): ReadonlyArray<ReadonlyArray<string>> => {

@@ -81,7 +81,9 @@ export const grown = (minutes: ReadonlyArray<Minute>): ReadonlyArray<string> => 
   return bounds.flatMap(([column, relative, absolute]) => {
     const middle = highest(column, minutes.slice(-2 * third, -third))
     const last = highest(column, minutes.slice(-third))
-    return last > middle * (1 + relative) + absolute ? [`${column}: ${middle} in the middle third, ${last} in the last`] : []
+    return last > middle * (1 + relative) + absolute
+      ? [`${column}: ${middle} in the middle third, ${last} in the last`]
+      : []
   })
 }
 

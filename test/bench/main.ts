@@ -22,7 +22,7 @@ import { type Goal, ours, ratios, rows, type Sample } from "./Figures.ts"
 import * as Page from "./Page.ts"
 import * as Results from "./Results.ts"
 import * as Soak from "./Soak.ts"
-import type { Subject, Measured, Options, Table } from "./Table.ts"
+import type { Measured, Options, Subject, Table } from "./Table.ts"
 import { chartsOf, names, tables } from "./Tables.ts"
 
 const root = join(import.meta.dirname, "../..")

@@ -190,7 +190,10 @@ it.live("applies each transfer exactly once, whichever node is killed", () =>
     for (const number of numbers) nodes.start(number)
     yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
     for (let id = 1; id <= accounts; id++) {
-      const opened = yield* nodes.request(yield* randomUpTo(3), "POST", "/accounts", { owner: `owner ${id}`, balance: deposit })
+      const opened = yield* nodes.request(yield* randomUpTo(3), "POST", "/accounts", {
+        owner: `owner ${id}`,
+        balance: deposit
+      })
       assert.deepStrictEqual(opened.body, { id, owner: `owner ${id}`, balance: deposit })
     }
     const missing = yield* nodes.request(1, "GET", "/accounts/99")

@@ -131,7 +131,8 @@ export class Jobs extends Replicated.Service<Jobs>()("example/Jobs", {
       const next = put(queue, id, { ...job, attempts: attempt, state: "claimed", until: now + millis })
       return [next, { id, attempt, work: job.work }]
     },
-    Complete: (queue, claim, _, now) => updateClaimed(queue, claim, (job) => ({ ...job, state: "done", until: now + retention })),
+    Complete: (queue, claim, _, now) =>
+      updateClaimed(queue, claim, (job) => ({ ...job, state: "done", until: now + retention })),
     Fail: (queue, claim, _, now) =>
       updateClaimed(queue, claim, (job) => job.state === "claimed" ? afterFailure(job, now) : job),
     Find: (queue, { id }) => find(queue, id) ?? null,

@@ -49,6 +49,7 @@ export const run = <E, R>(perform: (task: Task) => Effect.Effect<void, E, R>) =>
         })
       )
     })
-    const backOff = (error: Effect.Error<typeof runOne>) => Effect.andThen(Effect.logWarning(error), Effect.sleep("1 second"))
+    const backOff = (error: Effect.Error<typeof runOne>) =>
+      Effect.andThen(Effect.logWarning(error), Effect.sleep("1 second"))
     return yield* Effect.forever(Effect.catch(runOne, backOff))
   })

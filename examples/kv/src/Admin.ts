@@ -10,7 +10,7 @@ import type * as Raft from "effect-raft/Raft"
 import { type Fatal, type MembershipError, NotLeader, type TransferError, type Unknown } from "effect-raft/RaftError"
 import { Buffer } from "node:buffer"
 import * as Answer from "./Answer.ts"
-import { type Exchange, type BodyReader } from "./Intake.ts"
+import { type BodyReader, type Exchange } from "./Intake.ts"
 import * as Json from "./Json.ts"
 import type * as Route from "./Route.ts"
 
@@ -63,7 +63,10 @@ export class Admin {
   handle(route: Route.Admin, exchange: Exchange): Effect.Effect<Answer.Answer, Failure> {
     switch (route._tag) {
       case "AddMember":
-        return Effect.flatMap(this.#bodyReader.read(exchange, maxBodyBytes), (body) => this.#add(body, route.conditions))
+        return Effect.flatMap(
+          this.#bodyReader.read(exchange, maxBodyBytes),
+          (body) => this.#add(body, route.conditions)
+        )
       case "Promote":
       case "Remove":
         return this.#change({ _tag: route._tag, id: route.id }, route.conditions, route.id)

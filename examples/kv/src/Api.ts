@@ -9,7 +9,7 @@ import type * as Replicated from "effect-raft/Replicated"
 import { Admin, type Failure as AdminFailure } from "./Admin.ts"
 import * as Answer from "./Answer.ts"
 import * as Events from "./Events.ts"
-import { type Exchange, BodyReader } from "./Intake.ts"
+import { BodyReader, type Exchange } from "./Intake.ts"
 import { Keys } from "./Keys.ts"
 import type * as Kv from "./Kv.ts"
 import * as Live from "./Live.ts"
@@ -90,7 +90,10 @@ const handler = ({ kv, peers, raft, recorder, writeTimes }: Components): Handler
 export const make = (components: Components): (exchange: Exchange) => Effect.Effect<Answer.Answer> => {
   const handle = handler(components)
   const toResponse = (failure: Failure) =>
-    Effect.map(components.peers.all, (addresses) => Answer.ofError(failure, (id) => addresses.find((address) => address.id === id)))
+    Effect.map(
+      components.peers.all,
+      (addresses) => Answer.ofError(failure, (id) => addresses.find((address) => address.id === id))
+    )
   const onDefect = (cause: Cause.Cause<never>) =>
     Effect.as(Effect.logError("a request failed because of a bug", cause), Answer.defect)
   return (exchange) => {

@@ -45,7 +45,9 @@ const unknown = (name: string, known: ReadonlyArray<string>): string =>
 export const numberOf = (query: Query, name: string): Parsed<number | undefined> => {
   const text = query.get(name)
   if (text === undefined) return Result.succeed(undefined)
-  return /^\d{1,15}$/.test(text) ? Result.succeed(Number(text)) : reject(`${name} must be a non-negative integer, not ${text}`)
+  return /^\d{1,15}$/.test(text)
+    ? Result.succeed(Number(text))
+    : reject(`${name} must be a non-negative integer, not ${text}`)
 }
 
 /** A string of at most `maxBytes`; empty if the parameter is absent. */

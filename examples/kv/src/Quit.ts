@@ -21,12 +21,15 @@ export const usageError = (line: string): Quit => new Quit({ line, code: 2 })
 
 export const failure = (line: string): Quit => new Quit({ line, code: 1 })
 
-const isCorruption = (error: StorageError) => error.reason._tag === "Corrupt" || error.reason._tag === "UnsupportedFormat"
+const isCorruption = (error: StorageError) =>
+  error.reason._tag === "Corrupt" || error.reason._tag === "UnsupportedFormat"
 
 /** Maps a startup error or a fatal error to an exit reason. */
 export const ofError = (
   error: ListenError | MembershipError | StorageError | TransportError | TcpOptionsError | ConfigError | Fatal
 ): Quit => {
   const line = error.message.replaceAll("\n", " ")
-  return error._tag === "Fatal" || (error._tag === "StorageError" && isCorruption(error)) ? failure(line) : usageError(line)
+  return error._tag === "Fatal" || (error._tag === "StorageError" && isCorruption(error))
+    ? failure(line)
+    : usageError(line)
 }

@@ -5,7 +5,7 @@
 import { Clock, Effect, Schedule, Stream } from "effect"
 import type * as Raft from "effect-raft/Raft"
 import { Alerts } from "./Alerts.ts"
-import { type Sample, type NodeEvent, windowMillis } from "./page/Sample.ts"
+import { type NodeEvent, type Sample, windowMillis } from "./page/Sample.ts"
 import { Recent } from "./Recent.ts"
 import * as NodeEvents from "./Tidings.ts"
 import type { WriteTimes } from "./WriteTimes.ts"

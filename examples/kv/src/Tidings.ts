@@ -3,7 +3,7 @@
  * each appears once.
  */
 import * as Figures from "./page/Figures.ts"
-import { lostMillis, type Sample, type NodeEvent } from "./page/Sample.ts"
+import { lostMillis, type NodeEvent, type Sample } from "./page/Sample.ts"
 
 type Event = Omit<NodeEvent, "at">
 

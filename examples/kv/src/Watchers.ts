@@ -44,7 +44,10 @@ export class Watchers {
       if (response.destroyed) end()
       else response.once("close", end)
     })
-    return Effect.andThen(this.#checkCapacity, Effect.scoped(Effect.andThen(this.#slot, Effect.raceFirst(effect, disconnected))))
+    return Effect.andThen(
+      this.#checkCapacity,
+      Effect.scoped(Effect.andThen(this.#slot, Effect.raceFirst(effect, disconnected)))
+    )
   }
 
   readonly #checkCapacity = Effect.suspend(() =>

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { MembershipError, TransferError } from "effect-raft/RaftError"
 import * as Answer from "../src/Answer.ts"
-import { requestJson, request, until } from "./Client.ts"
+import { request, requestJson, until } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 interface Status {
@@ -81,7 +81,10 @@ describe.concurrent("members", () => {
 
       assert.deepInclude((yield* statusOf(leader.http)).members.find((member) => member.id === id), { address })
       assert.strictEqual(yield* membersOf(leader.http), "n1 n2")
-      assert.strictEqual((yield* requestJson(leader.http, "PUT", "/admin/members/n9", JSON.stringify({ address })))[0], 404)
+      assert.strictEqual(
+        (yield* requestJson(leader.http, "PUT", "/admin/members/n9", JSON.stringify({ address })))[0],
+        404
+      )
       assert.strictEqual((yield* requestJson(leader.http, "PUT", `/admin/members/${id}`, `{"address":"host"}`))[0], 400)
     }))
 
@@ -220,7 +223,9 @@ describe.concurrent("an operator", () => {
         ["DELETE", "/admin/transfer", undefined]
       ] as const
       const responses = (http: string) =>
-        Effect.forEach(requests, ([method, path, body]) => requestJson(http, method, path, body), { concurrency: "unbounded" })
+        Effect.forEach(requests, ([method, path, body]) => requestJson(http, method, path, body), {
+          concurrency: "unbounded"
+        })
       const [sent, lost] = yield* Effect.all([responses(follower.http), responses(third.http)], { concurrency: 2 })
       const notLeader = { _tag: "NotLeader", leader: { id: leader.id, http: leader.http } }
       for (const response of sent) assert.deepStrictEqual(response, [421, notLeader])

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Metric } from "effect"
 import { Failed, StorageError } from "effect-raft/Storage"
-import { requestJson, events, disconnect, raw, request, until } from "./Client.ts"
+import { disconnect, events, raw, request, requestJson, until } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 const mebibyte = 1024 * 1024
@@ -219,8 +219,14 @@ describe("POST of a compare-and-swap", () => {
       const detail = (body: string) =>
         Effect.map(requestJson(http, "POST", "/kv/a/cas", body), ([, response]) => field(response, "detail"))
 
-      assert.strictEqual((yield* requestJson(http, "POST", "/kv/a/cas", `\u{feff}{"expect":null,\r\n"value":"1"}\r\n`))[0], 200)
-      assert.match(String(yield* detail(`{"expect":null,"value":"1",}`)), /^the body is not valid JSON \(.+\): expected \{/)
+      assert.strictEqual(
+        (yield* requestJson(http, "POST", "/kv/a/cas", `\u{feff}{"expect":null,\r\n"value":"1"}\r\n`))[0],
+        200
+      )
+      assert.match(
+        String(yield* detail(`{"expect":null,"value":"1",}`)),
+        /^the body is not valid JSON \(.+\): expected \{/
+      )
       assert.match(String(yield* detail(`{"expect":null}`)), /value/)
     }))
 
@@ -234,7 +240,11 @@ describe("POST of a compare-and-swap", () => {
         `{"__proto__":{"expect":null,"value":"1"}}`
       ]
       for (const body of [...bodies, ...worse]) {
-        assert.deepStrictEqual(tag(yield* requestJson(http, "POST", "/kv/a/cas", body)), [400, "BadRequest"], body.slice(0, 50))
+        assert.deepStrictEqual(
+          tag(yield* requestJson(http, "POST", "/kv/a/cas", body)),
+          [400, "BadRequest"],
+          body.slice(0, 50)
+        )
       }
     }))
 
@@ -379,7 +389,11 @@ describe("malformed requests", () => {
         ["DELETE", "/status", 405, "MethodNotAllowed"]
       ]
       for (const [method, path, status, name] of cases) {
-        assert.deepStrictEqual(tag(yield* requestJson(http, method, path)), [status, name], `${method} ${path.slice(0, 80)}`)
+        assert.deepStrictEqual(
+          tag(yield* requestJson(http, method, path)),
+          [status, name],
+          `${method} ${path.slice(0, 80)}`
+        )
       }
       assert.strictEqual((yield* request(http, "HEAD", "/kv/a")).status, 404)
       assert.strictEqual((yield* request(http, "GET", "http://other/kv/a")).status, 404)
@@ -443,7 +457,10 @@ describe("malformed requests", () => {
     Effect.gen(function*() {
       const { http } = yield* start
       for (const bytes of [[0xff], [0xc3], [0xed, 0xa0, 0x80]]) {
-        assert.deepStrictEqual(tag(yield* requestJson(http, "PUT", "/kv/a", Uint8Array.from(bytes))), [400, "BadRequest"])
+        assert.deepStrictEqual(tag(yield* requestJson(http, "PUT", "/kv/a", Uint8Array.from(bytes))), [
+          400,
+          "BadRequest"
+        ])
       }
     }))
 
@@ -491,7 +508,11 @@ describe("clients that disconnect mid-request", () => {
       for (const key of ["a", "b", "c", "d"]) yield* requestJson(http, "PUT", `/kv/${key}`, value)
       const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`
       for (let round = 0; round < 3; round++) {
-        yield* disconnect(http, "PUT /kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\nabc", "immediately")
+        yield* disconnect(
+          http,
+          "PUT /kv/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\nabc",
+          "immediately"
+        )
         yield* disconnect(http, get("/kv"), "immediately")
         yield* disconnect(http, get("/kv"), "on response")
         yield* disconnect(http, get("/events"), "on response")

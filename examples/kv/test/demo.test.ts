@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { freePorts } from "../../../test/freePorts.ts"
 import { browser, visit } from "./Browser.ts"
-import { requestJson, request, until } from "./Client.ts"
+import { request, requestJson, until } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 import * as Program from "./Program.ts"
 
@@ -26,7 +26,10 @@ const leaderOf = (nodes: ReadonlyArray<string>) =>
     Effect.forEach(
       nodes,
       (http) =>
-        Effect.orElseSucceed(Effect.map(requestJson(http, "GET", "/status"), ([, status]) => Object(status).role), () => "gone")
+        Effect.orElseSucceed(
+          Effect.map(requestJson(http, "GET", "/status"), ([, status]) => Object(status).role),
+          () => "gone"
+        )
     ),
     (roles) => roles.filter((role) => role === "leader").length === 1
   ).pipe(Effect.map((roles) => `n${roles.indexOf("leader") + 1}`))
@@ -39,7 +42,10 @@ describe("the demo", () => {
     Effect.gen(function*() {
       const { nodes, page } = yield* start
       const write = (value: string) => Effect.map(requestJson(page, "PUT", "/kv/a", value), ([status]) => status)
-      const read = Effect.map(requestJson(page, "GET", "/kv/a?consistency=linearizable"), ([, body]) => Object(body).value)
+      const read = Effect.map(
+        requestJson(page, "GET", "/kv/a?consistency=linearizable"),
+        ([, body]) => Object(body).value
+      )
 
       const first = yield* leaderOf(nodes)
       assert.strictEqual(yield* act(page, `nodes/${first}/kill`), 200)

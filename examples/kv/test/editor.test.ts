@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import * as LineEnds from "../src/page/LineEnds.ts"
 import { browser, visit } from "./Browser.ts"
-import { requestJson, request } from "./Client.ts"
+import { request, requestJson } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 describe("a value's line endings", () => {

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { requestJson, request } from "./Client.ts"
+import { request, requestJson } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 const start = Cluster.startOne()

@@ -6,7 +6,7 @@ import { join } from "node:path"
 import { freePorts } from "../../../test/freePorts.ts"
 import * as Flags from "../src/Flags.ts"
 import * as Serve from "../src/Serve.ts"
-import { requestJson, request, until } from "./Client.ts"
+import { request, requestJson, until } from "./Client.ts"
 import * as Program from "./Program.ts"
 
 /** Runs a node with a journal, and writes a key. */

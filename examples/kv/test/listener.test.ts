@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { connect, type Socket } from "node:net"
 import * as Answer from "../src/Answer.ts"
-import { type Exchange, BodyReader } from "../src/Intake.ts"
+import { BodyReader, type Exchange } from "../src/Intake.ts"
 import * as Listener from "../src/Listener.ts"
 import { raw, request, until } from "./Client.ts"
 
@@ -22,7 +22,10 @@ const start = Effect.gen(function*() {
       const endless = Stream.forever(Stream.make("x".repeat(mebibyte)))
       return Effect.succeed(Answer.ok(Stream.onExit(endless, () => Effect.sync(() => void ends.push("stream")))))
     }
-    const read = Effect.map(bodyReader.read({ request, ...rest }, mebibyte), (body) => Answer.json({ size: body.length }))
+    const read = Effect.map(
+      bodyReader.read({ request, ...rest }, mebibyte),
+      (body) => Answer.json({ size: body.length })
+    )
     return Effect.catch(read, ({ answer }) => Effect.succeed(answer)).pipe(
       Effect.tap(({ status }) => Effect.sync(() => void ends.push(String(status))))
     )

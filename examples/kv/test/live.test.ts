@@ -1,8 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Listed } from "../src/page/Listed.ts"
-import type { Sample, NodeEvent } from "../src/page/Sample.ts"
-import { requestJson, events, request } from "./Client.ts"
+import type { NodeEvent, Sample } from "../src/page/Sample.ts"
+import { events, request, requestJson } from "./Client.ts"
 import * as Cluster from "./Cluster.ts"
 
 /** The concatenated data of all events with this name. */

@@ -8,7 +8,7 @@ import { withoutBusyWarnings } from "../../../test/printed.ts"
 import * as Capacity from "../src/Capacity.ts"
 import * as Flags from "../src/Flags.ts"
 import * as Serve from "../src/Serve.ts"
-import { requestJson, request, until } from "./Client.ts"
+import { request, requestJson, until } from "./Client.ts"
 import * as Program from "./Program.ts"
 
 const three = "n1=127.0.0.1:7101,n2=127.0.0.1:7102,n3=127.0.0.1:7103"

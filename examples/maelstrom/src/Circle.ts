@@ -80,7 +80,14 @@ export class PeerTable {
     if (before === undefined && this.#known.size >= maxPeers) return undefined
     const { attributes, incarnation, session } = hello
     const hasOurSession = hello.knows === this.#options.session
-    this.#known.set(from, { id: from, incarnation, attributes, session, hasOurSession, lastHelloAt: this.#options.now() })
+    this.#known.set(from, {
+      id: from,
+      incarnation,
+      attributes,
+      session,
+      hasOurSession,
+      lastHelloAt: this.#options.now()
+    })
     const isNew = before?.session !== session
     return hello.asks || isNew ? this.hello(from, isNew) : undefined
   }

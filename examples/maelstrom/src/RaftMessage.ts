@@ -34,7 +34,9 @@ const runsIncrease = Schema.makeFilter<WithRuns>(({ runs, term }) => {
     const before = runs[i - 1]
     return before === undefined || (before.start < run.start && before.term < run.term)
   })
-  return isRising && (runs.at(-1)?.term ?? 0) <= term ? undefined : "the runs do not increase, or exceed the term of the message"
+  return isRising && (runs.at(-1)?.term ?? 0) <= term
+    ? undefined
+    : "the runs do not increase, or exceed the term of the message"
 })
 
 const runsAreInLog = Schema.makeFilter<WithRuns & { readonly last: number }>(({ last, runs }) =>

@@ -51,7 +51,10 @@ export class Clients {
   run(name: string): Effect.Effect<never> {
     return Effect.forever(Effect.suspend(() => {
       const node = this.#maelstrom.chance.pick(this.#maelstrom.ids)
-      return Effect.andThen(this.act(name, node, this.#randomAction()), Effect.sleep(this.#maelstrom.chance.between(1, 20)))
+      return Effect.andThen(
+        this.act(name, node, this.#randomAction()),
+        Effect.sleep(this.#maelstrom.chance.between(1, 20))
+      )
     }))
   }
 
@@ -107,26 +110,28 @@ export class Clients {
 const names = ["c1", "c2", "c3", "c4", "c5", "c6", "c7", "c8"]
 
 /** Runs clients during `faults`, then asserts that every node serves requests and the history is linearizable. */
-export const checkLinearizable = Effect.fnUntraced(function*(maelstrom: Maelstrom, seed: number, faults: Effect.Effect<void>) {
-  const history = yield* History.make<Action, Result>()
-  const clients = new Clients(maelstrom, history)
-  yield* settled(maelstrom)
-  yield* Effect.raceFirst(faults, Effect.all(names.map((name) => clients.run(name)), { concurrency: "unbounded" }))
-  maelstrom.heal()
+export const checkLinearizable = Effect.fnUntraced(
+  function*(maelstrom: Maelstrom, seed: number, faults: Effect.Effect<void>) {
+    const history = yield* History.make<Action, Result>()
+    const clients = new Clients(maelstrom, history)
+    yield* settled(maelstrom)
+    yield* Effect.raceFirst(faults, Effect.all(names.map((name) => clients.run(name)), { concurrency: "unbounded" }))
+    maelstrom.heal()
 
-  for (const node of maelstrom.ids) {
-    for (const key of keys) yield* retryUntilServed(clients, node, { _tag: "Write", key, value: clients.value() })
-    for (const key of keys) yield* retryUntilServed(clients, node, { _tag: "Read", key })
+    for (const node of maelstrom.ids) {
+      for (const key of keys) yield* retryUntilServed(clients, node, { _tag: "Write", key, value: clients.value() })
+      for (const key of keys) yield* retryUntilServed(clients, node, { _tag: "Read", key })
+    }
+
+    const operations = yield* history.operations
+    const verdict = Linearizability.check(operations, Models.keyValue<string>(absent), { label })
+    const found = verdict._tag === "NotLinearizable" ? `key ${verdict.key}\n${verdict.picture}` : ""
+    assert.strictEqual(verdict._tag, "Linearizable", `seed ${seed}, ${found}`)
+    assert.deepStrictEqual(maelstrom.violations, [])
+    assert.deepStrictEqual(maelstrom.ended, [], maelstrom.stderr.join(""))
+    return Map.groupBy(operations, ({ outcome }) => describeOutcome(outcome))
   }
-
-  const operations = yield* history.operations
-  const verdict = Linearizability.check(operations, Models.keyValue<string>(absent), { label })
-  const found = verdict._tag === "NotLinearizable" ? `key ${verdict.key}\n${verdict.picture}` : ""
-  assert.strictEqual(verdict._tag, "Linearizable", `seed ${seed}, ${found}`)
-  assert.deepStrictEqual(maelstrom.violations, [])
-  assert.deepStrictEqual(maelstrom.ended, [], maelstrom.stderr.join(""))
-  return Map.groupBy(operations, ({ outcome }) => describeOutcome(outcome))
-})
+)
 
 /** Waits for a leader. */
 const settled = (maelstrom: Maelstrom) =>

@@ -55,7 +55,9 @@ describe("the peer table", () => {
     const [a, b] = [table("a", 1), table("b", 2)]
     let hello: Message.Body | undefined = a.hello("b", true)
     let count = 0
-    for (; hello !== undefined && count < 10; count++) hello = count % 2 === 0 ? b.onHello("a", hello) : a.onHello("b", hello)
+    for (; hello !== undefined && count < 10; count++) {
+      hello = count % 2 === 0 ? b.onHello("a", hello) : a.onHello("b", hello)
+    }
 
     assert.isBelow(count, 10)
     assert.isDefined(a.addressOf("b"))

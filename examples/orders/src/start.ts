@@ -35,7 +35,8 @@ const has = (suffix: string) => lines.some((line) => line.endsWith(suffix))
 const scenario = Effect.gen(function*() {
   for (const number of [1, 2, 3]) start(number)
   const ids = ["order-1", "order-2", "order-3"]
-  const placeOrder = (id: string) => Effect.retry(Effect.sandbox(Order.execute({ id }, { discard: true })), { times: 20 })
+  const placeOrder = (id: string) =>
+    Effect.retry(Effect.sandbox(Order.execute({ id }, { discard: true })), { times: 20 })
   yield* Effect.forEach(ids, placeOrder, { concurrency: 3 })
   yield* until(() => ids.every((id) => has(`charges ${id}`)))
   yield* Effect.sleep("2 seconds")

@@ -20,7 +20,10 @@ const runner = (millis: number, takes: Array<number> = []) => {
         ...store,
         offer: (element) => afterOutage(store.offer(element)),
         take: (options) =>
-          Effect.andThen(Effect.map(Clock.currentTimeMillis, (now) => takes.push(now)), afterOutage(store.take(options)))
+          Effect.andThen(
+            Effect.map(Clock.currentTimeMillis, (now) => takes.push(now)),
+            afterOutage(store.take(options))
+          )
       }))
   )
   return Effect.provide(Orders.layer.pipe(

@@ -27,5 +27,7 @@ export const shorten = (names: ReadonlyArray<string>): ReadonlyArray<string> => 
     const short = names.map((name) => truncate(name, start))
     if (new Set(short).size === names.length) return short
   }
-  return names.map((name, i) => name.length <= maxLength ? name : `${truncate(name, 0).slice(0, maxLength - 4)}… ${i + 1}`)
+  return names.map((name, i) =>
+    name.length <= maxLength ? name : `${truncate(name, 0).slice(0, maxLength - 4)}… ${i + 1}`
+  )
 }

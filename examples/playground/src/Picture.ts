@@ -151,9 +151,7 @@ const pointsOf = ({ nodes }: Scene): ReadonlyMap<string, Point> =>
 export const render = (into: SVGSVGElement, scene: Scene, selected: string | undefined): Dots => {
   const { flights, nodes, now } = scene
   const points = pointsOf(scene)
-  const links = nodes.flatMap(({ id }, i) =>
-    nodes.slice(i + 1).flatMap((other) => linkOf(scene, points, id, other.id))
-  )
+  const links = nodes.flatMap(({ id }, i) => nodes.slice(i + 1).flatMap((other) => linkOf(scene, points, id, other.id)))
   const dots = new Map<Flight, SVGElement>()
   const countByLink = new Map<string, number>()
   for (const flight of flights) {

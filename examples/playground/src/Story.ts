@@ -64,7 +64,10 @@ export const undo = (story: Story): Story => {
 export const narration = ({ remaining, executed }: Story): string => {
   const last = executed.findLastIndex(isCommand)
   const start = executed.slice(0, Math.max(0, last)).findLastIndex(isCommand) + 1
-  const comments = [...executed.slice(start, Math.max(0, last)), ...remaining.length === 0 ? executed.slice(last + 1) : []]
+  const comments = [
+    ...executed.slice(start, Math.max(0, last)),
+    ...remaining.length === 0 ? executed.slice(last + 1) : []
+  ]
   return comments.map((line) => line.replace(/^#\s*/, "")).join(" ")
 }
 

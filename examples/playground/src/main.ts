@@ -1,7 +1,7 @@
 /** The playground page: shows an interactive scenario or a real node's journal, with a diagram and controls. */
 import { Describe } from "effect-raft/engine"
 import * as Details from "./Details.ts"
-import { button, html, byId } from "./Html.ts"
+import { button, byId, html } from "./Html.ts"
 import { type Lesson, lessons } from "./Lessons.ts"
 import * as Picture from "./Picture.ts"
 import * as Replay from "./Replay.ts"
@@ -76,7 +76,9 @@ class Playground {
     this.#flights.replaceChildren(...cluster.flights.map((flight) => {
       const which = Story.deliveryOf(cluster, flight)
       const choices = kinds.map((kind) =>
-        button(kind, () => this.#setStory(Story.act(this.#story, `${kind} ${which}`)), { "aria-label": `${kind} ${which}` })
+        button(kind, () => this.#setStory(Story.act(this.#story, `${kind} ${which}`)), {
+          "aria-label": `${kind} ${which}`
+        })
       )
       const line = `${flight.message.from} → ${flight.to} ${Describe.message(flight.message)}`
       return html("li", {}, html("span", { title: line }, line), html("span", { class: "group" }, ...choices))

@@ -39,6 +39,9 @@ describe("a real node's journal", () => {
   it("reports why it cannot be replayed, or where the replay stops", () => {
     assert.strictEqual(Replay.open("# a script"), "line 1 is incomplete or not a journal line")
     assert.strictEqual(Replay.open(""), "no line contains a state to start from")
-    assert.include(Replay.caption(Replay.goTo(open(`${journal()}\n{"inp`), 99)), "The replay stops here: line 6 is incomplete")
+    assert.include(
+      Replay.caption(Replay.goTo(open(`${journal()}\n{"inp`), 99)),
+      "The replay stops here: line 6 is incomplete"
+    )
   })
 })

@@ -261,7 +261,8 @@ export const spellingOf = (name: string): Config.Config<string> =>
 
 /**
  * Creates a `Config` that reads one setting by its full name, such as `RAFT_TCP_clientSecret`, or else by the
- * upper-case form of that name, `RAFT_TCP_CLIENT_SECRET`. Underscores separate the segments of the config path. Unless the kind is secret, the value passes through `clean` before it is parsed.
+ * upper-case form of that name, `RAFT_TCP_CLIENT_SECRET`. Underscores separate the segments of the config path. Unless
+ * the kind is secret, the value passes through `clean` before it is parsed.
  *
  * The setting is required; use `Config.withDefault` to make it optional. An invalid value fails with a message that
  * includes the name, the value and what was expected.

@@ -229,8 +229,8 @@ const failWithSettingName = ({ expected, field, value }: ConfigError) =>
 
 /**
  * A layer that reads the configuration from environment variables or another `ConfigProvider`. Each setting has the
- * prefix `RAFT_`, as in `RAFT_ELECTION_TIMEOUT` or `RAFT_electionTimeout`. An empty, misspelt or invalid setting is an error. `Raft.layerConfig`
- * also reads the node's identity.
+ * prefix `RAFT_`, as in `RAFT_ELECTION_TIMEOUT` or `RAFT_electionTimeout`. An empty, misspelt or invalid setting is an
+ * error. `Raft.layerConfig` also reads the node's identity.
  *
  * @category layers
  * @since 0.1.0

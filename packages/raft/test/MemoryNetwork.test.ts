@@ -136,12 +136,14 @@ describe("faults", () => {
 
 describe("cutting", () => {
   /** Sends a message from each node to every other, and returns how many each received. */
-  const broadcast = Effect.fnUntraced(function*(nodes: ReadonlyArray<Effect.Success<ReturnType<typeof joinAll>>[number]>) {
-    const before = nodes.map(({ received }) => received.length)
-    for (const from of nodes) for (const to of nodes) from.send(to.id, vote(from.id, 1))
-    yield* settle
-    return nodes.map(({ received }, index) => received.length - (before[index] ?? 0))
-  })
+  const broadcast = Effect.fnUntraced(
+    function*(nodes: ReadonlyArray<Effect.Success<ReturnType<typeof joinAll>>[number]>) {
+      const before = nodes.map(({ received }) => received.length)
+      for (const from of nodes) for (const to of nodes) from.send(to.id, vote(from.id, 1))
+      yield* settle
+      return nodes.map(({ received }, index) => received.length - (before[index] ?? 0))
+    }
+  )
 
   it.effect("a partition keeps groups apart until it is healed", () =>
     Effect.gen(function*() {

@@ -109,7 +109,8 @@ export const campaigning = (state: State.State): State.State => {
   if (preCandidate.role._tag !== "PreCandidate") return preCandidate
   const { round } = preCandidate.role
   return othersOf(preCandidate).reduce(
-    (current, from) => receiveMessage(current, { _tag: "PreVoteReply", from, term: state.term, round, granted: true })[0],
+    (current, from) =>
+      receiveMessage(current, { _tag: "PreVoteReply", from, term: state.term, round, granted: true })[0],
     preCandidate
   )
 }
@@ -209,7 +210,8 @@ export const described = (members: Readonly<Record<string, Partial<Membership.Me
   Membership.make(Object.entries(members).map(([id, fields]) => ({ id, address: id, ...fields })))
 
 /** Formats each output as a line. */
-export const outputLines = (outputs: ReadonlyArray<Output.Output>): ReadonlyArray<string> => outputs.map(Describe.output)
+export const outputLines = (outputs: ReadonlyArray<Output.Output>): ReadonlyArray<string> =>
+  outputs.map(Describe.output)
 
 export const messages = (outputs: ReadonlyArray<Output.Output>): ReadonlyArray<Message.Message> =>
   outputs.flatMap((output) => (output._tag === "Send" ? [output.message] : []))

@@ -45,7 +45,11 @@ export const start = Effect.fnUntraced(function*(nodes: TestNodes.TestNodes) {
     const [first, ...others] = ids.map((id) => nodes.get(id).applied)
     const commands = new Set(first)
     assert.strictEqual(commands.size, first?.length, "a command was applied twice")
-    assert.deepStrictEqual(acknowledged.filter((command) => !commands.has(command)), [], "an acknowledged command is missing")
+    assert.deepStrictEqual(
+      acknowledged.filter((command) => !commands.has(command)),
+      [],
+      "an acknowledged command is missing"
+    )
     assert.deepStrictEqual(rejected.filter((command) => commands.has(command)), [], "a rejected command was applied")
     for (const other of others) assert.deepStrictEqual(other, first)
   })

@@ -209,7 +209,10 @@ describe("a remote client", () => {
       const counter = Context.get(yield* Layer.build(layer), Counter)
       assert.strictEqual(yield* counter.Add({ amount: 3 }), 3)
       isAllowed = false
-      assert.match(String(yield* Effect.exit(counter.Add({ amount: 3 }))), /browser clients may not use app.Counter.Add/)
+      assert.match(
+        String(yield* Effect.exit(counter.Add({ amount: 3 }))),
+        /browser clients may not use app.Counter.Add/
+      )
       isAllowed = true
       assert.strictEqual(yield* counter.Add({ amount: 1 }), 4)
     }))

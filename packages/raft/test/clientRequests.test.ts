@@ -32,7 +32,8 @@ const make = Effect.gen(function*() {
     nodes.rafts(),
     (raft) => Effect.map(raft.status, (status) => ({ raft, status }))
   )
-  const { raft, status: { id } } = statuses.find(({ status }) => status.role === "follower") ?? assert.fail("there is no follower")
+  const { raft, status: { id } } = statuses.find(({ status }) => status.role === "follower") ??
+    assert.fail("there is no follower")
   const call = Effect.fnUntraced(function*(request: object) {
     const answer = Effect.provideService(Replicated.answer(JSON.stringify(request)), Raft.Raft, raft)
     const pending = yield* Effect.forkChild(answer, { startImmediately: true })

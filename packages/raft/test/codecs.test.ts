@@ -36,7 +36,9 @@ describe("a command in the log", () => {
 
     assert.throws(() => stringFirst(Number.NaN), /not written to the log: .*NaN would be restored as a string/)
     assert.throws(() => numberFirst("NaN"), /not written to the log: .*a string would be restored as NaN/)
-    for (const put of [stringFirst, numberFirst]) for (const given of [1.5, "1.5", ""]) assert.include(put(given), "Put")
+    for (const put of [stringFirst, numberFirst]) {
+      for (const given of [1.5, "1.5", ""]) assert.include(put(given), "Put")
+    }
   })
 
   const json = `{"at":"1970-01-01T00:00:00.001Z","words":[]}`

@@ -93,7 +93,10 @@ describe("the command compatibility check", () => {
       commands,
       codecs: { acceptPayload: (_, json) => json },
       nameOf: (tag) => tag
-    }, [{ id: "n2", attributes: advertised === undefined ? {} : { "effect-raft/commands": JSON.stringify(advertised) } }])
+    }, [{
+      id: "n2",
+      attributes: advertised === undefined ? {} : { "effect-raft/commands": JSON.stringify(advertised) }
+    }])
   const check = checkOf(CommandCompatibility.commandsOf({
     Add: { payload: Schema.Struct({ amount: Schema.Int }) },
     Double: { payload: Schema.Struct({}) }

@@ -211,9 +211,12 @@ const pass = Effect.fnUntraced(function*(millis: number) {
 describe("a command queue", () => {
   it.effect("opens its session on another member if the first is partitioned", () =>
     Effect.gen(function*() {
-      const { add, requests } = yield* start((request, member) => member === "n1" ? { outcomes: [] } : accept(request), {
-        members: ["n1", "n2"]
-      })
+      const { add, requests } = yield* start(
+        (request, member) => member === "n1" ? { outcomes: [] } : accept(request),
+        {
+          members: ["n1", "n2"]
+        }
+      )
       const caller = yield* add
       yield* pass(100)
       assert.deepStrictEqual(caller.pollUnsafe(), Exit.succeed(1))

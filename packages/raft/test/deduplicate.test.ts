@@ -1,6 +1,6 @@
 /** Tests that the fast path for consecutive commands of a session agrees with the session table on every entry. */
 import { assert, it } from "@effect/vitest"
-import { find, findNumbered, join, type EntryMetadata, rowOf } from "../src/internal/commands/entryFormat.ts"
+import { type EntryMetadata, find, findNumbered, join, rowOf } from "../src/internal/commands/entryFormat.ts"
 import { read } from "../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { Chance } from "./Chance.ts"

@@ -177,7 +177,10 @@ describe("a node that waits for a newer version", () => {
         assert.deepStrictEqual(yield* TypedNodes.propose(nodes, add(1)), Exit.succeed(1))
         yield* TestClock.adjust(10_000)
         assert.strictEqual((yield* nodes.awaitLeader).id, "n1")
-        assert.match(log.lines.join("\n"), /n2 is transferring leadership to n1, because its state machine needs a different application version/)
+        assert.match(
+          log.lines.join("\n"),
+          /n2 is transferring leadership to n1, because its state machine needs a different application version/
+        )
       })).pipe(Effect.provide(log.layer))
     }
   )

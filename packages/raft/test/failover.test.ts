@@ -282,9 +282,13 @@ describe("a client", () => {
   it.effect("logs each reason once, until that member has responded", () =>
     Effect.gen(function*() {
       const lines: Array<string> = []
-      const logger = Logger.make(({ message }) => void lines.push(/^request to (\w+) failed/.exec(String(message))?.[1] ?? ""))
+      const logger = Logger.make(({ message }) =>
+        void lines.push(/^request to (\w+) failed/.exec(String(message))?.[1] ?? "")
+      )
       const up = new Set(["n3"])
-      const { send } = make((member) => up.has(member) ? { not: "now" } : Failover.failureOf(member, "Absent", "", true))
+      const { send } = make((member) =>
+        up.has(member) ? { not: "now" } : Failover.failureOf(member, "Absent", "", true)
+      )
       const outage = Effect.forEach(Array.from({ length: 9 }), () => send())
       yield* Effect.gen(function*() {
         yield* outage

@@ -85,7 +85,8 @@ const make = Effect.fnUntraced(function*(
     forwarding.endIteration(now, state)
     return input?._tag === "Propose" ? input.count : 0
   }
-  const deliver = (from: string, message: ForwardingMessage, isClient = false) => receive(encode(message), from, isClient)
+  const deliver = (from: string, message: ForwardingMessage, isClient = false) =>
+    receive(encode(message), from, isClient)
   return { forwarding, deliver, table, proposals, state, sent, iterate, wakeups }
 })
 
@@ -215,7 +216,8 @@ describe("a leader", () => {
   for (const { checks, isUniform, maxCommandBytes = 1000, why } of rejections) {
     it.effect(`cancels the sequence number of a command that is not admitted: ${why}`, () =>
       Effect.gen(function*() {
-        const obstacle = (command: Uint8Array | string) => command[0] === 7 ? { reason: "it is unsupported" } : undefined
+        const obstacle = (command: Uint8Array | string) =>
+          command[0] === 7 ? { reason: "it is unsupported" } : undefined
         const checkFor = () => ({ isUniform, obstacle })
         const admission = new Admission({ maxCommandBytes, checkFor, others: () => others, onBusy: () => {} })
         const { forwarding, deliver, state } = yield* make([], 1, { admission, checksCommands: () => checks })

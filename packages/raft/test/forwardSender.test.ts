@@ -139,7 +139,10 @@ class World {
     const copies = this.isHealed ? 1 : this.random.pick([0, 1, 1, 1, 2])
     for (let copy = 0; copy < copies; copy++) {
       const delay = this.isHealed ? 1 : this.random.between(0, 30)
-      this.inFlight.push({ at: this.now + delay, deliver: () => receive(decode(bytes) ?? assert.fail("the message is corrupt")) })
+      this.inFlight.push({
+        at: this.now + delay,
+        deliver: () => receive(decode(bytes) ?? assert.fail("the message is corrupt"))
+      })
     }
     return true
   }
@@ -217,7 +220,11 @@ describe("the commands of a session", () => {
     for (let seed = 1; seed <= seeds; seed++) {
       const { proposed, log, sender, outcomes } = run(seed)
       const appliedCommands = sender.appliedCommands.map(Number)
-      assert.deepStrictEqual(appliedCommands, [...new Set(appliedCommands)].sort((left, right) => left - right), `seed ${seed}`)
+      assert.deepStrictEqual(
+        appliedCommands,
+        [...new Set(appliedCommands)].sort((left, right) => left - right),
+        `seed ${seed}`
+      )
       assert.strictEqual(outcomes.size, proposed.length, `seed ${seed}: every caller gets an outcome`)
       for (const [name, reply] of outcomes) {
         if (reply === "not sent") assert.notInclude(appliedCommands, Number(name))

@@ -21,7 +21,9 @@ describe("forwarded commands", () => {
     for (const message of [commands, ...others]) {
       const encoded = encode(message)
       assert.deepStrictEqual(decode(encoded), message)
-      for (let size = 0; size < encoded.length; size++) assert.isUndefined(decode(encoded.subarray(0, size)), `${size} bytes`)
+      for (let size = 0; size < encoded.length; size++) {
+        assert.isUndefined(decode(encoded.subarray(0, size)), `${size} bytes`)
+      }
     }
   })
 

@@ -91,7 +91,10 @@ describe("a member over HTTP", () => {
         if (typeof answer === "string") return assert.fail(answer)
         assert.deepInclude(answer, fields)
         assert.strictEqual(answer.unreachable.reason, reason)
-        assert.include(answer.unreachable.message, `request to ${url} failed: it responded with HTTP status ${request[0]}`)
+        assert.include(
+          answer.unreachable.message,
+          `request to ${url} failed: it responded with HTTP status ${request[0]}`
+        )
       }
       for (const unclear of ["soon", "0", "Fri, 01 Jan 2100 00:00:00 GMT"]) {
         const request = JSON.stringify([503, { ...dates, "retry-after": unclear }])

@@ -82,7 +82,10 @@ describe("the leader history", () => {
       )
       yield* result(operator.node(next.id).transfer(first.id))
       const secondTransfer = `${next.id} transferred leadership to ${first.id}, because`
-      assert.strictEqual(yield* newestReason(nodes), `${secondTransfer} operator@desk\ufffdn9 is the leader in term 9 requested it`)
+      assert.strictEqual(
+        yield* newestReason(nodes),
+        `${secondTransfer} operator@desk\ufffdn9 is the leader in term 9 requested it`
+      )
       assert.deepStrictEqual(
         yield* result(operator.node(next.id).leaders),
         Exit.succeed(yield* leadersOf(nodes, next.id))

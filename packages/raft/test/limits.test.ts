@@ -41,7 +41,9 @@ const config = { entriesKept: 10 }
 describe("a command within the configured limit but larger than", () => {
   it.effect.each(
     [
-      ["a message", { transport: (_: string, __: unknown, transport: Transport["Service"]) => limitTransport(transport) }],
+      ["a message", {
+        transport: (_: string, __: unknown, transport: Transport["Service"]) => limitTransport(transport)
+      }],
       ["a storage record", { storage: (_: string, storage: Storage["Service"]) => limitStorage(storage) }]
     ] as const
   )("%s is rejected, and the cluster keeps working", ([, wrappers]) => {

@@ -43,7 +43,10 @@ describe("a node reports", () => {
       { now: 3 * late, leader: "n2" }
     )
     assert.match(warning, new RegExp(`^raised: n1 has had no leader for ${late} ms: \\S+`))
-    assert.deepStrictEqual([early, again, resolved, next, short], ["", "", "resolved: n1 has a leader again: n3", "", ""])
+    assert.deepStrictEqual(
+      [early, again, resolved, next, short],
+      ["", "", "resolved: n1 has a leader again: n3", "", ""]
+    )
   })
 
   it("no missing leader if it is not a voter, because it may be waiting to be added", () => {

@@ -7,9 +7,9 @@ import * as Failover from "../src/internal/remote/client/failover.ts"
 import * as LongPoll from "../src/internal/remote/client/longPoll.ts"
 import {
   type AwaitAny,
-  type Update,
   readRequest,
   shortWait,
+  type Update,
   write
 } from "../src/internal/remote/protocol/clientMessages.ts"
 

@@ -136,7 +136,10 @@ describe("a member that serves watches", () => {
       options.feed.restored({ term: 1, index: 6 }, [])
       yield* TestClock.adjust(1)
       const responses = yield* Fiber.join(watching)
-      assert.deepStrictEqual(new Set(responses.map(({ outcomes }) => JSON.stringify(outcomes))), new Set(["[{\"ok\":8}]"]))
+      assert.deepStrictEqual(
+        new Set(responses.map(({ outcomes }) => JSON.stringify(outcomes))),
+        new Set(["[{\"ok\":8}]"])
+      )
       yield* Effect.all(Array.from({ length: 50 }, () => watch({ unlike: "" })), { concurrency: "unbounded" })
       assert.strictEqual(runs, 2)
     }))

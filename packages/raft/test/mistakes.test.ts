@@ -76,7 +76,10 @@ describe("the error message", () => {
       const endless = (): readonly [unknown, undefined] => [endless(), undefined]
       const shop = yield* Shop.toLayer(shopWith(1), { Price: endless }).machine
       const exit = yield* Effect.exit(shop.apply([price]))
-      assert.match(String(Exit.isFailure(exit) && Cause.squash(exit.cause)), /app\/Shop\.Price in entry 7 ran out of stack/)
+      assert.match(
+        String(Exit.isFailure(exit) && Cause.squash(exit.cause)),
+        /app\/Shop\.Price in entry 7 ran out of stack/
+      )
     }))
 
   it.effect("for a command or query that mutates its state argument", () => {

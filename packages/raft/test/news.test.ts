@@ -289,7 +289,11 @@ describe("the change buffer", () => {
     assert.deepStrictEqual(read(buffer, at(5, 1, 8)), missed, "another cluster")
     assert.deepStrictEqual(read(buffer, at(5, 1, 7)), [7, 8, 9])
     const ahead = at(12, 4, 7)
-    assert.deepStrictEqual(buffer.read(ahead, 9), { _tag: "Events", events: [], at: ahead, isFull: false }, "this node lags")
+    assert.deepStrictEqual(
+      buffer.read(ahead, 9),
+      { _tag: "Events", events: [], at: ahead, isFull: false },
+      "this node lags"
+    )
   })
 
   it("returns Missed for a position whose term differs within a batch", () => {

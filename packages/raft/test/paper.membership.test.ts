@@ -28,7 +28,12 @@ describe("§3.10 Leadership transfer extension", () => {
 
   it("TimeoutNow has the effect of the target's election timer: it starts a new election", () => {
     const state = node({ terms: [1] })
-    const [after, outputs] = receiveMessage(state, { _tag: "TimeoutNow", from: "n2", term: 1, last: { index: 1, term: 1 } })
+    const [after, outputs] = receiveMessage(state, {
+      _tag: "TimeoutNow",
+      from: "n2",
+      term: 1,
+      last: { index: 1, term: 1 }
+    })
 
     assert.strictEqual(Describe.state(after), "n1@2 candidate last=1@1 commit=0 vote=n1")
     assert.include(outputLines(outputs), "→ n2 RequestVote last=1@1 transfer (after write 1)")

@@ -20,7 +20,13 @@ it("a node reads the storage size at most once per second", () => {
 
 it("a node omits a missing or invalid size", () => {
   for (
-    const size of [undefined, () => assert.fail("the disk is not responding"), () => Number.NaN, () => Infinity, () => -1]
+    const size of [
+      undefined,
+      () => assert.fail("the disk is not responding"),
+      () => Number.NaN,
+      () => Infinity,
+      () => -1
+    ]
   ) {
     assert.deepStrictEqual(ProcessInfo.make({ ...(size && { size }) }, () => 0)(), { release })
   }

@@ -17,7 +17,10 @@ const suspend = Effect.fnUntraced(function*(isCauseLogged: boolean) {
   })
   yield* Effect.gen(function*() {
     const time = new EngineClock(clock)
-    const onWake = ProcessPauses.warnIfPaused({ current: { state: leading() }, hasBlockedLoopSince: () => isCauseLogged })
+    const onWake = ProcessPauses.warnIfPaused({
+      current: { state: leading() },
+      hasBlockedLoopSince: () => isCauseLogged
+    })
     const timer = yield* Timer.make(time, () => timer.set(time.now() + 75), onWake)
     timer.set(time.now() + 75)
     yield* TestClock.adjust(1000)

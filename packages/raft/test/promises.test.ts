@@ -42,20 +42,21 @@ interface Watch {
   readonly sent: Map<Message.Message["_tag"], number>
 }
 
-const checkingTransport = ({ violations, sent }: Watch): NonNullable<TestNodes.Options["transport"]> => (id, disk, transport) =>
-  Transport.of({
-    join: (self, receive) =>
-      Effect.map(transport.join(self, receive), (connection) => ({
-        ...connection,
-        send: (to, envelope) => {
-          const { message } = envelope
-          sent.set(message._tag, (sent.get(message._tag) ?? 0) + 1)
-          if (!isDurable(disk, id, to, message)) violations.push(`${id} promises ${to} ${JSON.stringify(message)}`)
-          if (!entriesMatch(envelope)) violations.push(`${id} sends ${to} entries that do not match the message`)
-          return connection.send(to, envelope)
-        }
-      }))
-  })
+const checkingTransport =
+  ({ violations, sent }: Watch): NonNullable<TestNodes.Options["transport"]> => (id, disk, transport) =>
+    Transport.of({
+      join: (self, receive) =>
+        Effect.map(transport.join(self, receive), (connection) => ({
+          ...connection,
+          send: (to, envelope) => {
+            const { message } = envelope
+            sent.set(message._tag, (sent.get(message._tag) ?? 0) + 1)
+            if (!isDurable(disk, id, to, message)) violations.push(`${id} promises ${to} ${JSON.stringify(message)}`)
+            if (!entriesMatch(envelope)) violations.push(`${id} sends ${to} entries that do not match the message`)
+            return connection.send(to, envelope)
+          }
+        }))
+    })
 
 /** Disks with a random write latency while `isSlow` is set. A closing node finishes its writes. */
 const slow = (speed: { isSlow: boolean }) => (_: string, storage: Storage["Service"]): Storage["Service"] => ({

@@ -57,7 +57,10 @@ describe("a response", () => {
 
   it("contains the first watch updates that fit, and reports a result that fits into no message", () => {
     const update = (size: number) => ({ outcomes: [{ ok: text(size) }], hash: "a" })
-    assert.deepStrictEqual(write({ any: [[0, update(600)], [1, update(600)], [2, update(600)]] }).any, [[0, update(600)]])
+    assert.deepStrictEqual(write({ any: [[0, update(600)], [1, update(600)], [2, update(600)]] }).any, [[
+      0,
+      update(600)
+    ]])
     assert.match(JSON.stringify(write({ any: [[4, update(2000)]] }).any), /^\[\[4,.*the result has 20\d\d bytes/)
   })
 

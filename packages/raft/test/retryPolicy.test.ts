@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import * as Deadlines from "../src/internal/primitives/deadlines.ts"
-import { timeoutOf, RetryPolicy } from "../src/internal/remote/client/retryPolicy.ts"
+import { RetryPolicy, timeoutOf } from "../src/internal/remote/client/retryPolicy.ts"
 import { nowOf } from "../src/shared/Monotonic.ts"
 import { setBack } from "./SetClock.ts"
 

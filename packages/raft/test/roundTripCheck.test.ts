@@ -73,7 +73,12 @@ const rejectedValues: ReadonlyArray<readonly [string, Schema.Codec<unknown, unkn
   ["a state of another type", Schema.Struct({ text: Schema.String }), { text: 5 }, /text/],
   ["an element of another type", Schema.HashMap(Schema.String, Schema.Int), HashMap.make(["a", "b"]), /snapshot/],
   ["another collection", Schema.HashMap(Schema.String, Schema.Int), new Map(), /not a HashMap/],
-  ["NaN in a union with a string", Schema.Union([Schema.String, Schema.Number]), Number.NaN, /NaN would be restored as a string/],
+  [
+    "NaN in a union with a string",
+    Schema.Union([Schema.String, Schema.Number]),
+    Number.NaN,
+    /NaN would be restored as a string/
+  ],
   ["no state at all", Schema.Struct({ all: Schema.Array(Schema.Int) }), undefined, /not a struct/]
 ]
 

@@ -176,7 +176,11 @@ describe("the state of several services", () => {
       assert.deepStrictEqual([due?.(initial, []), due?.(initial, ["app/Votes+due"])], [Infinity, 7])
     }
     const { abilities } = optionsOf({ first: part, others: [partOf(Likes)], retired: [] })
-    assert.deepStrictEqual(abilities, ["app/Likes beside app/Votes", "app/Votes+due"], "the second service has no timed changes")
+    assert.deepStrictEqual(
+      abilities,
+      ["app/Likes beside app/Votes", "app/Votes+due"],
+      "the second service has no timed changes"
+    )
   })
 
   it.effect("is unchanged if a command returns a state that does not round-trip", () =>
@@ -194,7 +198,10 @@ describe("the state of several services", () => {
       const machine = Machine.make(optionsOf({ first: partOf(Votes), others: [partOf(Likes)], retired: [] }))
       const query = Effect.fnUntraced(function*(tag: string, last = LocalQueries.noResult) {
         let latest = last
-        yield* machine.read(new LocalQueries.RerunBatch((rerun) => void (latest = rerun({ tag, payload: {} }, last))), 1)
+        yield* machine.read(
+          new LocalQueries.RerunBatch((rerun) => void (latest = rerun({ tag, payload: {} }, last))),
+          1
+        )
         return latest
       })
       const [votes, likes] = [yield* query("Total"), yield* query("app/Likes/Total")]

@@ -7,7 +7,8 @@ import * as UniqueIds from "../src/internal/primitives/uniqueIds.ts"
 
 it.effect("session keys differ even if all processes have the same random seed", () =>
   Effect.gen(function*() {
-    const generate = (owner: string) => Random.withSeed(Effect.map(UniqueIds.makeGenerator(owner), (next) => [next(), next()]), "2026")
+    const generate = (owner: string) =>
+      Random.withSeed(Effect.map(UniqueIds.makeGenerator(owner), (next) => [next(), next()]), "2026")
     const keys = [...yield* generate("n1"), ...yield* generate("n2")]
     yield* TestClock.adjust(1)
     keys.push(...yield* generate("n1"))

@@ -2,7 +2,7 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import * as StateMachine from "effect-raft/StateMachine"
-import { join, type EntryMetadata, rowOf } from "../src/internal/commands/entryFormat.ts"
+import { type EntryMetadata, join, rowOf } from "../src/internal/commands/entryFormat.ts"
 import { SessionStateMachine } from "../src/internal/commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { EngineClock } from "../src/internal/driver/engineClock.ts"
@@ -75,5 +75,8 @@ it.effect("the state hash covers the state and everything that determines which 
 
     const { apply, sessionMachine } = yield* make
     yield* apply(1, [{ agreed: ["something else"], command }])
-    assert.isUndefined(sessionMachine.keep?.(), "the session table has read an entry that the state machine cannot apply")
+    assert.isUndefined(
+      sessionMachine.keep?.(),
+      "the session table has read an entry that the state machine cannot apply"
+    )
   }))

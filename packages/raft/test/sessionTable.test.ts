@@ -17,9 +17,15 @@ const keyOf = (number: number): Uint8Array => {
   return key
 }
 
-const command = (session: number, number: number): EntryMetadata => ({ numbered: { session, number }, command: keyOf(number) })
+const command = (session: number, number: number): EntryMetadata => ({
+  numbered: { session, number },
+  command: keyOf(number)
+})
 
-const cancellation = (session: number, number: number): EntryMetadata => ({ numbered: { session, number }, isCancelled: true })
+const cancellation = (session: number, number: number): EntryMetadata => ({
+  numbered: { session, number },
+  isCancelled: true
+})
 
 const opened = (...sessions: ReadonlyArray<number>): SessionTable => {
   const table = new SessionTable()

@@ -82,7 +82,8 @@ describe("a node that applies entries that are only partly on its disk", () => {
         })
       })
       const leader = yield* nodes.awaitLeader
-      const { applied, id } = nodes.running().find(({ id }) => id !== leader.id) ?? assert.fail("there is no other node")
+      const { applied, id } = nodes.running().find(({ id }) => id !== leader.id) ??
+        assert.fail("there is no other node")
       slow = id
       for (let count = 0; count < 60; count++) yield* elapse(leader.raft.propose(bytes("-".repeat(500))), 2)
       yield* elapse(Effect.void, 1000)

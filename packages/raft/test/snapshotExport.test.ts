@@ -48,7 +48,9 @@ describe("a node that exports its snapshot", () => {
       assert.isUndefined(exporter.whileExporting())
       for (const end of [exporter.read({ offset: 999_990, length: 10 }), Effect.void]) {
         yield* exporter.read({ offset: 0, length: 10 })
-        const waiting = yield* Effect.forkChild(exporter.whileExporting() ?? assert.fail("the snapshot was not delayed"))
+        const waiting = yield* Effect.forkChild(
+          exporter.whileExporting() ?? assert.fail("the snapshot was not delayed")
+        )
         const advance = (millis: number) =>
           Effect.andThen(Effect.sync(() => void (clock.time += millis)), TestClock.adjust(millis))
         yield* advance(29_000)

@@ -6,8 +6,7 @@ import * as StreamingEncoder from "../src/internal/service/snapshot/streamingEnc
 const text = (chunks: Iterable<Uint8Array>): string =>
   [...chunks].map((chunk) => new TextDecoder().decode(chunk)).join("")
 
-const many = <A>(element: (i: number) => A): ReadonlyArray<A> =>
-  Array.from({ length: 1000 }, (_, i) => element(i))
+const many = <A>(element: (i: number) => A): ReadonlyArray<A> => Array.from({ length: 1000 }, (_, i) => element(i))
 
 const Strings = Schema.HashMap(Schema.Int, Schema.String)
 const strings = HashMap.fromIterable(many((i) => [i, `"text" ${i}`] as const))

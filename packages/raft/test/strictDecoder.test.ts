@@ -109,9 +109,7 @@ const kinds: Record<string, readonly [wrap: (item: Codec) => Codec, common: unkn
 }
 
 const rows: ReadonlyArray<readonly [string, Codec, Codec, unknown, unknown]> = [
-  ...Object.entries(kinds).map(([kind, [wrap, common, next]]) =>
-    [kind, wrap(one), wrap(two), common, next] as const
-  ),
+  ...Object.entries(kinds).map(([kind, [wrap, common, next]]) => [kind, wrap(one), wrap(two), common, next] as const),
   ["a class", One, Two, new Two(plain), new Two(full)],
   ["a class in an array", Schema.Array(One), Schema.Array(Two), [new Two(plain)], [new Two(full)]],
   ["a class that extends another", Small, Large, new Large({ ...plain, c: 1 }), new Large({ ...full, c: 1 })],

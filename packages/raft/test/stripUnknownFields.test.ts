@@ -60,14 +60,17 @@ describe("a state that a snapshot would change", () => {
       }
     }))
 
-  it.effect.each(rows)("is stored as it would be restored: %s", ([, schema, after, expected]) =>
-    Effect.gen(function*() {
-      const { command, machine } = machineOf(schema, after)
-      const [live, restored] = [yield* machine, yield* machine]
-      assert.deepStrictEqual(yield* live.apply([command]), [undefined])
-      yield* restored.restore(Stream.fromIterable(yield* Stream.runCollect(yield* live.snapshot)))
-      for (const { read } of [live, restored]) {
-        assert.deepStrictEqual(yield* read({ tag: "Get", payload: {} }, 1), expected)
-      }
-    }))
+  it.effect.each(rows)(
+    "is stored as it would be restored: %s",
+    ([, schema, after, expected]) =>
+      Effect.gen(function*() {
+        const { command, machine } = machineOf(schema, after)
+        const [live, restored] = [yield* machine, yield* machine]
+        assert.deepStrictEqual(yield* live.apply([command]), [undefined])
+        yield* restored.restore(Stream.fromIterable(yield* Stream.runCollect(yield* live.snapshot)))
+        for (const { read } of [live, restored]) {
+          assert.deepStrictEqual(yield* read({ tag: "Get", payload: {} }, 1), expected)
+        }
+      })
+  )
 })

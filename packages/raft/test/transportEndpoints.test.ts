@@ -120,7 +120,10 @@ describe("a client that sends requests to a member", () => {
       const { send, received, link } = yield* make
       let isSent = false
       const cancelled = yield* send({ maySend: () => false, onSend: () => void (isSent = true) })
-      assert.deepStrictEqual([cancelled(), isSent, received], ["Absent, certainly: the request was cancelled", false, []])
+      assert.deepStrictEqual(
+        [cancelled(), isSent, received],
+        ["Absent, certainly: the request was cancelled", false, []]
+      )
 
       link.accepts = false
       assert.strictEqual(

@@ -40,9 +40,15 @@ describe("a leader", () => {
   it("logs once when a member becomes unreachable and once when it recovers", () => {
     const { lines, tracker } = trackUntil(3 * electionTimeout, electionTimeout)
     const now = 3 * electionTimeout + 1000
-    assert.deepStrictEqual(lines, ["n2", "n3"].map((id) => `${id} is unreachable: no response for ${electionTimeout} ms`))
+    assert.deepStrictEqual(
+      lines,
+      ["n2", "n3"].map((id) => `${id} is unreachable: no response for ${electionTimeout} ms`)
+    )
     assert.isUndefined(tracker.changes(leaderAt(now, now)))
-    assert.deepStrictEqual(tracker.changes(leaderAt(now + 100, now)), ["n2 is reachable again", "n3 is reachable again"])
+    assert.deepStrictEqual(tracker.changes(leaderAt(now + 100, now)), [
+      "n2 is reachable again",
+      "n3 is reachable again"
+    ])
     assert.isUndefined(tracker.changes(leaderAt(now + 200, now)))
   })
 

@@ -5,7 +5,7 @@ import * as MemoryStorage from "effect-raft/MemoryStorage"
 import * as Replicated from "effect-raft/Replicated"
 import { TestClock } from "effect/testing"
 import { ChangeNotifier } from "../src/internal/commands/changes/changeNotifier.ts"
-import { type Rerun, noResult, RerunBatch } from "../src/internal/service/localQueries.ts"
+import { noResult, type Rerun, RerunBatch } from "../src/internal/service/localQueries.ts"
 import * as Selector from "../src/internal/service/watch/selector.ts"
 import { WatchScheduler } from "../src/internal/service/watch/watchScheduler.ts"
 import * as WatchStream from "../src/internal/service/watch/watchStream.ts"
@@ -43,8 +43,7 @@ const node = (size: number, work: () => void = () => {}) => {
     feed.restored({ term: 1, index: revision }, [])
   }
   const watches = new WatchScheduler({ feed, read })
-  const watch = (i: number) =>
-    WatchStream.results({ feed, read, watches }, { tag: "Get", payload: i, options: {} })
+  const watch = (i: number) => WatchStream.results({ feed, read, watches }, { tag: "Get", payload: i, options: {} })
   return { set, values, watch, watches, runs: () => runs, reads: () => reads }
 }
 

@@ -131,7 +131,11 @@ describe("withLock", () => {
         assert.isTrue(Exit.isSuccess(yield* long.exit))
         const ended = yield* Clock.currentTimeMillis
         assert.isTrue(Exit.isSuccess(yield* short.exit))
-        assert.isBelow((yield* Clock.currentTimeMillis) - ended, 1000, "the waiter does not wait for the lease to expire")
+        assert.isBelow(
+          (yield* Clock.currentTimeMillis) - ended,
+          1000,
+          "the waiter does not wait for the lease to expire"
+        )
         assert.deepStrictEqual(order, ["long begins", "long ends", "short begins", "short ends"])
       }), { config }))
 

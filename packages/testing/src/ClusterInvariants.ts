@@ -83,7 +83,11 @@ const checkDurable = ({ entries, id, state, stored }: Observed): void => {
 const checkLeader = (history: History, { entries, id, state }: Observed): void => {
   if (state.role._tag !== "Leader") return
   const leader = history.reigns.get(state.term)
-  hold("a term has one leader", leader === undefined || leader.id === id, () => `${id} and ${leader?.id} in ${state.term}`)
+  hold(
+    "a term has one leader",
+    leader === undefined || leader.id === id,
+    () => `${id} and ${leader?.id} in ${state.term}`
+  )
   if (leader !== undefined) return
   history.reigns.set(state.term, { id, entries })
   if (LogPosition.epochOf(state.term) < history.epoch) return
@@ -120,7 +124,10 @@ const checkCommitted = (history: History, node: Observed): void => {
 }
 
 /** Returns the membership that a leader used for its quorum, ignoring memberships appended in the same step. */
-const quorumMembership = ({ state: { log } }: Observed, outputs: ReadonlyArray<Output.Output>): Membership.Membership => {
+const quorumMembership = (
+  { state: { log } }: Observed,
+  outputs: ReadonlyArray<Output.Output>
+): Membership.Membership => {
   const added = outputs.flatMap((output) => output._tag === "Write" ? output.append?.memberships ?? [] : [])
   return log.memberships.findLast((entry) => !added.includes(entry))?.membership ?? log.boundary.membership
 }
@@ -276,7 +283,11 @@ export const stepped = (
 /** Checks a disk after a write or a crash. */
 export const stored = (history: History, { id, stored: { hardState } }: Observed): void => {
   const before = history.hardStates.get(id) ?? { term: 0, votedFor: undefined }
-  hold("the stored term never decreases", hardState.term >= before.term, () => `${id}: ${before.term} to ${hardState.term}`)
+  hold(
+    "the stored term never decreases",
+    hardState.term >= before.term,
+    () => `${id}: ${before.term} to ${hardState.term}`
+  )
   const keepsVote = hardState.term > before.term || before.votedFor === undefined ||
     hardState.votedFor === before.votedFor
   hold("a stored vote never changes within its term", keepsVote, () => `${id} in term ${hardState.term}`)

@@ -77,7 +77,9 @@ export const make = <Action, Result>(): Effect.Effect<Recorder<Action, Result>> 
     const events: Array<Event<Action, Result>> = []
     const busy = new Set<string>()
     const invoke = (client: string, at: number, action: Action) => {
-      if (busy.has(client)) throw new Error(`client ${client} started an operation while its previous one is still pending`)
+      if (busy.has(client)) {
+        throw new Error(`client ${client} started an operation while its previous one is still pending`)
+      }
       busy.add(client)
       events.push({ _tag: "Invoke", order: events.length, at, client, action })
     }

@@ -168,7 +168,9 @@ const baseSettings = "settings electionTimeout=1 heartbeatInterval=0.5"
 
 const linesOf = ({ setup }: Configuration): ReadonlyArray<string> => {
   const [first = "", ...rest] = setup
-  return first.startsWith("settings") ? [`${baseSettings}${first.slice("settings".length)}`, ...rest] : [baseSettings, ...setup]
+  return first.startsWith("settings")
+    ? [`${baseSettings}${first.slice("settings".length)}`, ...rest]
+    : [baseSettings, ...setup]
 }
 
 const scriptOf = (lines: ReadonlyArray<string>): string => lines.map((line) => `> ${line}\n`).join("")
@@ -228,7 +230,9 @@ const expand = (search: Search, open: FrontierState, next: Array<FrontierState>)
   const isEnd = moves.length === 0 && !Transitions.exceedsBounds(limits, open.world)
   if (recoverFrom > 0 && (isEnd || open.place % recoverFrom === 0)) {
     const cause = recover(search, open)
-    const violation = cause === undefined ? undefined : { sentence: messageOf(cause), from: open.place, move: undefined }
+    const violation = cause === undefined
+      ? undefined
+      : { sentence: messageOf(cause), from: open.place, move: undefined }
     if (cause instanceof Healing.Unhealed) return violation
     search.unrecovered ??= violation
   }
@@ -261,7 +265,9 @@ const counterexampleOf = (search: Search, configuration: Configuration, violatio
   let world = Transitions.initial(observed(setUp(configuration, reduce)), search.limits)
   for (const [step, index] of path.entries()) {
     const move = Transitions.movesOf(search.limits, world)[index]
-    if (move === undefined) throw new Error("the path to a state could not be replayed: its moves are not deterministic")
+    if (move === undefined) {
+      throw new Error("the path to a state could not be replayed: its moves are not deterministic")
+    }
     lines.push(...Transitions.toCommands(world, move))
     if (step < path.length - 1 || violation.move === undefined) world = Transitions.after(search.limits, world, move)
   }
@@ -315,7 +321,10 @@ const progressOf = ({ depth, known, recoveries, steps }: Search): Progress => ({
 })
 
 /** Searches level by level. */
-const explore = (search: Search, first: FrontierState): { readonly fault: Violation | undefined; readonly isExhausted: boolean } => {
+const explore = (
+  search: Search,
+  first: FrontierState
+): { readonly fault: Violation | undefined; readonly isExhausted: boolean } => {
   const { bound, known } = search
   let expanded = 0
   let level: Array<FrontierState> = [first]

@@ -10,7 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Struct from "effect/Struct"
 import { proxy, sleep, wrongClock } from "./internal/testCluster/clientFaults.ts"
-import { randomDelay, type Disks, type Fault, type Hands, oneOf } from "./internal/testCluster/fault.ts"
+import { type Disks, type Fault, type Hands, oneOf, randomDelay } from "./internal/testCluster/fault.ts"
 import { until } from "./internal/testCluster/waitUntil.ts"
 import type { Simulation } from "./Simulation.ts"
 

@@ -30,7 +30,8 @@ const describeState = (state: State.State, initial: Membership.Membership | unde
   return `${Describe.state(state)}${members}${cluster}${transfer === undefined ? "" : ` transfer=${transfer.to}`}`
 }
 
-const initialMembership = ({ history }: EngineCluster.Cluster): Membership.Membership | undefined => history.snapshots.founding
+const initialMembership = ({ history }: EngineCluster.Cluster): Membership.Membership | undefined =>
+  history.snapshots.founding
 
 const prefixOf = ({ state: { id, term } }: EngineCluster.Node): string => `${id}@${term}`
 

@@ -109,7 +109,10 @@ export const eventually = (description: string, holds: () => boolean): Effect.Ef
   Effect.sleep(1).pipe(
     Effect.repeat({ until: () => holds() }),
     Effect.asVoid,
-    Effect.timeoutOrElse({ duration: timeout, orElse: () => Effect.sync(() => assert.fail(`timed out waiting until ${description}`)) })
+    Effect.timeoutOrElse({
+      duration: timeout,
+      orElse: () => Effect.sync(() => assert.fail(`timed out waiting until ${description}`))
+    })
   )
 
 /**

@@ -15,9 +15,14 @@ import { describe } from "@effect/vitest"
 import { alarmCases } from "./internal/suites/storage/alarms.ts"
 import * as Corruption from "./internal/suites/storage/corruption.ts"
 import { crashCases } from "./internal/suites/storage/crashes.ts"
-import { currentCases, concurrentSnapshotCases, readingCases } from "./internal/suites/storage/currentSnapshot.ts"
+import { concurrentSnapshotCases, currentCases, readingCases } from "./internal/suites/storage/currentSnapshot.ts"
 import type * as Fixtures from "./internal/suites/storage/fixtures.ts"
-import { chunkCases, chunkSequenceCases, installCases, rejectionCases } from "./internal/suites/storage/installSnapshot.ts"
+import {
+  chunkCases,
+  chunkSequenceCases,
+  installCases,
+  rejectionCases
+} from "./internal/suites/storage/installSnapshot.ts"
 import { boundaryCases, growthCases, identityCases, truncationCases } from "./internal/suites/storage/log.ts"
 import { membershipRecoveryCases, membershipRemovalCases } from "./internal/suites/storage/memberships.ts"
 import { openCases } from "./internal/suites/storage/open.ts"

@@ -90,7 +90,9 @@ const { chance: randomBelow, oneOf } = RandomAdminRequests
 
 /** On most walks, nodes take snapshots after a few entries and send them in chunks of a few bytes. */
 const settingsOf = (walker: RandomAdminRequests.Chooser): Settings.Settings => {
-  const bytes = randomBelow(walker, 3) === 0 ? { maxBytesInFlight: 10 + randomBelow(walker, 30), maxBytesOutstanding: 100 } : {}
+  const bytes = randomBelow(walker, 3) === 0
+    ? { maxBytesInFlight: 10 + randomBelow(walker, 30), maxBytesOutstanding: 100 }
+    : {}
   const common = { ...settings, ...bytes, commitDelay: randomBelow(walker, 2) * randomBelow(walker, 60) }
   if (randomBelow(walker, 5) === 0) return common
   return {

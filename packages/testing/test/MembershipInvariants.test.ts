@@ -17,7 +17,12 @@ const node = (
   const entries = memberships.map((each): Disk.Entry => ({ term: 1, content: "", membership: each }))
   const indexes = inEngine.map((each, offset) => ({ index: offset + 1, membership: each }))
   const [state] = Engine.start({ id: "n1", settings: Settings.defaults, seed: 1, now: 0 })
-  const log: Log.Log = { ...Log.empty(three), runs: [{ start: 1, term: 1 }], memberships: indexes, last: entries.length }
+  const log: Log.Log = {
+    ...Log.empty(three),
+    runs: [{ start: 1, term: 1 }],
+    memberships: indexes,
+    last: entries.length
+  }
   return { id: "n1", state: { ...state, log }, entries, founding: three }
 }
 
@@ -93,7 +98,10 @@ describe("the membership invariants", () => {
     MembershipInvariants.asked(changes, "n1", { _tag: "TransferLeadership", now: 0, request: 1, to: "n3", deadline: 9 })
     const done = { _tag: "TransferDone", request: 1, leader: "n3" } as const
 
-    assert.throws(() => MembershipInvariants.answered(changes, done, [], "n2"), /the leader reported by a transfer is the current leader/)
+    assert.throws(
+      () => MembershipInvariants.answered(changes, done, [], "n2"),
+      /the leader reported by a transfer is the current leader/
+    )
   })
 
   it("expect no response from a crashed node", () => {

@@ -149,7 +149,10 @@ describe("while a node replays its log", () => {
         Effect.gen(function*() {
           yield* Effect.forkChild(cluster.node(first).run(transfer("n2")))
           yield* Effect.sleep(50)
-          return [yield* timeToSuccess(cluster, first, propose), yield* timeToSuccess(cluster, third(first, "n2"), propose)]
+          return [
+            yield* timeToSuccess(cluster, first, propose),
+            yield* timeToSuccess(cluster, third(first, "n2"), propose)
+          ]
         })
       )
       for (const took of all) assert.isBelow(took, 1000)
@@ -173,23 +176,24 @@ it.effect("a transfer to a crashed member does not delay commands on the leader"
   }))
 
 describe("a lock has one owner", () => {
-  const disruptions: Readonly<Record<string, (cluster: Cluster<Locks.Locks>) => Effect.Effect<ReadonlyArray<string>>>> = {
-    "after the leader crashes": (cluster) =>
-      Effect.map(cluster.leader.kill, (dead) => ["n1", "n2", "n3"].filter((id) => id !== dead)),
-    "after a leadership transfer": (cluster) =>
-      Effect.gen(function*() {
-        const first = yield* cluster.node("n1").run(leader)
-        yield* Effect.forkChild(cluster.leader.run(transfer(third(first))))
-        return ["n1", "n2", "n3"]
-      }),
-    "after all nodes restart": (cluster) =>
-      Effect.gen(function*() {
-        const ids = ["n1", "n2", "n3"]
-        yield* Effect.forEach(ids, (id) => cluster.node(id).kill)
-        yield* Effect.forEach(ids, cluster.start)
-        return ids
-      })
-  }
+  const disruptions: Readonly<Record<string, (cluster: Cluster<Locks.Locks>) => Effect.Effect<ReadonlyArray<string>>>> =
+    {
+      "after the leader crashes": (cluster) =>
+        Effect.map(cluster.leader.kill, (dead) => ["n1", "n2", "n3"].filter((id) => id !== dead)),
+      "after a leadership transfer": (cluster) =>
+        Effect.gen(function*() {
+          const first = yield* cluster.node("n1").run(leader)
+          yield* Effect.forkChild(cluster.leader.run(transfer(third(first))))
+          return ["n1", "n2", "n3"]
+        }),
+      "after all nodes restart": (cluster) =>
+        Effect.gen(function*() {
+          const ids = ["n1", "n2", "n3"]
+          yield* Effect.forEach(ids, (id) => cluster.node(id).kill)
+          yield* Effect.forEach(ids, cluster.start)
+          return ids
+        })
+    }
   for (const [when, disrupt] of Object.entries(disruptions)) {
     it.effect(when, () =>
       Effect.gen(function*() {

@@ -86,10 +86,22 @@ describe("a new version fails", () => {
         }),
         /stops applying before the first command\napp\/Shop: the snapshot does not match/
       ],
-      ["if it uses randomness", First.by(({ euros }) => euros + Math.floor(10 * Math.random())), /depends on randomness, the time/],
-      ["if it reads the clock", First.by(({ euros }) => euros + new Date().getDate()), /depends on randomness, the time/],
+      [
+        "if it uses randomness",
+        First.by(({ euros }) => euros + Math.floor(10 * Math.random())),
+        /depends on randomness, the time/
+      ],
+      [
+        "if it reads the clock",
+        First.by(({ euros }) => euros + new Date().getDate()),
+        /depends on randomness, the time/
+      ],
       ["if a new command reads the clock", Second.make({ now: () => Date.now() }), /depends on randomness, the time/],
-      ["if its initial state differs from the migrated one", Second.make({ first: 1 }), /\{"cents":0,"gifts":1\}[^]*\{"cents":0,"gifts":0\}/],
+      [
+        "if its initial state differs from the migrated one",
+        Second.make({ first: 1 }),
+        /\{"cents":0,"gifts":1\}[^]*\{"cents":0,"gifts":0\}/
+      ],
       ["if `earlier` loses data", Second.make({ migrate: () => ({ cents: 0, gifts: 0 }) }), /Order \{"euros":1\}/]
     ] as const
   )("%s", ([, next, expected]) => Effect.map(messageOf(First.layer, next), (found) => assert.match(found, expected)))
@@ -214,7 +226,12 @@ describe("payloads", () => {
 
   it.effect.each(
     [
-      ["are required if no random payload changes the state", Text, {}, /no random command changed the state.*payloads/],
+      [
+        "are required if no random payload changes the state",
+        Text,
+        {},
+        /no random command changed the state.*payloads/
+      ],
       ["that are provided find differences that random ones miss", Text, opened, /Open \{"password":"sesame"\}/],
       [
         "that cannot be generated are reported",
@@ -222,7 +239,12 @@ describe("payloads", () => {
         {},
         /Open: almost no generated value/
       ],
-      ["that are invalid are reported", Text, { payloads: { Open: [{ word: "sesame" }] } }, /none of the given .* Open: /],
+      [
+        "that are invalid are reported",
+        Text,
+        { payloads: { Open: [{ word: "sesame" }] } },
+        /none of the given .* Open: /
+      ],
       ["for an unknown command are rejected", Text, { payloads: { Close: [{}] } }, /unknown command Close/]
     ] as const
   )(

@@ -70,7 +70,10 @@ describe("a scenario", () => {
 
 it.effect("a scenario fails if its nodes diverge", () =>
   Effect.gen(function*() {
-    const nondeterministic = Counter.toLayer(0, { Add: (total) => [total + Math.random(), total], Total: (total) => total })
+    const nondeterministic = Counter.toLayer(0, {
+      Add: (total) => [total + Math.random(), total],
+      Total: (total) => total
+    })
     const asserts = TestCluster.scenario(nondeterministic, (cluster) => cluster.leader.run(add(1)))
     assert.match(String(yield* Effect.exit(asserts)), /n\d has an alarm: /)
   }))

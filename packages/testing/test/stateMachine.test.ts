@@ -113,7 +113,10 @@ describe("the state machine suite", () => {
         queries: []
       })
       assert.deepStrictEqual(yield* failing(binary(() => Uint8Array.of(255, 1))), [])
-      assert.match(String((yield* failing(binary(() => Uint8Array.of(255, Date.now() % 251))))[0]), /regardless of the clock/)
+      assert.match(
+        String((yield* failing(binary(() => Uint8Array.of(255, Date.now() % 251))))[0]),
+        /regardless of the clock/
+      )
     }))
 
   it.effect("detects a recorded command that the current version does not support", () =>

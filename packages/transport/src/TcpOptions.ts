@@ -88,7 +88,8 @@ export interface TcpOptions {
 }
 
 /**
- * The options to override. A timeout or backoff is a `Duration.Input`, such as `"2 seconds"` or a number of milliseconds.
+ * The options to override. A timeout or backoff is a `Duration.Input`, such as `"2 seconds"` or a number of
+ * milliseconds.
  *
  * @category models
  * @since 0.1.0

@@ -292,7 +292,10 @@ describe("a message is rejected", () => {
 
     for (const [kind, bytes] of [[Kind.message + 5, hint], [Kind.message + 4, payload]] as const) {
       const decoded = decode(kind, bytes)
-      assert.match(Result.isFailure(decoded) ? decoded.failure.detail : "", /^invalid count of \d+ (runs|entries) in 0 bytes$/)
+      assert.match(
+        Result.isFailure(decoded) ? decoded.failure.detail : "",
+        /^invalid count of \d+ (runs|entries) in 0 bytes$/
+      )
     }
   })
 

@@ -18,7 +18,8 @@ const prepare = Effect.gen(function*() {
 
 export const randomAccount = (): number => Math.floor(Math.random() * accounts)
 
-const insert = (sql: SqlClient.SqlClient) => sql`INSERT INTO items (name, amount) VALUES ('an item', ${randomAccount()})`
+const insert = (sql: SqlClient.SqlClient) =>
+  sql`INSERT INTO items (name, amount) VALUES ('an item', ${randomAccount()})`
 
 const transfer = (sql: SqlClient.SqlClient) =>
   sql.withTransaction(Effect.gen(function*() {

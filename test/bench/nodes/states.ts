@@ -32,7 +32,10 @@ const memory = Layer.mergeAll(
 )
 
 for (const size of [3000, 30_000]) {
-  const program = Effect.flatMap(Slides, ({ Put }) => measure(`sliding window of ${named(size)} records`, (key) => Put({ key })))
+  const program = Effect.flatMap(
+    Slides,
+    ({ Put }) => measure(`sliding window of ${named(size)} records`, (key) => Put({ key }))
+  )
   await Effect.runPromise(Effect.provide(program, slides(size)(node).pipe(Layer.provide(memory))))
 }
 for (const size of [20_000, 200_000]) {

@@ -9,7 +9,7 @@ import { type Goal, ours } from "../Figures.ts"
 import type { Load } from "../nodes/Load.ts"
 import * as Peers from "../Peers.ts"
 import { line, node } from "../Program.ts"
-import type { Subject, Measured, Options, Table } from "../Table.ts"
+import type { Measured, Options, Subject, Table } from "../Table.ts"
 
 const diskProgram = join(import.meta.dirname, "../nodes/disk.ts")
 

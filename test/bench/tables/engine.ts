@@ -3,7 +3,7 @@ import { join } from "node:path"
 import { type Goal, ours } from "../Figures.ts"
 import * as Peers from "../Peers.ts"
 import { type Command, line, node } from "../Program.ts"
-import type { Subject, Measured, Options, Table } from "../Table.ts"
+import type { Measured, Options, Subject, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/engine.ts")
 const batches = [1, 64, 1024]
@@ -46,7 +46,9 @@ export const engine: Table = {
   title: "Engine throughput without I/O",
   conditions: (options) =>
     `Three nodes in one thread, no I/O, 16 B commands. A round proposes a batch on the leader and delivers messages until `
-    + `none are left; writes are instantly durable. Measured for ${lengthOf(options)} ms of CPU time, after a warm-up of half that.`,
+    + `none are left; writes are instantly durable. Measured for ${
+      lengthOf(options)
+    } ms of CPU time, after a warm-up of half that.`,
   rounds: { full: 5, quick: 2 },
   goals: [
     goal(1, noraft, 0.4, 1),

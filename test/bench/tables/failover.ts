@@ -50,7 +50,9 @@ export const failover: Table = {
   title: "Failover",
   conditions: (options) =>
     `Three processes on loopback TCP with default settings: the election timeout is ${electionTimeout} to `
-    + `${2 * electionTimeout} ms. The leader is killed (SIGKILL) ${killsOf(options)} times. Each time it is restarted, and `
+    + `${2 * electionTimeout} ms. The leader is killed (SIGKILL) ${
+      killsOf(options)
+    } times. Each time it is restarted, and `
     + `rejoins before the next kill. The new leader writes immediately.`,
   rounds: { full: 1, quick: 1 },
   goals: [{ what, unit: "ms", against: ours, reference, must: 1.3, aim: 1.1 }],

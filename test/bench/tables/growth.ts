@@ -57,10 +57,17 @@ const afterAll = async (written: ReadonlyArray<number>, length: string): Promise
 }
 
 /** Measures throughput for each given number of clients in the leader's process. */
-const durableAt = (bytes: number, length: string, clientCounts: ReadonlyArray<number>, name: (count: number) => string) =>
+const durableAt = (
+  bytes: number,
+  length: string,
+  clientCounts: ReadonlyArray<number>,
+  name: (count: number) => string
+) =>
   Cluster.enter((nodeArgs) => node(programOf("durable"), [...nodeArgs, String(bytes)]), async ({ request }) => {
     const measured: Array<Measured[number]> = []
-    for (const count of clientCounts) measured.push(rateIn(name(count), await request(`write ${count} ${length}`, "write")))
+    for (const count of clientCounts) {
+      measured.push(rateIn(name(count), await request(`write ${count} ${length}`, "write")))
+    }
     return measured
   })
 

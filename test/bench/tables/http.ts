@@ -59,7 +59,9 @@ export const http: Table = {
   name: "http",
   title: "Key-value store over HTTP",
   conditions: (options) =>
-    `${options.flags["clients"]} keep-alive connections from a separate process to the leader, each with one request in `
+    `${
+      options.flags["clients"]
+    } keep-alive connections from a separate process to the leader, each with one request in `
     + `flight. Each method is measured for ${lengthOf(options)} ms after a warm-up of a quarter of that, and after `
     + `one unmeasured pass for the JIT compiler. A \`PUT\` is 16 B and fsynced by a quorum, `
     + `and a \`GET\` is linearizable.`,

@@ -41,7 +41,9 @@ export const memory: Table = {
   name: "memory",
   title: "Leader memory with one follower down",
   conditions: (options) =>
-    `${writesOf(options).toLocaleString("en-US")} writes of ${options.flags["bytes"]} B by 256 clients, while one of three `
+    `${writesOf(options).toLocaleString("en-US")} writes of ${
+      options.flags["bytes"]
+    } B by 256 clients, while one of three `
     + `nodes is down. "In use" is the heap plus external memory after a garbage collection, including the application `
     + `itself. The state machine holds one command. The log cache (\`maxTailBytes\`) is ${logCache} MiB.`,
   rounds: { full: 3, quick: 1 },

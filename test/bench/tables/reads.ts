@@ -14,7 +14,11 @@ const lengthOf = ({ isQuick }: Options): number => isQuick ? 1000 : 2000
 const measure = async (options: Options): Promise<Measured> => {
   const length = lengthOf(options)
   const args = [String(length), options.flags["clients"] ?? ""]
-  const lines = await Cluster.lines((nodeArgs) => node(program, [...nodeArgs, ...args]), workloads, 30_000 + workloads * length * 12)
+  const lines = await Cluster.lines(
+    (nodeArgs) => node(program, [...nodeArgs, ...args]),
+    workloads,
+    30_000 + workloads * length * 12
+  )
   return lines.flatMap((line) => {
     const { operations, p50, seconds, way }: Load & { readonly way: string } = JSON.parse(line)
     return [{ what: way, unit: "/s", value: operations / seconds }, { what: way, unit: "p50 µs", value: p50 }]
@@ -30,7 +34,9 @@ export const reads: Table = {
   name: "reads",
   title: "Reads on the leader",
   conditions: (options) =>
-    `Three processes on loopback TCP, with ${options.flags["clients"]} clients in the leader's process. Each workload is `
+    `Three processes on loopback TCP, with ${
+      options.flags["clients"]
+    } clients in the leader's process. Each workload is `
     + `measured for ${lengthOf(options)} ms after a warm-up of a quarter of that, and after three unmeasured passes. `
     + `Writes, shown for comparison, are 16 B and fsynced by a quorum. `
     + `A query returns a number.`,

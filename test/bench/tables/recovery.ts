@@ -4,7 +4,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { ours } from "../Figures.ts"
 import * as Program from "../Program.ts"
-import type { Subject, Measured, Options, Table } from "../Table.ts"
+import type { Measured, Options, Subject, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/recovery.ts")
 const timeout = 600_000

@@ -6,7 +6,7 @@
 import { Clock, Effect, Schedule, type Scope, Stream } from "effect"
 import * as Answer from "../Answer.ts"
 import * as Guard from "../Guard.ts"
-import { type Exchange, BodyReader } from "../Intake.ts"
+import { BodyReader, type Exchange } from "../Intake.ts"
 import { maxCasBytes } from "../Keys.ts"
 import type { Listener } from "../Listener.ts"
 import * as Page from "../Page.ts"
@@ -55,7 +55,11 @@ class Demo {
     this.#store = new FailoverClient(components.nodes.map(({ http }) => http))
     const report = (text: string) => this.#report({ kind: "trouble", text })
     // The demo client and the dashboard fail over independently.
-    this.client = new DemoClient(new FailoverClient(components.nodes.map(({ http }) => http)), () => this.#watchers.count > 0, report)
+    this.client = new DemoClient(
+      new FailoverClient(components.nodes.map(({ http }) => http)),
+      () => this.#watchers.count > 0,
+      report
+    )
   }
 
   /** Handles a request. Never fails. */
@@ -112,7 +116,11 @@ class Demo {
   }
 
   get #state(): DemoState {
-    const processes = this.#components.processes.map(({ id, state }) => ({ id, state, isCut: this.#components.network.isCut(id) }))
+    const processes = this.#components.processes.map(({ id, state }) => ({
+      id,
+      state,
+      isCut: this.#components.network.isCut(id)
+    }))
     return { processes, pace: this.client.pace }
   }
 
@@ -122,7 +130,8 @@ class Demo {
     const ticks = Stream.fromSchedule(Schedule.spaced("100 millis"))
     const hello = Effect.map(
       Clock.currentTimeMillis,
-      (now) => event("hello", JSON.stringify({ id: null, now })) + event("nodes", JSON.stringify(this.#components.nodes))
+      (now) =>
+        event("hello", JSON.stringify({ id: null, now })) + event("nodes", JSON.stringify(this.#components.nodes))
     )
     const states = Stream.changes(Stream.map(ticks, () => event("demo", JSON.stringify(this.#state))))
     const updates = Stream.map(ticks, () => {

@@ -41,9 +41,8 @@ const runsOf = (points: ReadonlyArray<Point>): ReadonlyArray<ReadonlyArray<Point
 
 export const line = (points: ReadonlyArray<Point>, scale: Scale, now: number): string =>
   runsOf(points).map((run) =>
-    run.map(([at, value], i) =>
-      `${i === 0 ? "M" : "L"}${print(xOf(at, now))} ${print(height * (1 - scale(value)))}`
-    ).join("")
+    run.map(([at, value], i) => `${i === 0 ? "M" : "L"}${print(xOf(at, now))} ${print(height * (1 - scale(value)))}`)
+      .join("")
   ).join("")
 
 /** The area under the line. */

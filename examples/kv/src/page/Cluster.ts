@@ -4,7 +4,7 @@
  * Functions take the current time as an argument. All times use the browser's clock.
  */
 import * as Figures from "./Figures.ts"
-import { lostMillis, type NodeAddress, type Sample, type NodeEvent, windowMillis } from "./Sample.ts"
+import { lostMillis, type NodeAddress, type NodeEvent, type Sample, windowMillis } from "./Sample.ts"
 
 export interface Node {
   readonly id: string
@@ -114,7 +114,9 @@ export const summary = (nodes: Nodes, now: number): string => {
   if (all.length === 0) return "Connecting to the nodes …"
   const leader = leaderOf(nodes, now)
   const reachable = all.filter((node) => statusOf(nodes, node, now) !== "gone").length
-  const who = leader === undefined ? "No leader" : `${leader.id} is the leader in term ${Figures.count(leader.sample.term)}`
+  const who = leader === undefined
+    ? "No leader"
+    : `${leader.id} is the leader in term ${Figures.count(leader.sample.term)}`
   return `${who}. ${reachable} of ${Figures.counted(all.length, "node")} reachable.`
 }
 

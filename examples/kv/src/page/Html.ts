@@ -50,7 +50,6 @@ export const chart = (...names: ReadonlyArray<string>) => {
   })
   return {
     element,
-    draw: (...outlines: ReadonlyArray<string>) =>
-      paths.forEach((path, i) => path.setAttribute("d", outlines[i] ?? ""))
+    draw: (...outlines: ReadonlyArray<string>) => paths.forEach((path, i) => path.setAttribute("d", outlines[i] ?? ""))
   }
 }

@@ -42,7 +42,8 @@ export class Subscriptions {
       nodes: (addresses) => {
         for (const address of addresses) this.subscribe(address)
       },
-      samples: (samples) => update((nodes) => Cluster.addSamples(nodes, id, shiftSamples(samples, clockOffset), Date.now())),
+      samples: (samples) =>
+        update((nodes) => Cluster.addSamples(nodes, id, shiftSamples(samples, clockOffset), Date.now())),
       tidings: (events) => update((nodes) => Cluster.addEvents(nodes, id, shift(events, clockOffset)))
     }, () => update((nodes) => Cluster.disconnect(nodes, id)))
     this.#feeds.set(id, { http, feed })

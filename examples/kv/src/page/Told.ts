@@ -1,5 +1,5 @@
 /** The server-sent events that a node or the demo server sends to the dashboard. */
-import type { NodeAddress, Sample, NodeEvent } from "./Sample.ts"
+import type { NodeAddress, NodeEvent, Sample } from "./Sample.ts"
 
 export interface ServerEvents {
   /** The first event: the sender's ID and current time. The demo server has no ID. */

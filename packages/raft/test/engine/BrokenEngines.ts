@@ -36,10 +36,11 @@ export const rewritten = (inputs: Inputs, change: (message: Message.Message) => 
   inputs.map((input) => input._tag === "Receive" ? { ...input, message: change(input.message) } : input)
 
 /** An engine with mapped outputs. */
-const mappingOutputs = (change: (output: Output.Output, state: State.State) => Output.Output): Reduce => (state, inputs) => {
-  const [after, outputs] = Engine.stepAll(state, inputs)
-  return [after, outputs.map((output) => change(output, after))]
-}
+const mappingOutputs =
+  (change: (output: Output.Output, state: State.State) => Output.Output): Reduce => (state, inputs) => {
+    const [after, outputs] = Engine.stepAll(state, inputs)
+    return [after, outputs.map((output) => change(output, after))]
+  }
 
 const votesTwice: Reduce = (state, inputs) => {
   const request = findMessage(inputs, "RequestVote")
@@ -209,7 +210,9 @@ const installsOldSnapshots: Reduce = (state, inputs) => {
   return [written, [...outputs, write]]
 }
 
-const restoresBeforeTheDisk = mappingOutputs((output) => output._tag === "RestoreSnapshot" ? { ...output, after: 0 } : output)
+const restoresBeforeTheDisk = mappingOutputs((output) =>
+  output._tag === "RestoreSnapshot" ? { ...output, after: 0 } : output
+)
 
 const storesBeforeTheDisk = mappingOutputs((output, { durability: { hardStateWrite, persisted } }) =>
   output._tag === "Send" && output.message._tag === "SnapshotReply"
@@ -229,7 +232,9 @@ const appliesWhatIsNotCommitted: Reduce = (state, inputs) => {
 }
 
 /** Reports a proposal as committed although a different entry is at its index. */
-const resolvesByIndexAlone = mappingOutputs((output) => output._tag === "Superseded" ? { ...output, _tag: "Resolved" } : output)
+const resolvesByIndexAlone = mappingOutputs((output) =>
+  output._tag === "Superseded" ? { ...output, _tag: "Resolved" } : output
+)
 
 /** A node that has voted waits for its candidate forever. */
 const waitsForCandidateForever: Reduce = (state, inputs) =>
@@ -250,7 +255,12 @@ const ignoresRejections: Reduce = (state, inputs) =>
 
 export const engines: ReadonlyArray<Broken> = [
   { bug: "votes twice in a term", reduce: votesTwice, where: Configurations.election, violation: /vote|one leader/ },
-  { bug: "does not persist its vote", reduce: forgetsVotes, where: Configurations.electionWithCrashes, violation: /vote/ },
+  {
+    bug: "does not persist its vote",
+    reduce: forgetsVotes,
+    where: Configurations.electionWithCrashes,
+    violation: /vote/
+  },
   {
     bug: "grants a vote before it is durable",
     reduce: votesBeforeTheDisk,

@@ -10,7 +10,7 @@ import {
   type State
 } from "effect-raft/engine"
 import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
-import { accepted, flushed, granted, receiveMessage, leading, membership, node, campaigning } from "../Nodes.ts"
+import { accepted, campaigning, flushed, granted, leading, membership, node, receiveMessage } from "../Nodes.ts"
 
 export const follower = node({ terms: [1, 1, 1], commit: 1 })
 export const candidate = flushed(campaigning(node()))[0]
@@ -281,7 +281,12 @@ export const brokenSteps: Readonly<Record<string, ReadonlyArray<Broken>>> = {
   ]],
   "a vote is granted only to a candidate whose log is as up to date as every entry known to the voter": [
     [follower, follower, [send("n2", granted("n1", 1))]],
-    [lacking, lacking, [send("n2", granted("n1", 1))], [{ _tag: "Receive", now: 0, message: preCandidate, batch: undefined }]]
+    [
+      lacking,
+      lacking,
+      [send("n2", granted("n1", 1))],
+      [{ _tag: "Receive", now: 0, message: preCandidate, batch: undefined }]
+    ]
   ],
   "a leader advances the commit index only to an entry from its own term that is durable on a quorum": [[
     { ...leader, commit: 0, handed: 0, applied: 0 },

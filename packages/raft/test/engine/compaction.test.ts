@@ -6,14 +6,14 @@ import {
   behind,
   described,
   flushed,
-  snapshotReply,
-  receiveMessage,
   leading,
   node,
   type Options,
+  outputLines,
+  receiveMessage,
+  snapshotReply,
   step,
-  timer,
-  outputLines
+  timer
 } from "../Nodes.ts"
 
 const terms = (count: number): ReadonlyArray<number> => Array.from({ length: count }, () => 1)
@@ -142,7 +142,10 @@ describe("a snapshot is due", () => {
   // The second caller may have seen entries that the snapshot in progress does not include.
   it("again for a request made during a snapshot, if there are new entries by then", () => {
     const [started] = request(applied(following(3, 3)[0], 3)[0], 8)
-    const [more] = receiveMessage(flushed(receiveMessage(started, append("n2", 1, [3, 1], [1]), 1)[0])[0], append("n2", 1, [4, 1], [], 4))
+    const [more] = receiveMessage(
+      flushed(receiveMessage(started, append("n2", 1, [3, 1], [1]), 1)[0])[0],
+      append("n2", 1, [4, 1], [], 4)
+    )
     const [requested] = request(more, 9)
     const [, outputs] = flushed(taken(requested, 3)[0])
 
@@ -260,7 +263,7 @@ describe("while a leader sends a snapshot", () => {
   const sending = receiveMessage(leader, rejected)[0]
   const busy = receiveMessage(sending, accepted("n2", 2, 9))
 
-  it("it takes no new snapshot, which would restart the transfer", () => {
+  it("takes no new snapshot, which would restart the transfer", () => {
     assert.strictEqual(busy[0].handed, 9)
     assert.deepStrictEqual(linesWith(busy[1], "take"), [])
     assert.deepStrictEqual(linesWith(request(busy[0], 8)[1], "take"), [])

@@ -4,17 +4,17 @@ import { Describe, Explain, Log, Membership, type Message, type State } from "ef
 import {
   accepted,
   append,
+  campaigning,
   described,
   flushed,
   granted,
-  receiveMessage,
   leading,
   messages,
   node,
-  campaigning,
+  outputLines,
+  receiveMessage,
   step,
-  timer,
-  outputLines
+  timer
 } from "../Nodes.ts"
 
 /** Delivers a message from a node with the given disk ID. */
@@ -162,7 +162,11 @@ describe("a membership change while disk IDs are being recorded", () => {
   })
 
   it("is rejected if it has become invalid or expected a different membership", () => {
-    const invalid = receiveFrom(flushed(change(recording, { _tag: "Remove", id: "n9" })[0])[0], accepted("n2", 1, 2), 22)
+    const invalid = receiveFrom(
+      flushed(change(recording, { _tag: "Remove", id: "n9" })[0])[0],
+      accepted("n2", 1, 2),
+      22
+    )
     const stale = receiveFrom(flushed(change(recording, remove, 1)[0])[0], accepted("n2", 1, 2), 22)
 
     assert.include(outputLines(invalid[1]), "change #7 refused: Invalid, n9 is not a member")
@@ -271,7 +275,10 @@ describe("a member whose disk ID is not recorded yet", () => {
     const vote = { _tag: "RequestVote", from: "n2", term: 2, last: { index: 1, term: 1 }, isTransfer: false } as const
 
     assert.strictEqual(receiveFrom(voter, vote, 99)[0].votedFor, "n2")
-    assert.strictEqual(receiveMessage(node({ terms: [1], membership: half }), { ...vote, from: "n3" })[0].votedFor, "n3")
+    assert.strictEqual(
+      receiveMessage(node({ terms: [1], membership: half }), { ...vote, from: "n3" })[0].votedFor,
+      "n3"
+    )
   })
 
   it("is accepted only with the first disk that the leader saw, which has acknowledged entries", () => {

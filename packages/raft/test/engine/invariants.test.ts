@@ -59,7 +59,10 @@ describe("the invariants", () => {
           .filter((before) => brokenBy(Invariants.ofState, before).length === 0)
         assert.isNotEmpty(valid, "a single change is enough to violate it")
         for (const before of valid) {
-          assert.isTrue(isDetected({ before, inputs: [], after: state, outputs: [written(state)] }), "the violation is detected")
+          assert.isTrue(
+            isDetected({ before, inputs: [], after: state, outputs: [written(state)] }),
+            "the violation is detected"
+          )
         }
       }
     })

@@ -13,19 +13,19 @@ import {
 import {
   accepted,
   append,
+  campaigning,
   chunk,
   described,
   flushed,
   granted,
-  receiveMessage,
   leading,
   membership,
   messages,
   node,
-  campaigning,
+  outputLines,
+  receiveMessage,
   step,
-  timer,
-  outputLines
+  timer
 } from "../Nodes.ts"
 
 const epoch = 2 ** 32
@@ -337,7 +337,12 @@ describe("applying a plan", () => {
       plan,
       /the log has changed since the plan was made/
     ],
-    ["fails on a different node", later(node({ id: "n2", terms: [1, 1] }), 600), plan, /the plan is for a different node/],
+    [
+      "fails on a different node",
+      later(node({ id: "n2", terms: [1, 1] }), 600),
+      plan,
+      /the plan is for a different node/
+    ],
     [
       "twice",
       leader,
@@ -441,7 +446,10 @@ describe("a node that returns after a forced removal", () => {
     const request = { _tag: "RequestPreVote", from: "n3", term: epoch, last: { index: 9, term: 1 }, round: 1 } as const
 
     assert.deepStrictEqual([fenced.term, waited.role._tag, nothing], [epoch, "Follower", []])
-    assert.deepStrictEqual(outputLines(receiveMessage(voter, vote("n3", epoch + 1))[1]).at(-1), "→ n3 VoteReply refused (after write 2)")
+    assert.deepStrictEqual(
+      outputLines(receiveMessage(voter, vote("n3", epoch + 1))[1]).at(-1),
+      "→ n3 VoteReply refused (after write 2)"
+    )
     assert.deepStrictEqual(outputLines(receiveMessage(voter, request)[1]), ["→ n3 PreVoteReply refused"])
     assert.strictEqual(
       receiveMessage(voter, { _tag: "TimeoutNow", from: "n3", term: epoch, last: { index: 2, term: 1 } })[0].role

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, Settings, type State } from "effect-raft/engine"
-import { accepted, append, flushed, receiveMessage, leading, membership, node, step, timer } from "../Nodes.ts"
+import { accepted, append, flushed, leading, membership, node, receiveMessage, step, timer } from "../Nodes.ts"
 
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 const lease = electionTimeout * 0.9

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, type Message, type Output, type State } from "effect-raft/engine"
-import { accepted, append, described, flushed, receiveMessage, leading, node, step, timer } from "../Nodes.ts"
+import { accepted, append, described, flushed, leading, node, receiveMessage, step, timer } from "../Nodes.ts"
 
 /** The leader of n1, n2, n3, with all members caught up. */
 const leader = receiveMessage(receiveMessage(leading(), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
@@ -22,7 +22,8 @@ const timeoutNow = (index: number, term: number, from = "n2"): Message.TimeoutNo
 it("a leader never transfers automatically to a member that could not commit without it", () => {
   const successor = (priority: number) => {
     const membership = described({ n1: {}, n2: { priority }, n3: { priority: 0 } })
-    const acknowledged = receiveMessage(receiveMessage(leading({ membership }), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
+    const acknowledged =
+      receiveMessage(receiveMessage(leading({ membership }), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
     return timer({ ...acknowledged, isStalled: true }, acknowledged.now)[0].transfer?.to
   }
   assert.deepStrictEqual([successor(1), successor(0)], ["n2", undefined])

@@ -20,9 +20,7 @@ const randomTerms = (seed: Chance.Seed, length: number): readonly [ReadonlyArray
 }
 
 const runsOf = (held: ReadonlyArray<number>, from: number): ReadonlyArray<Log.Run> =>
-  held.slice(from - 1).flatMap((term, i) =>
-    i > 0 && held[from + i - 2] === term ? [] : [{ start: from + i, term }]
-  )
+  held.slice(from - 1).flatMap((term, i) => i > 0 && held[from + i - 2] === term ? [] : [{ start: from + i, term }])
 
 describe("a log", () => {
   it("stores a few runs regardless of the number of entries", () => {
@@ -163,7 +161,11 @@ describe("a log", () => {
 
     assert.deepStrictEqual(boundary, { index: 4, term: 1, membership: entry(3).membership })
     assert.deepStrictEqual(compactedLog.memberships, [entry(5)])
-    assert.deepStrictEqual([4, 5, 6].map((index) => Log.membershipAt(compactedLog, index).voters.join()), ["n3", "n5", "n5"])
+    assert.deepStrictEqual([4, 5, 6].map((index) => Log.membershipAt(compactedLog, index).voters.join()), [
+      "n3",
+      "n5",
+      "n5"
+    ])
     assert.deepStrictEqual(Log.previousMembership(compactedLog).voters, ["n3"])
     assert.strictEqual(Log.membershipIndex(Log.truncateAfter(compactedLog, 4)), 4)
   })

@@ -24,7 +24,9 @@ describe("member validation", () => {
   })
 
   it("rejects an ID with unprintable characters or surrounding whitespace", () => {
-    for (const id of ["n3\n", "n\u00003", "\u001b[2J", "n\ud800"]) assert.match(withId(id) ?? "", /contains unprintable characters/)
+    for (const id of ["n3\n", "n\u00003", "\u001b[2J", "n\ud800"]) {
+      assert.match(withId(id) ?? "", /contains unprintable characters/)
+    }
     for (const id of [" n3", "n3 ", " "]) assert.match(withId(id) ?? "", /starts or ends with whitespace/)
     for (const id of ["n3", "node 3", "eu/3", "узел-3"]) assert.isUndefined(withId(id))
   })
@@ -35,7 +37,9 @@ describe("member validation", () => {
     ) {
       assert.match(at(`${host}:7000`) ?? "", /is a wildcard listen address/, host)
     }
-    for (const address of ["host-3:0", "host-3:65536", "[::1]:00"]) assert.match(at(address) ?? "", /has an invalid port/)
+    for (const address of ["host-3:0", "host-3:65536", "[::1]:00"]) {
+      assert.match(at(address) ?? "", /has an invalid port/)
+    }
     assert.match(at(":7000") ?? "", /has no host/)
     assert.match(at("host-3:7000 ") ?? "", /contains spaces/)
     for (const address of ["host-3:7000", "10.0.0.3:7000", "[::1]:7000", "unix:/run/n3.sock", "n3", ""]) {

@@ -17,7 +17,12 @@ const learning = started(three, { _tag: "AddLearner", member: member("n4") })
 /** The first membership of each change: outgoing, voters, members, departing, promoting. */
 const firstMemberships: ReadonlyArray<readonly [string, Membership.Membership, Membership.Change, string]> = [
   ["a learner is added immediately", three, { _tag: "AddLearner", member: member("n4") }, "- n1,n2,n3 n1,n2,n3,n4 - -"],
-  ["a voter is added as a learner first", three, { _tag: "AddVoter", member: member("n4") }, "- n1,n2,n3 n1,n2,n3,n4 - n4"],
+  [
+    "a voter is added as a learner first",
+    three,
+    { _tag: "AddVoter", member: member("n4") },
+    "- n1,n2,n3 n1,n2,n3,n4 - n4"
+  ],
   ["a learner is marked for promotion", learning, { _tag: "Promote", id: "n4" }, "- n1,n2,n3 n1,n2,n3,n4 - n4"],
   ["a voter is removed in two steps", three, { _tag: "Remove", id: "n3" }, "n1,n2,n3 n1,n2 n1,n2 n3 -"],
   ["a learner is removed immediately", learning, { _tag: "Remove", id: "n4" }, "- n1,n2,n3 n1,n2,n3 - -"],

@@ -3,17 +3,17 @@ import { type Message, type Output, type State } from "effect-raft/engine"
 import {
   accepted,
   append,
+  campaigning,
   described,
   flushed,
   granted,
-  receiveMessage,
   leading,
   messages,
   node,
-  campaigning,
+  outputLines,
+  receiveMessage,
   step,
-  timer,
-  outputLines
+  timer
 } from "../Nodes.ts"
 
 const read = (state: State.State, read = 9, isLease = false) =>
@@ -82,7 +82,8 @@ describe("a read on a non-leader", () => {
   })
 
   it("is retried after two heartbeat intervals without a reply", () => {
-    const beat = (state: State.State, after: number) => receiveMessage(later(state, after), append("n2", 1, [3, 1], [], 1))
+    const beat = (state: State.State, after: number) =>
+      receiveMessage(later(state, after), append("n2", 1, [3, 1], [], 1))
     const [early, nothing] = beat(requested, 149)
     const [again, repeated] = beat(early, 1)
     const [, quiet] = beat(again, 75)
@@ -208,6 +209,8 @@ describe("a non-leader that receives a read index request", () => {
     const request = { _tag: "RequestRead", from: "n3", term: 1, read: 5, round: 7, isLease: false } as const
     const candidate = campaigning(node())
 
-    for (const state of [follower, timer(follower)[0], candidate]) assert.deepStrictEqual(receiveMessage(state, request)[1], [])
+    for (const state of [follower, timer(follower)[0], candidate]) {
+      assert.deepStrictEqual(receiveMessage(state, request)[1], [])
+    }
   })
 })

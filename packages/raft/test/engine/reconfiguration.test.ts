@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, type Input, Log, type Membership, type Output, type State } from "effect-raft/engine"
-import { accepted, append, flushed, receiveMessage, leading, membership, node, step, timer } from "../Nodes.ts"
+import { accepted, append, flushed, leading, membership, node, receiveMessage, step, timer } from "../Nodes.ts"
 
 /** The leader of n1, n2, n3 with everything committed. */
 const leader = receiveMessage(receiveMessage(leading(), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
@@ -234,7 +234,13 @@ describe("the next leader", () => {
     const [preCandidate] = timer(recovered())
     if (preCandidate.role._tag !== "PreCandidate") return preCandidate
     const { round } = preCandidate.role
-    const [candidate] = receiveMessage(preCandidate, { _tag: "PreVoteReply", from: "n2", term: 1, round, granted: true })
+    const [candidate] = receiveMessage(preCandidate, {
+      _tag: "PreVoteReply",
+      from: "n2",
+      term: 1,
+      round,
+      granted: true
+    })
     return receiveMessage(flushed(candidate)[0], { _tag: "VoteReply", from: "n2", term: 2, granted: true })[0]
   }
 

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Log, Sizes, type State } from "effect-raft/engine"
 import * as Arbitrary from "effect/Arbitrary"
 import * as Schema from "effect/Schema"
-import { accepted, flushed, receiveMessage, leading, step } from "../Nodes.ts"
+import { accepted, flushed, leading, receiveMessage, step } from "../Nodes.ts"
 
 /** A model log with the exact size of each entry after `first`, and its `Sizes` estimate. */
 interface Counted {
@@ -132,7 +132,10 @@ describe("the entries that fit in a window", () => {
 
     assert.isTrue(from <= found && found <= limit)
     assert.isTrue(found <= from + 1 || Sizes.between(sizes, from, found) <= window.bytes, "the entries fit")
-    assert.isTrue(found === limit || Sizes.between(sizes, from, found + 1) > window.bytes, "one more entry does not fit")
+    assert.isTrue(
+      found === limit || Sizes.between(sizes, from, found + 1) > window.bytes,
+      "one more entry does not fit"
+    )
   }, { arbitrary: { runs: 300, seed: 5 } })
 })
 
@@ -162,9 +165,7 @@ describe("a leader's state", () => {
     const sizes = states.map((state) => JSON.stringify(state).length)
 
     process.stdout.write(
-      `engine state of a leader: ${
-        counts.map((count, i) => `${sizes[i]} bytes with ${count} entries`).join(", ")
-      }\n`
+      `engine state of a leader: ${counts.map((count, i) => `${sizes[i]} bytes with ${count} entries`).join(", ")}\n`
     )
     const [million] = states.slice(-1)
     assert.isAtLeast(million?.commit ?? 0, 1_000_000)

@@ -1,6 +1,18 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, type Message, type State } from "effect-raft/engine"
-import { append, chunk, flushed, receiveMessage, leading, membership, messages, node, step, timer, outputLines } from "../Nodes.ts"
+import {
+  append,
+  chunk,
+  flushed,
+  leading,
+  membership,
+  messages,
+  node,
+  outputLines,
+  receiveMessage,
+  step,
+  timer
+} from "../Nodes.ts"
 
 /** A six-byte snapshot up to entry 5 of term 2, whose membership includes n4. */
 const snapshot: Log.Snapshot = {
@@ -96,7 +108,9 @@ describe("the reply to an empty chunk", () => {
     assert.deepStrictEqual(outputLines(deliver(second[0], emptyChunk())[1]), [
       "→ n2 SnapshotReply snapshot=5 has=4 stored=0 round=1"
     ])
-    assert.deepStrictEqual(outputLines(deliver(half, emptyChunk(2))[1]), ["→ n2 SnapshotReply snapshot=5 has=4 stored=2 round=2"])
+    assert.deepStrictEqual(outputLines(deliver(half, emptyChunk(2))[1]), [
+      "→ n2 SnapshotReply snapshot=5 has=4 stored=2 round=2"
+    ])
     assert.deepStrictEqual(outputLines(deliver(flushed(second[0])[0], emptyChunk())[1]), [
       "→ n2 SnapshotReply snapshot=5 has=4 round=1"
     ])
@@ -124,13 +138,17 @@ describe("the reply to an empty chunk", () => {
     for (let offset = 0; offset < 900; offset += 2) state = flushed(deliver(state, chunkAt(offset, 2, long))[0])[0]
 
     assert.deepStrictEqual(state.receiving?.writes.length, 2)
-    assert.deepStrictEqual(outputLines(deliver(state, emptyChunk(1, long))[1]), ["→ n2 SnapshotReply snapshot=5 has=900 round=1"])
+    assert.deepStrictEqual(outputLines(deliver(state, emptyChunk(1, long))[1]), [
+      "→ n2 SnapshotReply snapshot=5 has=900 round=1"
+    ])
   })
 
   it("reports 0 bytes after a restart", () => {
     const again = node({ terms: [1, 1, 1], term: 2 })
 
-    assert.deepStrictEqual(outputLines(deliver(again, emptyChunk())[1]), ["→ n2 SnapshotReply snapshot=5 has=0 round=1"])
+    assert.deepStrictEqual(outputLines(deliver(again, emptyChunk())[1]), [
+      "→ n2 SnapshotReply snapshot=5 has=0 round=1"
+    ])
   })
 })
 
@@ -270,7 +288,10 @@ describe("a node that starts with a snapshot", () => {
 
   it("dispatches the entries after it", () => {
     const [state] = started()
-    const [, outputs] = receiveMessage(step(state, { _tag: "Applied", now: 0, index: 5 })[0], append("n2", 2, [6, 2], [], 6))
+    const [, outputs] = receiveMessage(
+      step(state, { _tag: "Applied", now: 0, index: 5 })[0],
+      append("n2", 2, [6, 2], [], 6)
+    )
 
     assert.include(outputLines(outputs), "apply 6")
   })
@@ -283,13 +304,18 @@ describe("a compacted log", () => {
     const [after, outputs] = receiveMessage(compacted, append("n2", 3, [2, 1], [2, 2, 2, 2, 3]), 1)
     const [, older] = receiveMessage(compacted, append("n2", 3, [0, 0], [1, 1]), 1)
 
-    assert.deepStrictEqual(outputLines(outputs), ["write 1: append=7@3", "→ n2 AppendReply match=7 round=1 (after write 1)"])
+    assert.deepStrictEqual(outputLines(outputs), [
+      "write 1: append=7@3",
+      "→ n2 AppendReply match=7 round=1 (after write 1)"
+    ])
     assert.strictEqual(Describe.runs(after.log.runs, after.log.last), "5-6@2 7@3")
     assert.deepStrictEqual(outputLines(older), ["→ n2 AppendReply match=4 round=1"])
   })
 
   it("is checked at its boundary, where a conflict stops the node", () => {
-    assert.deepStrictEqual(outputLines(receiveMessage(compacted, append("n2", 3, [4, 2]))[1]), ["→ n2 AppendReply match=4 round=1"])
+    assert.deepStrictEqual(outputLines(receiveMessage(compacted, append("n2", 3, [4, 2]))[1]), [
+      "→ n2 AppendReply match=4 round=1"
+    ])
     assert.throws(() => receiveMessage(compacted, append("n2", 3, [4, 1])), /contradicts what is committed at 4/)
   })
 

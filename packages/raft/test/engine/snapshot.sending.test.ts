@@ -1,6 +1,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { type Message, type Output, type Progress, type State } from "effect-raft/engine"
-import { accepted, described, flushed, snapshotReply, receiveMessage, leading, type Options, step, timer, outputLines } from "../Nodes.ts"
+import {
+  accepted,
+  described,
+  flushed,
+  leading,
+  type Options,
+  outputLines,
+  receiveMessage,
+  snapshotReply,
+  step,
+  timer
+} from "../Nodes.ts"
 
 const settings = { snapshotChunkBytes: 2, maxChunksInFlight: 3 }
 
@@ -67,7 +78,11 @@ describe("a member that needs compacted entries", () => {
   it("is sent a final chunk with the remaining bytes", () => {
     const odd = receiveMessage(leads({ settings: { ...settings, snapshotChunkBytes: 4 } }), rejection("n2", 2))[0]
 
-    assert.deepStrictEqual(sent(receiveMessage(odd, has(0))[1]), ["bytes=0-3 round=1", "bytes=4-7 round=1", "bytes=8-9 round=1"])
+    assert.deepStrictEqual(sent(receiveMessage(odd, has(0))[1]), [
+      "bytes=0-3 round=1",
+      "bytes=4-7 round=1",
+      "bytes=8-9 round=1"
+    ])
   })
 
   it("is sent entries instead if the log still has the ones it needs", () => {
@@ -81,7 +96,10 @@ describe("a member that needs compacted entries", () => {
     const [, outputs] = receiveMessage(whole, rejection("n2", 5))
 
     assert.include(outputLines(outputs).join("\n"), "→ n2 InstallSnapshot snapshot=6@1")
-    assert.include(outputLines(receiveMessage(whole, accepted("n2", 2, 6))[1]).join("\n"), "→ n2 AppendEntries previous=6@1 entries=7@2")
+    assert.include(
+      outputLines(receiveMessage(whole, accepted("n2", 2, 6))[1]).join("\n"),
+      "→ n2 AppendEntries previous=6@1 entries=7@2"
+    )
   })
 })
 
@@ -175,7 +193,10 @@ describe("a chunk that could not be sent", () => {
 
     assert.deepStrictEqual(sent(nothing), [])
     assert.deepStrictEqual(sent(outputs), ["bytes=2-3 round=1", "bytes=4-5 round=1", "bytes=6-7 round=1"])
-    assert.deepStrictEqual(sent(receiveMessage(unsent(sending, 4)[0], has(2))[1]), ["bytes=4-5 round=1", "bytes=6-7 round=1"])
+    assert.deepStrictEqual(sent(receiveMessage(unsent(sending, 4)[0], has(2))[1]), [
+      "bytes=4-5 round=1",
+      "bytes=6-7 round=1"
+    ])
   })
 
   it("is sent after the next heartbeat if nothing arrives", () => {
@@ -208,7 +229,12 @@ describe("during a snapshot transfer", () => {
   })
 
   it("a member with a slow disk still confirms leadership", () => {
-    const [reading] = step(receiveMessage(sending, has(6, { stored: 0 }))[0], { _tag: "Read", now: 1200, read: 9, isLease: false })
+    const [reading] = step(receiveMessage(sending, has(6, { stored: 0 }))[0], {
+      _tag: "Read",
+      now: 1200,
+      read: 9,
+      isLease: false
+    })
     const [committed] = receiveMessage({ ...reading, now: 1300 }, accepted("n3", 2, 7, 1))
     const [after, outputs] = receiveMessage(committed, has(6, { stored: 0, sequence: 2 }))
 
@@ -256,7 +282,10 @@ describe("during a snapshot transfer", () => {
   })
 
   it("an impossible reply is ignored", () => {
-    assert.deepStrictEqual(receiveMessage(sending, has(11))[0].role, receiveMessage(sending, snapshotReply("n2", 2, 4, 0))[0].role)
+    assert.deepStrictEqual(
+      receiveMessage(sending, has(11))[0].role,
+      receiveMessage(sending, snapshotReply("n2", 2, 4, 0))[0].role
+    )
     assert.deepStrictEqual(receiveMessage(sending, has(2, { sequence: 9 }))[0].role, sending.role)
     assert.deepStrictEqual(receiveMessage(sending, has(2, { stored: 3 }))[0].role, sending.role)
     assert.deepStrictEqual(receiveMessage(sending, has(2, { stored: -1 }))[0].role, sending.role)

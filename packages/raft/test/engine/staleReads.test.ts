@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, Log, type State } from "effect-raft/engine"
-import { accepted, append, chunk, flushed, receiveMessage, leading, membership, node, step, timer } from "../Nodes.ts"
+import { accepted, append, chunk, flushed, leading, membership, node, receiveMessage, step, timer } from "../Nodes.ts"
 
 const later = (state: State.State, milliseconds: number): State.State => ({ ...state, now: state.now + milliseconds })
 
@@ -45,7 +45,8 @@ describe("the age of a follower's state", () => {
   })
 
   it("is unknown until an entry from the leader's own term commits, because its commit index may be stale", () => {
-    const received = receiveMessage(later(node({ terms: [1, 1, 2], term: 2, commit: 1 }), 100), append("n2", 2, [3, 2], [], 1))[0]
+    const received =
+      receiveMessage(later(node({ terms: [1, 1, 2], term: 2, commit: 1 }), 100), append("n2", 2, [3, 2], [], 1))[0]
     const [updated] = receiveMessage(received, append("n2", 2, [3, 2], [], 3))
 
     assert.strictEqual(Engine.age(received), Number.POSITIVE_INFINITY)

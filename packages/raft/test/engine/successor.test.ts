@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Explain, type Membership, type Message, type Output, type State } from "effect-raft/engine"
 import * as FollowerStatus from "../../src/engine/data/FollowerStatus.ts"
-import { accepted, append, applied, described, receiveMessage, leading, node, step, timer } from "../Nodes.ts"
+import { accepted, append, applied, described, leading, node, receiveMessage, step, timer } from "../Nodes.ts"
 
 const describeAll = (outputs: ReadonlyArray<Output.Output>) => outputs.map(Describe.output)
 

@@ -3,16 +3,16 @@ import { Describe, Engine, Explain, Log, Membership, type Message, type State } 
 import {
   accepted,
   append,
+  campaigning,
   described,
   flushed,
   granted,
-  receiveMessage,
   leading,
   node,
-  campaigning,
+  outputLines,
+  receiveMessage,
   step,
-  timer,
-  outputLines
+  timer
 } from "../Nodes.ts"
 
 /** n1 and n2 are full members. n3 is a witness: it stores only terms, and votes. */
@@ -60,7 +60,8 @@ describe("a witness", () => {
   })
 
   it("ignores TimeoutNow", () => {
-    const requested = receiveMessage(witness, { _tag: "TimeoutNow", from: "n1", term: 1, last: { index: 2, term: 1 } })[0]
+    const requested =
+      receiveMessage(witness, { _tag: "TimeoutNow", from: "n1", term: 1, last: { index: 2, term: 1 } })[0]
 
     assert.strictEqual(requested.role._tag, "Follower")
   })
@@ -75,7 +76,8 @@ describe("a witness", () => {
 })
 
 describe("leadership", () => {
-  const leader = receiveMessage(receiveMessage(leading({ membership: three }), accepted("n3", 1, 1))[0], accepted("n2", 1, 1))[0]
+  const leader =
+    receiveMessage(receiveMessage(leading({ membership: three }), accepted("n3", 1, 1))[0], accepted("n2", 1, 1))[0]
   const transfer = (state: State.State, to: string) =>
     step(state, { _tag: "TransferLeadership", now: state.now, request: 5, to, deadline: state.now + 500 })
 

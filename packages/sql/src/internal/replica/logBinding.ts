@@ -21,9 +21,11 @@ const pollInterval = 20
 
 export const logSetAside = (path: string, category: Category, reason: string): Effect.Effect<void> =>
   Effect.logWarning(
-    `the database was moved to ${path}, because ${reason}. ${  category === "orphaned"
-      ? "It may be the only copy of some writes: delete it once you no longer need it"
-      : `The node keeps the newest ${maxReplaced} such files`}`
+    `the database was moved to ${path}, because ${reason}. ${
+      category === "orphaned"
+        ? "It may be the only copy of some writes: delete it once you no longer need it"
+        : `The node keeps the newest ${maxReplaced} such files`
+    }`
   )
 
 /** Waits until the committed log shows whether it contains `position`. */

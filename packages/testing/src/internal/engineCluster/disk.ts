@@ -103,7 +103,9 @@ const receive = ({ received }: Stored, { bytes = [], write: { chunk, write } }: 
   if (chunk === undefined) return received
   const before = received !== undefined && isSameSnapshot(received.snapshot, chunk.snapshot) ? received.bytes : []
   if (chunk.offset !== (chunk.offset === 0 ? 0 : before.length) || chunk.length !== bytes.length) {
-    throw new Error(`write ${write} stores a chunk at offset ${chunk.offset}, but the received bytes end at ${before.length}`)
+    throw new Error(
+      `write ${write} stores a chunk at offset ${chunk.offset}, but the received bytes end at ${before.length}`
+    )
   }
   return { snapshot: chunk.snapshot, bytes: chunk.offset === 0 ? bytes : [...before, ...bytes] }
 }
@@ -197,7 +199,9 @@ export const crash = (disk: Disk, keeping: number): Disk => {
 
 /** Returns the term runs of the entries that follow index `previous`. */
 export const runs = (entries: ReadonlyArray<Entry>, previous = 0): ReadonlyArray<Log.Run> =>
-  entries.flatMap(({ term }, offset) => entries[offset - 1]?.term === term ? [] : [{ start: previous + offset + 1, term }])
+  entries.flatMap(({ term }, offset) =>
+    entries[offset - 1]?.term === term ? [] : [{ start: previous + offset + 1, term }]
+  )
 
 /** Returns the membership entries among the entries that follow index `previous`. */
 export const memberships = (entries: ReadonlyArray<Entry>, previous = 0): ReadonlyArray<Log.MembershipEntry> =>

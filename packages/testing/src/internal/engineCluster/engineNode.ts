@@ -130,7 +130,9 @@ export const contentsOf = (node: Node, append: Output.Append): ReadonlyArray<Dis
 /** Returns the bytes of a received chunk. */
 const bytesOf = (node: Node, { batch, length }: Output.Chunk): ReadonlyArray<Disk.Entry> => {
   const bytes = batch === undefined ? [] : node.payloads.get(batch)?.contents ?? []
-  if (bytes.length !== length) throw new Error(`${node.id} stores a chunk of ${length} bytes, but received ${bytes.length}`)
+  if (bytes.length !== length) {
+    throw new Error(`${node.id} stores a chunk of ${length} bytes, but received ${bytes.length}`)
+  }
   return bytes.map((byte) => ({ term: 0, ...byte }))
 }
 
@@ -154,7 +156,9 @@ const chunkOf = (node: Node, { length, offset, snapshot }: Message.InstallSnapsh
   const bytes = [kept, taken].find((each) =>
     each?.index === snapshot.index && each.size === snapshot.size && each.checksum === snapshot.checksum
   )?.bytes
-  if (bytes === undefined) throw new Error(`${node.id} sends a snapshot at index ${snapshot.index} that it does not have`)
+  if (bytes === undefined) {
+    throw new Error(`${node.id} sends a snapshot at index ${snapshot.index} that it does not have`)
+  }
   return bytes.slice(offset, offset + length)
 }
 

@@ -85,7 +85,10 @@ const connect = (introductions: Introductions, one: Introduced, other: Introduce
     if (isRejected) refused.add(link)
     else refused.delete(link)
   }
-  const states = [recordPeer(introductions, one, other, isDialled), recordPeer(introductions, other, one, dialsBack)] as const
+  const states = [
+    recordPeer(introductions, one, other, isDialled),
+    recordPeer(introductions, other, one, dialsBack)
+  ] as const
   one.state = states[0]
   other.state = states[1]
 }

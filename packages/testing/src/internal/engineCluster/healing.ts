@@ -85,7 +85,10 @@ const checkChanges = (cluster: EngineCluster.Cluster, { state: { log } }: Engine
 
 const checkNode = (leader: EngineCluster.Node, { entries, id, state }: EngineCluster.Node): void => {
   expect(`${id} has the leader's log`, entries.length === leader.entries.length)
-  expect(`${id} has committed and applied its whole log`, state.commit === entries.length && state.applied === state.commit)
+  expect(
+    `${id} has committed and applied its whole log`,
+    state.commit === entries.length && state.applied === state.commit
+  )
   expect(`${id} has reported the outcome of every proposal`, state.waiters.length === 0)
   const reads = state.role._tag === "Leader" ? state.role.reads : []
   expect(`${id} has responded to every read`, reads.length === 0 && state.forwarded.length === 0)

@@ -66,7 +66,9 @@ export const run = (
     if (task._tag === "Restore") {
       if (task.after > persisted || task.snapshot.index > upTo) return current
       const contents = restorable(task.snapshot.index)
-      if (contents === undefined) throw new Error(`cannot restore the snapshot at index ${task.snapshot.index}: it does not exist`)
+      if (contents === undefined) {
+        throw new Error(`cannot restore the snapshot at index ${task.snapshot.index}: it does not exist`)
+      }
       current = { ...current, contents, tasks: tasks.slice(1) }
     } else if (task._tag === "Take") {
       if (task.index !== current.contents.length) {

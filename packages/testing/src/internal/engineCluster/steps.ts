@@ -40,7 +40,8 @@ const transmit = (cluster: Cluster, node: Node, held: Flight, isLate: boolean): 
   ClusterInvariants.released(cluster.history, node, message, cluster.nodes.get(to))
   if (message._tag === "VoteReply") ClusterInvariants.granted(node, message, to)
   const route = link(node.id, to)
-  const isLost = cluster.cut.has(route) || cluster.blocked.has(route) || cluster.introductions?.refused.has(route) === true
+  const isLost = cluster.cut.has(route) || cluster.blocked.has(route) ||
+    cluster.introductions?.refused.has(route) === true
   if (!isLost) cluster.flights = [...cluster.flights, flight]
   cluster.observe({ _tag: "Sent", node, flight, isLate, isLost })
   return cluster.blocked.has(route) ? unsent(cluster, flight) : []

@@ -147,7 +147,11 @@ export const answered = (
     hold("a completed membership change is committed and fully in effect", isTrue, () => `#${response.request}`)
   }
   if (response._tag === "TransferDone") {
-    hold("the leader reported by a transfer is the current leader", leader === response.leader, () => `reported ${response.leader}, but ${leader} is leader`)
+    hold(
+      "the leader reported by a transfer is the current leader",
+      leader === response.leader,
+      () => `reported ${response.leader}, but ${leader} is leader`
+    )
   }
 }
 

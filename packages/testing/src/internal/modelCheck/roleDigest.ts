@@ -59,7 +59,12 @@ const putChange = (
   Digest.put(digest, targetOf(symmetry, pending.change))
 }
 
-const putLeader = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, state: State.State, role: State.Leader): void => {
+const putLeader = (
+  digest: Digest.Digest,
+  symmetry: Symmetry.Symmetry,
+  state: State.State,
+  role: State.Leader
+): void => {
   const { history } = symmetry.cluster
   const ago = (sequence: number) => Symmetry.roundsAgo(symmetry, state.term, sequence)
   Digest.put(digest, role.since * 64 + Symmetry.since(symmetry, role.heartbeatDeadline, 0))

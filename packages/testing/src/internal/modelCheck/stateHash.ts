@@ -9,7 +9,7 @@ import { contentOf } from "../../ClusterInvariants.ts"
 import type * as EngineCluster from "../../EngineCluster.ts"
 import type * as Disk from "../engineCluster/disk.ts"
 import * as Digest from "./digest.ts"
-import { putRole, putAdminRequests } from "./roleDigest.ts"
+import { putAdminRequests, putRole } from "./roleDigest.ts"
 import * as Symmetry from "./symmetry.ts"
 
 type Node = EngineCluster.Node

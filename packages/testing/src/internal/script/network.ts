@@ -25,7 +25,11 @@ const select = (
   )
   if (found.length === 0) throw new Error(`no message matches ${words.join(" ")}`)
   if (ordinal === undefined) return found
-  const one = ordinal === "first" ? found[0] : ordinal === "last" ? found.at(-1) : found[Notation.parseNumber(ordinal) - 1]
+  const one = ordinal === "first"
+    ? found[0]
+    : ordinal === "last"
+    ? found.at(-1)
+    : found[Notation.parseNumber(ordinal) - 1]
   if (one === undefined) throw new Error(`cannot select message ${ordinal}: only ${found.length} match`)
   return [one]
 }

@@ -73,7 +73,9 @@ export const nodes: Commands = {
   },
   reads: (context, { words: [id = "", , format] }) => {
     const { cluster } = context
-    if (cluster.introductions === undefined) throw new Error("cluster IDs are disabled: start the script with `origins drawn`")
+    if (cluster.introductions === undefined) {
+      throw new Error("cluster IDs are disabled: start the script with `origins drawn`")
+    }
     cluster.introductions.formats.set(id, Notation.parseNumber(format))
     const node = cluster.nodes.get(id)
     if (node === undefined) return

@@ -37,7 +37,9 @@ export const parseNumber = (text: string | undefined): number => {
 /** Parses a number of milliseconds, which may be fractional. */
 export const parseTime = (text: string | undefined): number => {
   const value = Number(text)
-  if (text === undefined || text === "" || !Number.isFinite(value)) throw new Error(`"${text}" is not a time in milliseconds`)
+  if (text === undefined || text === "" || !Number.isFinite(value)) {
+    throw new Error(`"${text}" is not a time in milliseconds`)
+  }
   return value
 }
 

@@ -18,7 +18,9 @@ const machine: Command = (context, { words: [id, mode] }) => {
 /** Sets how a node writes snapshots. */
 const snapshots: Command = (context, { words: [id, mode] }) => {
   const node = liveNode(context, id)
-  if (mode !== "slow" && mode !== "fast" && mode !== "otherwise") throw new Error(`expected slow, fast or otherwise, got "${mode}"`)
+  if (mode !== "slow" && mode !== "fast" && mode !== "otherwise") {
+    throw new Error(`expected slow, fast or otherwise, got "${mode}"`)
+  }
   if (mode === "otherwise") {
     node.dialect++
     return
@@ -39,7 +41,11 @@ export const speeds: Commands = {
   stall: (context, { words: [id, mode] }) => {
     if (mode !== "on" && mode !== "off") throw new Error(`expected on or off, got "${mode}"`)
     const node = liveNode(context, id)
-    EngineCluster.take(context.cluster, node, [{ _tag: "DiskStalled", now: context.cluster.now, isStalled: mode === "on" }])
+    EngineCluster.take(context.cluster, node, [{
+      _tag: "DiskStalled",
+      now: context.cluster.now,
+      isStalled: mode === "on"
+    }])
   },
   persist: (context, { words: [id, write] }) => {
     const writer = liveNode(context, id)

@@ -1,5 +1,5 @@
 /** Detects that a simulated program will never finish, although other processes keep running. */
-import type { SimulatedScheduler, Owner } from "./scheduler.ts"
+import type { Owner, SimulatedScheduler } from "./scheduler.ts"
 
 /** How long the program may be idle before it is suspected of stalling, in milliseconds. */
 const idleTimeout = 3_600_000

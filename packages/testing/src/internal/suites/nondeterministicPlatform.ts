@@ -36,7 +36,8 @@ export const clock = (seed: number): Clock.Clock => {
     currentTimeNanos: Effect.sync(nanos),
     monotonicTimeNanosUnsafe: nanos,
     monotonicTimeNanos: Effect.sync(nanos),
-    sleep: (duration) => Effect.die(new Error(`a state machine must not sleep, but it slept for ${Duration.format(duration)}`))
+    sleep: (duration) =>
+      Effect.die(new Error(`a state machine must not sleep, but it slept for ${Duration.format(duration)}`))
   }
 }
 

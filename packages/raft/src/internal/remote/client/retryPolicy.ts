@@ -68,8 +68,8 @@ export class RetryPolicy {
   }
 
   /**
-   * Backs off after a failure. The delay doubles with each round through all members, and jitter desynchronizes clients. It
-   * is shortened when little time is left, unless the member requested a delay (`requested`).
+   * Backs off after a failure. The delay doubles with each round through all members, and jitter desynchronizes
+   * clients. It is shortened when little time is left, unless the member requested a delay (`requested`).
    */
   backOff(members: number, timeLeft: number, requested = 0): Effect.Effect<void> {
     return Effect.flatMap(Random.next, (jitter) => {

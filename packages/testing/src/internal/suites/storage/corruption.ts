@@ -5,7 +5,7 @@ import type { Damaged, Storage } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
-import { allFrom, commands, expected, withStorage, load, write } from "./fixtures.ts"
+import { allFrom, commands, expected, load, withStorage, write } from "./fixtures.ts"
 
 /** A disk, and a function that corrupts an entry's record. */
 export interface DamageableDisk<E> {

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Recovery from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import { allFrom, commands, withStorage, load, type MakeDisk, guaranteed, reasonOf, write } from "./fixtures.ts"
+import { allFrom, commands, guaranteed, load, type MakeDisk, reasonOf, withStorage, write } from "./fixtures.ts"
 
 export const crashCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("when the node crashes during a write", () => {

@@ -7,14 +7,14 @@ import {
   allFrom,
   commands,
   emptySnapshot,
-  withStorage,
   load,
   type MakeDisk,
   type Opened,
   reasonOf,
+  withStorage,
   write
 } from "./fixtures.ts"
-import { boundaryOf, filled, inChunks, assertIntact, rejectionOf, snapshotOf, stateOf } from "./takeSnapshot.ts"
+import { assertIntact, boundaryOf, filled, inChunks, rejectionOf, snapshotOf, stateOf } from "./takeSnapshot.ts"
 
 const bytes = stateOf(70_000)
 const snapshot = snapshotOf(6, 1, bytes)

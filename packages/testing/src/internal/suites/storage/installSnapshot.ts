@@ -4,7 +4,7 @@ import type { Log } from "effect-raft/engine"
 import type { Storage, StorageWrite } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { allFrom, commands, expected, withStorage, load, type MakeDisk, reasonOf, write } from "./fixtures.ts"
+import { allFrom, commands, expected, load, type MakeDisk, reasonOf, withStorage, write } from "./fixtures.ts"
 import { assertIntact, rejectionOf, snapshotOf, stateOf } from "./takeSnapshot.ts"
 
 const bytes = stateOf(150_000)

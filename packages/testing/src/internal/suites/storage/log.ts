@@ -9,10 +9,10 @@ import {
   commands,
   emptySnapshot,
   expected,
-  withStorage,
   load,
   type MakeDisk,
   withoutSizes,
+  withStorage,
   write
 } from "./fixtures.ts"
 
@@ -36,7 +36,10 @@ export const growthCases = <E>(makeDisk: MakeDisk<E>) =>
       Effect.gen(function*() {
         const layer = yield* makeDisk
         const single = Array.from({ length: 1000 }, (_, offset) => write({ entries: commands(offset + 1, 1, 1) }))
-        const many = Array.from({ length: 20 }, (_, offset) => write({ entries: commands(1001 + offset * 100, 1, 100) }))
+        const many = Array.from(
+          { length: 20 },
+          (_, offset) => write({ entries: commands(1001 + offset * 100, 1, 100) })
+        )
 
         yield* withStorage(layer, (storage) => Effect.andThen(storage.write(single), storage.write(many)))
 

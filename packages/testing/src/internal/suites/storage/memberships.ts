@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Membership } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as Effect from "effect/Effect"
-import { allFrom, commands, emptySnapshot, expected, withStorage, load, type MakeDisk, write } from "./fixtures.ts"
+import { allFrom, commands, emptySnapshot, expected, load, type MakeDisk, withStorage, write } from "./fixtures.ts"
 
 const alone = Membership.make([{ id: "n1", address: "host:1" }])
 
@@ -42,7 +42,10 @@ export const membershipRecoveryCases = <E>(makeDisk: MakeDisk<E>) =>
         const layer = yield* makeDisk
         const entries = Entries.membership(3, 1, joint)
 
-        yield* withStorage(layer, (storage) => storage.write([write({ entries: commands(1, 1, 2) }), write({ entries })]))
+        yield* withStorage(
+          layer,
+          (storage) => storage.write([write({ entries: commands(1, 1, 2) }), write({ entries })])
+        )
 
         yield* withStorage(layer, (storage) =>
           Effect.gen(function*() {

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Recovery from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
-import { commands, identity, withStorage, load, type MakeDisk, reasonOf, write } from "./fixtures.ts"
+import { commands, identity, load, type MakeDisk, reasonOf, withStorage, write } from "./fixtures.ts"
 
 export const openCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("when it is opened", () => {
@@ -18,7 +18,10 @@ export const openCases = <E>(makeDisk: MakeDisk<E>) =>
         const layer = yield* makeDisk
         yield* load(layer)
 
-        const loaded = yield* withStorage(layer, (storage) => Effect.succeed(storage.loaded), { ...identity, incarnation: 8 })
+        const loaded = yield* withStorage(layer, (storage) => Effect.succeed(storage.loaded), {
+          ...identity,
+          incarnation: 8
+        })
 
         assert.strictEqual(loaded.incarnation, 7)
       }))

@@ -5,7 +5,7 @@ import type { Storage } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
-import { allFrom, commands, expected, withStorage, type MakeDisk, type Opened, textOf, write } from "./fixtures.ts"
+import { allFrom, commands, expected, type MakeDisk, type Opened, textOf, withStorage, write } from "./fixtures.ts"
 
 /** Three writes of four, one and five entries. Each entry has 11 bytes, including its kind. */
 const filled = <E, A, E2>(

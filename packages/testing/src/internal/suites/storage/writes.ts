@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Recovery from "effect-raft/Recovery"
 import * as Effect from "effect/Effect"
-import { allFrom, commands, expected, identity, withStorage, load, type MakeDisk, write } from "./fixtures.ts"
+import { allFrom, commands, expected, identity, load, type MakeDisk, withStorage, write } from "./fixtures.ts"
 
 export const hardStateCases = <E>(makeDisk: MakeDisk<E>) =>
   describe("a write", () => {

@@ -45,7 +45,10 @@ export const handshakes = (on: Declare): void => {
         yield* a.leave
       }
 
-      assert.deepStrictEqual(received.filter(([generation, incarnation]) => incarnations[generation] !== incarnation), [])
+      assert.deepStrictEqual(
+        received.filter(([generation, incarnation]) => incarnations[generation] !== incarnation),
+        []
+      )
       assert.deepStrictEqual([...new Set(received.map(([generation]) => generation))], [0, 1, 2])
     })
   )
