@@ -7,7 +7,7 @@ import { type Area, areaOf, type Mutant } from "./mutants/Mutant.ts"
 
 /** The result of one test layer for one mutant. */
 export interface Finding {
-  /** The first test that failed, or null if none did. */
+  /** The first test file that failed, or null if none did. */
   readonly test: string | null
   readonly seconds: number
 }

@@ -51,7 +51,7 @@ export const examine = async (
     const { limit = 240 } = layer
     const change = { file: mutant.file, change: (text: string) => applyTo(text, mutant) }
     const [failure, seconds] = await timed(() => tryWith(bench, change, files, limit))
-    findings[layer.name] = { test: failure?.test ?? null, seconds }
+    findings[layer.name] = { test: failure?.file ?? failure?.test ?? null, seconds }
     if (failure !== undefined && !isThorough) break
   }
   return { name: mutant.name, digest: Findings.digestOf(mutant), findings }

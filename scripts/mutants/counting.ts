@@ -3,42 +3,42 @@ import type { Row } from "./Mutant.ts"
 
 export const counting: ReadonlyArray<Row> = [
   {
-    name: "command-counts-whenever-it-comes",
+    name: "no-deduplication",
     file: "raft/sessionTable.ts",
     find: "if (session?.next !== number) return false",
     replace: "if (session === undefined) return false",
     removes: "applies each sequence number of a session once, and in order"
   },
   {
-    name: "withdrawn-commands-count",
+    name: "cancelled-commands-are-applied",
     file: "raft/sessionTable.ts",
     find: "    session.next = number + 1\n",
     replace: "",
     removes: "skips the sequence numbers of cancelled commands"
   },
   {
-    name: "leader-adds-copies",
+    name: "leader-appends-duplicates",
     file: "raft/forwardReceiver.ts",
     find: "first === next ? last + 1 : next",
     replace: "next",
     removes: "appends each sequence number of a session once per term"
   },
   {
-    name: "snapshot-without-the-ledger",
+    name: "snapshot-without-the-session-table",
     file: "raft/sessionTableSnapshot.ts",
     find: "head: sessionTable.isEmpty ? none : encode(sessionTable)",
     replace: "head: none",
     removes: "includes the session table in snapshots"
   },
   {
-    name: "forgotten-session-is-used-on",
+    name: "evicted-session-is-reused",
     file: "raft/forwardSender.ts",
     find: "if (session === undefined) return this.restartSession()",
     replace: "if (session === undefined) return",
     removes: "opens a new session when its session has been evicted"
   },
   {
-    name: "command-counts-in-two-sessions",
+    name: "command-is-applied-in-two-sessions",
     file: "raft/commandQueue.ts",
     find: "if (hasSequenceNumber(each)) this.callers.settle",
     replace: "if (false) this.callers.settle",
@@ -52,14 +52,14 @@ export const counting: ReadonlyArray<Row> = [
     removes: "keeps the first session if the log opens the same key twice"
   },
   {
-    name: "late-withdrawal-lets-commands-count-again",
+    name: "late-cancellation-allows-duplicates",
     file: "raft/sessionTable.ts",
     find: "session === undefined || number < session.next",
     replace: "session === undefined",
     removes: "ignores the cancellation of sequence numbers that were already applied"
   },
   {
-    name: "forgotten-session-comes-into-the-log",
+    name: "evicted-session-is-logged",
     file: "raft/forwardReceiver.ts",
     find: "if (known === undefined) return undefined",
     replace: "if (known === undefined) return true",

@@ -10,7 +10,7 @@ export const durability: ReadonlyArray<Row> = [
     removes: "holds a message until the write it depends on is durable"
   },
   {
-    name: "told-before-it-is-written",
+    name: "durable-before-fsync",
     file: "raft/logWriter.ts",
     find: "return Eager.map((store.now ?? store)(",
     replace: `onPersisted(write)
@@ -46,7 +46,7 @@ export const durability: ReadonlyArray<Row> = [
     removes: "fsyncs the directory after renaming a new segment"
   },
   {
-    name: "new-file-has-its-name-at-once",
+    name: "segment-has-no-temporary-name",
     file: "storage/segment.ts",
     find: "const tempPath = `${path}.draft`",
     replace: "const tempPath = path",
@@ -67,7 +67,7 @@ export const durability: ReadonlyArray<Row> = [
     removes: "verifies the checksums of snapshot blocks"
   },
   {
-    name: "damage-is-taken-for-a-crash",
+    name: "corruption-is-mistaken-for-a-crash",
     file: "storage/logScan.ts",
     find: "  if (successor !== undefined) {\n",
     replace: "  if (successor === null) {\n",
@@ -75,7 +75,7 @@ export const durability: ReadonlyArray<Row> = [
     test: "packages/storage/test/Damage.test.ts"
   },
   {
-    name: "damage-to-the-last-batch-is-taken-for-a-crash",
+    name: "corruption-to-the-last-batch-is-mistaken-for-a-crash",
     file: "storage/logScan.ts",
     find: "return completeReach === undefined ? undefined : damage(",
     replace: "return offset >= 0 ? undefined : damage(",
@@ -120,7 +120,7 @@ export const durability: ReadonlyArray<Row> = [
     test: "packages/storage/test/Disk.test.ts"
   },
   {
-    name: "failed-sync-is-believed",
+    name: "fsync-error-is-ignored",
     file: "storage/fsyncPolicy.ts",
     find: "    if (error !== undefined) return Effect.fail(error)\n    this.#syncs",
     replace: "    this.#syncs",
@@ -164,7 +164,7 @@ export const durability: ReadonlyArray<Row> = [
     removes: "verifies the checksum of entries"
   },
   {
-    name: "damage-is-taken-for-the-end-of-the-journal",
+    name: "corruption-is-mistaken-for-the-end-of-the-journal",
     file: "storage/connection.ts",
     find: "if (corruption !== undefined) throw new FailureError",
     replace: "if (false) throw new FailureError",
@@ -195,7 +195,7 @@ export const durability: ReadonlyArray<Row> = [
     test: "packages/raft/test/snapshotDownload.test.ts"
   },
   {
-    name: "damaged-backup-is-restored",
+    name: "corrupt-backup-is-restored",
     file: "storage/Backup.ts",
     find: "if (checksum !== description.checksum) return",
     replace: "if (checksum < 0) return",
@@ -209,7 +209,7 @@ export const durability: ReadonlyArray<Row> = [
     removes: "verifies the checksum of a frame"
   },
   {
-    name: "record-that-is-being-written-is-damage",
+    name: "record-that-is-being-written-is-corruption",
     file: "storage/logScan.ts",
     find: "damage !== undefined && (yield* isWrittenSince(options, end))",
     replace: "damage === null",

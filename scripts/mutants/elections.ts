@@ -24,21 +24,21 @@ export const elections: ReadonlyArray<Row> = [
     removes: "votes only for a candidate whose log is up to date"
   },
   {
-    name: "vote-beside-the-leader",
+    name: "vote-despite-a-leader",
     file: "raft/Election.ts",
     find: "state.leader === undefined && !",
     replace: "!",
     removes: "rejects votes in a term that has a known leader"
   },
   {
-    name: "vote-is-said-before-it-is-written",
+    name: "vote-is-sent-before-fsync",
     file: "raft/Next.ts",
     find: "Math.max(after, state.durability.hardStateWrite)",
     replace: "after",
     removes: "holds messages until the term and vote are durable"
   },
   {
-    name: "own-vote-counts-before-it-is-written",
+    name: "own-vote-counts-before-fsync",
     file: "raft/Election.ts",
     find: "const isDurable = ",
     replace: "const isDurable = true || ",
@@ -66,7 +66,7 @@ export const elections: ReadonlyArray<Row> = [
     removes: "resets its vote in a new term"
   },
   {
-    name: "older-terms-are-heard",
+    name: "older-terms-are-accepted",
     file: "raft/Step.ts",
     find: "const isCurrent = ",
     replace: "const isCurrent = true || ",
@@ -87,35 +87,35 @@ export const elections: ReadonlyArray<Row> = [
     removes: "steps down after an election timeout without contact with a quorum"
   },
   {
-    name: "who-may-not-vote-stands",
+    name: "learner-starts-an-election",
     file: "raft/Roles.ts",
     find: "isVoter(Log.membership(log), id)",
     replace: "find(Log.membership(log), id) !== undefined",
     removes: "prevents learners from starting elections"
   },
   {
-    name: "stands-without-what-is-committed",
+    name: "election-without-committed-entries",
     file: "raft/Roles.ts",
     find: "lacks !== undefined || ",
     replace: "",
     removes: "starts no election while it is missing committed entries"
   },
   {
-    name: "hands-over-to-any-member",
+    name: "transfers-to-any-member",
     file: "raft/Successor.ts",
     find: "\n      && FollowerStatus.obstacleOf(readiness) === undefined",
     replace: "",
     removes: "transfers leadership only to a member that is ready to serve"
   },
   {
-    name: "stands-before-better-nodes",
+    name: "backlogged-node-campaigns-first",
     file: "raft/Successor.ts",
     find: "|| obstacleOf(state) === undefined",
     replace: "|| true",
     removes: "delays its election while it has a backlog to apply"
   },
   {
-    name: "asks-a-silent-member-for-ever",
+    name: "no-transfer-cooldown",
     file: "raft/Successor.ts",
     find: "target === undefined || isOnCooldown(state, target)",
     replace: "target === undefined",
@@ -123,21 +123,21 @@ export const elections: ReadonlyArray<Row> = [
     test: "packages/raft/test/engine/successor.test.ts"
   },
   {
-    name: "new-leader-takes-commands-at-once",
+    name: "new-leader-accepts-commands-early",
     file: "raft/Proposing.ts",
     find: "state.applied >= state.role.since && ",
     replace: "",
     removes: "holds commands until a new leader has the current cluster time"
   },
   {
-    name: "waits-for-a-successor-for-ever",
+    name: "transfer-never-times-out",
     file: "raft/Proposing.ts",
     find: "now < (transfer.waitsUntil ?? Number.POSITIVE_INFINITY) && ",
     replace: "",
     removes: "accepts commands again if the transfer target does not catch up"
   },
   {
-    name: "short-cut-past-the-term-rule",
+    name: "fast-path-skips-the-term-check",
     file: "raft/FastPath.ts",
     find: "isNext || term !== draft.term || from !== draft.leader",
     replace: "isNext",

@@ -11,49 +11,49 @@ export const identity: ReadonlyArray<Row> = [
     test: "packages/raft/test/sessionKey.test.ts"
   },
   {
-    name: "strange-disk-is-heard",
+    name: "changed-disk-id-is-accepted",
     file: "raft/MessageFilter.ts",
     find: "if (hasDiskMismatch(state, receive))",
     replace: "if (false)",
     removes: "rejects a peer whose disk ID has changed"
   },
   {
-    name: "disks-are-not-written-down",
+    name: "disks-are-not-recorded",
     file: "raft/Reconfiguration.ts",
     find: "return isKnown && isTime ? appendMembership",
     replace: "return isKnown && !isTime ? appendMembership",
     removes: "records the disk IDs of members"
   },
   {
-    name: "other-clusters-are-heard",
+    name: "other-clusters-are-accepted",
     file: "raft/ClusterId.ts",
     find: "past.origin <= unknownOrigin && ",
     replace: "true || ",
     removes: "ignores nodes of other clusters"
   },
   {
-    name: "unconfirmed-candidates-are-heard",
+    name: "unconfirmed-candidates-are-accepted",
     file: "raft/ClusterId.ts",
     find: "!fromLeadersAndCandidates.includes(message._tag)",
     replace: "true",
     removes: "accepts leaders and candidates only from its own cluster"
   },
   {
-    name: "founds-beside-a-cluster",
+    name: "bootstraps-despite-a-cluster",
     file: "raft/Election.ts",
     find: "\n    && !Bootstrap.belongsElsewhere(state)\n",
     replace: "\n",
     removes: "does not bootstrap after contact with an existing cluster"
   },
   {
-    name: "helps-to-found-beside-a-cluster",
+    name: "votes-for-a-second-bootstrap",
     file: "raft/Bootstrap.ts",
     find: "(!belongsElsewhere(state) && ",
     replace: "(",
     removes: "does not vote for a bootstrap after contact with an existing cluster"
   },
   {
-    name: "founders-need-not-agree",
+    name: "initial-members-may-differ",
     file: "raft/Bootstrap.ts",
     find: " && !hasOtherInitialMembers(state, past?.founders ?? 0)",
     replace: "",
@@ -67,7 +67,7 @@ export const identity: ReadonlyArray<Row> = [
     removes: "rejects nodes with another cluster name"
   },
   {
-    name: "whoever-answers-is-who-was-dialled",
+    name: "peer-id-is-not-checked",
     file: "transport/Handshake.ts",
     find: "hello.node !== dialled",
     replace: "false",
@@ -75,28 +75,28 @@ export const identity: ReadonlyArray<Row> = [
     test: "packages/transport/test/strangers.test.ts"
   },
   {
-    name: "no-secret-will-do",
+    name: "missing-secret-is-accepted",
     file: "transport/Handshake.ts",
     find: "verifier.hasSecret && !other.canProve",
     replace: "verifier.hasSecret && !verifier.canProve",
     removes: "rejects a peer without a secret if it has one itself"
   },
   {
-    name: "any-proof-will-do",
+    name: "proof-is-not-verified",
     file: "transport/handshakeExchange.ts",
     find: "if (known.length === 0) return",
     replace: "if (payload.length === 0) return",
     removes: "verifies the proof of the secret"
   },
   {
-    name: "a-certificate-for-anybody",
+    name: "certificate-name-is-not-checked",
     file: "transport/handshakeExchange.ts",
     find: "isFor(certificate, node)) return undefined",
     replace: "true) return undefined",
     removes: "checks a node's ID against its certificate"
   },
   {
-    name: "a-refused-certificate-takes-the-place",
+    name: "invalid-certificate-is-adopted",
     file: "transport/credentials.ts",
     find: "const isBetter = isNew && (",
     replace: "const isBetter = isNew && (true || ",
@@ -104,7 +104,7 @@ export const identity: ReadonlyArray<Row> = [
     test: "packages/transport/test/tls.test.ts"
   },
   {
-    name: "pages-may-do-everything",
+    name: "route-ignores-allows",
     file: "raft/authorization.ts",
     find: "if (!isAllowed(use)) throw",
     replace: "if (false && !isAllowed(use)) throw",
@@ -112,7 +112,7 @@ export const identity: ReadonlyArray<Row> = [
     test: "packages/raft/test/authorization.test.ts"
   },
   {
-    name: "parts-of-two-messages-mix",
+    name: "fragments-of-two-messages-mix",
     file: "transport/sendQueue.ts",
     find: "this.takesParts && fifo === this.#inOrder && ",
     replace: "this.takesParts && ",
@@ -128,7 +128,7 @@ export const identity: ReadonlyArray<Row> = [
     test: "packages/transport/test/clients.test.ts"
   },
   {
-    name: "speaks-in-the-name-of-others",
+    name: "sender-is-not-checked",
     file: "transport/conversation.ts",
     find: "undefined || from !== this.peer.node",
     replace: "undefined",

@@ -82,14 +82,14 @@ export const memberships: ReadonlyArray<Row> = [
     removes: "rejects a forced reconfiguration while a quorum survives"
   },
   {
-    name: "damaged-disks-elect-a-leader",
+    name: "corrupt-disks-elect-a-leader",
     file: "raft/LastResort.ts",
     find: "each.lost === undefined && !isFenced(each)",
     replace: "!isFenced(each)",
     removes: "allows a forced reconfiguration if corrupt disks prevent an election"
   },
   {
-    name: "given-up-nodes-vote",
+    name: "force-removed-nodes-vote",
     file: "raft/Roles.ts",
     find: "epochOf(term) > epochOf(Log.lastTerm(log))",
     replace: "false",

@@ -17,7 +17,7 @@ export const reads: ReadonlyArray<Row> = [
     removes: "waits until the read index is committed"
   },
   {
-    name: "old-answer-confirms-a-new-read",
+    name: "old-response-confirms-a-new-read",
     file: "raft/ReadIndex.ts",
     find: "Heartbeat.beginRound(state)",
     replace: "state",
@@ -38,14 +38,14 @@ export const reads: ReadonlyArray<Row> = [
     removes: "serves a read only once its index is applied"
   },
   {
-    name: "lease-while-leadership-is-handed-over",
+    name: "lease-during-a-transfer",
     file: "raft/LeaderLease.ts",
     find: "transfer !== undefined || state.",
     replace: "",
     removes: "suspends its lease during a leadership transfer"
   },
   {
-    name: "lease-counts-from-the-answer",
+    name: "lease-counts-from-the-response",
     file: "raft/LeaderLease.ts",
     find: "rounds.findLast((round) => round.sequence <= confirmed)?.at",
     replace: "state.now",
@@ -66,7 +66,7 @@ export const reads: ReadonlyArray<Row> = [
     removes: "has no lease until an entry from its own term is committed"
   },
   {
-    name: "stale-tidings-are-fresh",
+    name: "old-commit-index-bounds-staleness",
     file: "raft/StaleReads.ts",
     find: "commit && Log.termAt(log, tidings.commit) === tidings.term",
     replace: "commit",

@@ -45,14 +45,14 @@ export const replication: ReadonlyArray<Row> = [
     removes: "lowers the durable index on truncation"
   },
   {
-    name: "acknowledged-before-it-is-written",
+    name: "acknowledged-before-fsync",
     file: "raft/FollowerAppend.ts",
     find: ", Durability.writeCovering(state.durability, match)",
     replace: "",
     removes: "acknowledges entries only once they are durable"
   },
   {
-    name: "entries-stand-on-nothing",
+    name: "no-log-matching-check",
     file: "raft/FollowerAppend.ts",
     find: "Log.holds(following.log, message.previous)",
     replace: "message.previous.index <= following.log.last",
@@ -87,14 +87,14 @@ export const replication: ReadonlyArray<Row> = [
     removes: "finds the highest value that a quorum has reached, in any order of voters"
   },
   {
-    name: "loss-is-taken-for-an-old-refusal",
+    name: "loss-is-mistaken-for-an-old-rejection",
     file: "raft/Replication.ts",
     find: "reply.accepted ? state : recordLostEntries(state, reply)",
     replace: "state",
     removes: "detects that a follower has lost acknowledged entries"
   },
   {
-    name: "short-cut-onto-another-term",
+    name: "fast-path-appends-onto-another-term",
     file: "raft/FastPath.ts",
     find: "last && previous.term === Log.lastTerm(draft.log)",
     replace: "last",
@@ -116,7 +116,7 @@ export const replication: ReadonlyArray<Row> = [
     removes: "does not mix chunks of different snapshots"
   },
   {
-    name: "snapshot-restored-before-it-is-written",
+    name: "snapshot-restored-before-fsync",
     file: "raft/SnapshotReceiving.ts",
     find: "written.write }",
     replace: "0 }",

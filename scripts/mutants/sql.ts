@@ -3,7 +3,7 @@ import type { Row } from "./Mutant.ts"
 
 export const sql: ReadonlyArray<Row> = [
   {
-    name: "transaction-counts-whatever-it-saw",
+    name: "transaction-is-not-validated",
     file: "sql/executor.ts",
     find: "return isUnchanged || this.#digest(outcome) === step.resultDigest",
     replace: "return isUnchanged || step.resultDigest !== undefined",
@@ -11,7 +11,7 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/engines.test.ts"
   },
   {
-    name: "command-takes-others-back-with-it",
+    name: "rollback-loses-other-commands",
     file: "sql/executor.ts",
     find: "if (this.#isTransaction && !this.#connection.hasChangedPlans) continue",
     replace: "if (!this.#connection.hasChangedPlans) continue",
@@ -27,7 +27,7 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/engines.test.ts"
   },
   {
-    name: "what-was-tried-counts-for-another-command",
+    name: "optimistic-run-is-reused-for-another-command",
     file: "sql/openTransaction.ts",
     find: "one.sql === other.sql && ",
     replace: "",
@@ -35,7 +35,7 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/engine.test.ts"
   },
   {
-    name: "answer-is-foretold-for-another-place",
+    name: "speculation-ignores-the-position",
     file: "sql/speculativeExecution.ts",
     find: "&& speculation.base === this.#after",
     replace: "",
@@ -43,7 +43,7 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/localBackend.test.ts"
   },
   {
-    name: "answer-is-foretold-behind-a-gap",
+    name: "speculation-ignores-a-gap",
     file: "sql/speculativeExecution.ts",
     find: "pending.after === this.#indexes[offset - 1]",
     replace: "pending.after !== undefined",
@@ -51,7 +51,7 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/localBackend.test.ts"
   },
   {
-    name: "rehearsal-counts-for-other-commands",
+    name: "speculation-is-reused-for-other-commands",
     file: "sql/executor.ts",
     find: "commands.every(isNext)",
     replace: "commands.some(isNext)",
@@ -139,7 +139,7 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/engines.test.ts"
   },
   {
-    name: "doubtful-write-is-sent-again",
+    name: "unknown-write-is-sent-again",
     file: "sql/failover.ts",
     find: "head.error._tag === \"NotLeader\" || !isCommand ? 0 : undefined",
     replace: "0",
@@ -147,7 +147,7 @@ export const sql: ReadonlyArray<Row> = [
     test: "test/upgrade/sqlClients.test.ts"
   },
   {
-    name: "rows-are-lost-with-an-answer",
+    name: "rows-are-lost-with-a-response",
     file: "sql/readConnections.ts",
     find: "if (number > stream.number) {",
     replace: "{",
@@ -155,7 +155,7 @@ export const sql: ReadonlyArray<Row> = [
     test: "packages/sql/test/readerPool.test.ts"
   },
   {
-    name: "pages-run-sql-in-the-name-of-their-visitors",
+    name: "browsers-may-run-sql",
     file: "sql/route.ts",
     find: "request.headers[\"origin\"] !== undefined",
     replace: "false",

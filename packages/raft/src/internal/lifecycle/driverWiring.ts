@@ -1,6 +1,7 @@
 /** Wires up the components around the driver loop. Each component depends only on those created before it. */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
+import * as Struct from "effect/Struct"
 import * as Log from "../../engine/data/Log.ts"
 import type { NodeId } from "../../engine/data/LogPosition.ts"
 import { isVoter, isWitness } from "../../engine/data/membership/Membership.ts"
@@ -123,6 +124,7 @@ export const assemble = Effect.fnUntraced(
     const { activity, clock, current, forwards, inbox, tail } = context
     const storage = yield* Storage
     const config = yield* SizeLimits.fit(context.config, connection, storage)
+    const fitted = { ...context, config }
     current.state = { ...current.state, settings: config }
     const isAWitness = (id: NodeId) => isWitness(Log.membershipOf(current.state.log, id), id)
 
@@ -133,10 +135,8 @@ export const assemble = Effect.fnUntraced(
       connection: network,
       unsent: inbox.chunkUnsent
     })
-    const { maxHeldMessages, maxMessageBytes } = config
-    const limits = { maxHeldMessages, maxMessageBytes }
     const sender = yield* MessageSender.make({
-      ...limits,
+      ...Struct.pick(config, ["maxHeldMessages", "maxMessageBytes"]),
       storage,
       tail,
       connection: network,
@@ -147,20 +147,14 @@ export const assemble = Effect.fnUntraced(
 
     const notes = share(connection.notes)
     const canForward = forwards && connection.notes !== undefined
-    const commandParts = yield* CommandWiring.make({ ...context, config, handshake, notes, canForward })
+    const commandParts = yield* CommandWiring.make({ ...fitted, handshake, notes, canForward })
     let snapshotChunks = 0
     const countChunk = () => void snapshotChunks++
     const maxNoteBytes = connection.maxEntryBytes ?? Number.POSITIVE_INFINITY
     const exporter = new SnapshotExport({ storage, clock, current, maxBytes: maxNoteBytes, onChunk: countChunk })
     const takeSnapshot: Effect.Effect<void> = Effect.ignore(Effect.suspend(() => operations.snapshot()))
     const snapshots = { exporter, takeSnapshot }
-    const applier: Applier = yield* applierOf(
-      { ...context, config },
-      commandParts.machine,
-      notes,
-      countChunk,
-      snapshots
-    )
+    const applier: Applier = yield* applierOf(fitted, commandParts.machine, notes, countChunk, snapshots)
     const checkStaleness = (maxAge: number) => {
       const { id, leader } = current.state
       const isStale = maxAge < Number.POSITIVE_INFINITY
