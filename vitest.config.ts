@@ -6,7 +6,7 @@ import { LongestFirst } from "./test/LongestFirst.ts"
 export default defineConfig({
   test: {
     include: ["{packages,examples}/*/test/**/*.test.ts", "{scripts,test}/**/*.test.ts"],
-    setupFiles: ["test/seededChance.ts"],
+    setupFiles: ["test/seedMathRandom.ts"],
     // Use processes, not threads: a test may change the working directory, or hang and have to be killed.
     pool: "forks",
     // Loading Effect takes longer than running most test files. Isolation is unnecessary, because the packages have no

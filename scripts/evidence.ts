@@ -22,7 +22,7 @@ export interface Layer {
   readonly limit?: number
 }
 
-const nodes = "raft|membership|snapshots|disks|transfer|anywhere|leaderless|slowDisks|slowMachines|promises|stopping"
+const nodes = "raft|membership|snapshots|disks|transfer|followerReads|leaderless|slowDisks|slowMachines|promises|stopping"
 
 export const layers: ReadonlyArray<Layer> = [
   {
@@ -70,7 +70,7 @@ export const layers: ReadonlyArray<Layer> = [
     name: "wire",
     description: "sockets, frames and malformed input",
     files: [
-      "packages/transport/test/{wire,handshake,strangers,connections,protocol,sendQueue,secrets,sockets,tls,dialling,past,names,fuzz,operator}*.test.ts"
+      "packages/transport/test/{wire,handshake,strangers,connections,protocol,sendQueue,secrets,sockets,tls,dialling,clusterId,names,fuzz,operator}*.test.ts"
     ],
     areas: ["transport"]
   },

@@ -13,7 +13,7 @@ const long = [
   "packages/testing/test/testCluster",
   "test/wholenode.crashes",
   "test/upgrade/simulated",
-  "packages/testing/test/outside",
+  "packages/testing/test/remoteClients",
   "examples/orders/test/orders",
   "packages/stores/test/month",
   "test/upgrade/cluster",

@@ -5,11 +5,11 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import { readFile, writeFile } from "node:fs/promises"
-import { corrupt, newestSegment } from "./Harm.ts"
+import { corrupt, newestSegment } from "./Corruption.ts"
 import { KvCluster } from "./KvCluster.ts"
 import * as Leadership from "./Leadership.ts"
 import { Links } from "./Links.ts"
-import { Dice } from "./wholenode/Dice.ts"
+import { SeededRandom } from "./wholenode/SeededRandom.ts"
 import * as Workload from "./Workload.ts"
 
 const seedVariable = process.env["SEED"]
@@ -31,10 +31,10 @@ interface Fault {
   readonly duration: number
 }
 
-const generate = (dice: Dice): Fault => ({
-  kind: dice.pick("kill", "blackout", "pause", "isolate", "cut outbound", "cut inbound", "slow", "damage", "transfer"),
-  toLeader: dice.happens(0.5),
-  duration: dice.pick(dice.between(20, 300), dice.between(300, 2000))
+const generate = (random: SeededRandom): Fault => ({
+  kind: random.pick("kill", "blackout", "pause", "isolate", "cut outbound", "cut inbound", "slow", "damage", "transfer"),
+  toLeader: random.happens(0.5),
+  duration: random.pick(random.between(20, 300), random.between(300, 2000))
 })
 
 interface Fixture {
@@ -97,8 +97,8 @@ const inject = Effect.fnUntraced(function*(fixture: Fixture, { kind, duration, t
 })
 
 it.live("processes lose no acknowledged write under a sequence of faults", () => {
-  const dice = new Dice(seed)
-  const schedule = Array.from({ length: seedVariable === undefined ? 3 : 15 }, () => generate(dice))
+  const random = new SeededRandom(seed)
+  const schedule = Array.from({ length: seedVariable === undefined ? 3 : 15 }, () => generate(random))
   const description = schedule.map(({ kind, duration, toLeader }) =>
     `${kind} ${toLeader ? "leader" : "follower"} ${duration}`
   )

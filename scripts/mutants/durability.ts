@@ -72,7 +72,7 @@ export const durability: ReadonlyArray<Row> = [
     find: "  if (successor !== undefined) {\n",
     replace: "  if (successor === null) {\n",
     removes: "rejects a log with corruption before its tail",
-    test: "packages/storage/test/Damage.test.ts"
+    test: "packages/storage/test/Corruption.test.ts"
   },
   {
     name: "corruption-to-the-last-batch-is-mistaken-for-a-crash",

@@ -168,7 +168,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "discard: Effect.suspend(() => call(\"markForDiscard\")),",
     replace: "discard: Effect.void,",
     removes: "sets a diverged database aside before it is rebuilt",
-    test: "packages/sql/test/different.test.ts"
+    test: "packages/sql/test/divergence.test.ts"
   },
   {
     name: "changed-rows-are-not-hashed",
@@ -192,7 +192,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "if (hadContent) this.#needsSample.openUnsafe()",
     replace: "",
     removes: "checks its database for divergence after a restart, even without writes",
-    test: "packages/sql/test/different.test.ts"
+    test: "packages/sql/test/divergence.test.ts"
   },
   {
     name: "transaction-succeeds-before-its-late-checks",

@@ -7,15 +7,15 @@ import { Effect, Logger } from "effect"
 import { KvCluster } from "../KvCluster.ts"
 import * as Leadership from "../Leadership.ts"
 import { releases } from "../released/Release.ts"
-import { Dice } from "../wholenode/Dice.ts"
+import { SeededRandom } from "../wholenode/SeededRandom.ts"
 import * as Mixed from "./MixedClients.ts"
 
 const seedVariable = process.env["SEED"]
 const seed = Number(seedVariable ?? 1)
-const dice = new Dice(seed)
+const random = new SeededRandom(seed)
 
 /** One of the versions that support remote clients. */
-const release = dice.pick("651e3a0", ...releases.slice(releases.indexOf("651e3a0") + 1))
+const release = random.pick("651e3a0", ...releases.slice(releases.indexOf("651e3a0") + 1))
 const released = await Mixed.load(release)
 const { current } = Mixed
 
@@ -31,10 +31,10 @@ interface Step {
 
 /** Generates a step. n3 is never upgraded: once all nodes are, the old version can no longer read the log. */
 const generate = (): Step => {
-  const kind = dice.pick<Step["kind"]>("restart", "restart", "kill", "pause", "blackout")
-  const id = dice.pick("n1", "n2", "n3")
-  const version = id === "n3" ? "released" : dice.pick<Version>("released", "current")
-  return { kind, id, version, duration: dice.pick(dice.between(0, 300), dice.between(300, 3000)) }
+  const kind = random.pick<Step["kind"]>("restart", "restart", "kill", "pause", "blackout")
+  const id = random.pick("n1", "n2", "n3")
+  const version = id === "n3" ? "released" : random.pick<Version>("released", "current")
+  return { kind, id, version, duration: random.pick(random.between(0, 300), random.between(300, 3000)) }
 }
 
 const execute = Effect.fnUntraced(function*(

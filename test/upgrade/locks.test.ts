@@ -8,7 +8,7 @@ import type * as Replicated from "effect-raft/Replicated"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
-import * as Tried from "../../packages/testing/test/Tried.ts"
+import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
 import { releases, unpack } from "../released/Release.ts"
 
 const kinds = [...Nemesis.all.filter((kind) => kind !== Nemesis.lostDisk && kind !== Nemesis.turnover), Nemesis.upgrade]
@@ -70,7 +70,7 @@ describe.each(released)("locks on nodes of %s and the current version", async (r
         },
         { seed, clients: 2, outside: 2, faults: 8, kinds }
       )
-      Tried.note(task, report)
+      RunCounts.record(task, report)
       assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}`)
       assert.isAbove(count, 20)
     }

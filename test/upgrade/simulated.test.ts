@@ -9,7 +9,7 @@ import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
 import * as Lists from "../../packages/testing/test/Lists.ts"
-import * as Tried from "../../packages/testing/test/Tried.ts"
+import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
 import { copyPrograms, releases, root } from "../released/Release.ts"
 
 /** The versions that support remote clients. */
@@ -36,7 +36,7 @@ describe.each(released)("nodes of %s and the current version", async (release) =
         { ...Lists.subject(), releases: [older] },
         { seed, clients: 1, outside: 2, pages: 4, kinds }
       )
-      Tried.note(task, report)
+      RunCounts.record(task, report)
       const { trace, verdict, why } = report
       // The checker may reach its state limit.
       if (verdict === "undecided") continue

@@ -11,7 +11,7 @@ import { KeyValueStore, PersistedQueue } from "effect/persistence"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import * as Seeds from "../../packages/raft/test/Seeds.ts"
-import * as Tried from "../../packages/testing/test/Tried.ts"
+import * as RunCounts from "../../packages/testing/test/RunCounts.ts"
 import { releases, unpack } from "../released/Release.ts"
 
 const kinds = [...Nemesis.all.filter((kind) => kind !== Nemesis.lostDisk && kind !== Nemesis.turnover), Nemesis.upgrade]
@@ -65,7 +65,7 @@ describe.each(released)("stores on nodes of %s and the current version", async (
         },
         { seed, ...options }
       )
-      Tried.note(task, report)
+      RunCounts.record(task, report)
       if (report.verdict !== "undecided") assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}`)
     }
   })
@@ -99,7 +99,7 @@ describe.each(released)("stores on nodes of %s and the current version", async (
         },
         { seed, ...options }
       )
-      Tried.note(task, report)
+      RunCounts.record(task, report)
       assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}`)
       assert.isAbove(next, 50)
       // A worker may have crashed while holding an element.

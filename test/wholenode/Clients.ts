@@ -2,7 +2,7 @@
 import * as History from "@effect-raft/testing/History"
 import { Cause, Effect, Exit, Random } from "effect"
 import { NotLeader } from "effect-raft/RaftError"
-import * as WordLists from "./Ledger.ts"
+import * as WordLists from "./WordLists.ts"
 import type { Machines, Node } from "./Machines.ts"
 
 export interface Clients {

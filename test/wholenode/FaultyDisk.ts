@@ -16,7 +16,7 @@ import {
   sectorSize,
   SimulatedDisk
 } from "../../packages/storage/test/SimulatedDisk.ts"
-import type { Dice } from "./Dice.ts"
+import type { SeededRandom } from "./SeededRandom.ts"
 
 /** The kinds of disk calls that a fault can target. */
 export type Operation = "read" | "write" | "sync" | "name"
@@ -29,19 +29,19 @@ interface Failure {
 }
 
 /** Selects the unsynced writes that survive a power loss: none, all, a prefix of the bytes, or random sectors. */
-const remains = (pending: ReadonlyArray<Content>, dice: Dice): ReadonlyArray<Content> => {
-  const choice = dice.between(0, 3)
+const remains = (pending: ReadonlyArray<Content>, random: SeededRandom): ReadonlyArray<Content> => {
+  const choice = random.between(0, 3)
   if (choice === 0) return []
   if (choice === 1) return pending
   if (choice === 2) {
-    const count = dice.between(0, pending.length)
+    const count = random.between(0, pending.length)
     const next = pending[count]
     if (next === undefined || next._tag === "Truncate") return pending.slice(0, count)
-    return [...pending.slice(0, count), { ...next, bytes: next.bytes.subarray(0, dice.between(0, next.bytes.length)) }]
+    return [...pending.slice(0, count), { ...next, bytes: next.bytes.subarray(0, random.between(0, next.bytes.length)) }]
   }
   const kept = new Map<number, boolean>()
   const isKept = (index: number): boolean => {
-    const survives = kept.get(index) ?? dice.happens(0.5)
+    const survives = kept.get(index) ?? random.happens(0.5)
     kept.set(index, survives)
     return survives
   }
@@ -50,7 +50,7 @@ const remains = (pending: ReadonlyArray<Content>, dice: Dice): ReadonlyArray<Con
 }
 
 export class FaultyDisk {
-  readonly #dice: Dice
+  readonly #random: SeededRandom
   readonly #simulated = new SimulatedDisk(undefined, false)
   #failures: Array<Failure> = []
   /** A scheduled power loss, after `left` more calls. */
@@ -67,8 +67,8 @@ export class FaultyDisk {
   /** Whether fsync takes effect for a file. If it does not, the tests must find a violation. */
   syncs: (name: string) => boolean = () => true
 
-  constructor(dice: Dice) {
-    this.#dice = dice
+  constructor(random: SeededRandom) {
+    this.#random = random
   }
 
   /** Simulates a process kill. Unsynced data is kept. */
@@ -82,9 +82,9 @@ export class FaultyDisk {
   powerLoss(): void {
     this.killed()
     const choice = {
-      keepsName: () => this.#dice.happens(0.5),
+      keepsName: () => this.#random.happens(0.5),
       keepsSector: () => true,
-      remains: (pending: ReadonlyArray<Content>) => remains(pending, this.#dice)
+      remains: (pending: ReadonlyArray<Content>) => remains(pending, this.#random)
     }
     this.#simulated.reset(powerLoss(this.#simulated.state, choice))
   }
@@ -120,16 +120,16 @@ export class FaultyDisk {
     const { files, visible } = this.#simulated.state
     const durableOf = (name: string) => files.get(visible.get(name) ?? 0)?.durable ?? Buffer.alloc(0)
     const candidates = this.files.filter((name) => /\.(wal|snapshot)$/.test(name) && durableOf(name).length > 64)
-    const name = candidates[this.#dice.between(0, candidates.length - 1)]
+    const name = candidates[this.#random.between(0, candidates.length - 1)]
     if (name === undefined) return undefined
     const durable = durableOf(name)
     const written = durable.findLastIndex((byte) => byte !== 0) + 1
     const end = (name.endsWith(".wal") ? written : durable.length) - 1
-    const at = this.#dice.between(0, end)
+    const at = this.#random.between(0, end)
     const length = kind === "flip" ? 1 : Math.min(sectorSize, end - at + 1)
-    const from = this.#dice.between(0, Math.max(0, durable.length - length))
+    const from = this.#random.between(0, Math.max(0, durable.length - length))
     const bytes = kind === "flip"
-      ? Buffer.of((durable[at] ?? 0) ^ (1 << this.#dice.between(0, 7)))
+      ? Buffer.of((durable[at] ?? 0) ^ (1 << this.#random.between(0, 7)))
       : Buffer.from(durable.subarray(from, from + length))
     if (bytes.equals(durable.subarray(at, at + length))) return undefined
     this.#simulated.overwrite(name, at, bytes)
@@ -161,7 +161,7 @@ export class FaultyDisk {
         onCrash()
         return Effect.never
       }
-      const wait = isSlow ? this.#dice.between(0, this.latency) : 0
+      const wait = isSlow ? this.#random.between(0, this.latency) : 0
       return wait === 0 ? Effect.void : Effect.sleep(wait)
     })
     const stall = Effect.suspend(() => this.isStalled ? Effect.as(Effect.sleep(10), true) : Effect.succeed(false))
@@ -230,12 +230,12 @@ export class FaultyDisk {
         Effect.suspend(() => {
           const bytes = Buffer.concat(buffers)
           // Occasionally simulate a short write.
-          const taken = bytes.length > 1 && this.#dice.happens(0.05)
-            ? this.#dice.between(1, bytes.length)
+          const taken = bytes.length > 1 && this.#random.happens(0.05)
+            ? this.#random.between(1, bytes.length)
             : bytes.length
           const writePrefix = (length: number) => file.write([bytes.subarray(0, length)], position)
           // A failed write still writes a prefix.
-          return this.#call("write", path, writePrefix(taken), () => writePrefix(this.#dice.between(0, taken)))
+          return this.#call("write", path, writePrefix(taken), () => writePrefix(this.#random.between(0, taken)))
         }),
       truncate: (size) => this.#call("write", path, file.truncate(size)),
       syncData: sync,

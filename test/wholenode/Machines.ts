@@ -12,9 +12,9 @@ import { Storage, StorageError } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import * as DirectoryStorage from "../../packages/storage/src/internal/directoryStorage.ts"
 import { type Ground, SimulatedCluster } from "../../packages/testing/src/internal/testCluster/simulatedCluster.ts"
-import { Dice } from "./Dice.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 import { FaultyDisk } from "./FaultyDisk.ts"
-import { WordLists } from "./Ledger.ts"
+import { WordLists } from "./WordLists.ts"
 import * as Plan from "./Plan.ts"
 import type { Variant } from "./Variant.ts"
 import type { DataLoss, Monitor } from "./Watch.ts"
@@ -47,7 +47,7 @@ export class Machines {
   readonly ids: ReadonlyArray<string>
   readonly counts = { resets: 0, disksLost: 0, repaired: 0, restarts: 0, diskFailures: 0 }
   readonly #variant: Variant
-  readonly #dice: Dice
+  readonly #random: SeededRandom
   readonly #cluster: SimulatedCluster<never>
   readonly #machines = new Map<string, Machine>()
   /** The highest term in which each node has sent a message. */
@@ -60,7 +60,7 @@ export class Machines {
     this.plan = plan
     this.monitor = monitor
     this.#variant = variant
-    this.#dice = new Dice(seed ^ 0x5eed)
+    this.#random = new SeededRandom(seed ^ 0x5eed)
     const initialMembers = Plan.initialMembers(settings)
     this.#cluster = new SimulatedCluster<never>({
       releases: [{ layer: (options) => this.#node(options) }],
@@ -82,7 +82,7 @@ export class Machines {
     this.network = this.#cluster.network
     this.ids = this.#cluster.ids
     for (const [index, id] of this.ids.entries()) {
-      const disk = new FaultyDisk(new Dice(seed + 7919 * (index + 1)))
+      const disk = new FaultyDisk(new SeededRandom(seed + 7919 * (index + 1)))
       disk.latency = settings.latency
       variant.onDisk?.(disk)
       this.#machines.set(id, { id, disk, isDamaged: false, isLost: false })
@@ -149,7 +149,7 @@ export class Machines {
     const wire = Wire.layer({
       id,
       network: this.network,
-      dice: this.#dice,
+      random: this.#random,
       noise: this.noise,
       codec: this.#variant.codec ?? Wire.codec,
       onSend: (to, envelope) => {

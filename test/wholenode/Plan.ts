@@ -10,7 +10,7 @@
  * each amount. A generated plan uses only some kinds, at varying rates, because many concurrent faults mask bugs that a
  * few would expose. It never exceeds the faults that the protocol tolerates.
  */
-import { Dice } from "./Dice.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 /** The fault kinds, each with its maximum amount. */
 export const kinds = {
@@ -109,16 +109,16 @@ const frequent: ReadonlySet<Kind> = new Set(["crash", "blackout", "partition", "
 /** Picks a duration: about half are brief, and the others last up to several election timeouts. */
 const duration = (
   kind: Kind,
-  dice: Dice
-): number => (dice.happens(kind === "suspend" ? 0.2 : 0.5) ? dice.between(20, 300) : dice.between(300, 2500))
+  random: SeededRandom
+): number => (random.happens(kind === "suspend" ? 0.2 : 0.5) ? random.between(20, 300) : random.between(300, 2500))
 
-const targets = (kind: Kind, initialMembers: ReadonlyArray<string>, spares: ReadonlyArray<string>, dice: Dice) => {
-  const shuffled = dice.shuffled(initialMembers)
+const targets = (kind: Kind, initialMembers: ReadonlyArray<string>, spares: ReadonlyArray<string>, random: SeededRandom) => {
+  const shuffled = random.shuffled(initialMembers)
   const one = shuffled.slice(0, 1)
   switch (kind) {
     case "partition":
-      if (dice.happens(0.4)) return ["leader"]
-      return shuffled.slice(0, dice.between(1, initialMembers.length - 1))
+      if (random.happens(0.4)) return ["leader"]
+      return shuffled.slice(0, random.between(1, initialMembers.length - 1))
     case "cut":
     case "sever":
       return shuffled.slice(0, 2)
@@ -129,13 +129,13 @@ const targets = (kind: Kind, initialMembers: ReadonlyArray<string>, spares: Read
       return []
     case "change":
     case "transfer":
-      return dice.shuffled([...initialMembers, ...spares]).slice(0, 1)
+      return random.shuffled([...initialMembers, ...spares]).slice(0, 1)
     case "drift":
     case "flip":
     case "misdirect":
       return one
     default:
-      return dice.happens(0.5) ? ["leader"] : one
+      return random.happens(0.5) ? ["leader"] : one
   }
 }
 
@@ -151,48 +151,48 @@ export const spares = ({ nodes, spares }: Settings): ReadonlyArray<string> => id
  * Corruption can remove a node permanently and must affect only a minority, so it is never combined with membership
  * changes.
  */
-const tolerable = (chosen: ReadonlyArray<Kind>, dice: Dice): ReadonlyArray<Kind> => {
+const tolerable = (chosen: ReadonlyArray<Kind>, random: SeededRandom): ReadonlyArray<Kind> => {
   const damages = chosen.filter((kind) => kind === "flip" || kind === "misdirect")
   if (damages.length === 0) return chosen
-  return dice.happens(0.5)
+  return random.happens(0.5)
     ? chosen.filter((kind) => kind !== "flip" && kind !== "misdirect")
     : chosen.filter((kind) => kind !== "change")
 }
 
 export const draw = (seed: number): Plan => {
-  const dice = new Dice(seed)
-  const share = dice.pick(0.1, 0.2, 0.35)
-  const some = tolerable(all.filter((kind) => dice.happens(share + (frequent.has(kind) ? 0.2 : 0))), dice)
-  const chosen = some.length === 0 ? [dice.pick("crash", ...all)] : some
+  const random = new SeededRandom(seed)
+  const share = random.pick(0.1, 0.2, 0.35)
+  const some = tolerable(all.filter((kind) => random.happens(share + (frequent.has(kind) ? 0.2 : 0))), random)
+  const chosen = some.length === 0 ? [random.pick("crash", ...all)] : some
   const isDamaged = chosen.includes("flip") || chosen.includes("misdirect")
-  const nodes = dice.pick(3, 3, 3, 5)
+  const nodes = random.pick(3, 3, 3, 5)
   const settings: Settings = {
     seed,
     nodes,
-    spares: isDamaged ? (nodes - 1) / 2 : chosen.includes("change") ? dice.between(0, 2) : 0,
-    clients: dice.between(1, 3),
-    until: dice.between(3000, 9000),
-    latency: dice.pick(0, 1, 4, 15),
-    segment: dice.pick(5000, 8192, 20_000),
-    snapshots: dice.pick(10, 30, 100, 1000),
-    kept: dice.pick(1, 5, 30),
-    chunk: dice.pick(64, 200, 1000, 100_000),
-    request: dice.pick(300, 800, 2000),
+    spares: isDamaged ? (nodes - 1) / 2 : chosen.includes("change") ? random.between(0, 2) : 0,
+    clients: random.between(1, 3),
+    until: random.between(3000, 9000),
+    latency: random.pick(0, 1, 4, 15),
+    segment: random.pick(5000, 8192, 20_000),
+    snapshots: random.pick(10, 30, 100, 1000),
+    kept: random.pick(1, 5, 30),
+    chunk: random.pick(64, 200, 1000, 100_000),
+    request: random.pick(300, 800, 2000),
     forwards: seed % 2,
     // No witness with corruption: entries held only by a witness and a lost disk would be unrecoverable.
     witnesses: isDamaged || seed % 3 > 0 ? 0 : 1
   }
-  const gap = dice.pick(150, 400, 1000)
-  const drifting = dice.happens(0.7) ? initialMembers(settings) : []
+  const gap = random.pick(150, 400, 1000)
+  const drifting = random.happens(0.7) ? initialMembers(settings) : []
   const faults: Array<Fault> = drifting.map((id) => {
-    return { at: 0, kind: "drift", on: [id], amount: dice.between(0, kinds.drift), duration: 0 }
+    return { at: 0, kind: "drift", on: [id], amount: random.between(0, kinds.drift), duration: 0 }
   })
   let damages = (nodes - 1) / 2
-  for (let at = dice.between(0, 2 * gap); at < settings.until; at += dice.between(0, 2 * gap)) {
-    const kind = dice.pick(chosen[0] ?? "crash", ...chosen.slice(1))
+  for (let at = random.between(0, 2 * gap); at < settings.until; at += random.between(0, 2 * gap)) {
+    const kind = random.pick(chosen[0] ?? "crash", ...chosen.slice(1))
     if ((kind === "flip" || kind === "misdirect") && damages-- <= 0) continue
-    const on = targets(kind, initialMembers(settings), spares(settings), dice)
-    faults.push({ at, kind, on, amount: dice.between(0, kinds[kind]), duration: duration(kind, dice) })
+    const on = targets(kind, initialMembers(settings), spares(settings), random)
+    faults.push({ at, kind, on, amount: random.between(0, kinds[kind]), duration: duration(kind, random) })
   }
   return { settings, faults }
 }

@@ -13,7 +13,7 @@ import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
 import type { Loaded, Storage, StorageError, StorageWrite } from "effect-raft/Storage"
 import type { Envelope } from "effect-raft/Transport"
-import * as WordLists from "./Ledger.ts"
+import * as WordLists from "./WordLists.ts"
 
 /** The durable state of one node's disk, and its in-flight writes. */
 interface DiskState {

@@ -11,7 +11,7 @@ import { type Connection, type Envelope, Transport } from "effect-raft/Transport
 import { FrameDecoder } from "../../packages/transport/src/Frame.ts"
 import * as MessageCodec from "../../packages/transport/src/internal/wire/messageCodec.ts"
 import type { WireError } from "../../packages/transport/src/internal/wire/wireError.ts"
-import type { Dice } from "./Dice.ts"
+import type { SeededRandom } from "./SeededRandom.ts"
 
 export interface Codec {
   readonly encode: (envelope: Envelope) => ReadonlyArray<Uint8Array>
@@ -31,7 +31,7 @@ export interface Noise {
 export interface Options {
   readonly id: string
   readonly network: MemoryNetwork.MemoryNetwork["Service"]
-  readonly dice: Dice
+  readonly random: SeededRandom
   readonly noise: Noise
   readonly codec: Codec
   /** Called before each message is sent. */
@@ -61,15 +61,15 @@ class Link {
   }
 
   send(envelope: Envelope): boolean {
-    const { codec, dice, noise } = this.#options
+    const { codec, random, noise } = this.#options
     const frame = Buffer.concat(codec.encode(envelope))
-    const isGarbled = dice.happens(noise.garbled)
+    const isGarbled = random.happens(noise.garbled)
     if (isGarbled) {
-      const at = dice.between(0, frame.length - 1)
-      frame[at] = (frame[at] ?? 0) ^ (1 << dice.between(0, 7))
+      const at = random.between(0, frame.length - 1)
+      frame[at] = (frame[at] ?? 0) ^ (1 << random.between(0, 7))
     }
     const all = Buffer.concat([this.#held, frame])
-    const stays = dice.happens(noise.held) ? dice.between(1, frame.length - 1) : 0
+    const stays = random.happens(noise.held) ? random.between(1, frame.length - 1) : 0
     this.#held = all.subarray(all.length - stays)
     return this.#push(all.subarray(0, all.length - stays))
   }
@@ -83,10 +83,10 @@ class Link {
 
   /** Feeds the bytes to the decoder in chunks of random size. */
   #push(bytes: Buffer): boolean {
-    const { codec, dice } = this.#options
+    const { codec, random } = this.#options
     let sent = true
     for (let at = 0; at < bytes.length;) {
-      const end = at + (dice.happens(0.7) ? bytes.length - at : dice.between(1, bytes.length - at))
+      const end = at + (random.happens(0.7) ? bytes.length - at : random.between(1, bytes.length - at))
       const error = this.#decoder.push(Buffer.from(bytes.subarray(at, end)), (kind, payload) => {
         const decoded = codec.decode(kind, payload)
         if (Result.isFailure(decoded)) return decoded.failure

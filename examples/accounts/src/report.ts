@@ -1,7 +1,7 @@
 /** Prints all accounts from a remote client: node src/report.ts URL… */
 import { Config, Console, Effect, Layer, Stream } from "effect"
 import { SqlClient } from "effect/sql"
-import * as Outside from "./Outside.ts"
+import * as RemoteSql from "./RemoteSql.ts"
 
 const print = Effect.gen(function*() {
   const sql = yield* SqlClient.SqlClient
@@ -9,7 +9,7 @@ const print = Effect.gen(function*() {
 })
 
 const database = Layer.unwrap(
-  Effect.map(Config.NonEmptyString("SQL_TOKEN"), (token) => Outside.layer(process.argv.slice(2), token))
+  Effect.map(Config.NonEmptyString("SQL_TOKEN"), (token) => RemoteSql.layer(process.argv.slice(2), token))
 )
 
 await Effect.runPromise(Effect.provide(print, database))

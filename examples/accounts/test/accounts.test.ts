@@ -11,7 +11,7 @@ import * as Seeds from "../../../packages/raft/test/Seeds.ts"
 import { freePorts } from "../../../test/freePorts.ts"
 import { programOf } from "../../../test/programs.ts"
 import * as Accounts from "../src/Accounts.ts"
-import * as Outside from "../src/Outside.ts"
+import * as RemoteSql from "../src/RemoteSql.ts"
 
 const program = programOf("accounts")
 const numbers = [1, 2, 3]
@@ -215,7 +215,7 @@ it.live("applies each transfer exactly once, whichever node is killed", () =>
     })
     const remoteClients = yield* Effect.replicateEffect(
       Effect.map(
-        Layer.build(Layer.fresh(Outside.layer(nodes.urls, token))),
+        Layer.build(Layer.fresh(RemoteSql.layer(nodes.urls, token))),
         (services) => Context.get(services, SqlClient.SqlClient)
       ),
       2

@@ -10,7 +10,7 @@ import type * as Raft from "effect-raft/Raft"
 import { type Fatal, type MembershipError, NotLeader, type TransferError, type Unknown } from "effect-raft/RaftError"
 import { Buffer } from "node:buffer"
 import * as Answer from "./Answer.ts"
-import { type BodyReader, type Exchange } from "./Intake.ts"
+import { type BodyReader, type Exchange } from "./BodyReader.ts"
 import * as Json from "./Json.ts"
 import type * as Route from "./Route.ts"
 

@@ -3,7 +3,7 @@
  */
 import { Effect } from "effect"
 import type { Sample } from "./page/Sample.ts"
-import * as NodeEvents from "./Tidings.ts"
+import * as NodeEvents from "./NodeEvents.ts"
 
 /** An election takes one or two seconds, and longer on a busy machine. */
 const noLeaderTimeout = 10_000

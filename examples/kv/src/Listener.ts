@@ -13,8 +13,8 @@ import { Buffer } from "node:buffer"
 import * as Http from "node:http"
 import * as Answer from "./Answer.ts"
 import * as Capacity from "./Capacity.ts"
-import { ConnectionCloser } from "./Farewell.ts"
-import type { Exchange } from "./Intake.ts"
+import { ConnectionCloser } from "./ConnectionCloser.ts"
+import type { Exchange } from "./BodyReader.ts"
 
 /** The server cannot listen on the address. */
 export class ListenError extends Data.TaggedError("ListenError")<{

@@ -7,7 +7,7 @@ import type * as Raft from "effect-raft/Raft"
 import { Alerts } from "./Alerts.ts"
 import { type NodeEvent, type Sample, windowMillis } from "./page/Sample.ts"
 import { Recent } from "./Recent.ts"
-import * as NodeEvents from "./Tidings.ts"
+import * as NodeEvents from "./NodeEvents.ts"
 import type { WriteTimes } from "./WriteTimes.ts"
 
 /** Role changes can come in bursts. Beyond this limit the oldest samples are evicted. */

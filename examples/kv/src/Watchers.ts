@@ -5,7 +5,7 @@
  */
 import { Effect, Schedule, Stream } from "effect"
 import * as Answer from "./Answer.ts"
-import type { Exchange } from "./Intake.ts"
+import type { Exchange } from "./BodyReader.ts"
 
 /** The maximum number of watchers per node. */
 const maxWatchers = 100

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { connect, type Socket } from "node:net"
 import * as Answer from "../src/Answer.ts"
-import { BodyReader, type Exchange } from "../src/Intake.ts"
+import { BodyReader, type Exchange } from "../src/BodyReader.ts"
 import * as Listener from "../src/Listener.ts"
 import { raw, request, until } from "./Client.ts"
 

@@ -6,7 +6,7 @@ import * as Latency from "../src/page/Latency.ts"
 import { type Sample, windowMillis, type Writes } from "../src/page/Sample.ts"
 import * as Store from "../src/page/Store.ts"
 import * as Traffic from "../src/page/Traffic.ts"
-import * as NodeEvents from "../src/Tidings.ts"
+import * as NodeEvents from "../src/NodeEvents.ts"
 
 const voters = ["n1", "n2", "n3"].map((id) => ({ id, role: "voter" as const }))
 

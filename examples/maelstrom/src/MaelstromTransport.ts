@@ -14,7 +14,7 @@ import {
   Transport,
   TransportError
 } from "effect-raft/Transport"
-import { PeerTable } from "./Circle.ts"
+import { PeerTable } from "./PeerTable.ts"
 import * as EnvelopeCodec from "./EnvelopeCodec.ts"
 import type { Message } from "./Message.ts"
 import { Network } from "./Network.ts"

@@ -50,10 +50,10 @@ export class Clients {
   /** Sends requests forever, with short delays. */
   run(name: string): Effect.Effect<never> {
     return Effect.forever(Effect.suspend(() => {
-      const node = this.#maelstrom.chance.pick(this.#maelstrom.ids)
+      const node = this.#maelstrom.random.pick(this.#maelstrom.ids)
       return Effect.andThen(
         this.act(name, node, this.#randomAction()),
-        Effect.sleep(this.#maelstrom.chance.between(1, 20))
+        Effect.sleep(this.#maelstrom.random.between(1, 20))
       )
     }))
   }
@@ -73,9 +73,9 @@ export class Clients {
   }
 
   #randomAction(): Action {
-    const { chance } = this.#maelstrom
-    const key = chance.pick(keys)
-    const kind = chance.between(0, 10)
+    const { random } = this.#maelstrom
+    const key = random.pick(keys)
+    const kind = random.between(0, 10)
     if (kind < 4) return { _tag: "Read", key }
     if (kind < 6) return { _tag: "Write", key, value: this.value() }
     return { _tag: "CompareAndSet", key, from: this.#seen.get(key) ?? `"never"`, to: this.value() }

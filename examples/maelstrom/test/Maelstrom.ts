@@ -7,7 +7,7 @@
  */
 import { Data, Effect, Option, type Scope } from "effect"
 import { type ChildProcess, spawn } from "node:child_process"
-import { Chance } from "../../../packages/raft/test/Chance.ts"
+import { SeededRandom } from "../../../packages/raft/test/SeededRandom.ts"
 import { programOf } from "../../../test/programs.ts"
 import { Lines } from "../src/Lines.ts"
 import * as Message from "../src/Message.ts"
@@ -40,7 +40,7 @@ type Answered = (body: Message.Body) => void
 
 export class Maelstrom {
   readonly ids: ReadonlyArray<string>
-  readonly chance: Chance
+  readonly random: SeededRandom
   /** The lines that Maelstrom would have rejected. */
   readonly violations: Array<string> = []
   /** The nodes' stderr, shown when a test fails. */
@@ -64,7 +64,7 @@ export class Maelstrom {
   #lastId = 0
 
   private constructor(seed: number, ids: ReadonlyArray<string>, args: ReadonlyArray<string>) {
-    this.chance = new Chance(seed)
+    this.random = new SeededRandom(seed)
     this.ids = ids
     this.#args = args
   }
@@ -193,9 +193,9 @@ export class Maelstrom {
 
   #route(message: Message.Message): void {
     this.#observe(message)
-    if (this.chance.between(0, 100) < this.loss) return
-    const copies = this.chance.between(0, 100) < this.duplication ? 2 : 1
-    for (let copy = 0; copy < copies; copy++) this.#dispatch(message, this.chance.between(0, this.delay + 1))
+    if (this.random.between(0, 100) < this.loss) return
+    const copies = this.random.between(0, 100) < this.duplication ? 2 : 1
+    for (let copy = 0; copy < copies; copy++) this.#dispatch(message, this.random.between(0, this.delay + 1))
   }
 
   #dispatch(message: Message.Message, delay: number): void {

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Message } from "effect-raft/engine"
 import { isWellFormed, last, memberships } from "effect-raft/Entries"
 import type { Envelope } from "effect-raft/Transport"
-import { Chance } from "../../../packages/raft/test/Chance.ts"
+import { SeededRandom } from "../../../packages/raft/test/SeededRandom.ts"
 import { randomEnvelope } from "../../../packages/transport/test/randomEnvelope.ts"
 import * as EnvelopeCodec from "../src/EnvelopeCodec.ts"
 import type { Body } from "../src/Message.ts"
@@ -21,17 +21,17 @@ const plain = (envelope: Envelope | undefined) => ({
 const nasty = [null, true, -1, 0, 1.5, 2 ** 53, 1e308, "", "AA==", "x", "__proto__", [], {}, [null], { term: 1 }]
 
 /** Applies one random mutation: removes or replaces a field, or changes a number by one. */
-const corrupt = (chance: Chance, value: unknown): unknown => {
-  if (typeof value !== "object" || value === null || chance.between(0, 6) === 0) {
-    return typeof value === "number" && chance.happens() ? value + chance.pick([-1, 1]) : chance.pick(nasty)
+const corrupt = (random: SeededRandom, value: unknown): unknown => {
+  if (typeof value !== "object" || value === null || random.between(0, 6) === 0) {
+    return typeof value === "number" && random.happens() ? value + random.pick([-1, 1]) : random.pick(nasty)
   }
   const fields = Object.entries(value)
-  if (fields.length === 0) return chance.pick(nasty)
-  const target = chance.between(0, fields.length)
-  const isGone = chance.between(0, 4) === 0
+  if (fields.length === 0) return random.pick(nasty)
+  const target = random.between(0, fields.length)
+  const isGone = random.between(0, 4) === 0
   const changed = fields.flatMap(([name, field], index) => {
     if (index !== target) return [[name, field] as const]
-    return isGone ? [] : [[name, corrupt(chance, field)] as const]
+    return isGone ? [] : [[name, corrupt(random, field)] as const]
   })
   return Array.isArray(value) ? changed.map(([, field]) => field) : Object.fromEntries(changed)
 }
@@ -49,10 +49,10 @@ const assertValid = ({ entries, message }: Envelope): void => {
 
 describe("an envelope", () => {
   it("of any type round-trips", () => {
-    const chance = new Chance(1)
+    const random = new SeededRandom(1)
     const tags = new Set<string>()
     for (let round = 0; round < rounds; round++) {
-      const envelope = randomEnvelope(chance)
+      const envelope = randomEnvelope(random)
       // Skips generated messages that the engine would also reject, such as one with a term before the first entry.
       if (!Message.isConsistent(envelope.message)) continue
 
@@ -65,11 +65,11 @@ describe("an envelope", () => {
   })
 
   it("that was corrupted is either rejected or still valid", () => {
-    const chance = new Chance(2)
+    const random = new SeededRandom(2)
     let accepted = 0
     for (let round = 0; round < rounds; round++) {
-      let body: unknown = transmitted(randomEnvelope(chance))
-      for (let count = chance.between(1, 4); count > 0; count--) body = corrupt(chance, body)
+      let body: unknown = transmitted(randomEnvelope(random))
+      for (let count = random.between(1, 4); count > 0; count--) body = corrupt(random, body)
 
       const decoded = typeof body === "object" && body !== null ? EnvelopeCodec.decode({ ...body }) : undefined
 

@@ -6,7 +6,7 @@ import { Maelstrom } from "./Maelstrom.ts"
 const ids = ["n0", "n1", "n2"]
 
 /** A random node other than `id`. */
-const another = (maelstrom: Maelstrom, id: string) => maelstrom.chance.pick(ids.filter((each) => each !== id))
+const another = (maelstrom: Maelstrom, id: string) => maelstrom.random.pick(ids.filter((each) => each !== id))
 
 /** The network faults to inject. */
 const faults: ReadonlyArray<(maelstrom: Maelstrom) => void> = [
@@ -39,9 +39,9 @@ const nemesis = Effect.fnUntraced(function*(maelstrom: Maelstrom) {
   const left = [...faults]
   while (left.length > 0) {
     yield* Effect.sleep(400)
-    const [fault] = left.splice(maelstrom.chance.between(0, left.length), 1)
+    const [fault] = left.splice(maelstrom.random.between(0, left.length), 1)
     fault?.(maelstrom)
-    yield* Effect.sleep(maelstrom.chance.between(1100, 1500))
+    yield* Effect.sleep(maelstrom.random.between(1100, 1500))
     maelstrom.heal()
   }
 })

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { Chance } from "../../../packages/raft/test/Chance.ts"
+import { SeededRandom } from "../../../packages/raft/test/SeededRandom.ts"
 import * as Json from "../src/Json.ts"
 import { Lines } from "../src/Lines.ts"
 import * as Message from "../src/Message.ts"
@@ -86,12 +86,12 @@ describe("a line", () => {
 
   it("of arbitrary bytes never crashes the node", () => {
     const { network } = endpoint()
-    const chance = new Chance(3)
+    const random = new SeededRandom(3)
     const good = from("c1", { type: "read", msg_id: 1, key: [1, { a: "b" }], in_reply_to: 2 })
     for (let round = 0; round < 5000; round++) {
       const bytes = Buffer.from(good)
-      for (let count = chance.between(0, 4); count > 0; count--) {
-        bytes[chance.between(0, bytes.length)] = chance.between(0, 256)
+      for (let count = random.between(0, 4); count > 0; count--) {
+        bytes[random.between(0, bytes.length)] = random.between(0, 256)
       }
 
       network.receive(bytes.toString())

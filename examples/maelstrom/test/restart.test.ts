@@ -34,7 +34,7 @@ it.live(
         Effect.gen(function*() {
           yield* Effect.sleep(500)
           yield* restart(maelstrom.leader.id)
-          yield* restart(maelstrom.chance.pick(ids))
+          yield* restart(maelstrom.random.pick(ids))
           yield* Effect.forEach(ids, restart, { concurrency: "unbounded" })
         })
       )

@@ -1,6 +1,6 @@
 /** Tests both implementations under fault injection and prints the results. */
 import { Console, Effect } from "effect"
-import { investigate } from "./Evening.ts"
+import { investigate } from "./Workload.ts"
 import { book, bookWithRace } from "./Seats.ts"
 
 const program = Effect.gen(function*() {

@@ -1,6 +1,6 @@
 import { Nemesis } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
-import { investigate } from "../src/Evening.ts"
+import { investigate } from "../src/Workload.ts"
 import { book, bookWithRace } from "../src/Seats.ts"
 
 describe("the seat service", () => {

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Equal, Hash, HashMap, HashSet, Option } from "effect"
 import type { Kind } from "../src/internal/service/codec/shape.ts"
 import { changesOf } from "../src/internal/service/determinism/collectionDiff.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 /** Keys that all have the same hash. */
 class Key {
@@ -22,7 +22,7 @@ const found = (kind: Kind, before: unknown, after: unknown) => [...changesOf(kin
 
 describe("the new elements of a collection", () => {
   it("include every entry that commands set in a hash map, and few others", () => {
-    const random = new Chance(7)
+    const random = new SeededRandom(7)
     let map = HashMap.empty<unknown, number>()
     let extra = 0
     for (let round = 0; round < 3000; round++) {

@@ -4,7 +4,7 @@ import { Effect, Exit, type Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import * as Failover from "../src/internal/remote/client/failover.ts"
 import { type Outcome, readRequest, type RunCommands, write } from "../src/internal/remote/protocol/clientMessages.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 import { makeCommands } from "./ClientQueues.ts"
 import * as Seeds from "./Seeds.ts"
 
@@ -14,9 +14,9 @@ class SessionTable {
   readonly applied: Array<number> = []
   private readonly sessions = new Map<string, { readonly name: number; next: number; replies: Map<number, number> }>()
   private names = 0
-  private readonly random: Chance
+  private readonly random: SeededRandom
 
-  constructor(random: Chance) {
+  constructor(random: SeededRandom) {
     this.random = random
   }
 
@@ -46,7 +46,7 @@ class SessionTable {
 }
 
 /** Members that are reachable only intermittently. */
-const endpointsOf = (table: SessionTable, random: Chance): Failover.Endpoints => {
+const endpointsOf = (table: SessionTable, random: SeededRandom): Failover.Endpoints => {
   const late: Array<RunCommands> = []
   const lost = (isCertain: boolean) => Failover.failureOf("n1", "Absent", "lost", isCertain)
   const deliver = (request: RunCommands): string | Failover.Failure => {
@@ -95,7 +95,7 @@ const endpointsOf = (table: SessionTable, random: Chance): Failover.Endpoints =>
 type Caller = Fiber.Fiber<unknown, unknown>
 
 const run = Effect.fnUntraced(function*(seed: number) {
-  const random = new Chance(seed)
+  const random = new SeededRandom(seed)
   const table = new SessionTable(random)
   const failover = Failover.make(endpointsOf(table, random))
   const send = yield* makeCommands({ failover, requestTimeout: 300 })

@@ -7,12 +7,12 @@ import { stamp } from "../src/internal/commands/entryFormat.ts"
 import * as Deduplicate from "../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { PackedCommands } from "../src/internal/driver/packedCommands.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 const characters = ["a", "7", "\"", "\u0001", "\u007f", "é", "語", "🙂", "\ud800", "x".repeat(100)]
 
 /** Random commands. Half of the batches have only ASCII strings, and some also contain raw bytes. */
-const commandsOf = (random: Chance): ReadonlyArray<string | Uint8Array> => {
+const commandsOf = (random: SeededRandom): ReadonlyArray<string | Uint8Array> => {
   const alphabet = characters.slice(0, random.happens() ? 5 : characters.length)
   const hasBytes = random.happens()
   return Array.from({ length: random.between(1, 12) }, () =>
@@ -24,7 +24,7 @@ const commandsOf = (random: Chance): ReadonlyArray<string | Uint8Array> => {
 it("a batch has the same entries as its commands written individually, and decodes in one pass", () => {
   const buffer = new CommandBuffer()
   for (let seed = 1; seed <= 100; seed++) {
-    const random = new Chance(seed)
+    const random = new SeededRandom(seed)
     const commands = commandsOf(random)
     const payloads = commands.map((each) => typeof each === "string" ? Text.encode(each) : each)
     for (const each of commands) buffer.add(each)

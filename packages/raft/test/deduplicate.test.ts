@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { type EntryMetadata, find, findNumbered, join, rowOf } from "../src/internal/commands/entryFormat.ts"
 import { read } from "../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 /** The session IDs encode to one and two bytes, and the sequence numbers are about to need another byte. */
 const opened = () => {
@@ -14,7 +14,7 @@ const opened = () => {
 }
 
 /** Mostly consecutive commands of a session, mixed with duplicates, gaps, cancellations and timestamps. */
-const logOf = (random: Chance): ReadonlyArray<EntryMetadata> => {
+const logOf = (random: SeededRandom): ReadonlyArray<EntryMetadata> => {
   const table = opened()
   let session = 5
   return Array.from({ length: 60 }, (_, position) => {
@@ -37,7 +37,7 @@ const logOf = (random: Chance): ReadonlyArray<EntryMetadata> => {
 it("batched deduplication finds the same commands and sequence numbers as reading each entry separately", () => {
   let longest = 0
   for (let seed = 1; seed <= 300; seed++) {
-    const log = logOf(new Chance(seed))
+    const log = logOf(new SeededRandom(seed))
     const [slow, fast] = [opened(), opened()]
     const expected = log.flatMap((metadata, position) =>
       slow.admit(200 + position, metadata) && metadata.command !== undefined
@@ -59,7 +59,7 @@ it("batched deduplication finds the same commands and sequence numbers as readin
 })
 
 it("findNumbered matches only an entry whose metadata is exactly that session and sequence number", () => {
-  const random = new Chance(1)
+  const random = new SeededRandom(1)
   const numbers = [1, 127, 128, 129, 16_384, 2 ** 32, Number.MAX_SAFE_INTEGER]
   let hits = 0
   for (let count = 0; count < 5000; count++) {

@@ -1,14 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Entries from "effect-raft/Entries"
 import { decode, type EntryMetadata, rowOf, split, stamp, Writer } from "../src/internal/commands/entryFormat.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 const numbers = [0, 1, 127, 128, 16_383, 16_384, 2 ** 32, Number.MAX_SAFE_INTEGER]
 
-const bytesOf = (random: Chance, size: number) => random.bytes(size)
+const bytesOf = (random: SeededRandom, size: number) => random.bytes(size)
 
 /** Random valid entry metadata. */
-const metadataOf = (random: Chance): EntryMetadata => {
+const metadataOf = (random: SeededRandom): EntryMetadata => {
   const kind = random.pick(["command", "tick", "numbered", "cancelled", "session"] as const)
   const numbered = { session: random.pick(numbers), number: random.pick(numbers) }
   return {
@@ -23,7 +23,7 @@ const metadataOf = (random: Chance): EntryMetadata => {
 
 describe("an entry with metadata", () => {
   it("round-trips", () => {
-    const random = new Chance(1)
+    const random = new SeededRandom(1)
     for (let count = 0; count < 5000; count++) {
       const metadata = metadataOf(random)
       const bytes = rowOf(metadata).bytes
@@ -42,7 +42,7 @@ describe("an entry with metadata", () => {
   })
 
   it("that is corrupted is either rejected or re-encodes to the same bytes", () => {
-    const random = new Chance(2)
+    const random = new SeededRandom(2)
     let rejected = 0
     for (let count = 0; count < 20_000; count++) {
       const bytes = rowOf(metadataOf(random)).bytes.slice(0, random.between(1, 400))

@@ -4,7 +4,7 @@ import { Schema } from "effect"
 import * as Text from "effect-raft/shared/Text"
 import * as Codecs from "../src/internal/service/codec/codecs.ts"
 import * as FastCommandCodec from "../src/internal/service/codec/fastCommandCodec.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 const names = ["by", "a", "constructor", "toString", "ä\u2028", "\"", "a b", "1a", "", "$"]
 const numbers = [0, -0, 1, -1, 10, 1.5, -2.25, 1e21, 5e-324, 2 ** 53 - 1, -(2 ** 53) + 1, 999_999_999_999_999, 1e15]
@@ -12,23 +12,23 @@ const fragments = ["0", "-", ",", "}", " ", "e1", ".5", "null", "\"1\"", "[", "0
 
 const head = "[\"Add\","
 
-const random = (seed: number) => {
-  const chance = new Chance(seed)
-  const pick = <A>(all: ReadonlyArray<A>): A => all[chance.between(0, all.length)]!
-  const fields = Array.from({ length: chance.between(1, 4) }, () => [pick(names), chance.between(0, 3)] as const)
+const randomCase = (seed: number) => {
+  const random = new SeededRandom(seed)
+  const pick = <A>(all: ReadonlyArray<A>): A => all[random.between(0, all.length)]!
+  const fields = Array.from({ length: random.between(1, 4) }, () => [pick(names), random.between(0, 3)] as const)
   const schema = Schema.Struct(
     Object.fromEntries(fields.map(([name, kind]) => [name, [Schema.Int, Schema.Finite, Schema.Boolean][kind]!]))
   )
   const valueOf = (kind: number) =>
-    kind === 2 ? chance.between(0, 2) === 1 : kind === 1 ? pick(numbers) : pick(numbers.filter(Number.isSafeInteger))
+    kind === 2 ? random.between(0, 2) === 1 : kind === 1 ? pick(numbers) : pick(numbers.filter(Number.isSafeInteger))
   const payload = Object.fromEntries(fields.map(([name, kind]) => [name, valueOf(kind)]))
-  return { chance, payload, pick, schema }
+  return { random, payload, pick, schema }
 }
 
 describe("payloads of numbers and booleans", () => {
   it("encode to the same string as JSON, and round-trip", () => {
     for (let seed = 1; seed <= 1000; seed++) {
-      const { payload, schema } = random(seed)
+      const { payload, schema } = randomCase(seed)
       const plain = FastCommandCodec.make(head, schema) ?? assert.fail("these are plain fields")
       const text = JSON.stringify(["Add", payload])
       assert.strictEqual(plain.write(payload), text)
@@ -41,7 +41,7 @@ describe("payloads of numbers and booleans", () => {
 
   it("from a client are written to the log with the values of their JSON", () => {
     for (let seed = 1; seed <= 300; seed++) {
-      const { payload, schema } = random(seed)
+      const { payload, schema } = randomCase(seed)
       const codecs = Codecs.make({ state: Schema.Int, commands: { Add: { payload: schema } } })
       const json = JSON.parse(JSON.stringify(Object.fromEntries(Object.entries(payload).toReversed())))
       assert.deepStrictEqual(JSON.parse(codecs.writeAccepted("Add", json)), ["Add", json])
@@ -50,10 +50,10 @@ describe("payloads of numbers and booleans", () => {
 
   it("are decoded from corrupted strings exactly as by JSON, or not at all", () => {
     for (let seed = 1; seed <= 1000; seed++) {
-      const { chance, payload, pick, schema } = random(seed)
+      const { random, payload, pick, schema } = randomCase(seed)
       const text = JSON.stringify(["Add", payload])
-      const offset = chance.between(0, text.length + 1)
-      const corrupted = text.slice(0, offset) + pick(fragments) + text.slice(offset + chance.between(0, 3))
+      const offset = random.between(0, text.length + 1)
+      const corrupted = text.slice(0, offset) + pick(fragments) + text.slice(offset + random.between(0, 3))
       const bytes = Text.encode(corrupted)
       const read = FastCommandCodec.make(head, schema)?.read(bytes, 0, bytes.length)
       if (read !== undefined) assert.strictEqual(JSON.stringify(["Add", read]), corrupted)

@@ -22,7 +22,7 @@ import { defaults } from "../src/RaftConfig.ts"
 import type { Notes } from "../src/Transport.ts"
 import { collectGarbage } from "./collectGarbage.ts"
 import { leading, membership, node } from "./Nodes.ts"
-import { permissiveAdmission } from "./OpenDoor.ts"
+import { permissiveAdmission } from "./PermissiveAdmission.ts"
 
 /** Entries without commands. */
 const nothing = { commands: PackedCommands.of([]), sent: [], replies: [] }

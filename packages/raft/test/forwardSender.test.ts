@@ -15,9 +15,9 @@ import {
 } from "../src/internal/commands/forwarding/forwardSender.ts"
 import { read } from "../src/internal/commands/sessions/deduplicate.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 import { collectGarbage } from "./collectGarbage.ts"
-import { permissiveAdmission } from "./OpenDoor.ts"
+import { permissiveAdmission } from "./PermissiveAdmission.ts"
 
 const push = (forwarder: ForwardSender, payload: Uint8Array, receiver: Receiver): ForwardedCommand => {
   const command = { payload, receiver, isSent: false }
@@ -68,7 +68,7 @@ class Node {
  * possibly more. Messages are lost, duplicated and delayed.
  */
 class World {
-  readonly random: Chance
+  readonly random: SeededRandom
   now = 0
   term = 1
   log: Array<Row> = [[1, Uint8Array.of(Entries.Kind.noop)]]
@@ -87,7 +87,7 @@ class World {
   isHealed = false
 
   constructor(seed: number) {
-    this.random = new Chance(seed)
+    this.random = new SeededRandom(seed)
     this.sender = new Node((table) =>
       new ForwardSender({
         sessionTable: table,

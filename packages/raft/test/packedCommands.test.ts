@@ -8,7 +8,7 @@ import type { StateMachine } from "effect-raft/StateMachine"
 import { SessionStateMachine } from "../src/internal/commands/sessions/sessionStateMachine.ts"
 import { SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import { EngineClock } from "../src/internal/driver/engineClock.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 class Pair extends Replicated.Service<Pair>()("test/Pair", {
   state: Schema.Struct({ total: Schema.Int, note: Schema.String }),
@@ -49,7 +49,7 @@ const common = [
 const rare = ["[\"Add\",{\"by\":1,\"more\":2}]", "[\"Add\",{\"by\":1.5}]", "[\"Remove\",{}]"]
 
 /** Applies the entries in batches of random size, and returns all replies and the final state. */
-const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entries: Entries.Entries, random: Chance) {
+const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entries: Entries.Entries, random: SeededRandom) {
   const node = new SessionStateMachine({
     machine,
     sessionTable: new SessionTable(),
@@ -79,7 +79,7 @@ const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entrie
 it.effect("a packed batch gives the same replies and state as a wrapped state machine", () =>
   Effect.gen(function*() {
     for (let seed = 1; seed <= 100; seed++) {
-      const random = new Chance(seed)
+      const random = new SeededRandom(seed)
       const log = Array.from(
         { length: random.between(1, 30) },
         () => Text.encode(random.between(0, 40) === 0 ? random.pick(rare) : random.pick(common))

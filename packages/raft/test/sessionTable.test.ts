@@ -9,7 +9,7 @@ import { type EntryMetadata, rowOf } from "../src/internal/commands/entryFormat.
 import { read } from "../src/internal/commands/sessions/deduplicate.ts"
 import { maxSessions, SessionTable } from "../src/internal/commands/sessions/sessionTable.ts"
 import * as SessionTableSnapshot from "../src/internal/commands/sessions/sessionTableSnapshot.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 const keyOf = (number: number): Uint8Array => {
   const key = new Uint8Array(8)
@@ -65,7 +65,7 @@ describe("a session table", () => {
   })
 
   it("evicts the same sessions as a table that was restored in between", () => {
-    const random = new Chance(1)
+    const random = new SeededRandom(1)
     const one = new SessionTable()
     let other = new SessionTable()
     for (let index = 1; index <= 2 * maxSessions; index++) {

@@ -2,13 +2,13 @@ import { assert, describe, it } from "@effect/vitest"
 import { Equal, Hash, Option, Schema } from "effect"
 import * as SortedMap from "effect-raft/SortedMap"
 import { newEntries } from "../src/internal/sortedMap/mapDiff.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 const byKey = ([one]: readonly [number, unknown], [other]: readonly [number, unknown]) => one - other
 
 describe("a sorted map", () => {
   it("contains the entries that were set and not removed, in key order", () => {
-    const random = new Chance(11)
+    const random = new SeededRandom(11)
     const model = new Map<number, number>()
     let map = SortedMap.empty<number, number>()
     for (let iteration = 0; iteration < 8000; iteration++) {
@@ -83,7 +83,7 @@ describe("a sorted map", () => {
   })
 
   it("reports its new entries without visiting many others", () => {
-    const random = new Chance(5)
+    const random = new SeededRandom(5)
     let map = SortedMap.empty<number, number>()
     for (let iteration = 0; iteration < 2000; iteration++) {
       const changed = new Map<number, number>()

@@ -6,7 +6,7 @@ import * as ChunkPlan from "../src/internal/service/snapshot/chunkPlan.ts"
 import { JsonScanner } from "../src/internal/service/snapshot/jsonScanner.ts"
 import * as StreamingEncoder from "../src/internal/service/snapshot/streamingEncoder.ts"
 import * as StateMigrations from "../src/internal/service/upgrade/stateMigrations.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -36,7 +36,7 @@ const read = (
 const encode = (text: string) => new TextEncoder().encode(text)
 
 /** Splits bytes into chunks of at most `maxBytes`. */
-const split = (bytes: Uint8Array, maxBytes: number, random: Chance): ReadonlyArray<Uint8Array> => {
+const split = (bytes: Uint8Array, maxBytes: number, random: SeededRandom): ReadonlyArray<Uint8Array> => {
   const chunks: Array<Uint8Array> = []
   for (let start = 0; start < bytes.length;) {
     const end = start + 1 + random.between(0, maxBytes)
@@ -110,7 +110,7 @@ describe("a state that is decoded in chunks", () => {
     const plan = ChunkPlan.make(schema.ast)
     const chunks = [...StreamingEncoder.make(plan)(value)]
     const bytes = encode(chunks.map((chunk) => new TextDecoder().decode(chunk)).join(""))
-    const random = new Chance(1)
+    const random = new SeededRandom(1)
 
     for (const input of [chunks, [bytes], split(bytes, 200_000, random), split(bytes, 5000, random)]) {
       assert.deepStrictEqual(normalize(read(plan, input).value), normalize(value))
@@ -159,7 +159,7 @@ describe("a state that is decoded in chunks", () => {
   })
 
   it("is rejected whenever JSON.parse rejects it, and otherwise equals its result", () => {
-    const random = new Chance(2)
+    const random = new SeededRandom(2)
     const valid = `{"a": [1, 2.5, [], ["x,]", "\\\\\\""]], "b": {"c": null, "d{": [true]}, "e": "\\u0041"}`
     const Objects = ChunkPlan.make(Schema.Record(Schema.String, Schema.Record(Schema.String, Schema.Any)).ast)
     const Arrays = ChunkPlan.make(Schema.Array(Schema.Array(Schema.Any)).ast)

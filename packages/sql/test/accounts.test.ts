@@ -7,7 +7,7 @@ import type { Raft } from "effect-raft"
 import { Busy, type NotLeader, type Unknown } from "effect-raft/RaftError"
 import { SqlClient, type SqlError } from "effect/sql"
 import * as Seeds from "../../raft/test/Seeds.ts"
-import * as Tried from "../../testing/test/Tried.ts"
+import * as RunCounts from "../../testing/test/RunCounts.ts"
 
 /** A transfer, or a read if the amount is 0. */
 interface Move {
@@ -63,7 +63,7 @@ it("concurrent transfers are linearizable under faults", ({ task }) => {
   let operations = 0
   for (const seed of Seeds.several(3, 6)) {
     const report = TestCluster.run(accounts, { seed, clients: Seeds.amount(2, 3), faults: Seeds.amount(2, 4) })
-    Tried.note(task, report)
+    RunCounts.record(task, report)
     assert.strictEqual(report.verdict, "good", `seed ${seed}: ${report.why}`)
     operations += report.operations.length
   }

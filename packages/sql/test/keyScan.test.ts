@@ -1,7 +1,7 @@
 /** Older versions sample the ends of a table with `ORDER BY`, so the key scan must return the same rows. */
 import { assert, it } from "@effect/vitest"
 import { DatabaseSync } from "node:sqlite"
-import { Chance } from "../../raft/test/Chance.ts"
+import { SeededRandom } from "../../raft/test/SeededRandom.ts"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import { SqliteConnection } from "../src/internal/database/sqliteConnection.ts"
 import { firstRows } from "../src/internal/divergence/keyScan.ts"
@@ -11,7 +11,7 @@ const types = ["", "INTEGER", "TEXT", "REAL", "TEXT COLLATE NOCASE", "NUMERIC"]
 const columns = ["value", "\"b ?\"", "\"1\""]
 
 it("returns the same rows as ORDER BY for any key", () => {
-  const random = new Chance(Seeds.first)
+  const random = new SeededRandom(Seeds.first)
   for (let round = 0; round < 300; round++) {
     const connection = new SqliteConnection(new DatabaseSync(":memory:"))
     const key = columns.toReversed().slice(random.between(0, 3))

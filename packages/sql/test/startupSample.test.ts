@@ -1,4 +1,4 @@
-/** The no-op command that a node proposes at startup. `different.test.ts` covers its effect. */
+/** The no-op command that a node proposes at startup. `divergence.test.ts` covers its effect. */
 import { assert, it } from "@effect/vitest"
 import { Clock, Effect, Fiber } from "effect"
 import { NotLeader } from "effect-raft/RaftError"

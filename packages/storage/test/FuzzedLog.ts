@@ -4,13 +4,13 @@ import type { State } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import * as Recovery from "effect-raft/Recovery"
 import type { StorageWrite } from "effect-raft/Storage"
-import type { Chance } from "../../raft/test/Chance.ts"
+import type { SeededRandom } from "../../raft/test/SeededRandom.ts"
 import { failed, type File } from "../src/internal/disk/file.ts"
 import * as LogRecovery from "../src/internal/wal/logRecovery.ts"
 import type { Segment } from "../src/internal/wal/segment.ts"
 import * as SegmentHeader from "../src/internal/wal/segmentHeader.ts"
 import * as WalRecord from "../src/internal/wal/walRecord.ts"
-import { boundaryAt } from "./LongLife.ts"
+import { boundaryAt } from "./LongWorkload.ts"
 import { identity, write } from "./workload.ts"
 
 export interface Placed {
@@ -43,24 +43,24 @@ export const print = ({ hardState, log }: State.Recovered): string =>
     log.runs.map(({ start, term }) => `${start}:${term}`).join()
   }`
 
-const payload = (chance: Chance): Uint8Array => {
+const payload = (random: SeededRandom): Uint8Array => {
   // Avoid zeros, so that no sector appears unwritten.
-  const bytes = new Uint8Array(chance.pick([0, 3, 20, 90, 700]))
-  return bytes.fill(chance.between(1, 256))
+  const bytes = new Uint8Array(random.pick([0, 3, 20, 90, 700]))
+  return bytes.fill(random.between(1, 256))
 }
 
 /** Generates a random write that is consistent with the state. */
-const next = (chance: Chance, { hardState, log }: State.Recovered): StorageWrite => {
-  const kind = chance.between(0, 8)
-  if (kind === 0) return write({ hardState: { term: hardState.term + 1, votedFor: chance.pick(["n1", "n2"]) } })
+const next = (random: SeededRandom, { hardState, log }: State.Recovered): StorageWrite => {
+  const kind = random.between(0, 8)
+  if (kind === 0) return write({ hardState: { term: hardState.term + 1, votedFor: random.pick(["n1", "n2"]) } })
   const cut = kind === 1 && log.last > log.boundary.index ? log.last - 1 : undefined
   const first = (cut ?? log.last) + 1
-  const payloads = Array.from({ length: chance.between(1, 4) }, () => payload(chance))
+  const payloads = Array.from({ length: random.between(1, 4) }, () => payload(random))
   return write({ truncateAfter: cut, entries: Entries.commands(first, hardState.term, payloads) })
 }
 
 /** Generates a log with `batches` batches, in one or two segments. */
-export const make = (chance: Chance, batches: number, isSplit: boolean): FuzzedLog => {
+export const make = (random: SeededRandom, batches: number, isSplit: boolean): FuzzedLog => {
   const hardState = { term: 1, votedFor: "n1" }
   // Decoding a membership is slow, so only some logs start with one.
   const first = isSplit ? write({ hardState, boundary: boundaryAt(0, 0) }) : write({ hardState })
@@ -83,9 +83,9 @@ export const make = (chance: Chance, batches: number, isSplit: boolean): FuzzedL
       ;[buffers, records, firstSequence, before, end] = [[header], [], sequence, states.length - 1, header.length]
       add(WalRecord.encodeCheckpoint(seed, sequence, recovered), batch)
     }
-    const count = chance.between(1, 4)
+    const count = random.between(1, 4)
     for (let batchPosition = 0; batchPosition < count; batchPosition++) {
-      const each = states.length === 1 ? first : next(chance, recovered)
+      const each = states.length === 1 ? first : next(random, recovered)
       recovered = Recovery.after(recovered, each)
       states.push(print(recovered))
       add(

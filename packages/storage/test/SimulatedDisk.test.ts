@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { existsSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { optionsOn } from "./afterlife.ts"
+import { optionsOn } from "./recoveryChecks.ts"
 import { SimulatedDisk } from "./SimulatedDisk.ts"
 import { live, open, reason, states, writes } from "./workload.ts"
 

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Queue } from "effect"
 import { copyFileSync, readdirSync, readFileSync, statSync, symlinkSync, truncateSync, writeFileSync } from "node:fs"
 import { basename, dirname, join } from "node:path"
-import { Chance } from "../../raft/test/Chance.ts"
+import { SeededRandom } from "../../raft/test/SeededRandom.ts"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import { kill, lastDurable, start, waitForLine } from "./HolderProcess.ts"
 import { idleThreads } from "./IdleThreads.ts"
@@ -82,8 +82,8 @@ const leftBehind = Effect.fnUntraced(function*(writes: number) {
 
 /** The number of writes after which each process is killed. SQLite checkpoints its WAL after a few hundred. */
 const killPoints = (): ReadonlyArray<number> => {
-  const chance = new Chance(Seeds.first)
-  return Seeds.isGiven ? Array.from({ length: 6 }, () => chance.pick([1, 7, 40, 300, 600])) : [1, 40, 600]
+  const random = new SeededRandom(Seeds.first)
+  return Seeds.isGiven ? Array.from({ length: 6 }, () => random.pick([1, 7, 40, 300, 600])) : [1, 40, 600]
 }
 
 describe("a process that is killed while it writes to SQLite", () => {

@@ -14,7 +14,7 @@ import { Connection } from "../src/internal/sqlite/connection.ts"
 import { Databases, type Statement, Thread } from "../src/internal/sqlite/database.ts"
 import { failureOf } from "../src/internal/sqlite/statements.ts"
 import { lastDurable, start, waitForLine } from "./HolderProcess.ts"
-import { boundaryAt, chunksOf, snapshotOf, stateOf } from "./LongLife.ts"
+import { boundaryAt, chunksOf, snapshotOf, stateOf } from "./LongWorkload.ts"
 import { assertContents, change, live, newFile, open } from "./sqliteFile.ts"
 import { commands, identity, reason, write } from "./workload.ts"
 

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { crc32 } from "node:zlib"
-import { Chance } from "../../raft/test/Chance.ts"
+import { SeededRandom } from "../../raft/test/SeededRandom.ts"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import * as WalRecord from "../src/internal/wal/walRecord.ts"
 import { type FuzzedLog, type LogFile, make, readBack, seed as fileSeed } from "./FuzzedLog.ts"
@@ -12,16 +12,16 @@ const sector = 512
 const perLog = 50
 
 /** Runs `input` this many times, on a series of logs. Every eighth log has two segments. */
-const fuzz = (inputs: number, input: (chance: Chance, log: FuzzedLog) => void): void => {
+const fuzz = (inputs: number, input: (random: SeededRandom, log: FuzzedLog) => void): void => {
   const { stackTraceLimit } = Error
   for (let round = 0; round < inputs / perLog; round++) {
     const seed = Seeds.first * 1_000_003 + round
-    const chance = new Chance(seed)
-    const log = make(chance, chance.between(2, 7), round % 8 === 0)
+    const random = new SeededRandom(seed)
+    const log = make(random, random.between(2, 7), round % 8 === 0)
     try {
       // Most inputs are rejected, and errors are much cheaper without a stack trace.
       Error.stackTraceLimit = 0
-      for (let count = 0; count < perLog; count++) input(chance, log)
+      for (let count = 0; count < perLog; count++) input(random, log)
     } catch (cause) {
       throw new Error(`log ${round} of SEED=${Seeds.first}`, { cause })
     } finally {
@@ -80,24 +80,24 @@ const assertRecovery = (log: FuzzedLog, file: LogFile, changed: Buffer, from: nu
 const edgeBytes = [0, 1, 0x7f, 0x80, 0xed, 0xef, 0xff]
 
 /** Corrupts the file after its header. Returns the result and the first offset that may differ. */
-const damage = (chance: Chance, log: FuzzedLog, file: LogFile): readonly [changed: Buffer, from: number] => {
+const damage = (random: SeededRandom, log: FuzzedLog, file: LogFile): readonly [changed: Buffer, from: number] => {
   const { bytes, records } = file
-  const at = chance.between(headerSize, bytes.length)
-  const [one, other] = [chance.pick(records), chance.pick(records)]
+  const at = random.between(headerSize, bytes.length)
+  const [one, other] = [random.pick(records), random.pick(records)]
   const changed = Buffer.from(bytes)
-  switch (chance.between(0, 9)) {
+  switch (random.between(0, 9)) {
     case 0:
-      changed[at] = chance.pick(edgeBytes)
+      changed[at] = random.pick(edgeBytes)
       return [changed, at]
     case 1:
-      changed[at] = (changed[at] ?? 0) ^ (1 << chance.between(0, 8))
+      changed[at] = (changed[at] ?? 0) ^ (1 << random.between(0, 8))
       return [changed, at]
     case 2:
-      return [changed.fill(0, at, Math.min(bytes.length, at + chance.pick([1, 8, 100, sector, 4096]))), at]
+      return [changed.fill(0, at, Math.min(bytes.length, at + random.pick([1, 8, 100, sector, 4096]))), at]
     case 3:
       return [changed.subarray(0, at), at]
     case 4:
-      return [Buffer.concat([changed, Buffer.alloc(chance.between(1, 5000), chance.pick(edgeBytes))]), bytes.length]
+      return [Buffer.concat([changed, Buffer.alloc(random.between(1, 5000), random.pick(edgeBytes))]), bytes.length]
     case 5:
       // Overwrites a record, or part of one, with another.
       bytes.copy(changed, other.offset, one.offset, one.end)
@@ -108,7 +108,7 @@ const damage = (chance: Chance, log: FuzzedLog, file: LogFile): readonly [change
       // Replaces the tail with the same records, checksummed as for another node.
       return [Buffer.concat([bytes.subarray(0, one.offset), foreign(log, one.offset, file)]), one.offset]
     default:
-      changed[chance.between(0, headerSize)] = chance.between(0, 256)
+      changed[random.between(0, headerSize)] = random.between(0, 256)
       return [changed, 0]
   }
 }
@@ -133,30 +133,30 @@ const withChecksums = (record: Buffer, seed: number): Buffer => {
 
 describe("a corrupt log", () => {
   it("is either rejected, or recovered up to the first corruption, which is reported", () => {
-    fuzz(Seeds.amount(10_000, 150_000), (chance, log) => {
-      const file = chance.pick(log.files)
-      const [changed, from] = damage(chance, log, file)
+    fuzz(Seeds.amount(10_000, 150_000), (random, log) => {
+      const file = random.pick(log.files)
+      const [changed, from] = damage(random, log, file)
       assertRecovery(log, file, changed, from)
     })
   })
 
   it("is recovered up to a torn write in its last batch, without reporting corruption", () => {
-    fuzz(Seeds.amount(7_000, 100_000), (chance, log) => {
+    fuzz(Seeds.amount(7_000, 100_000), (random, log) => {
       const file = lastOf(log)
       const { batch } = file.records.at(-1) ?? assert.fail()
       const start = file.records.find((each) => each.batch === batch)?.offset ?? assert.fail()
       const isCheckpointLost = file.sequence > 1 && start === headerSize
       if (isCheckpointLost) return
       const end = file.bytes.length
-      const changed = Buffer.concat([file.bytes, Buffer.alloc(chance.pick([0, 1, 700, 5000]))])
-      if (chance.between(0, 2) === 0) changed.fill(0, chance.between(start, end), end)
+      const changed = Buffer.concat([file.bytes, Buffer.alloc(random.pick([0, 1, 700, 5000]))])
+      if (random.between(0, 2) === 0) changed.fill(0, random.between(start, end), end)
       else {
         for (let at = start; at < end; at += sector - at % sector) {
-          if (chance.between(0, 2) === 0) changed.fill(0, at, Math.min(end, at + sector - at % sector))
+          if (random.between(0, 2) === 0) changed.fill(0, at, Math.min(end, at + sector - at % sector))
         }
       }
       const whole = wholeBefore(file, firstChange(log, file, changed, start) ?? end)
-      const left = chance.between(0, 4) === 0
+      const left = random.between(0, 4) === 0
         ? changed.subarray(0, changed.findLastIndex((byte) => byte !== 0) + 1)
         : changed
       const outcome = readWith(log, file, left)
@@ -167,11 +167,11 @@ describe("a corrupt log", () => {
   })
 
   it("is recovered or rejected if it has valid checksums and inconsistent contents", () => {
-    fuzz(Seeds.amount(3_500, 50_000), (chance, log) => {
-      const file = chance.pick(log.files)
-      const { end, offset } = chance.pick(file.records)
+    fuzz(Seeds.amount(3_500, 50_000), (random, log) => {
+      const file = random.pick(log.files)
+      const { end, offset } = random.pick(file.records)
       const changed = Buffer.from(file.bytes)
-      withChecksums(garble(chance, file.bytes.subarray(offset, end)), fileSeed).copy(changed, offset)
+      withChecksums(garble(random, file.bytes.subarray(offset, end)), fileSeed).copy(changed, offset)
       const { found } = readWith(log, file, changed)
       if (found !== undefined) assert.notMatch(found, /NaN|Infinity/)
     })
@@ -179,12 +179,12 @@ describe("a corrupt log", () => {
 })
 
 /** The record with one to four wrong numbers. */
-const garble = (chance: Chance, record: Uint8Array): Buffer => {
+const garble = (random: SeededRandom, record: Uint8Array): Buffer => {
   const changed = Buffer.from(record)
-  for (let count = chance.between(1, 4); count > 0; count--) {
-    const at = chance.between(8, changed.length)
-    if (chance.between(0, 2) === 0) changed[at] = chance.pick(edgeBytes)
-    else changed.writeUInt32LE(chance.pick([0, 1, 0x7fff_ffff, 0xffff_ffff]), Math.min(at, changed.length - 4))
+  for (let count = random.between(1, 4); count > 0; count--) {
+    const at = random.between(8, changed.length)
+    if (random.between(0, 2) === 0) changed[at] = random.pick(edgeBytes)
+    else changed.writeUInt32LE(random.pick([0, 1, 0x7fff_ffff, 0xffff_ffff]), Math.min(at, changed.length - 4))
   }
   return changed
 }
@@ -192,10 +192,10 @@ const garble = (chance: Chance, record: Uint8Array): Buffer => {
 describe("a record body", () => {
   it("is either decoded to valid numbers or rejected", () => {
     let accepted = 0
-    fuzz(Seeds.amount(50_000, 1_000_000), (chance, log) => {
-      const file = chance.pick(log.files)
-      const { end, offset } = chance.pick(file.records)
-      const body = garble(chance, file.bytes.subarray(offset, end)).subarray(WalRecord.headerSize)
+    fuzz(Seeds.amount(50_000, 1_000_000), (random, log) => {
+      const file = random.pick(log.files)
+      const { end, offset } = random.pick(file.records)
+      const body = garble(random, file.bytes.subarray(offset, end)).subarray(WalRecord.headerSize)
       const decoded = WalRecord.decodeBody(body)
       if (decoded?._tag !== "Write") return
       accepted++

@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import type { TestContext } from "vitest"
 import * as Seeds from "../../raft/test/Seeds.ts"
-import * as Tried from "../../testing/test/Tried.ts"
+import * as RunCounts from "../../testing/test/RunCounts.ts"
 import { Mailboxes } from "../src/internal/cluster/service/mailboxesService.ts"
 import { Keys } from "../src/internal/keyValue/keysService.ts"
 import { Queues } from "../src/internal/queue/queuesService.ts"
@@ -107,7 +107,7 @@ const run = async <Self, Service, State, Action, Result>(
     const options = { seed, clients: 1, outside: 1, pages: 1, faults: 4 }
     const report = await TestCluster.runPromise(subject, options)
     const { operations, verdict, why } = report
-    Tried.note(task, report)
+    RunCounts.record(task, report)
     assert.strictEqual(verdict, "good", `seed ${seed}: ${why}`)
     count += operations.length
   }

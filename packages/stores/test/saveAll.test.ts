@@ -1,7 +1,7 @@
 /** `SaveAll` is equivalent to a sequence of `Save` commands. */
 import { assert, it } from "@effect/vitest"
 import { Result } from "effect"
-import { Chance } from "../../raft/test/Chance.ts"
+import { SeededRandom } from "../../raft/test/SeededRandom.ts"
 import { IndexSet } from "../src/internal/cluster/service/indexSet.ts"
 import { initial, type MailboxesState } from "../src/internal/cluster/service/mailboxesState.ts"
 import * as ReadHandlers from "../src/internal/cluster/service/readHandlers.ts"
@@ -10,10 +10,10 @@ import * as Deduplication from "../src/internal/deduplication.ts"
 
 const shards = ["default:1", "default:2"]
 
-const idOf = (random: Chance, round: number) => String(round + random.between(0, 8))
+const idOf = (random: SeededRandom, round: number) => String(round + random.between(0, 8))
 
 /** Uses few IDs, payloads and keys, so that many requests are duplicates or collide on an ID or key. */
-const requestOf = (random: Chance, round: number) => ({
+const requestOf = (random: SeededRandom, round: number) => ({
   shard: random.pick(shards),
   type: "User",
   entity: random.pick(["ann", "bob"]),
@@ -25,7 +25,7 @@ const requestOf = (random: Chance, round: number) => ({
   limit: random.pick([null, 6])
 })
 
-const noteOf = (random: Chance, round: number) => ({
+const noteOf = (random: SeededRandom, round: number) => ({
   id: `note ${random.between(0, 1000)}`,
   request: idOf(random, round),
   text: "interrupt",
@@ -39,7 +39,7 @@ const messagesOf = (state: MailboxesState) => {
 }
 
 it.each([1, 2, 3, 4, 5])("SaveAll gives the same results and delivery order as Save (%i)", (seed) => {
-  const random = new Chance(seed)
+  const random = new SeededRandom(seed)
   // Deduplication IDs are recorded once the first runner has registered.
   let batched: MailboxesState = Deduplication.refresh(initial, 0, 1000)
   let [sequential, index, last, count] = [batched, 0, 0, 0]

@@ -9,7 +9,7 @@ import { Message } from "effect-raft/engine"
 import { isWellFormed, last, memberships } from "effect-raft/Entries"
 import * as MembershipCodec from "effect-raft/MembershipCodec"
 import type { Envelope } from "effect-raft/Transport"
-import { Chance } from "../../raft/test/Chance.ts"
+import { SeededRandom } from "../../raft/test/SeededRandom.ts"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import { Mutator, Rng } from "./Mutator.ts"
 import { randomEnvelope } from "./randomEnvelope.ts"
@@ -30,7 +30,7 @@ const frameOf = (buffers: ReadonlyArray<Uint8Array>): Frame => {
 
 /** Valid messages of every kind. */
 const messages = (count: number): ReadonlyArray<Frame> => {
-  const random = new Chance(seed + 2)
+  const random = new SeededRandom(seed + 2)
   return Array.from({ length: count }, () => frameOf(encode(randomEnvelope(random))))
 }
 

@@ -2,7 +2,7 @@
 import type { Log, Membership, Message } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import type { Envelope } from "effect-raft/Transport"
-import type { Chance } from "../../raft/test/Chance.ts"
+import type { SeededRandom } from "../../raft/test/SeededRandom.ts"
 
 const tags = [
   "RequestPreVote",
@@ -22,14 +22,14 @@ const tags = [
 const largest = Number.MAX_SAFE_INTEGER
 
 /** The optional attributes of a member, each present at random. */
-const randomTraits = (random: Chance): Partial<Membership.Member> => ({
+const randomTraits = (random: SeededRandom): Partial<Membership.Member> => ({
   ...(random.happens() && { metadata: { zone: random.pick(["", "ü"]) } }),
   ...(random.happens() && { priority: random.between(0, 3) }),
   ...(random.happens() && { isWitness: random.happens() }),
   ...(random.happens() && { incarnation: random.number() })
 })
 
-const randomMembership = (random: Chance): Membership.Membership => {
+const randomMembership = (random: SeededRandom): Membership.Membership => {
   const some = <A>(items: ReadonlyArray<A>): ReadonlyArray<A> => items.filter(() => random.between(0, 1) === 1)
   const all = ["n1", "a", "🦀"].map((id) => ({
     ...randomTraits(random),
@@ -47,7 +47,7 @@ const randomMembership = (random: Chance): Membership.Membership => {
  * Up to four runs of entries with increasing terms. A run is a membership, or 1 to 20 commands with or without
  * payloads.
  */
-const randomEntries = (random: Chance, first: number, term: number): Entries.Entries => {
+const randomEntries = (random: SeededRandom, first: number, term: number): Entries.Entries => {
   const batch = (from: number, at: number) => {
     if (random.between(0, 4) === 0) return Entries.membership(from, at, randomMembership(random))
     const payloads = Array.from({ length: random.between(1, 20) }, () => random.bytes(random.between(0, 30)))
@@ -62,7 +62,7 @@ const randomEntries = (random: Chance, first: number, term: number): Entries.Ent
   return entries
 }
 
-const randomRuns = (random: Chance): ReadonlyArray<Log.Run> => {
+const randomRuns = (random: SeededRandom): ReadonlyArray<Log.Run> => {
   const runs: Array<Log.Run> = []
   let run = { start: random.between(1, 9), term: random.between(1, 9) }
   for (let count = random.between(0, 17); count > 0; count--) {
@@ -72,7 +72,7 @@ const randomRuns = (random: Chance): ReadonlyArray<Log.Run> => {
   return runs
 }
 
-const appendEntries = (random: Chance, from: string): Envelope => {
+const appendEntries = (random: SeededRandom, from: string): Envelope => {
   const previous = { term: random.between(0, 100), index: random.pick([0, 5, 2 ** 32, largest - 200]) }
   const entries = random.happens()
     ? undefined
@@ -91,7 +91,7 @@ const appendEntries = (random: Chance, from: string): Envelope => {
   return { message, entries }
 }
 
-const appendReply = (random: Chance, from: string): Message.AppendReply => {
+const appendReply = (random: SeededRandom, from: string): Message.AppendReply => {
   const runs = randomRuns(random)
   return {
     _tag: "AppendReply",
@@ -106,7 +106,7 @@ const appendReply = (random: Chance, from: string): Message.AppendReply => {
 }
 
 /** Half of the generated messages have no chunk. */
-const installSnapshot = (random: Chance, from: string): Envelope => {
+const installSnapshot = (random: SeededRandom, from: string): Envelope => {
   const bytes = random.happens() ? undefined : random.bytes(random.between(1, 200))
   const [offset, length] = [random.pick([0, 5, 2 ** 32, largest - 400]), bytes?.length ?? 0]
   const snapshot = {
@@ -122,7 +122,7 @@ const installSnapshot = (random: Chance, from: string): Envelope => {
   return { message, entries: undefined, ...(bytes && { chunk: bytes }) }
 }
 
-const snapshotReply = (random: Chance, from: string): Message.SnapshotReply => {
+const snapshotReply = (random: SeededRandom, from: string): Message.SnapshotReply => {
   const received = random.number()
   const progress = { offset: random.number(), received, stored: Math.min(received, random.number()) }
   return {
@@ -136,7 +136,7 @@ const snapshotReply = (random: Chance, from: string): Message.SnapshotReply => {
 }
 
 export const randomEnvelope = (
-  random: Chance,
+  random: SeededRandom,
   from = random.pick(["n1", "a", "ein-längerer-Name", "🦀"])
 ): Envelope => {
   const tag = random.pick(tags)

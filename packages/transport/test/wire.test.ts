@@ -6,7 +6,7 @@ import { Result } from "effect"
 import { Membership, type Message } from "effect-raft/engine"
 import * as Entries from "effect-raft/Entries"
 import type { Envelope } from "effect-raft/Transport"
-import { Chance } from "../../raft/test/Chance.ts"
+import { SeededRandom } from "../../raft/test/SeededRandom.ts"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import { randomEnvelope } from "./randomEnvelope.ts"
 
@@ -37,7 +37,7 @@ const read = (chunks: ReadonlyArray<Buffer>, maxBytes = limit) => {
 const frame = (envelope: Envelope): Buffer => Buffer.concat(encode(envelope))
 
 /** Splits `bytes` into chunks of at most `maxLength` bytes. */
-const split = (random: Chance, bytes: Buffer, maxLength: number): ReadonlyArray<Buffer> => {
+const split = (random: SeededRandom, bytes: Buffer, maxLength: number): ReadonlyArray<Buffer> => {
   const buffers: Array<Buffer> = []
   for (let at = 0; at < bytes.length;) {
     const end = at + random.between(1, maxLength + 1)
@@ -87,7 +87,7 @@ const small = (): Buffer => frame({ message: vote, entries: undefined })
 
 describe("an encoded message", () => {
   it("round-trips, wherever the stream is split", () => {
-    const random = new Chance(seed + 1)
+    const random = new SeededRandom(seed + 1)
     for (let round = 0; round < 300; round++) {
       const envelopes = Array.from({ length: random.between(1, 8) }, () => randomEnvelope(random))
       const bytes = Buffer.concat(envelopes.map(frame))

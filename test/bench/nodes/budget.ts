@@ -7,7 +7,7 @@
  */
 import { Effect, Exit, Layer, Schedule } from "effect"
 import { MemoryNetwork, MemoryStorage } from "effect-raft"
-import { commandOf, Counter } from "./Ledger.ts"
+import { commandOf, Counter } from "./Counter.ts"
 import * as Load from "./Load.ts"
 
 /** The number of calls per measurement, by number of callers. */

@@ -4,7 +4,7 @@
  *     node caller.ts <port,port,port> [url of PostgreSQL]
  */
 import { Clock, Effect, Schedule } from "effect"
-import { Account, Order } from "./Errands.ts"
+import { Account, Order } from "./ClusterWorkload.ts"
 import * as Orders from "./Orders.ts"
 import * as Sharded from "./sharded.ts"
 

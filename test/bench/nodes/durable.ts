@@ -5,7 +5,7 @@
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Effect } from "effect"
-import { commandOf, Counter } from "./Ledger.ts"
+import { commandOf, Counter } from "./Counter.ts"
 import * as Member from "./member.ts"
 import * as Orders from "./Orders.ts"
 

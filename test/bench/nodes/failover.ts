@@ -9,7 +9,7 @@
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect, Stream } from "effect"
 import { Raft } from "effect-raft"
-import { Counter } from "./Ledger.ts"
+import { Counter } from "./Counter.ts"
 import * as Member from "./member.ts"
 
 const [nodeArgs] = Member.parseArguments()

@@ -7,7 +7,7 @@
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect } from "effect"
-import { commandOf, Counter } from "./Ledger.ts"
+import { commandOf, Counter } from "./Counter.ts"
 import * as Load from "./Load.ts"
 import * as Member from "./member.ts"
 

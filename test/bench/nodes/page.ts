@@ -1,7 +1,7 @@
 /** A browser client that watches a number in a service, and changes it. */
 import { Effect, Stream } from "effect"
 import { Replicated } from "effect-raft"
-import { Counter } from "./Ledger.ts"
+import { Counter } from "./Counter.ts"
 
 declare const document: { title: string }
 

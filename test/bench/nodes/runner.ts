@@ -5,10 +5,10 @@
  */
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Layer } from "effect"
-import * as Errands from "./Errands.ts"
+import * as ClusterWorkload from "./ClusterWorkload.ts"
 import * as Member from "./member.ts"
 import * as Sharded from "./sharded.ts"
 
 const [node, [port, url]] = Member.parseArguments()
 
-Errands.layer.pipe(Layer.provide(Sharded.layerRunner(node, Number(port), url)), Layer.launch, NodeRuntime.runMain)
+ClusterWorkload.layer.pipe(Layer.provide(Sharded.layerRunner(node, Number(port), url)), Layer.launch, NodeRuntime.runMain)

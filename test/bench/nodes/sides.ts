@@ -11,7 +11,7 @@ import type { Endpoints } from "../../../packages/raft/src/internal/remote/clien
 import * as Client from "../../../packages/raft/src/internal/remote/client/remoteClient.ts"
 import { readRequest, write } from "../../../packages/raft/src/internal/remote/protocol/clientMessages.ts"
 import * as Registry from "../../../packages/raft/src/internal/service/registry.ts"
-import { Counter } from "./Ledger.ts"
+import { Counter } from "./Counter.ts"
 
 /** The number of operations per measurement by batch size, after as many for warm-up. */
 const operations = { 1: 10_000, 256: 200_000 }

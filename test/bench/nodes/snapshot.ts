@@ -12,7 +12,7 @@ import { Raft, RaftConfig } from "effect-raft"
 import { Archive } from "./Archive.ts"
 import * as Load from "./Load.ts"
 import * as Member from "./member.ts"
-import { watch } from "./Turns.ts"
+import { watch } from "./EventLoopStalls.ts"
 
 const [nodeArgs, [strings = "", milliseconds = ""]] = Member.parseArguments()
 const clients = 16

@@ -8,7 +8,7 @@
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, Effect, Layer } from "effect"
 import { RaftConfig } from "effect-raft"
-import { commandOf, Counter } from "./Ledger.ts"
+import { commandOf, Counter } from "./Counter.ts"
 import * as Member from "./member.ts"
 
 const [nodeArgs, [rate = ""]] = Member.parseArguments()

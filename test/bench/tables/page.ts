@@ -16,7 +16,7 @@ const measure = async (): Promise<Measured> => {
   const outputs = Array.isArray(built) ? built.flatMap((each) => each.output) : "output" in built ? built.output : []
   // A browser never loads the node's chunks.
   const all = outputs.flatMap((each) =>
-    each.type === "chunk" && !each.moduleIds.some((id) => id.endsWith("/node/driver.ts")) ? [each] : []
+    each.type === "chunk" && !each.moduleIds.some((id) => id.endsWith("/internal/lifecycle/startNode.ts")) ? [each] : []
   )
   // The schema compiler is loaded lazily, and the client works without it.
   const size = (isFirst: boolean) =>

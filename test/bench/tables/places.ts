@@ -43,7 +43,7 @@ const plan = ({ isQuick }: Options): Bursts.Plan => ({
 const enter: Bursts.Enter = ({ nodes }, body) =>
   Cluster.use((nodeArgs) => Program.node(join(nodes, "durable.ts"), [...nodeArgs, "16"]), async (cluster) => {
     const leader = await cluster.startAndAwaitLeader()
-    const command = Program.node(join(nodes, "outside.ts"), [cluster.ports])
+    const command = Program.node(join(nodes, "remoteClients.ts"), [cluster.ports])
     return Bursts.callers(command, cluster.processes, (outside) => {
       const request = (line: string, work: string) => {
         const writeLine = line.replace(work, "write")

@@ -3,7 +3,7 @@ import { join } from "node:path"
 import * as Cluster from "../Cluster.ts"
 import { ours } from "../Figures.ts"
 import type { Load } from "../nodes/Load.ts"
-import type { Stalls } from "../nodes/Turns.ts"
+import type { Stalls } from "../nodes/EventLoopStalls.ts"
 import { node } from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 

@@ -6,9 +6,9 @@ import { Clock, Effect, Schedule } from "effect"
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Figures from "../page/Figures.ts"
 import { windowMillis } from "../page/Sample.ts"
-import type { ClientSecond, Pace } from "../page/Told.ts"
+import type { ClientSecond, Pace } from "../page/ServerEvents.ts"
 import { Recent } from "../Recent.ts"
-import type { FailoverClient } from "./Door.ts"
+import type { FailoverClient } from "./FailoverClient.ts"
 
 /** The number of concurrent writers. Each waits 100 ms after a response before its next write. */
 const clients: Readonly<Record<Pace, number>> = { none: 0, slow: 1, fast: 10 }

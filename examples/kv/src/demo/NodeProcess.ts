@@ -1,7 +1,7 @@
 /** A demo node's process, which can be killed, restarted, paused and resumed. */
 import { Deferred, Effect, Scope } from "effect"
 import * as Child from "../Child.ts"
-import type { Process } from "../page/Told.ts"
+import type { Process } from "../page/ServerEvents.ts"
 
 export class NodeProcess {
   readonly id: string

@@ -5,7 +5,7 @@ import * as Figures from "./Figures.ts"
 import { button, html, write } from "./Html.ts"
 import { Panel, timeMarks, times, timeScale } from "./Panels.ts"
 import { type NodeEvent, windowMillis } from "./Sample.ts"
-import { type Action, type ClientSecond, type Demo, type Pace, paces, type Process } from "./Told.ts"
+import { type Action, type ClientSecond, type Demo, type Pace, paces, type Process } from "./ServerEvents.ts"
 
 /** The label and tooltip for each write rate of the demo client. */
 const paceNames: Readonly<Record<Pace, readonly [string, string]>> = {

@@ -2,7 +2,7 @@
  * A server-sent event subscription that is open only while the tab is visible. Browsers limit connections per host, so
  * a background tab disconnects; the server resends the missed history later.
  */
-import type { ServerEvents } from "./Told.ts"
+import type { ServerEvents } from "./ServerEvents.ts"
 
 export type Handlers = { readonly [Name in keyof ServerEvents]?: (data: ServerEvents[Name]) => void }
 

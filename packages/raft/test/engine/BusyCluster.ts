@@ -4,7 +4,7 @@
  * As in the driver, a node handles all pending inputs in one step, with disk and state machine completions first.
  */
 import { Engine, type Input, Membership, type Message, type Output, Settings, type State } from "effect-raft/engine"
-import { Chance } from "../Chance.ts"
+import { SeededRandom } from "../SeededRandom.ts"
 
 /** Called before every step of a node. */
 export type Observe = (before: State.State, inputs: ReadonlyArray<Input.Input>) => void
@@ -21,7 +21,7 @@ interface Node {
 }
 
 interface Cluster {
-  readonly chance: Chance
+  readonly random: SeededRandom
   readonly nodes: ReadonlyMap<string, Node>
   readonly observe: Observe
   readonly areDisksNamed: boolean
@@ -32,7 +32,7 @@ interface Cluster {
 /**
  * Some runs use small limits, so that windows fill up and snapshots fall due. Others use limits that are never reached.
  */
-const settingsOf = (random: Chance): Settings.Settings => ({
+const settingsOf = (random: SeededRandom): Settings.Settings => ({
   ...Settings.defaults,
   commitDelay: random.between(0, 10),
   ...(random.happens() && {
@@ -52,7 +52,7 @@ const perform = (cluster: Cluster, node: Node, output: Output.Output): void => {
   if (output._tag === "TakeSnapshot") node.taken = output.index
   if (output._tag === "Send") {
     if (output.after > node.state.durability.persisted) node.held = [...node.held, output]
-    else if (cluster.chance.between(0, 500) > 0) cluster.nodes.get(output.to)?.messages.push(output.message)
+    else if (cluster.random.between(0, 500) > 0) cluster.nodes.get(output.to)?.messages.push(output.message)
   }
 }
 
@@ -64,7 +64,7 @@ const received = ({ areDisksNamed, now }: Cluster, message: Message.Message): In
 
 /** A random subset of the pending inputs, to simulate slow disks and delayed messages. */
 const gather = (cluster: Cluster, node: Node): ReadonlyArray<Input.Input> => {
-  const { chance: random, now } = cluster
+  const { random, now } = cluster
   const { applied, durability, handed, role } = node.state
   const inputs: Array<Input.Input> = []
   if (node.written > durability.persisted && random.between(0, 4) > 0) {
@@ -99,7 +99,7 @@ const stepNode = (cluster: Cluster, node: Node): void => {
 
 /** Runs a cluster for the given number of steps and returns the number of committed entries. */
 export const run = (seed: number, steps: number, observe: Observe): number => {
-  const random = new Chance(seed)
+  const random = new SeededRandom(seed)
   const settings = settingsOf(random)
   const areDisksNamed = random.happens()
   const ids = Array.from({ length: random.between(1, 6) }, (_, i) => `n${i + 1}`)
@@ -113,7 +113,7 @@ export const run = (seed: number, steps: number, observe: Observe): number => {
     return [id, { state, messages: [], held: [], written: 0, applied: 0, taken: undefined }, outputs]
   })
   const nodes = new Map(started.map(([id, node]) => [id, node]))
-  const cluster: Cluster = { chance: random, nodes, observe, areDisksNamed, now: 0, handles: 0 }
+  const cluster: Cluster = { random, nodes, observe, areDisksNamed, now: 0, handles: 0 }
   for (const [, node, outputs] of started) for (const output of outputs) perform(cluster, node, output)
   for (let step = 0; step < steps; step++) {
     cluster.now += random.between(0, 5)

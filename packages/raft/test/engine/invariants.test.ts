@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Engine, type Input, Invariants, Log, type Message, type Output, type State } from "effect-raft/engine"
-import { Chance } from "../Chance.ts"
+import { SeededRandom } from "../SeededRandom.ts"
 import { append, timer } from "../Nodes.ts"
 import { brokenStates, brokenSteps, candidate, follower, implied, leader, write } from "./BrokenSteps.ts"
 import { walked } from "./WalkedSteps.ts"
@@ -93,7 +93,7 @@ describe("the invariants", () => {
 
   it("detect every violation although the quick check passes most steps", () => {
     const steps = walked(4)
-    const random = new Chance(1)
+    const random = new SeededRandom(1)
     const undetected = steps.flatMap(({ after, before, inputs, outputs }) =>
       exchanged(after, random.pick(steps).after).flatMap((wrong) => [
         ...missed({ before, inputs, after: wrong, outputs }),

@@ -3,12 +3,12 @@ import type * as TestCluster from "@effect-raft/testing/TestCluster"
 import type { TaskMeta } from "vitest"
 import { add } from "../../../test/TestCounts.ts"
 
-type Tried = Pick<TestCluster.Report<unknown, unknown>, "faults" | "operations">
+type Run = Pick<TestCluster.Report<unknown, unknown>, "faults" | "operations">
 
 /** Adds a run to the counts of its test. */
-export const note = ({ meta }: { readonly meta: TaskMeta }, { faults, operations }: Tried): void => {
+export const record = ({ meta }: { readonly meta: TaskMeta }, { faults, operations }: Run): void => {
   const count = (tag: string) => operations.filter(({ outcome }) => outcome._tag === tag).length
-  const run = { clusters: 1, answered: count("Ok"), refused: count("Fail"), unknown: count("Unknown") }
+  const run = { clusters: 1, succeeded: count("Ok"), rejected: count("Fail"), unknown: count("Unknown") }
   const named = Object.entries(faults).map(([name, times]) => [`fault: ${name}`, times])
   meta.counts = add(meta.counts ?? {}, { ...run, ...Object.fromEntries(named) })
 }

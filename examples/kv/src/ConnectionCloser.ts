@@ -9,7 +9,7 @@ import { Buffer } from "node:buffer"
 import * as Http from "node:http"
 import type { Duplex } from "node:stream"
 import * as Answer from "./Answer.ts"
-import type { Exchange } from "./Intake.ts"
+import type { Exchange } from "./BodyReader.ts"
 
 /** How long a client has to close the connection after the error response. */
 const grace = "5 seconds"

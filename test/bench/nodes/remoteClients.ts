@@ -1,12 +1,12 @@
 /**
  * Remote clients in one process. They run bursts of 16-byte writes or linearizable reads.
  *
- *     node outside.ts <port,port,port>
+ *     node remoteClients.ts <port,port,port>
  */
 import { TcpTransport } from "@effect-raft/transport"
 import { Effect, Layer } from "effect"
 import { Replicated } from "effect-raft"
-import { commandOf, Counter } from "./Ledger.ts"
+import { commandOf, Counter } from "./Counter.ts"
 import * as Member from "./member.ts"
 import * as Orders from "./Orders.ts"
 

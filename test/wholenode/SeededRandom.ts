@@ -2,7 +2,7 @@
  * A seeded random number generator outside Effect. Its sequence is independent, so other uses of randomness do not
  * shift it.
  */
-export class Dice {
+export class SeededRandom {
   #state: number
 
   constructor(seed: number) {

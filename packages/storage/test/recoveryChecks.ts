@@ -16,9 +16,9 @@ import {
   steps,
   withoutSizes,
   writesUpTo
-} from "./LongLife.ts"
+} from "./LongWorkload.ts"
 import { SimulatedDisk, type State } from "./SimulatedDisk.ts"
-import { assertClean } from "./tidiness.ts"
+import { assertClean } from "./obsoleteFiles.ts"
 import { live, type StorageOptions, write } from "./workload.ts"
 
 /**

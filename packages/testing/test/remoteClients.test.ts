@@ -5,7 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import * as Seeds from "../../raft/test/Seeds.ts"
 import * as Lists from "./Lists.ts"
-import * as Tried from "./Tried.ts"
+import * as RunCounts from "./RunCounts.ts"
 
 const run = (seed: number, options: Partial<TestCluster.PageOptions> = {}) => {
   const mayShrink = options.kinds?.includes(Nemesis.restoration) === true
@@ -85,7 +85,7 @@ describe("remote clients", () => {
     "stay linearizable under every fault, seed %i",
     async (seed, { task }) => {
       const report = await run(seed)
-      Tried.note(task, report)
+      RunCounts.record(task, report)
       isDecided(report)
     }
   )
@@ -94,7 +94,7 @@ describe("remote clients", () => {
     const decided: Array<boolean> = []
     for (const seed of Seeds.several(2, 12)) {
       const report = await run(seed, options)
-      Tried.note(task, report)
+      RunCounts.record(task, report)
       decided.push(isDecided(report))
     }
     assert.isAbove(decided.filter(Boolean).length, decided.length / 2)
@@ -106,7 +106,7 @@ describe("remote clients", () => {
       // The session table is large, and so are snapshots.
       const config = { snapshotEntries: 2000, snapshotChunkBytes: 1_000_000 }
       const report = await run(seed, { kinds: [Nemesis.crowd], faults: 2, config })
-      Tried.note(task, report)
+      RunCounts.record(task, report)
       isDecided(report)
       assert.isDefined(report.faults["crowd"])
     }

@@ -6,7 +6,7 @@
  * not having happened. With no unknown outcomes left, the checker need not try all orders.
  */
 import type { Operation } from "@effect-raft/testing/Operation"
-import type { Action } from "./Ledger.ts"
+import type { Action } from "./WordLists.ts"
 
 type Operations = ReadonlyArray<Operation<Action, string>>
 

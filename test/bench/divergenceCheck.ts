@@ -1,7 +1,7 @@
 /**
  * Measures the cost of the divergence check on three in-process nodes, and how fast it detects a divergence.
  *
- *     node test/bench/sameState.ts [keys…]
+ *     node test/bench/divergenceCheck.ts [keys…]
  */
 import { Context, Effect, HashMap, Layer, Logger, Schema } from "effect"
 import * as MemoryNetwork from "effect-raft/MemoryNetwork"

@@ -2,11 +2,11 @@
 import { assert, it } from "@effect/vitest"
 import { Exit } from "effect"
 import { type Caller, PendingRequests } from "../src/internal/driver/requests/pendingRequests.ts"
-import { Chance } from "./Chance.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 
 it("pending requests are counted, expired and settled correctly in any order", () => {
   for (let seed = 1; seed <= 50; seed++) {
-    const random = new Chance(seed)
+    const random = new SeededRandom(seed)
     const callers = new PendingRequests<Caller>()
     const settled: Array<Caller> = []
     let open: ReadonlyArray<Caller> = []

@@ -7,7 +7,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Random } from "effect"
 import { copyFile, readFile, writeFile } from "node:fs/promises"
-import { corrupt, type Corruption, newestSegment } from "./Harm.ts"
+import { corrupt, type Corruption, newestSegment } from "./Corruption.ts"
 import { KvCluster } from "./KvCluster.ts"
 import * as Leadership from "./Leadership.ts"
 import * as Workload from "./Workload.ts"

@@ -1,7 +1,7 @@
 /** A seeded random number generator. The same seed gives the same numbers. */
-import { Chance as Engine } from "effect-raft/engine"
+import { Chance } from "effect-raft/engine"
 
-export class Chance {
+export class SeededRandom {
   #seed: number
 
   constructor(seed: number) {
@@ -10,7 +10,7 @@ export class Chance {
 
   /** An integer from `low` (inclusive) to `high` (exclusive). */
   between(low: number, high: number): number {
-    const [value, next] = Engine.between(this.#seed, low, high)
+    const [value, next] = Chance.between(this.#seed, low, high)
     this.#seed = next
     return value
   }
