@@ -22,7 +22,8 @@ export interface Layer {
   readonly limit?: number
 }
 
-const nodes = "raft|membership|snapshots|disks|transfer|followerReads|leaderless|slowDisks|slowMachines|promises|stopping"
+const nodes =
+  "raft|membership|snapshots|disks|transfer|followerReads|leaderless|slowDisks|slowMachines|promises|stopping"
 
 export const layers: ReadonlyArray<Layer> = [
   {

@@ -32,7 +32,17 @@ interface Fault {
 }
 
 const generate = (random: SeededRandom): Fault => ({
-  kind: random.pick("kill", "blackout", "pause", "isolate", "cut outbound", "cut inbound", "slow", "damage", "transfer"),
+  kind: random.pick(
+    "kill",
+    "blackout",
+    "pause",
+    "isolate",
+    "cut outbound",
+    "cut inbound",
+    "slow",
+    "damage",
+    "transfer"
+  ),
   toLeader: random.happens(0.5),
   duration: random.pick(random.between(20, 300), random.between(300, 2000))
 })

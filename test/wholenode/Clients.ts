@@ -2,8 +2,8 @@
 import * as History from "@effect-raft/testing/History"
 import { Cause, Effect, Exit, Random } from "effect"
 import { NotLeader } from "effect-raft/RaftError"
-import * as WordLists from "./WordLists.ts"
 import type { Machines, Node } from "./Machines.ts"
+import * as WordLists from "./WordLists.ts"
 
 export interface Clients {
   readonly history: History.Recorder<WordLists.Action, string>

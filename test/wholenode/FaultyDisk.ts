@@ -37,7 +37,10 @@ const remains = (pending: ReadonlyArray<Content>, random: SeededRandom): Readonl
     const count = random.between(0, pending.length)
     const next = pending[count]
     if (next === undefined || next._tag === "Truncate") return pending.slice(0, count)
-    return [...pending.slice(0, count), { ...next, bytes: next.bytes.subarray(0, random.between(0, next.bytes.length)) }]
+    return [...pending.slice(0, count), {
+      ...next,
+      bytes: next.bytes.subarray(0, random.between(0, next.bytes.length))
+    }]
   }
   const kept = new Map<number, boolean>()
   const isKept = (index: number): boolean => {

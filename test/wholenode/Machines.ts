@@ -12,13 +12,13 @@ import { Storage, StorageError } from "effect-raft/Storage"
 import { Transport } from "effect-raft/Transport"
 import * as DirectoryStorage from "../../packages/storage/src/internal/directoryStorage.ts"
 import { type Ground, SimulatedCluster } from "../../packages/testing/src/internal/testCluster/simulatedCluster.ts"
-import { SeededRandom } from "./SeededRandom.ts"
 import { FaultyDisk } from "./FaultyDisk.ts"
-import { WordLists } from "./WordLists.ts"
 import * as Plan from "./Plan.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 import type { Variant } from "./Variant.ts"
 import type { DataLoss, Monitor } from "./Watch.ts"
 import * as Wire from "./Wire.ts"
+import { WordLists } from "./WordLists.ts"
 
 export interface Node {
   readonly id: string

@@ -112,7 +112,12 @@ const duration = (
   random: SeededRandom
 ): number => (random.happens(kind === "suspend" ? 0.2 : 0.5) ? random.between(20, 300) : random.between(300, 2500))
 
-const targets = (kind: Kind, initialMembers: ReadonlyArray<string>, spares: ReadonlyArray<string>, random: SeededRandom) => {
+const targets = (
+  kind: Kind,
+  initialMembers: ReadonlyArray<string>,
+  spares: ReadonlyArray<string>,
+  random: SeededRandom
+) => {
   const shuffled = random.shuffled(initialMembers)
   const one = shuffled.slice(0, 1)
   switch (kind) {

@@ -8,13 +8,13 @@ import * as Linearizability from "@effect-raft/testing/Linearizability"
 import * as Simulation from "@effect-raft/testing/Simulation"
 import { Clock, Effect, Exit, Fiber, References } from "effect"
 import * as Clients from "./Clients.ts"
-import * as Outcomes from "./Outcomes.ts"
 import * as Faults from "./Faults.ts"
-import * as WordLists from "./WordLists.ts"
 import { electionTimeout, Machines, type Node } from "./Machines.ts"
+import * as Outcomes from "./Outcomes.ts"
 import * as Plan from "./Plan.ts"
 import { correct, type Variant } from "./Variant.ts"
 import { Monitor } from "./Watch.ts"
+import * as WordLists from "./WordLists.ts"
 
 export interface Report {
   readonly plan: Plan.Plan

@@ -2,8 +2,8 @@
  * Logs warnings for operators: members that stop or resume responding to the leader, and a prolonged lack of a leader.
  */
 import { Effect } from "effect"
-import type { Sample } from "./page/Sample.ts"
 import * as NodeEvents from "./NodeEvents.ts"
+import type { Sample } from "./page/Sample.ts"
 
 /** An election takes one or two seconds, and longer on a busy machine. */
 const noLeaderTimeout = 10_000

@@ -12,9 +12,9 @@ import { Data, Deferred, Effect, Exit, FiberSet, type Scope, Stream } from "effe
 import { Buffer } from "node:buffer"
 import * as Http from "node:http"
 import * as Answer from "./Answer.ts"
+import type { Exchange } from "./BodyReader.ts"
 import * as Capacity from "./Capacity.ts"
 import { ConnectionCloser } from "./ConnectionCloser.ts"
-import type { Exchange } from "./BodyReader.ts"
 
 /** The server cannot listen on the address. */
 export class ListenError extends Data.TaggedError("ListenError")<{

@@ -5,9 +5,9 @@
 import { Clock, Effect, Schedule, Stream } from "effect"
 import type * as Raft from "effect-raft/Raft"
 import { Alerts } from "./Alerts.ts"
+import * as NodeEvents from "./NodeEvents.ts"
 import { type NodeEvent, type Sample, windowMillis } from "./page/Sample.ts"
 import { Recent } from "./Recent.ts"
-import * as NodeEvents from "./NodeEvents.ts"
 import type { WriteTimes } from "./WriteTimes.ts"
 
 /** Role changes can come in bursts. Beyond this limit the oldest samples are evicted. */

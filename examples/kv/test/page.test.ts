@@ -1,4 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
+import * as NodeEvents from "../src/NodeEvents.ts"
 import * as Chart from "../src/page/Chart.ts"
 import * as Cluster from "../src/page/Cluster.ts"
 import * as Figures from "../src/page/Figures.ts"
@@ -6,7 +7,6 @@ import * as Latency from "../src/page/Latency.ts"
 import { type Sample, windowMillis, type Writes } from "../src/page/Sample.ts"
 import * as Store from "../src/page/Store.ts"
 import * as Traffic from "../src/page/Traffic.ts"
-import * as NodeEvents from "../src/NodeEvents.ts"
 
 const voters = ["n1", "n2", "n3"].map((id) => ({ id, role: "voter" as const }))
 

@@ -14,10 +14,10 @@ import {
   Transport,
   TransportError
 } from "effect-raft/Transport"
-import { PeerTable } from "./PeerTable.ts"
 import * as EnvelopeCodec from "./EnvelopeCodec.ts"
 import type { Message } from "./Message.ts"
 import { Network } from "./Network.ts"
+import { PeerTable } from "./PeerTable.ts"
 
 /** All times are in milliseconds. */
 export interface Options {

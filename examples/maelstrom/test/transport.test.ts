@@ -3,9 +3,9 @@ import * as TransportTest from "@effect-raft/testing/TransportTest"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Envelope } from "effect-raft/Transport"
-import { PeerTable } from "../src/PeerTable.ts"
 import * as MaelstromTransport from "../src/MaelstromTransport.ts"
 import * as Message from "../src/Message.ts"
+import { PeerTable } from "../src/PeerTable.ts"
 import { Hub } from "./Hub.ts"
 
 const options = { helloInterval: 10, maxSilence: 2000 }

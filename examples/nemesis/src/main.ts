@@ -1,7 +1,7 @@
 /** Tests both implementations under fault injection and prints the results. */
 import { Console, Effect } from "effect"
-import { investigate } from "./Workload.ts"
 import { book, bookWithRace } from "./Seats.ts"
+import { investigate } from "./Workload.ts"
 
 const program = Effect.gen(function*() {
   const correct = investigate(book, 20)

@@ -1,7 +1,7 @@
 import { Nemesis } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
-import { investigate } from "../src/Workload.ts"
 import { book, bookWithRace } from "../src/Seats.ts"
+import { investigate } from "../src/Workload.ts"
 
 describe("the seat service", () => {
   it("sells each seat once if booking is a single command", () => {

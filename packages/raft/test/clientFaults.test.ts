@@ -4,8 +4,8 @@ import { Effect, Exit, type Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import * as Failover from "../src/internal/remote/client/failover.ts"
 import { type Outcome, readRequest, type RunCommands, write } from "../src/internal/remote/protocol/clientMessages.ts"
-import { SeededRandom } from "./SeededRandom.ts"
 import { makeCommands } from "./ClientQueues.ts"
+import { SeededRandom } from "./SeededRandom.ts"
 import * as Seeds from "./Seeds.ts"
 
 /** A model of the cluster's session table. */

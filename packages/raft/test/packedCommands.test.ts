@@ -49,32 +49,34 @@ const common = [
 const rare = ["[\"Add\",{\"by\":1,\"more\":2}]", "[\"Add\",{\"by\":1.5}]", "[\"Remove\",{}]"]
 
 /** Applies the entries in batches of random size, and returns all replies and the final state. */
-const run = Effect.fnUntraced(function*(machine: StateMachine["Service"], entries: Entries.Entries, random: SeededRandom) {
-  const node = new SessionStateMachine({
-    machine,
-    sessionTable: new SessionTable(),
-    forwarding: { applied: () => {}, restored: () => {}, setDue: () => {}, timeAdvanced: () => {} },
-    feed: undefined,
-    queryTime: { advance: () => {}, now: 0, setDue: () => {} },
-    clock: new EngineClock(yield* Clock.Clock),
-    context: Context.empty()
-  })
-  const results: Array<unknown> = []
-  for (let from = 1; from <= Entries.last(entries);) {
-    const to = Math.min(Entries.last(entries), from + random.between(0, 9))
-    const { commands, last, blockedReason, replies } = yield* node.apply(Entries.slice(entries, from, to))
-    results.push(...commands.toArray().map(({ position }, i) => [position, replies[i]]), blockedReason)
-    if (blockedReason !== undefined) break
-    from = last + 1
+const run = Effect.fnUntraced(
+  function*(machine: StateMachine["Service"], entries: Entries.Entries, random: SeededRandom) {
+    const node = new SessionStateMachine({
+      machine,
+      sessionTable: new SessionTable(),
+      forwarding: { applied: () => {}, restored: () => {}, setDue: () => {}, timeAdvanced: () => {} },
+      feed: undefined,
+      queryTime: { advance: () => {}, now: 0, setDue: () => {} },
+      clock: new EngineClock(yield* Clock.Clock),
+      context: Context.empty()
+    })
+    const results: Array<unknown> = []
+    for (let from = 1; from <= Entries.last(entries);) {
+      const to = Math.min(Entries.last(entries), from + random.between(0, 9))
+      const { commands, last, blockedReason, replies } = yield* node.apply(Entries.slice(entries, from, to))
+      results.push(...commands.toArray().map(({ position }, i) => [position, replies[i]]), blockedReason)
+      if (blockedReason !== undefined) break
+      from = last + 1
+    }
+    for (const tag of ["Total", "Broken", "Unknown"]) {
+      results.push(yield* Effect.exit(Effect.suspend(() => node.read({ tag, payload: {} }, 9))))
+    }
+    return {
+      results: results.filter((each) => each !== undefined),
+      state: [...machine.keep?.()?.bytes() ?? []].join()
+    }
   }
-  for (const tag of ["Total", "Broken", "Unknown"]) {
-    results.push(yield* Effect.exit(Effect.suspend(() => node.read({ tag, payload: {} }, 9))))
-  }
-  return {
-    results: results.filter((each) => each !== undefined),
-    state: [...machine.keep?.()?.bytes() ?? []].join()
-  }
-})
+)
 
 it.effect("a packed batch gives the same replies and state as a wrapped state machine", () =>
   Effect.gen(function*() {

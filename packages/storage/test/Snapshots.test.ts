@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { optionsOn } from "./recoveryChecks.ts"
 import { boundaryAt, chunksOf, entries, perform, snapshotOf, stateOf } from "./LongWorkload.ts"
+import { optionsOn } from "./recoveryChecks.ts"
 import { replaced, SimulatedDisk } from "./SimulatedDisk.ts"
 import { live, open, type Opened, reason, write } from "./workload.ts"
 

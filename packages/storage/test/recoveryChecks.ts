@@ -17,8 +17,8 @@ import {
   withoutSizes,
   writesUpTo
 } from "./LongWorkload.ts"
-import { SimulatedDisk, type State } from "./SimulatedDisk.ts"
 import { assertClean } from "./obsoleteFiles.ts"
+import { SimulatedDisk, type State } from "./SimulatedDisk.ts"
 import { live, type StorageOptions, write } from "./workload.ts"
 
 /**

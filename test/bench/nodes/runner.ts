@@ -11,4 +11,8 @@ import * as Sharded from "./sharded.ts"
 
 const [node, [port, url]] = Member.parseArguments()
 
-ClusterWorkload.layer.pipe(Layer.provide(Sharded.layerRunner(node, Number(port), url)), Layer.launch, NodeRuntime.runMain)
+ClusterWorkload.layer.pipe(
+  Layer.provide(Sharded.layerRunner(node, Number(port), url)),
+  Layer.launch,
+  NodeRuntime.runMain
+)

@@ -10,9 +10,9 @@ import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Clock, Console, Effect, Fiber, Layer, Schedule } from "effect"
 import { Raft, RaftConfig } from "effect-raft"
 import { Archive } from "./Archive.ts"
+import { watch } from "./EventLoopStalls.ts"
 import * as Load from "./Load.ts"
 import * as Member from "./member.ts"
-import { watch } from "./EventLoopStalls.ts"
 
 const [nodeArgs, [strings = "", milliseconds = ""]] = Member.parseArguments()
 const clients = 16

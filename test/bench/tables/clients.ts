@@ -33,7 +33,8 @@ const plan = ({ flags, isQuick }: Options): Bursts.Plan => {
 const enterOurs: Bursts.Enter = ({ nodes }, body) =>
   Cluster.enter(
     (nodeArgs) => Program.node(join(nodes, "durable.ts"), [...nodeArgs, "16"]),
-    ({ processes }, { ports }) => Bursts.callers(Program.node(join(nodes, "remoteClients.ts"), [ports]), processes, body)
+    ({ processes }, { ports }) =>
+      Bursts.callers(Program.node(join(nodes, "remoteClients.ts"), [ports]), processes, body)
   )
 
 /** Starts an etcd member. Its peer port is 1,000 above its client port, or below it if that is out of range. */

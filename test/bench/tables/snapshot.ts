@@ -2,8 +2,8 @@
 import { join } from "node:path"
 import * as Cluster from "../Cluster.ts"
 import { ours } from "../Figures.ts"
-import type { Load } from "../nodes/Load.ts"
 import type { Stalls } from "../nodes/EventLoopStalls.ts"
+import type { Load } from "../nodes/Load.ts"
 import { node } from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 

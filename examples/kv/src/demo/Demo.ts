@@ -5,8 +5,8 @@
  */
 import { Clock, Effect, Schedule, type Scope, Stream } from "effect"
 import * as Answer from "../Answer.ts"
-import * as Guard from "../Guard.ts"
 import { BodyReader, type Exchange } from "../BodyReader.ts"
+import * as Guard from "../Guard.ts"
 import { maxCasBytes } from "../Keys.ts"
 import type { Listener } from "../Listener.ts"
 import * as Page from "../Page.ts"
@@ -14,10 +14,10 @@ import type { NodeAddress, NodeEvent } from "../page/Sample.ts"
 import { type Action, type Demo as DemoState, paces } from "../page/ServerEvents.ts"
 import { Recent } from "../Recent.ts"
 import { event, Watchers } from "../Watchers.ts"
-import type { PartitionProxy } from "./PartitionProxy.ts"
 import { DemoClient } from "./DemoClient.ts"
 import { FailoverClient } from "./FailoverClient.ts"
 import type { NodeProcess } from "./NodeProcess.ts"
+import type { PartitionProxy } from "./PartitionProxy.ts"
 
 const maxEvents = 100
 
