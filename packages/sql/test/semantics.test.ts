@@ -292,6 +292,63 @@ describe("PRAGMA foreign_keys = OFF in a transaction", () => {
     assert.include(errorOf(one, off, "DELETE FROM t WHERE id = 1"), "Sql.withoutForeignKeys")
     assert.strictEqual(one.value("SELECT count(*) FROM t"), 2)
   })
+
+  const cascading = [
+    "CREATE TABLE t (id INTEGER PRIMARY KEY, name UNIQUE, up REFERENCES t ON DELETE CASCADE ON UPDATE SET NULL)",
+    "INSERT INTO t VALUES (1, 'a', NULL), (2, 'b', 1), (3, 'c', 2)",
+    "CREATE TABLE p (id INTEGER PRIMARY KEY)",
+    "CREATE TABLE c (id, p REFERENCES p ON DELETE CASCADE)",
+    "INSERT INTO p VALUES (1)",
+    "INSERT INTO c VALUES (1, 1), (2, 1)"
+  ]
+  const trigger = (event: string) => `CREATE TRIGGER g AFTER ${event} BEGIN DELETE FROM p; END`
+  const rows = "SELECT (SELECT json_group_array(json_array(id, up)) FROM t) || (SELECT json_group_array(id) FROM c)"
+
+  it.each([
+    ["REPLACE INTO t VALUES (1, 'z', NULL)"],
+    ["INSERT INTO t VALUES (9, 'a', NULL) ON CONFLICT (name) DO UPDATE SET id = 9"],
+    ["UPDATE OR FAIL t SET id = id + 10, name = 'same'"],
+    [trigger("INSERT ON c"), "INSERT INTO c VALUES (3, NULL)"],
+    [trigger("UPDATE ON c"), "UPDATE c SET id = 7 WHERE id = 1"],
+    [trigger("DELETE ON c"), "DELETE FROM c WHERE id = 1"]
+  ])("rejects a write whose action could change the statement's own table: %#", (...statements) => {
+    const one = databaseWith(...cascading, ...statements.slice(0, -1))
+    const before = one.value(rows)
+    const { command, execute } = one.begin()
+    execute(off)
+    assert.include(JSON.stringify(execute(statements.at(-1) ?? "")), "Sql.withoutForeignKeys")
+    assert.isArray(summarize(one.apply(command())[0]))
+    assert.strictEqual(one.value(rows), before)
+  })
+
+  it.each([
+    ["INSERT INTO t VALUES (4, 'd', 9)"],
+    ["UPDATE t SET name = name || '!'"],
+    ["UPDATE c SET id = 7, p = 9"],
+    [trigger("INSERT ON t"), "INSERT INTO t VALUES (4, 'd', 1)"]
+  ])("accepts a write without an action on the statement's own table: %#", (...statements) => {
+    const [one, plain] = [databaseWith(...cascading), new DatabaseSync(":memory:")]
+    plain.exec([...cascading, off, ...statements].join(";"))
+    assert.isUndefined(errorOf(one, off, ...statements))
+    assert.strictEqual(one.value(rows), Object.values(plain.prepare(rows).get() ?? {})[0])
+  })
+})
+
+it.each([
+  "UPDATE t SET n = 2 WHERE n = 1",
+  "DELETE FROM t WHERE n = 1",
+  "INSERT INTO t SELECT n FROM t WHERE n = 1"
+])("EXPLAIN returns the plan of a write and changes nothing: %s", (write) => {
+  const one = databaseWith("CREATE TABLE t (n)", "CREATE INDEX by_n ON t (n)", "INSERT INTO t VALUES (1)")
+  const explain = `EXPLAIN QUERY PLAN ${write}`
+  assert.include(JSON.stringify(one.read(explain)), "by_n")
+  assert.property(one.read(`EXPLAIN ${write}`), "rows")
+  assert.include(one.value(write), "read-only")
+  const { command, execute } = one.begin()
+  assert.include(JSON.stringify(execute(explain)), "by_n")
+  assert.isArray(summarize(one.apply(command())[0]))
+  assert.deepStrictEqual(one.tablesOf(explain), [])
+  assert.strictEqual(one.value("SELECT group_concat(n) FROM t"), "1")
 })
 
 it("last_insert_rowid() is rejected outside a transaction, and works in a batch and in a trigger", () => {

@@ -35,6 +35,8 @@ const changeSchema = `CREATE VIEW ${ownTable}_version AS SELECT 1; DROP VIEW ${o
 /** The savepoint around a statement with `RETURNING` in format version 1. */
 const returningSavepoint = "effect_raft_statement"
 
+const rowWrites = new Set([constants.SQLITE_INSERT, constants.SQLITE_UPDATE, constants.SQLITE_DELETE])
+
 export const rolledBack: { readonly rejection: Rejection } = {
   rejection: { errcode: 1, message: "an earlier statement has rolled back the transaction" }
 }
@@ -52,6 +54,8 @@ export class SqliteConnection {
   /** The running statement. Anything that SQLite compiles meanwhile usually comes from a virtual table module. */
   #running: PreparedStatement | undefined
   #compiling: StatementAccess | undefined
+  /** Whether the current statement is an `EXPLAIN`, which compiles a write without running it. */
+  #isExplaining = false
   #hasChangedPlans = false
   /** The tables that statements have changed. */
   touched = new Set<string>()
@@ -85,6 +89,7 @@ export class SqliteConnection {
     const { action, first, second } = compiled
     const source = this.#source
     if (source === "node" || this.#running !== undefined && isModuleProbe(action, first)) return constants.SQLITE_OK
+    if (this.#isExplaining && rowWrites.has(action)) return constants.SQLITE_OK
     // A query is not in the log, so it gets the current rules at any version.
     const denial = this.#version === 1 && source !== "query"
       ? denialInVersion1(source, action, first, second)
@@ -319,6 +324,7 @@ export class SqliteConnection {
     } finally {
       this.#source = "node"
       this.#running = undefined
+      this.#isExplaining = false
     }
   }
 
@@ -338,6 +344,7 @@ export class SqliteConnection {
     const kind = kindAt(version, sql)
     rejectText(sql, version, source)
     const isExplained = isExplain(sql)
+    this.#isExplaining = isExplained && version === 2
     // SQLite checks for schema changes when it runs a statement, but not when it explains one.
     if (isExplained) this.#internal.control("SELECT 1 FROM sqlite_schema LIMIT 1")
     const made = this.#compile(sql, kind)

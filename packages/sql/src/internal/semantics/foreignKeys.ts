@@ -6,6 +6,7 @@
  * and then discarded, and the authorizer blanks the key that a cascading action compares, so that it matches no row.
  */
 import { constants } from "node:sqlite"
+import type { Action } from "../determinism/authorizer.ts"
 import { isOn, type Pragma } from "../parsing/pragma.ts"
 import type { Internal } from "./schemaCache.ts"
 import { isDropTable } from "./textRules.ts"
@@ -20,34 +21,46 @@ const cascades = `SELECT lower(child.name) AS child, lower(key."table") AS paren
 /** Observes the compilation of one statement. SQLite reports an action like a part of the statement itself. */
 class Suppression {
   readonly #keys: ReadonlyArray<Readonly<Record<string, unknown>>>
-  /** The statement's own write, which SQLite reports first. */
-  #own: { readonly table: string; readonly action: number } | undefined
+  /** The table of the statement's own write, which SQLite reports first. */
+  #own: string | undefined
   #isDrop = false
   #isInAction = false
+  /** The tables that the statement's triggers write. */
+  readonly #triggered = new Set<unknown>()
+  #mayCascadeToOwn = false
 
   constructor(keys: ReadonlyArray<Readonly<Record<string, unknown>>>) {
     this.#keys = keys
   }
 
-  ignores(action: number, table: string): boolean {
+  ignores(action: number, table: string, isInTrigger: boolean): boolean {
     if (table.startsWith("sqlite_")) return false
+    const isWrite = action === SQLITE_INSERT || action === SQLITE_UPDATE || action === SQLITE_DELETE
+    // SQLite reports an action outside any trigger, even if a trigger causes it.
+    if (isInTrigger) {
+      if (isWrite) this.#triggered.add(table)
+      return false
+    }
     if (action === SQLITE_READ) {
       const isKey = this.#isInAction || this.#isDrop && this.#keys.some(({ parent }) => parent === table)
       this.#isInAction = false
       return isKey
     }
     if (action === SQLITE_DROP_TABLE) this.#isDrop = true
-    if (action !== SQLITE_INSERT && action !== SQLITE_UPDATE && action !== SQLITE_DELETE) return false
-    this.#own ??= { table, action }
-    this.#isInAction = table !== this.#own.table && this.#keys.some(({ child }) => child === table)
+    if (!isWrite) return false
+    this.#mayCascadeToOwn ||= table === this.#own && action !== SQLITE_INSERT &&
+      this.#keys.some(({ child, parent }) => child === table && (parent === table || this.#triggered.has(parent)))
+    this.#own ??= table
+    this.#isInAction = table !== this.#own && this.#keys.some(({ child }) => child === table)
     return false
   }
 
-  /** The statement's table if it cascades to itself. Such an action cannot be told apart from the statement. */
+  /**
+   * The statement's table if an action may write it, through a key to itself or to a table that a trigger writes. Such
+   * an action cannot be told apart from the statement. An insert causes actions as a `REPLACE` or an upsert.
+   */
   get selfReferencing(): string | undefined {
-    const { action, table } = this.#own ?? {}
-    const isSelf = this.#keys.some(({ child, parent }) => child === table && parent === table)
-    return isSelf && !this.#isDrop && action !== SQLITE_INSERT ? table : undefined
+    return this.#mayCascadeToOwn && !this.#isDrop ? this.#own : undefined
   }
 }
 
@@ -85,21 +98,23 @@ export class ForeignKeys {
     return this.#isOff || this.#wasOff && isDropTable(sql)
   }
 
-  /** Whether the authorizer must blank this column. Call it for each action outside a trigger. */
-  ignores(action: number, table: string | null): boolean {
-    return this.#suppression?.ignores(action, table?.toLowerCase() ?? "") ?? false
+  /** Whether the authorizer must blank this column. Call it for each action. */
+  ignores({ action, first, trigger }: Action): boolean {
+    return this.#suppression?.ignores(action, first?.toLowerCase() ?? "", trigger !== null) ?? false
   }
 
-  /** Runs a write without foreign keys. `run` must compile the statement, and must not cache it. */
-  unenforced<A>(run: () => A): A {
+  /** Runs a write without foreign keys. `compile` must not cache the statement. */
+  unenforced<S, A>(compile: () => S, run: (statement: S) => A): A {
     const { exec, rows } = this.#internal
     const suppression = new Suppression(rows(cascades))
     exec("PRAGMA defer_foreign_keys = ON")
     this.#suppression = suppression
     try {
-      const result = run()
+      const statement = compile()
       const table = suppression.selfReferencing
-      if (table === undefined || rows("SELECT * FROM pragma_foreign_keys")[0]?.["foreign_keys"] === 0) return result
+      if (table === undefined || rows("SELECT * FROM pragma_foreign_keys")[0]?.["foreign_keys"] === 0) {
+        return run(statement)
+      }
       throw new Error(`${table} cascades to itself: to change its rows without that, use Sql.withoutForeignKeys`)
     } catch (error) {
       // SQLite still needs the parent table and its unique index to compile a write to a child table.

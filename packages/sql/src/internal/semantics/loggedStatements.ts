@@ -52,11 +52,12 @@ export class LoggedStatements {
   }
 
   /** Observes an authorized action. Returns whether SQLite must read its column as NULL. */
-  ignores({ action, first, second, trigger }: Action): boolean {
+  ignores(compiled: Action): boolean {
+    const { action, first, second } = compiled
     if (action === constants.SQLITE_PRAGMA && /^table_x?info$/i.test(first ?? "") && second !== null) {
       if (this.#isRunning) this.#inspected.add(second)
     }
-    return trigger === null && this.#foreignKeys.ignores(action, first)
+    return this.#foreignKeys.ignores(compiled)
   }
 
   /** Throws the statement's error. */
@@ -69,8 +70,8 @@ export class LoggedStatements {
       }
       return atomically(this.#connection, () =>
         !isPragma(request.sql) && this.#foreignKeys.isOffFor(request.sql)
-          ? this.#foreignKeys.unenforced(() => this.#write(statement, false))
-          : this.#write(statement, true))
+          ? this.#foreignKeys.unenforced(() => statement.prepare(false), (prepared) => this.#write(statement, prepared))
+          : this.#write(statement, statement.prepare(true)))
     } finally {
       this.#isRunning = false
       if (this.#inspected.size > 0) this.#inspected.clear()
@@ -83,9 +84,8 @@ export class LoggedStatements {
     return result
   }
 
-  #write(statement: LoggedStatement, isCached: boolean): ResultSet {
+  #write(statement: LoggedStatement, prepared: PreparedStatement): ResultSet {
     const { request, restart } = statement
-    const prepared = statement.prepare(isCached)
     if (prepared.kind === "schema") return this.#changeSchema(statement, prepared)
     const { filled, functions, inserted } = prepared.access
     const tables = Array.from(filled, (name) => this.#schema.table(name))
