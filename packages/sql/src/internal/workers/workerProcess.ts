@@ -1,7 +1,7 @@
 /** One operating system process that runs `worker.ts`. */
 import { type ChildProcess, spawn } from "node:child_process"
 import { Socket } from "node:net"
-import { dirname, extname } from "node:path"
+import { basename, dirname, extname } from "node:path"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import * as Frames from "./frames.ts"
@@ -26,6 +26,12 @@ export interface WorkerProcess {
 
 /** The worker file has this file's extension: `.ts` in the sources, `.js` in the published package. */
 const workerUrl = new URL(`./worker${extname(import.meta.url)}`, import.meta.url)
+
+/** In a bundle, the worker file is missing, or is a file of the application that has the same name. */
+const isBundled = !basename(import.meta.url).startsWith("workerProcess.")
+
+const bundled = "@effect-raft/sql cannot be bundled, because it starts child processes from its own files. " +
+  "Keep it external, for example with esbuild's --packages=external"
 
 /** A worker inherits the heap limit and module resolution. Flags such as `--test` or `-e` would run other code. */
 const inheritedFlag = /^--(?:max[-_]old[-_]space[-_]size(?:-percentage)?=|conditions=|preserve-symlinks)/
@@ -52,6 +58,7 @@ const socketOf = (child: ChildProcess, descriptor: number): Socket | undefined =
 }
 
 export const start = (role: Role, { onExit, onMessage, onProgress }: Events): WorkerProcess => {
+  if (isBundled) throw new Error(bundled)
   const flags = [...process.execArgv.filter((flag) => inheritedFlag.test(flag)), "--no-warnings"]
   const child = spawn(process.execPath, [...flags, fileURLToPath(workerUrl), JSON.stringify(role)], {
     env: environmentOf(role.file, process.env),
