@@ -68,7 +68,7 @@ describe("removal mutants", () => {
       // Untested: it has no observable effect,
       // because the result is unused.
       first()
-      second() // Quicker: it is cached.
+      second() // Faster: it is cached.
       third()
     }`
     assert.deepStrictEqual(whatFails(text), ["without `third()`"])

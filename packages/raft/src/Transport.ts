@@ -192,10 +192,10 @@ export interface Connection {
    * Sets the nodes to stay connected to, with their addresses. The node calls it whenever the membership in its log
    * changes. The list includes members that are being removed, and may include this node.
    *
-   * `elsewhere` lists fallback addresses to try when a member does not respond at its address in `members`. A transport
+   * `fallbacks` lists fallback addresses to try when a member does not respond at its address in `members`. A transport
    * that ignores it cannot reconnect a cluster whose members all changed address at the same time.
    */
-  readonly setMembers: (members: ReadonlyArray<Member>, elsewhere?: ReadonlyArray<Member>) => Effect.Effect<void>
+  readonly setMembers: (members: ReadonlyArray<Member>, fallbacks?: ReadonlyArray<Member>) => Effect.Effect<void>
   /**
    * The nodes that have completed a handshake so far, whether or not they are still connected. A transport may forget
    * nodes that disconnected long ago.

@@ -70,7 +70,7 @@ describe("a node reports", () => {
     const loss = { id: "n3", index: 9, at: 1 }
     const before = { ...voter, strangers: [first], losses: [{ ...loss, id: "n2" }] }
     const alarmsIn = (fields: Partial<State.State>) =>
-      Status.alarms(before, { ...before, ...fields }).map(({ fact, id }) => `${id}: ${fact}`)
+      Status.newDiskAlarms(before, { ...before, ...fields }).map(({ alarmMessage, id }) => `${id}: ${alarmMessage}`)
     assert.deepStrictEqual(alarmsIn({}), [])
     assert.deepStrictEqual(alarmsIn({ strangers: [{ ...first, at: 9 }] }), [])
     const strangers = [second, { ...first, id: "n4" }]

@@ -86,7 +86,7 @@ interface Walker extends RandomAdminRequests.Chooser {
   restored: number
 }
 
-const { chance: randomBelow, oneOf } = RandomAdminRequests
+const { oneOf, randomBelow } = RandomAdminRequests
 
 /** On most walks, nodes take snapshots after a few entries and send them in chunks of a few bytes. */
 const settingsOf = (walker: RandomAdminRequests.Chooser): Settings.Settings => {
@@ -227,7 +227,7 @@ const requestSnapshot = (walker: Walker): void => {
 const randomEvent = (walker: Walker): void => {
   const { cluster, weather: { changes, deaths: crashes, wishes: adminRequests } } = walker
   if (adminRequests > 0 && randomBelow(walker, 200) < adminRequests) {
-    return RandomAdminRequests.wish(walker, walker.cluster, walker.nodes, walker.members)
+    return RandomAdminRequests.send(walker, walker.cluster, walker.nodes, walker.members)
   }
   if (randomBelow(walker, 60) === 0) return requestSnapshot(walker)
   if (randomBelow(walker, 20) === 0 && mayWipe(walker)) return loseDisk(walker)

@@ -137,10 +137,10 @@ describe("the membership invariants", () => {
       [{ _tag: "Receive", now: 0, message, batch: undefined, incarnation }] as const
 
     assert.throws(
-      () => MembershipInvariants.checkStrangers(changes, candidate([]), receive(9), candidate(["n3"])),
+      () => MembershipInvariants.checkUnknownDisks(changes, candidate([]), receive(9), candidate(["n3"])),
       /votes and acknowledgements from a replaced disk are ignored \(n3 on n1\)/
     )
-    MembershipInvariants.checkStrangers(changes, candidate([]), receive(9), candidate([]))
-    MembershipInvariants.checkStrangers(changes, candidate([]), receive(1), candidate(["n3"]))
+    MembershipInvariants.checkUnknownDisks(changes, candidate([]), receive(9), candidate([]))
+    MembershipInvariants.checkUnknownDisks(changes, candidate([]), receive(1), candidate(["n3"]))
   })
 })

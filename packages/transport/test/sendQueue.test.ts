@@ -95,7 +95,7 @@ describe("bulk", () => {
 
     await socket.finishAll()
 
-    assert.deepStrictEqual([queue.hasRoom("bulk"), countTaken(() => bulk(1000))], [true, 10])
+    assert.deepStrictEqual([queue.hasCapacity("bulk"), countTaken(() => bulk(1000))], [true, 10])
   })
 })
 
@@ -110,7 +110,7 @@ describe("a message without payloads", () => {
 
       assert.strictEqual(taken, reserveBytes / 1024)
       assert.isFalse(light(1))
-      assert.isFalse(queue.hasRoom("bulk"))
+      assert.isFalse(queue.hasCapacity("bulk"))
     }
   })
 

@@ -1,5 +1,6 @@
 /**
- * Requests that acquire or renew a lease. Two rules keep a lease with the one process that can use it:
+ * Requests that acquire or renew a lease. Two rules prevent a caller from relying on an expired lease, or from
+ * holding one without knowing it:
  *
  * - A grant that arrives late may have expired, so the request is repeated.
  * - A node that does not apply its log may still forward commands. Retries would then renew a lease that the caller
@@ -23,10 +24,10 @@ export interface Grant<A> {
   readonly sentAt: ElapsedTime
 }
 
-/** A grant that takes less than this many milliseconds is never late. Otherwise a very short lease is never granted. */
+/** The lower bound for `maxAge`, in milliseconds. Without it, every grant of a very short lease would be late. */
 const minAge = 100
 
-const isUnanswered = (cause: Cause.Cause<unknown>): boolean =>
+const isOutcomeUnknown = (cause: Cause.Cause<unknown>): boolean =>
   Cause.hasInterrupts(cause) || Cause.squash(cause) instanceof Unknown
 
 /** Creates a function that sends an idempotent lease request. `isGranted` checks whether a response has a lease. */
@@ -44,7 +45,7 @@ export const make = <E>({ barrier, maxAge }: Options<E>) => {
       const sentAt = yield* readClocks
       const value = yield* Effect.onError(
         request,
-        (cause) => Effect.sync(() => void (isInDoubt ||= isUnanswered(cause)))
+        (cause) => Effect.sync(() => void (isInDoubt ||= isOutcomeUnknown(cause)))
       )
       if (!isGranted(value) || elapsedBetween(sentAt, yield* readClocks) < Math.max(minAge, maxAge)) {
         return { value, sentAt }

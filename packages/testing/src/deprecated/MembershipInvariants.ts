@@ -1,2 +1,6 @@
 /** @deprecated It is internal to this package. */
 export * from "../internal/invariants/membershipInvariants.ts"
+export {
+  /** @deprecated Use `checkUnknownDisks`. */
+  checkUnknownDisks as checkStrangers
+} from "../internal/invariants/membershipInvariants.ts"

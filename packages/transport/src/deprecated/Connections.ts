@@ -1,2 +1,6 @@
 /** @deprecated This module is internal to the package. */
 export * from "../internal/connections/connectionPool.ts"
+export {
+  /** @deprecated Use `operatorSlots`. */
+  operatorSlots as operatorPlaces
+} from "../internal/connections/connectionPool.ts"

@@ -82,7 +82,7 @@ export const withCapacity = (
   more: number
 ): Uint8Array<ArrayBuffer> => {
   if (size + more <= memory.length) return memory
-  // Quicker: growing by less would copy more often.
+  // Faster: growing by less would copy more often.
   const larger = new Uint8Array(Math.max(size + more, 2 * memory.length))
   larger.set(memory.subarray(0, size))
   return larger

@@ -22,7 +22,7 @@ export class PackedCommands {
   private readonly numbers: Array<number>
   private count = 0
 
-  /** `capacity` is the maximum number of commands. Quicker: a growing array would be copied repeatedly. */
+  /** `capacity` is the maximum number of commands. Faster: a growing array would be copied repeatedly. */
   constructor(bytes: Uint8Array, capacity: number) {
     this.bytes = bytes
     this.numbers = Array<number>(width * capacity)

@@ -169,7 +169,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const tail = new LogCache(config.maxTailBytes)
   const activity = new Counters(snapshotAt)
   const spans = yield* NodeSpans.make(CallSpans.attributesOf(options))
-  const { bootstrap: { members: elsewhere } = { members: [] }, cluster, forwards } = options
+  const { bootstrap: { members: fallbacks } = { members: [] }, cluster, forwards } = options
   const context: NodeContext = { ...kept, spans, activity, config, clock, current, inbox, tail, forwards }
 
   // The network gets its own scope, so that a node disconnects immediately on a fatal error, while the outer scope is
@@ -184,7 +184,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   if (problem !== undefined) return yield* Effect.fail(new MembershipError({ reason: "Invalid", detail: problem }))
   const parts = yield* Scope.provide(assemble(context, handshake, connection), networkScope)
   const { applier, commands, feed, operations, proposals, reads, writer } = parts
-  const publisher = yield* StatusPublisher.make({ ...context, ...parts, cluster, connection, handshake, elsewhere })
+  const publisher = yield* StatusPublisher.make({ ...context, ...parts, cluster, connection, handshake, fallbacks })
   const warnIfPaused = ProcessPauses.warnIfPaused({ current, hasBlockedLoopSince: applier.hasBlockedLoopSince })
   const timer = yield* Timer.make(clock, inbox.wake, warnIfPaused)
   const onState = () => handshake.advertisePast(connection)

@@ -30,11 +30,11 @@ const weightOfFlat = (value: object): number | undefined => {
 }
 
 const isPlain = (value: object): value is Readonly<Record<string, unknown>> =>
-  // Quicker: the general path gives the same estimate for other objects.
+  // Faster: the general path gives the same estimate for other objects.
   Object.getPrototypeOf(value) === Object.prototype
 
 const partsOf = (value: object): ReadonlyArray<unknown> => {
-  // Quicker: `Object.values` would copy it.
+  // Faster: `Object.values` would copy it.
   if (Array.isArray(value)) return value
   return value instanceof Map || value instanceof Set ? [...value] : Object.values(value)
 }
@@ -49,7 +49,7 @@ const weightOfObject = (value: object, budget: number): number => {
   }
   if (objects === undefined) return sum
   // An object may be cyclic, so each level gets a smaller budget than its parent.
-  // Quicker: no object is sampled twice.
+  // Faster: no object is sampled twice.
   const count = Math.min(objects.length, Math.ceil(Math.sqrt(budget)))
   const share = Math.floor((budget - 1) / count)
   if (share <= 0) return sum + overheadBytes * objects.length

@@ -65,7 +65,7 @@ export class WaitQueue<C extends Waiting> {
 
   /** The next deadline, or infinity if there is none. */
   get expiry(): number {
-    // Quicker: completed callers are scanned only once.
+    // Faster: completed callers are scanned only once.
     const first = this.queue.findIndex(isOpen)
     if (first > 0) this.queue.splice(0, first)
     else if (first < 0 && this.queue.length > 0) this.queue = []

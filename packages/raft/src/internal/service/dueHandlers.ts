@@ -43,13 +43,13 @@ export class DueHandlers {
   private callDue(state: unknown): number {
     const { due } = this.options
     if (due === undefined) return never
-    const what = "nothing is due until the next command"
+    const consequence = "nothing is due until the next command"
     try {
       const at: unknown = due(state)
       if (typeof at === "number" && !Number.isNaN(at)) return at
-      this.logOnce("due", `returned ${typeof at === "number" ? "NaN" : "a non-number"}, so ${what}`)
+      this.logOnce("due", `returned ${typeof at === "number" ? "NaN" : "a non-number"}, so ${consequence}`)
     } catch (defect) {
-      this.logOnce("due", `threw, so ${what}`, defect)
+      this.logOnce("due", `threw, so ${consequence}`, defect)
     }
     return never
   }
@@ -76,11 +76,11 @@ export class DueHandlers {
     return state
   }
 
-  private logOnce(name: string, what: string, defect?: unknown): void {
+  private logOnce(name: string, message: string, defect?: unknown): void {
     if (isExhaustion(defect)) throw defect
     if (this.logged.has(name)) return
     this.logged.add(name)
-    const line = `the ${name} function of ${this.options.id} ${what}`
+    const line = `the ${name} function of ${this.options.id} ${message}`
     this.options.log(defect === undefined ? Effect.logError(line) : Effect.logError(line, Cause.die(defect)))
   }
 }

@@ -164,7 +164,7 @@ const valuesOf = ({ values }: Statement, buffers: Array<ArrayBuffer>): ReadonlyA
     return bytes
   })
 
-const started = Effect.acquireRelease(Effect.sync(() => new Thread()), ({ end: onExit }) => onExit)
+const startThread = Effect.acquireRelease(Effect.sync(() => new Thread()), (thread) => thread.end)
 
 /** Opens each database in its own thread. */
 export const inThreads = (thread: Effect.Effect<Thread, never, Scope.Scope>): Databases => {
@@ -177,5 +177,5 @@ export const inThreads = (thread: Effect.Effect<Thread, never, Scope.Scope>): Da
 }
 
 export const Databases = Context.Reference<Databases>("@effect-raft/storage/Databases", {
-  defaultValue: () => inThreads(started)
+  defaultValue: () => inThreads(startThread)
 })

@@ -14,20 +14,20 @@ export interface Chooser {
 }
 
 /** Generates an integer in [0, below). */
-export const chance = (rng: Chooser, below: number): number => {
+export const randomBelow = (rng: Chooser, below: number): number => {
   const [value, seed] = Chance.between(rng.seed, 0, below)
   rng.seed = seed
   return value
 }
 
 /** Picks a random element, or undefined from an empty list. */
-export const oneOf = <A>(rng: Chooser, options: ReadonlyArray<A>): A | undefined => options[chance(rng, options.length)]
+export const oneOf = <A>(rng: Chooser, options: ReadonlyArray<A>): A | undefined => options[randomBelow(rng, options.length)]
 
 /** Generates a membership change, which is usually valid. */
 const anyChange = (rng: Chooser, all: ReadonlyArray<Membership.Member>): Membership.Change => {
   const member = oneOf(rng, all) ?? { id: "", address: "" }
   const { id } = member
-  switch (chance(rng, 6)) {
+  switch (randomBelow(rng, 6)) {
     case 0:
       return { _tag: "AddVoter", member }
     case 1:
@@ -39,33 +39,33 @@ const anyChange = (rng: Chooser, all: ReadonlyArray<Membership.Member>): Members
     case 4:
       return { _tag: "Remove", id }
     default: {
-      const members = all.filter(() => chance(rng, 3) > 0)
-      const voters = members.filter(() => chance(rng, 4) > 0).map((each) => each.id)
+      const members = all.filter(() => randomBelow(rng, 3) > 0)
+      const voters = members.filter(() => randomBelow(rng, 4) > 0).map((each) => each.id)
       return { _tag: "Replace", voters, members }
     }
   }
 }
 
 /** Sends a random operator request to a node, usually the leader. */
-export const wish = (
+export const send = (
   rng: Chooser,
   cluster: EngineCluster.Cluster,
   nodes: ReadonlyArray<EngineCluster.Node>,
   members: ReadonlyArray<Membership.Member>
 ): void => {
   const leaders = nodes.filter(({ isUp, state }) => isUp && state.role._tag === "Leader")
-  const target = oneOf(rng, chance(rng, 20) === 0 ? nodes : leaders)
+  const target = oneOf(rng, randomBelow(rng, 20) === 0 ? nodes : leaders)
   if (target === undefined || !target.isUp) return
-  if (chance(rng, 12) === 0) {
+  if (randomBelow(rng, 12) === 0) {
     return EngineCluster.take(cluster, target, [{ _tag: "AbortTransfer", now: cluster.now }])
   }
-  if (chance(rng, 5) === 0) {
+  if (randomBelow(rng, 5) === 0) {
     // A node with priority 0 never starts another election, and could be the only one with a committed entry.
     const to = oneOf(rng, members.filter(({ priority }) => priority !== 0))?.id ?? target.id
-    return EngineCluster.take(cluster, target, [Requests.transfer(cluster, to, 50 + chance(rng, 600))])
+    return EngineCluster.take(cluster, target, [Requests.transfer(cluster, to, 50 + randomBelow(rng, 600))])
   }
   const change = anyChange(rng, members)
   const seen = Log.membershipIndex(target.state.log)
-  const expected = chance(rng, 4) === 0 ? seen - chance(rng, 2) : undefined
+  const expected = randomBelow(rng, 4) === 0 ? seen - randomBelow(rng, 2) : undefined
   EngineCluster.take(cluster, target, [Requests.change(cluster, change, expected)])
 }

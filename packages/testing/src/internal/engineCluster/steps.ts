@@ -142,7 +142,7 @@ export const take = (cluster: Cluster, node: Node, inputs: ReadonlyArray<Input.I
     const previous = node.state
     const outputs = tryStep(cluster, node, waiting)
     if (outputs === undefined) break
-    MembershipInvariants.checkStrangers(cluster.history.changes, previous, waiting, node.state)
+    MembershipInvariants.checkUnknownDisks(cluster.history.changes, previous, waiting, node.state)
     allOutputs.push(...outputs)
     waiting = perform(cluster, node, outputs)
     ClusterInvariants.stepped(cluster.history, cluster.nodes, node, outputs)

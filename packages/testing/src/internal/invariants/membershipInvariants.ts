@@ -164,7 +164,7 @@ const creditOf = ({ role }: State.State, id: LogPosition.NodeId): string => {
 }
 
 /** Checks that a node that has a member's disk ID ignores votes and acknowledgements from any other disk. */
-export const checkStrangers = (
+export const checkUnknownDisks = (
   { forgetful }: Changes,
   before: State.State,
   inputs: ReadonlyArray<Input.Input>,

@@ -35,7 +35,7 @@ const operatorPrefix = clientName("operator-")
  * The number of connection slots reserved for operators beyond `maxClients`, so that an operator can still reach a
  * cluster whose client slots are exhausted.
  */
-export const operatorPlaces = 8
+export const operatorSlots = 8
 
 /**
  * A node's connections, keyed by peer ID.
@@ -132,9 +132,9 @@ export class Connections {
   #hasPlaceFor(name: NodeId): boolean {
     // A node that accepts no clients also accepts no operators.
     if (this.#maxClients === 0) return false
-    if (name.startsWith(operatorPrefix)) return this.#clients.size < this.#maxClients + operatorPlaces
+    if (name.startsWith(operatorPrefix)) return this.#clients.size < this.#maxClients + operatorSlots
     const operators = [...this.#clients.keys()].filter((each) => each.startsWith(operatorPrefix)).length
-    return this.#clients.size - Math.min(operators, operatorPlaces) < this.#maxClients
+    return this.#clients.size - Math.min(operators, operatorSlots) < this.#maxClients
   }
 
   #replaces(candidate: Conversation, current: Conversation): boolean {

@@ -16,7 +16,7 @@ import { encodeRefusal } from "../../Handshake.ts"
 import type { TcpOptions } from "../../TcpOptions.ts"
 import type { Credentials, Current } from "../tls/credentials.ts"
 import { startsWithTls, tlsMismatch } from "./closeReason.ts"
-import { operatorPlaces } from "./connectionPool.ts"
+import { operatorSlots } from "./connectionPool.ts"
 import * as SocketFile from "./socketFile.ts"
 
 /**
@@ -54,7 +54,7 @@ export const makeServer = (
     const server = Net.createServer({ noDelay: true })
     if (credentials === undefined) server.on("connection", (socket) => server.emit(arrived, socket))
     else requireTls(server, credentials, handshakeTimeout)
-    server.maxConnections = maxConnections + maxClients + operatorPlaces
+    server.maxConnections = maxConnections + maxClients + operatorSlots
     // Later errors, such as too many open files, are transient. Without a listener they would crash the process.
     server.on("error", () => {})
     const accepted = new Set<Net.Socket>()

@@ -80,7 +80,7 @@ const sizeOfEvent = (event: Event): number =>
 
 /** The term of the entry at `index`, which is in the batch or after it. */
 export const termIn = ({ runs }: Pick<AppliedEntries, "runs">, index: Index): Term =>
-  // Quicker: nearly all batches have one run.
+  // Faster: nearly all batches have one run.
   runs.length === 1 ? runs[0]?.term ?? 0 : runs.findLast((run) => run.start <= index)?.term ?? 0
 
 /** Splits a batch wherever its replies exceed `maxPageBytes`. */
@@ -99,7 +99,7 @@ const split = (batch: AppliedEntries): ReadonlyArray<BufferedBatch> => {
     }
     bytes += more
   }
-  // Quicker: usually the batch needs no splitting.
+  // Faster: usually the batch needs no splitting.
   batches.push(toBuffered(from === 0 ? batch : sliceOf(batch, from, commands.length), bytes))
   return batches
 }
@@ -185,7 +185,7 @@ export class ChangeBuffer {
     if (this.isGone(from, origin)) return { _tag: "Missed", at: here }
     const events: Array<Event> = []
     let bytes = 0
-    // Quicker: most readers have seen all but the last batches.
+    // Faster: most readers have seen all but the last batches.
     const unseen = this.batches.slice(this.batches.findLastIndex(({ last }) => last < from.index) + 1)
     for (const batch of unseen) {
       for (const event of eventsOf(batch, from, origin)) {

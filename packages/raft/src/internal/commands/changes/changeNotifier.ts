@@ -47,7 +47,7 @@ export class ChangeNotifier {
 
   private notify(): void {
     this.count++
-    // Quicker: clearing a set allocates a new table.
+    // Faster: clearing a set allocates a new table.
     if (this.waiting.size === 0) return
     const waiting = [...this.waiting]
     this.waiting.clear()

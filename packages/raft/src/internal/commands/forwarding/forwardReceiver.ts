@@ -197,7 +197,7 @@ export class ForwardReceiver {
   private admit(from: NodeId, commands: Commands): Rows {
     const { checksCommands, admission } = this.options
     const isKnown = checksCommands(from)
-    // Quicker: the loop below would admit them all, one at a time.
+    // Faster: the loop below would admit them all, one at a time.
     if (isKnown && admission.admitsAll(commands.bytes.length)) return commands
     const entries = split(commands).map((bytes): Rows => {
       const { command, numbered } = decode(bytes.subarray(1)) ?? {}

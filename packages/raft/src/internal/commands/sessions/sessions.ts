@@ -144,7 +144,7 @@ export class Sessions {
     const isAll = target?.term !== this.target?.term || now >= this.deadline
     this.target = target
     if (isAll) this.deadline = never
-    // Quicker: the other senders have nothing new.
+    // Faster: the other senders have nothing new.
     for (const sender of isAll ? this.open : this.fresh) {
       const { sessionId } = sender
       sender.flush(now, target)
@@ -185,13 +185,13 @@ export class Sessions {
     for (const sender of inDoubt) this.changed.add(sender)
     // The leader may have cancelled some of the local commands.
     if (this.open.has(own)) this.changed.add(own)
-    // Quicker: the other senders have nothing new.
+    // Faster: the other senders have nothing new.
     for (const sender of isRestored ? this.open : this.changed) {
       const { sessionId } = sender
       sender.release()
       if (sender.sessionId !== sessionId) this.leave(sessionId, sender)
     }
-    // Quicker: as above.
+    // Faster: as above.
     this.changed.clear()
     for (const sender of this.opening.keys()) this.fresh.add(sender)
     return this.fresh.size > 0

@@ -55,7 +55,7 @@ const Stored = Schema.Struct({
 })
 const decode = Schema.decodeUnknownOption(Stored)
 
-const unreadable = "the alarm list on this disk was corrupt, and earlier alarms are lost. Check this disk"
+const corruptListMessage = "the alarm list on this disk was corrupt, and earlier alarms are lost. Check this disk"
 
 export interface Options {
   readonly record: Pick<OperatorStore, "flush" | "isDamaged" | "read" | "write">
@@ -67,6 +67,7 @@ export interface Options {
 export class Alarms {
   private readonly options: Options
   private alarms: ReadonlyArray<Alarm> = []
+  /** An operator has cleared the `command` alarms up to this index. */
   private cleared: Index = 0
   /** The last entry whose command threw. */
   private lastEntry: Index = 0
@@ -76,7 +77,7 @@ export class Alarms {
     const { id, record } = options
     const read = decode({ alarms: record.read("alarms"), cleared: record.read("cleared") })
     if (!record.isDamaged && Option.isSome(read)) ({ alarms: this.alarms, cleared: this.cleared } = read.value)
-    else this.raise("disk", id, unreadable)
+    else this.raise("disk", id, corruptListMessage)
   }
 
   /** The uncleared alarms, oldest first. */
@@ -90,10 +91,10 @@ export class Alarms {
 
   /** Raises an alarm, unless one with the same kind and subject exists. It is persisted asynchronously. */
   raise(kind: Kind, about: string, message: string): void {
-    const name = about.slice(0, maxLength.about)
-    if (this.has(kind, name) || this.alarms.filter((alarm) => alarm.kind === kind).length >= maxPerKind) return
+    const subject = about.slice(0, maxLength.about)
+    if (this.has(kind, subject) || this.alarms.filter((alarm) => alarm.kind === kind).length >= maxPerKind) return
     const since = this.options.clock.currentTimeMillisUnsafe()
-    this.alarms = [...this.alarms, { kind, about: name, message: message.slice(0, maxLength.message), since }]
+    this.alarms = [...this.alarms, { kind, about: subject, message: message.slice(0, maxLength.message), since }]
     this.write()
   }
 

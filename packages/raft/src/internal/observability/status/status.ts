@@ -85,7 +85,7 @@ const damageIn = (alarms: ReadonlyArray<Alarm>, id: NodeId): Pick<Status, "damag
 /** Whether the status must be published: the role, term, leader or membership changed, or there is a new alarm. */
 export const differs = (before: State, after: State): boolean =>
   before.term !== after.term || before.leader !== after.leader || before.role._tag !== after.role._tag
-  || Log.membership(before.log) !== Log.membership(after.log) || alarms(before, after).length > 0
+  || Log.membership(before.log) !== Log.membership(after.log) || newDiskAlarms(before, after).length > 0
 
 const none: ReadonlyArray<DiskAlarm> = []
 
@@ -99,15 +99,15 @@ export const hasWon = (before: State, after: State): boolean =>
 /** A problem that this node has detected with another node's disk. */
 export interface DiskAlarm {
   readonly id: NodeId
-  /** The log message, including the next step. */
-  readonly message: string
-  /** The alarm message, which stays true until an operator clears the alarm. */
-  readonly fact: string
+  /** Includes the next step. */
+  readonly logMessage: string
+  /** Omits transient details, because it is shown until an operator clears the alarm. */
+  readonly alarmMessage: string
 }
 
 /** Returns the new alarms: a disk has lost entries, or a node has connected with a different disk ID. */
-export const alarms = (before: State, after: State): ReadonlyArray<DiskAlarm> =>
-  // Quicker: the lists are unchanged in most iterations.
+export const newDiskAlarms = (before: State, after: State): ReadonlyArray<DiskAlarm> =>
+  // Faster: the lists are unchanged in most iterations.
   before.losses === after.losses && before.strangers === after.strangers
     ? none
     : [...losses(before, after), ...diskMismatches(before, after)]
@@ -115,9 +115,9 @@ export const alarms = (before: State, after: State): ReadonlyArray<DiskAlarm> =>
 const losses = (before: State, after: State): ReadonlyArray<DiskAlarm> =>
   after.losses.filter((loss) => !before.losses.includes(loss)).map(({ id, index }) => ({
     id,
-    message:
+    logMessage:
       `${id} has lost entries up to ${index} that it had acknowledged. They are being resent. Check the disk of ${id}`,
-    fact: `${id} has lost entries up to ${index} that it had acknowledged. Check the disk of ${id}`
+    alarmMessage: `${id} has lost entries up to ${index} that it had acknowledged. Check the disk of ${id}`
   }))
 
 const diskMismatches = (before: State, after: State): ReadonlyArray<DiskAlarm> => {
@@ -125,8 +125,8 @@ const diskMismatches = (before: State, after: State): ReadonlyArray<DiskAlarm> =
     !before.strangers.some((each) => each.id === id && each.incarnation === incarnation)
   return after.strangers.filter(isNew).map(({ id }) => ({
     id,
-    message:
+    logMessage:
       `${id} runs on a different disk than before, and is ignored. Remove ${id}, and add the node under a new ID`,
-    fact: `${id} connected with a different disk than before`
+    alarmMessage: `${id} connected with a different disk than before`
   }))
 }

@@ -33,7 +33,7 @@ export interface Options extends Omit<Metrics.Options, "status" | "watch"> {
   readonly history: LeaderHistory
   readonly queryTime: { readonly onIteration: (after: State) => void }
   /** The members in this node's `bootstrap` option. Their addresses may be newer than those in the log. */
-  readonly elsewhere: ReadonlyArray<Member>
+  readonly fallbacks: ReadonlyArray<Member>
 }
 
 /**
@@ -65,7 +65,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     clock,
     connection,
     current,
-    elsewhere,
+    fallbacks,
     events,
     history,
     handshake,
@@ -80,7 +80,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     ...report()
   })
   const published = yield* SubscriptionRef.make(statusNow())
-  const setMembers = (state: State) => connection.setMembers(contactsOf(state), elsewhere)
+  const setMembers = (state: State) => connection.setMembers(contactsOf(state), fallbacks)
   yield* setMembers(current.state)
   const watch = new UnreachableMembers()
   const localHealth = new LocalHealth.LocalHealth()
@@ -93,9 +93,9 @@ export const make = Effect.fnUntraced(function*(options: Options) {
       const reason = history.all.at(-1)?.reason
       yield* Effect.logInfo(`${after.id} is the leader in term ${after.term}: ${reason}`)
     }
-    for (const { fact, id, message } of Status.alarms(before, after)) {
-      alarms.raise("disk", id, fact)
-      yield* Effect.logWarning(message)
+    for (const { alarmMessage, id, logMessage } of Status.newDiskAlarms(before, after)) {
+      alarms.raise("disk", id, alarmMessage)
+      yield* Effect.logWarning(logMessage)
     }
     yield* setMembers(after)
     metrics.setMembers()

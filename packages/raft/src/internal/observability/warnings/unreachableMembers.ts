@@ -15,12 +15,12 @@ export class UnreachableMembers {
 
   /** Returns a message for each member that became unreachable or reachable. Checks once per heartbeat interval. */
   changes(state: State): ReadonlyArray<string> | undefined {
-    // Quicker: more frequent checks would give the same result.
+    // Faster: more frequent checks would give the same result.
     if (state.now < this.nextCheckAt) return undefined
     const { now, settings: { electionTimeout, heartbeatInterval } } = state
     const wasPaused = now - this.checkedAt >= electionTimeout
     this.checkedAt = now
-    this.nextCheckAt = now + heartbeatInterval // Quicker: as above.
+    this.nextCheckAt = now + heartbeatInterval // Faster: as above.
     if (!isLeader(state)) this.silent = []
     // If this process was paused, responses that arrived during the pause may still be unread.
     else if (!wasPaused) return this.compare(state)

@@ -91,7 +91,7 @@ class CommandQueue {
     this.clear()
     if (this.queue.length === 0) {
       this.attempts = new RetryPolicy()
-      // Quicker: an idle client does no work.
+      // Faster: an idle client does no work.
       this.enqueued.closeUnsafe()
       return this.enqueued.await
     }
@@ -166,7 +166,7 @@ class CommandQueue {
         if (result.response.not === "session" || this.isRestored()) this.resetSession()
       }
       // Callers resumed together may call again together, and then share the next request.
-      // Quicker: they need fewer requests.
+      // Faster: they need fewer requests.
       return batch.length === 1 ? Effect.void : Effect.yieldNow
     })
   }

@@ -27,7 +27,7 @@ interface Group {
 const maxRequestsPerGroup = 4
 
 /**
- * A request carries at most half of the pending queries, unless half is less than this. Quicker: callers resumed
+ * A request carries at most half of the pending queries, unless half is less than this. Faster: callers resumed
  * together call again together, so the member can process one half while the client processes the other.
  */
 const minSplitSize = 64
@@ -128,7 +128,7 @@ class QueryQueue {
         callers.batches.succeeded()
         const count = this.handleResponse(batch, result)
         // Only the first query was served, because the member is an older version or that query was slow.
-        // Quicker: a query that is already alone need not be sent again.
+        // Faster: a query that is already alone need not be sent again.
         if (count !== 1 || others.length === 0) continue
         const alone = all.map((caller) => this.deliver([caller], options))
         return yield* Effect.all(alone, { concurrency: "unbounded", discard: true })

@@ -112,7 +112,7 @@ export const handle = (
     })
   })
 
-/** Returns the target of each call. Quicker: most calls have the same target as the previous one, and share it. */
+/** Returns the target of each call. Faster: most calls have the same target as the previous one, and share it. */
 const targetsOf = (services: Options["services"], calls: ReadonlyArray<Call>): ReadonlyArray<Target> => {
   let target: Target | undefined
   return calls.map(([service, tag]) => {
@@ -141,7 +141,7 @@ const maxInlineLength = 1024
 
 const admit = (admission: Options["admission"], target: Target, payload: unknown): Admitted => {
   const text = encodeCommand(target, payload)
-  // Quicker: such a command needs no buffer of its own.
+  // Faster: such a command needs no buffer of its own.
   if (typeof text !== "string" || (text.length <= maxInlineLength && admission.admitsAll(maxSizeOf(text)))) return text
   const command = Text.encode(text)
   const rejection = admission.rejectionOf(command, command.length, true)

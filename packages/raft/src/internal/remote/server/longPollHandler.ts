@@ -142,10 +142,10 @@ const encoded = new WeakMap<Encode, WeakMap<object, Encoded>>()
 const encodeOnce = ({ value: result }: VersionedResult, encode: Encode): Encoded => {
   if (typeof result !== "object" || result === null) return withHash(encode(result))
   const known = encoded.get(encode) ?? new WeakMap<object, Encoded>()
-  // Quicker: the result is not encoded again for the next client.
+  // Faster: the result is not encoded again for the next client.
   encoded.set(encode, known)
   const found = known.get(result) ?? withHash(encode(result))
-  // Quicker: for the same reason.
+  // Faster: for the same reason.
   known.set(result, found)
   return found
 }

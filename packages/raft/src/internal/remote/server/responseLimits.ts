@@ -87,7 +87,7 @@ const smaller = (response: Response, bytes: number, truncation: Truncation): Res
 export const writeWithin = (response: Response, limit: number, truncation: Truncation): string => {
   let left = response
   let text = write(left)
-  // Quicker: a character takes at most three bytes, so most responses need not be encoded to be measured.
+  // Faster: a character takes at most three bytes, so most responses need not be encoded to be measured.
   for (let bytes = 0; text.length * 3 > limit && (bytes = Text.encode(text).length) > limit;) {
     left = smaller(left, bytes, truncation)
     const shorter = write(left)

@@ -253,7 +253,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       return [tag, decodePayload(command, payload, isStrict)]
     },
     readCommand: (bytes, start, end) => {
-      // Quicker: most commands have the same tag as the previous one.
+      // Faster: most commands have the same tag as the previous one.
       const repeated = last?.fast?.read(bytes, start, end)
       if (last !== undefined && repeated !== undefined) return [last.tag, repeated]
       for (const command of fast) {

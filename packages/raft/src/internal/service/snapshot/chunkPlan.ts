@@ -10,7 +10,7 @@ import * as SchemaAST from "effect/SchemaAST"
 import { type Kind, kindOf } from "../codec/shape.ts"
 import { type Codec, lossless } from "../codec/uncheckedCodec.ts"
 
-export type Plan = Whole | Members | Entries | Pair | Fields | Nullable
+export type Plan = Whole | Elements | Entries | Pair | Fields | Nullable
 
 /** A value that is encoded and decoded in one step. */
 export interface Whole {
@@ -19,12 +19,12 @@ export interface Whole {
 }
 
 /** An array, set or map. Its JSON is an array of its elements. */
-export interface Members {
-  readonly _tag: "Members"
+export interface Elements {
+  readonly _tag: "Elements"
   readonly kind: Kind
   /** The codec for a batch of elements. */
   readonly codec: Codec
-  readonly member: Plan
+  readonly element: Plan
 }
 
 /** A record. */
@@ -55,7 +55,7 @@ export interface Fields {
 
 /** A large value that may be null or undefined. */
 export interface Nullable {
-  readonly _tag: "Perhaps"
+  readonly _tag: "Nullable"
   readonly nullish: Codec
   readonly value: Plan
 }
@@ -69,21 +69,21 @@ export const make = (ast: SchemaAST.AST): Plan => {
   if (ast.encoding !== undefined) return whole(ast)
   if (ast._tag === "Union") return makeNullable(ast) ?? whole(ast)
   if (ast._tag === "Objects") return (isRecord(ast) ? makeEntries(ast) : makeFields(ast)) ?? whole(ast)
-  return makeMembers(ast) ?? whole(ast)
+  return makeElements(ast) ?? whole(ast)
 }
 
-const makeMembers = (ast: SchemaAST.AST): Plan | undefined => {
+const makeElements = (ast: SchemaAST.AST): Plan | undefined => {
   const kind = kindOf(ast)
   if (kind === undefined) return undefined
   const [first, second] = ast._tag === "Arrays" ? ast.rest : ast._tag === "Declaration" ? ast.typeParameters : []
   if (first === undefined) return undefined
-  if (second === undefined) return { _tag: "Members", kind, codec: codecOf(arrayOf(first)), member: make(first) }
+  if (second === undefined) return { _tag: "Elements", kind, codec: codecOf(arrayOf(first)), element: make(first) }
   const pair = new SchemaAST.Arrays(false, [first, second], [])
-  const member: Pair = { _tag: "Pair", key: codecOf(first), value: make(second) }
-  return { _tag: "Members", kind, codec: codecOf(arrayOf(pair)), member }
+  const element: Pair = { _tag: "Pair", key: codecOf(first), value: make(second) }
+  return { _tag: "Elements", kind, codec: codecOf(arrayOf(pair)), element }
 }
 
-const arrayOf = (member: SchemaAST.AST) => new SchemaAST.Arrays(false, [], [member])
+const arrayOf = (element: SchemaAST.AST) => new SchemaAST.Arrays(false, [], [element])
 
 const isRecord = ({ indexSignatures, propertySignatures }: SchemaAST.Objects): boolean =>
   propertySignatures.length === 0 && indexSignatures.length === 1
@@ -126,5 +126,5 @@ const makeNullable = (ast: SchemaAST.Union): Plan | undefined => {
   const nullish = new SchemaAST.Union(ast.types.filter(isNullish))
   return plan._tag === "Whole"
     ? undefined
-    : { _tag: "Perhaps", nullish: codecOf(nullish), value: plan }
+    : { _tag: "Nullable", nullish: codecOf(nullish), value: plan }
 }

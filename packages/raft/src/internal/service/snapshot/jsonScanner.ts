@@ -114,7 +114,7 @@ export class JsonScanner {
    * Consumes elements of the innermost open bracket and returns their JSON: about `minBytes`, or everything up to the
    * closing bracket. Returns undefined and consumes nothing if the next element exceeds `maxBytes`.
    */
-  *members(minBytes: number, maxBytes: number): Reading<string | undefined> {
+  *elements(minBytes: number, maxBytes: number): Reading<string | undefined> {
     if (closes(yield* this.peek())) throw malformed("a value after the comma")
     this.rewind()
     while (!this.scan(minBytes)) {

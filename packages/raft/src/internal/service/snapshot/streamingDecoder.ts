@@ -11,7 +11,7 @@ import type { Kind } from "../codec/shape.ts"
 import { UnknownField } from "../codec/strictDecoder.ts"
 import { setField } from "../codec/strictJson.ts"
 import type { Codec } from "../codec/uncheckedCodec.ts"
-import type { Entries, Fields, Members, Pair, Plan } from "./chunkPlan.ts"
+import type { Elements, Entries, Fields, Pair, Plan } from "./chunkPlan.ts"
 import type { JsonScanner, Reading } from "./jsonScanner.ts"
 
 /** Elements are decoded in batches of about this many bytes. See `chunkLength` in `streamingEncoder.ts`. */
@@ -28,14 +28,14 @@ export function* read(plan: Plan, source: JsonScanner): Reading<unknown> {
   switch (plan._tag) {
     case "Whole":
       return yield* readWhole(plan.codec, source)
-    case "Perhaps":
+    case "Nullable":
       return (yield* source.peek()) === letterN
         ? yield* readWhole(plan.nullish, source)
         : yield* read(plan.value, source)
     case "Pair":
       return yield* readPair(plan, source)
-    case "Members":
-      return yield* readMembers(plan, source)
+    case "Elements":
+      return yield* readElements(plan, source)
     case "Entries":
       return yield* readEntries(plan, source)
     case "Fields":
@@ -59,23 +59,23 @@ function* readPair({ key, value }: Pair, source: JsonScanner): Reading<unknown> 
   return [first, second]
 }
 
-function* readMembers({ codec, kind, member }: Members, source: JsonScanner): Reading<unknown> {
+function* readElements({ codec, kind, element }: Elements, source: JsonScanner): Reading<unknown> {
   const collection = collect(kind)
   yield* source.expect("[")
   yield* inBatches(
     source,
     "]",
     function*(text) {
-      const members = codec.decode(Json.parse(`[${text}]`))
-      if (!Array.isArray(members)) return
-      for (let start = 0; start < members.length; start += maxAddedPerStep) {
+      const elements = codec.decode(Json.parse(`[${text}]`))
+      if (!Array.isArray(elements)) return
+      for (let start = 0; start < elements.length; start += maxAddedPerStep) {
         if (start > 0) yield "pause"
-        collection.add(members.slice(start, start + maxAddedPerStep))
+        collection.add(elements.slice(start, start + maxAddedPerStep))
       }
     },
-    canBeSplit(member)
+    canBeSplit(element)
       ? function*() {
-        collection.add([yield* read(member, source)])
+        collection.add([yield* read(element, source)])
       }
       : undefined
   )
@@ -89,8 +89,8 @@ function* readEntries({ codec, value }: Entries, source: JsonScanner): Reading<u
     source,
     "}",
     function*(text) {
-      for (const [name, member] of Object.entries(Object(codec.decode(Json.parse(`{${text}}`))))) {
-        setField(record, name, member)
+      for (const [name, element] of Object.entries(Object(codec.decode(Json.parse(`{${text}}`))))) {
+        setField(record, name, element)
       }
     },
     canBeSplit(value)
@@ -123,7 +123,7 @@ function* inBatches(
   if (yield* isEmpty(source, end)) return
   const maxBytes = readOne === undefined ? Number.POSITIVE_INFINITY : largeBytes
   for (let next = ","; next !== end; next = yield* source.expect(",", end)) {
-    const text = yield* source.members(batchBytes, maxBytes)
+    const text = yield* source.elements(batchBytes, maxBytes)
     if (text !== undefined) yield* add(text)
     else if (readOne !== undefined) yield* readOne()
     yield "pause"
@@ -138,40 +138,40 @@ function* isEmpty(source: JsonScanner, end: string): Reading<boolean> {
 }
 
 function* readFields({ large, names, required, small }: Fields, source: JsonScanner): Reading<unknown> {
-  const others: Array<readonly [string, unknown]> = []
-  const found = new Map<string, unknown>()
+  const smallFields: Array<readonly [string, unknown]> = []
+  const largeFields = new Map<string, unknown>()
   yield* source.expect("{")
   if (!(yield* isEmpty(source, "}"))) {
     for (let next = ","; next === ","; next = yield* source.expect(",", "}")) {
       const name = yield* readName(source)
       const plan = large.get(name)
-      if (plan === undefined) others.push([name, Json.parse(yield* source.value())])
-      else found.set(name, yield* within(name, read(plan, source)))
+      if (plan === undefined) smallFields.push([name, Json.parse(yield* source.value())])
+      else largeFields.set(name, yield* withFieldName(name, read(plan, source)))
     }
   }
-  const missing = required.find((name) => !found.has(name))
+  const missing = required.find((name) => !largeFields.has(name))
   if (missing !== undefined) throw new Error(`the field ${missing} is missing`)
-  const decoded = Object(small.decode(Object.fromEntries(others)))
+  const decoded = Object(small.decode(Object.fromEntries(smallFields)))
   const value: Record<string, unknown> = {}
   for (const name of names) {
-    if (found.has(name)) setField(value, name, found.get(name))
+    if (largeFields.has(name)) setField(value, name, largeFields.get(name))
     else if (Object.hasOwn(decoded, name)) setField(value, name, decoded[name])
   }
   return value
 }
 
 /** Adds the field name to any error. */
-function* within<A>(name: string, reading: Reading<A>): Reading<A> {
+function* withFieldName<A>(name: string, reading: Reading<A>): Reading<A> {
   try {
     return yield* reading
   } catch (cause) {
-    const what = `in the field ${name}: ${cause instanceof Error ? cause.message : String(cause)}`
-    throw cause instanceof UnknownField ? new UnknownField(what) : new Error(what, { cause })
+    const message = `in the field ${name}: ${cause instanceof Error ? cause.message : String(cause)}`
+    throw cause instanceof UnknownField ? new UnknownField(message) : new Error(message, { cause })
   }
 }
 
 interface Collection {
-  readonly add: (members: ReadonlyArray<unknown>) => void
+  readonly add: (elements: ReadonlyArray<unknown>) => void
   readonly end: () => unknown
 }
 
@@ -182,27 +182,27 @@ const collect = (kind: Kind): Collection => {
   switch (kind) {
     case "Array": {
       const array: Array<unknown> = []
-      return { add: (members) => members.forEach((member) => array.push(member)), end: () => array }
+      return { add: (elements) => elements.forEach((element) => array.push(element)), end: () => array }
     }
     case "HashMap": {
       let map: HashMap.HashMap<unknown, unknown> | undefined
       let isMutating = false
-      const add = (members: ReadonlyArray<unknown>) => {
+      const add = (elements: ReadonlyArray<unknown>) => {
         if (map === undefined) {
-          map = HashMap.fromIterable(members as ReadonlyArray<AnyPair>)
+          map = HashMap.fromIterable(elements as ReadonlyArray<AnyPair>)
           return
         }
         // From the second batch on, entries are added by mutation, which is faster.
         if (!isMutating) map = HashMap.beginMutation(map)
         isMutating = true
-        for (const member of members) map = HashMap.set(map, ...(member as AnyPair))
+        for (const element of elements) map = HashMap.set(map, ...(element as AnyPair))
       }
       return { add, end: () => map === undefined ? HashMap.empty() : isMutating ? HashMap.endMutation(map) : map }
     }
     case "SortedMap": {
       let map = SortedMap.empty<Key, unknown>()
-      const add = (members: ReadonlyArray<unknown>) => {
-        for (const [key, value] of members as ReadonlyArray<readonly [Key, unknown]>) {
+      const add = (elements: ReadonlyArray<unknown>) => {
+        for (const [key, value] of elements as ReadonlyArray<readonly [Key, unknown]>) {
           map = SortedMap.set(map, key, value)
         }
       }
@@ -210,18 +210,18 @@ const collect = (kind: Kind): Collection => {
     }
     case "HashSet": {
       let set = HashSet.empty<unknown>()
-      const add = (members: ReadonlyArray<unknown>) => {
-        for (const member of members) set = HashSet.add(set, member)
+      const add = (elements: ReadonlyArray<unknown>) => {
+        for (const element of elements) set = HashSet.add(set, element)
       }
       return { add, end: () => set }
     }
     case "ReadonlyMap": {
       const map = new Map<unknown, unknown>()
-      return { add: (members) => members.forEach((member) => map.set(...(member as AnyPair))), end: () => map }
+      return { add: (elements) => elements.forEach((element) => map.set(...(element as AnyPair))), end: () => map }
     }
     case "ReadonlySet": {
       const set = new Set<unknown>()
-      return { add: (members) => members.forEach((member) => set.add(member)), end: () => set }
+      return { add: (elements) => elements.forEach((element) => set.add(element)), end: () => set }
     }
   }
 }

@@ -9,7 +9,7 @@ import * as Predicate from "effect/Predicate"
 import * as Text from "../../../shared/Text.ts"
 import { isCollection } from "../codec/isCollection.ts"
 import * as StrictJson from "../codec/strictJson.ts"
-import type { Entries, Fields, Members, Plan } from "./chunkPlan.ts"
+import type { Elements, Entries, Fields, Plan } from "./chunkPlan.ts"
 
 /** Lazily produces the fragments of a value's JSON. */
 type Parts = Generator<string, void>
@@ -45,17 +45,17 @@ function* write(plan: Plan, value: unknown): Parts {
   switch (plan._tag) {
     case "Whole":
       return yield StrictJson.write(plan.codec.encode(value))
-    case "Perhaps":
+    case "Nullable":
       if (value === null || value === undefined) return yield StrictJson.write(plan.nullish.encode(value))
       return yield* write(plan.value, value)
     case "Pair": {
-      const [key, member]: ReadonlyArray<unknown> = Array.isArray(value) ? value : []
+      const [key, element]: ReadonlyArray<unknown> = Array.isArray(value) ? value : []
       yield `[${StrictJson.write(plan.key.encode(key))},`
-      yield* write(plan.value, member)
+      yield* write(plan.value, element)
       return yield "]"
     }
-    case "Members":
-      return yield* writeMembers(plan, value)
+    case "Elements":
+      return yield* writeElements(plan, value)
     case "Entries":
       return yield* writeEntries(plan, value)
     case "Fields":
@@ -63,20 +63,20 @@ function* write(plan: Plan, value: unknown): Parts {
   }
 }
 
-function* writeMembers({ codec, member }: Members, value: unknown): Parts {
-  const encode = (members: ReadonlyArray<unknown>) => StrictJson.write(codec.encode(members))
-  const writeOne = (one: unknown) => write(member, one)
+function* writeElements({ codec, element }: Elements, value: unknown): Parts {
+  const encode = (elements: ReadonlyArray<unknown>) => StrictJson.write(codec.encode(elements))
+  const writeOne = (one: unknown) => write(element, one)
   yield "["
-  yield* inBatches(Predicate.isIterable(value) ? value : [], encode, isWhole(member) ? undefined : writeOne)
+  yield* inBatches(Predicate.isIterable(value) ? value : [], encode, isWhole(element) ? undefined : writeOne)
   yield "]"
 }
 
 function* writeEntries({ codec, value: plan }: Entries, value: unknown): Parts {
   const encode = (entries: ReadonlyArray<readonly [string, unknown]>) =>
     StrictJson.write(codec.encode(Object.fromEntries(entries)))
-  function* writeOne([name, member]: readonly [string, unknown]): Parts {
+  function* writeOne([name, element]: readonly [string, unknown]): Parts {
     yield `${JSON.stringify(name)}:`
-    yield* write(plan, member)
+    yield* write(plan, element)
   }
   yield "{"
   yield* inBatches(entriesOf(value), encode, isWhole(plan) ? undefined : writeOne)
@@ -93,15 +93,15 @@ const isWhole = (plan: Plan): boolean => plan._tag === "Whole" || (plan._tag ===
 
 /** Encodes small elements in batches, and each large one with `writeOne`. The caller adds the brackets. */
 function* inBatches<A>(
-  members: Iterable<A>,
+  elements: Iterable<A>,
   encode: (batch: ReadonlyArray<A>) => string,
-  writeOne: ((member: A) => Parts) | undefined
+  writeOne: ((element: A) => Parts) | undefined
 ): Parts {
   let before = ""
   let batch: Array<A> = []
   let length = 0
-  for (const member of members) {
-    const own = lengthOf(member, batchLength)
+  for (const element of elements) {
+    const own = lengthOf(element, batchLength)
     const isLarge = writeOne !== undefined && own >= batchLength
     if (batch.length > 0 && (isLarge || length >= batchLength)) {
       yield before + encode(batch).slice(1, -1)
@@ -111,10 +111,10 @@ function* inBatches<A>(
     }
     if (isLarge) {
       yield before
-      yield* writeOne(member)
+      yield* writeOne(element)
       before = ","
     } else {
-      batch.push(member)
+      batch.push(element)
       length += own
     }
   }
@@ -142,8 +142,8 @@ export const lengthOf = (value: unknown, max: number, depth = maxDepth): number 
   if (typeof value !== "object" || value === null || depth === 0) return 8
   if (ArrayBuffer.isView(value)) return value.byteLength * 2
   let length = 8
-  for (const member of isCollection(value) ? value : Object.values(value)) {
-    length += 8 + lengthOf(member, max - length, depth - 1)
+  for (const element of isCollection(value) ? value : Object.values(value)) {
+    length += 8 + lengthOf(element, max - length, depth - 1)
     if (length >= max) return length
   }
   return length

@@ -173,7 +173,7 @@ export class WatchScheduler {
   /** Whether the state changed after a result and no round will pick up that change. */
   private hasMissed({ version }: VersionedResult): boolean {
     const { feed } = this.node
-    // Quicker: a false positive only makes consumers run the query themselves.
+    // Faster: a false positive only makes consumers run the query themselves.
     return version !== feed.version && this.version === feed.version && this.remaining.size === 0
   }
 
@@ -189,7 +189,7 @@ export class WatchScheduler {
     return Effect.suspend(() => {
       this.worker ??= watcher
       const isWorking = this.worker === watcher
-      // Quicker: otherwise watchers with updates would wake each other one at a time.
+      // Faster: otherwise watchers with updates would wake each other one at a time.
       if (watcher.update !== undefined && !(isWorking && this.notified.size > 0)) return watcher.update
       return Effect.flatMap(isWorking ? this.iterate : this.sleep(watcher), () => this.wait(watcher))
     })
@@ -246,14 +246,14 @@ export class WatchScheduler {
     let left = this.unmeasured
     for (const query of this.remaining) {
       this.remaining.delete(query)
-      // Quicker: consumers that rejoin during a round already have a current result.
+      // Faster: consumers that rejoin during a round already have a current result.
       if (query.last.version >= this.version) continue
       this.evaluate(query, rerun)
-      // Quicker: otherwise the clock is read after every query.
+      // Faster: otherwise the clock is read after every query.
       if (--left > 0) continue
       const last = now
       now = clock.monotonicTimeNanosUnsafe()
-      // Quicker: fewer clock reads.
+      // Faster: fewer clock reads.
       this.unmeasured = now - last > timeSlice / 10n ? 1 : Math.min(maxUnmeasured, 2 * this.unmeasured)
       left = this.unmeasured
       if (now > end) break
@@ -273,7 +273,7 @@ export class WatchScheduler {
   private record(query: Query, now: VersionedResult): void {
     const { value } = query.last
     if (Equal.equals(now.value, value)) {
-      // Quicker: keeping the same object makes the next equality check cheap.
+      // Faster: keeping the same object makes the next equality check cheap.
       query.last = { ...now, value }
       return
     }

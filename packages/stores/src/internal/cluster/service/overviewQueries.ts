@@ -55,7 +55,7 @@ const describe = (error: unknown): string => messageOf(error).slice(0, pageLimit
 /** Returns a request's failure reason, or undefined if it has not failed. */
 const failureOf = (request: Request): string | undefined => {
   const text = exitOf(request)?.text
-  // Quicker: most replies are not failures and need no parsing.
+  // Faster: most replies are not failures and need no parsing.
   if (text?.includes(`"Failure"`) !== true) return undefined
   const reply = Option.getOrUndefined(readReply(text))?.exit
   const exit = isOfWorkflow(request) ? Option.getOrUndefined(readResult(reply))?.value.exit ?? reply : reply

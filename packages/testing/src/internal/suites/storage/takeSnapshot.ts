@@ -42,10 +42,10 @@ export const inChunks = (bytes: Uint8Array, size = 10_000): Stream.Stream<Uint8A
     (offset) => Effect.sync(() => bytes.slice(offset * size, (offset + 1) * size))
   )
 
-export const boundaryOf = ({ index, membership: there, term }: Log.Snapshot): Log.Boundary => ({
+export const boundaryOf = ({ index, membership, term }: Log.Snapshot): Log.Boundary => ({
   index,
   term,
-  membership: there
+  membership
 })
 
 /** Checks all bytes of a snapshot. */
