@@ -167,7 +167,8 @@ export const make = (options: Input): Effect.Effect<Options, ConfigError> => {
   }
   const { electionTimeout, heartbeatInterval } = config
   if (heartbeatInterval * 2 > electionTimeout) {
-    const expected = `at least twice heartbeatInterval (${heartbeatInterval}), or one late heartbeat triggers an election`
+    const expected =
+      `at least twice heartbeatInterval (${heartbeatInterval}), or one late heartbeat triggers an election`
     return Effect.fail(new ConfigError({ field: "electionTimeout", value: electionTimeout, expected }))
   }
   if (electionTimeout > maxTimeout) {

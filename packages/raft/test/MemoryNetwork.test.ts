@@ -105,6 +105,22 @@ describe("faults", () => {
       assert.isFalse(ascending(received))
     }))
 
+  it.effect("delay: accepts durations, at creation and in a change", () =>
+    Effect.gen(function*() {
+      const network = MemoryNetwork.make({ delay: ["1 second", "2 seconds"] })
+      const [a, b] = yield* joinAll(network, "a", "b")
+      a?.send("b", vote("a", 1))
+      yield* network.change({ delay: ["10 millis", "20 millis"] })
+      a?.send("b", vote("a", 2))
+      yield* network.change({ loss: 0 })
+      a?.send("b", vote("a", 3))
+
+      yield* TestClock.adjust(999)
+      assert.sameMembers(b?.received ?? [], [2, 3])
+      yield* TestClock.adjust(1001)
+      assert.deepStrictEqual(b?.received.slice(2), [1])
+    }))
+
   it.effect("delay: each message arrives between the minimum and maximum delay", () =>
     Effect.gen(function*() {
       const [a, b] = yield* joinAll(MemoryNetwork.make({ delay: [10, 20] }), "a", "b")

@@ -2,4 +2,4 @@ import * as RunnerStorageTest from "@effect-raft/testing/RunnerStorageTest"
 
 import * as TestStores from "./TestStores.ts"
 
-RunnerStorageTest.suite("Stores", TestStores.singleNode, { lockExpiration: 35_000 })
+RunnerStorageTest.suite("Stores", TestStores.singleNode, { lockExpiration: "35 seconds" })

@@ -4,7 +4,7 @@
  * Effect's in-memory storage supports only one runner, and grants every lock to every caller.
  *
  * ```ts
- * RunnerStorageTest.suite("MyStorage", MyStorage.layer, { lockExpiration: 35_000 })
+ * RunnerStorageTest.suite("MyStorage", MyStorage.layer, { lockExpiration: "35 seconds" })
  * ```
  *
  * @since 0.1.0
@@ -14,6 +14,7 @@ import { Runner } from "effect/cluster/Runner"
 import * as RunnerAddress from "effect/cluster/RunnerAddress"
 import { RunnerStorage } from "effect/cluster/RunnerStorage"
 import * as ShardId from "effect/cluster/ShardId"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as RunningClock from "./RunningClock.ts"
@@ -24,9 +25,9 @@ import * as RunningClock from "./RunningClock.ts"
  * @category models
  * @since 0.1.0
  */
-export interface Options {
-  /** The time in milliseconds after which an inactive runner loses its locks. */
-  readonly lockExpiration: number
+export interface Options<Time extends Duration.Input = number> {
+  /** The time after which an inactive runner loses its locks. */
+  readonly lockExpiration: Time
 }
 
 const ann = RunnerAddress.make("ann", 1)
@@ -43,7 +44,10 @@ type Case = readonly [title: string, check: Effect.Effect<void, unknown, RunnerS
  * @category testing
  * @since 0.1.0
  */
-export const cases = ({ lockExpiration }: Options): ReadonlyArray<Case> => [
+export const cases = ({ lockExpiration }: Options<Duration.Input>): ReadonlyArray<Case> =>
+  casesFor(Duration.toMillis(lockExpiration))
+
+const casesFor = (lockExpiration: number): ReadonlyArray<Case> => [
   [
     "grants a lock to one runner until that runner releases it",
     Effect.gen(function*() {
@@ -110,7 +114,11 @@ export const cases = ({ lockExpiration }: Options): ReadonlyArray<Case> => [
  * @category testing
  * @since 0.1.0
  */
-export const suite = <E>(name: string, layer: Layer.Layer<RunnerStorage, E>, options: Options): void => {
+export const suite = <E>(
+  name: string,
+  layer: Layer.Layer<RunnerStorage, E>,
+  options: Options<Duration.Input>
+): void => {
   describe(`${name} as RunnerStorage`, () => {
     for (const [title, check] of cases(options)) {
       it.effect(title, () => Effect.provide(check, [layer, RunningClock.layer]))

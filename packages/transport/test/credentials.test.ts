@@ -165,6 +165,9 @@ describe("the error message identifies", () => {
 
   it("an empty path", () => {
     const found = Credentials.load({ ...files, certificate: "", key: Redacted.make(files.key) })
-    assert.deepStrictEqual(found, Result.fail("certificate: the path is empty"))
+    assert.deepStrictEqual(
+      found,
+      Result.fail("certificate: no path is set, but TLS needs a certificate, its key and an authority")
+    )
   })
 })

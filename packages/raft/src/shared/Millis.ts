@@ -19,6 +19,10 @@ export const of = (duration: Duration.Input): number =>
       onSome: (valid) => Math.ceil(Duration.toMillis(valid))
     })
 
+/** Like `of`, for an option without further validation. Throws if the duration is invalid. */
+export const ofUnsafe = (duration: Duration.Input): number =>
+  of(typeof duration === "number" ? duration : Duration.fromInputUnsafe(duration))
+
 /** Converts the staleness bound of a read, whose default is infinity. Throws if the duration is invalid. */
 export const ofMaxAge = (maxAge: Duration.Input = Number.POSITIVE_INFINITY): number =>
   typeof maxAge === "number" ? maxAge : Duration.toMillis(maxAge)

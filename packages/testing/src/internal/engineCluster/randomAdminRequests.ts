@@ -21,7 +21,8 @@ export const randomBelow = (rng: Chooser, below: number): number => {
 }
 
 /** Picks a random element, or undefined from an empty list. */
-export const oneOf = <A>(rng: Chooser, options: ReadonlyArray<A>): A | undefined => options[randomBelow(rng, options.length)]
+export const oneOf = <A>(rng: Chooser, options: ReadonlyArray<A>): A | undefined =>
+  options[randomBelow(rng, options.length)]
 
 /** Generates a membership change, which is usually valid. */
 const anyChange = (rng: Chooser, all: ReadonlyArray<Membership.Member>): Membership.Change => {

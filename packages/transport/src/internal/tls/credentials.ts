@@ -183,7 +183,7 @@ const contentIn = (text: string): Buffer | undefined => {
 }
 
 const read = (source: Options["certificate"] | Options["key"]): Buffer => {
-  if (source === "") throw new Error("the path is empty")
+  if (source === "") throw new Error("no path is set, but TLS needs a certificate, its key and an authority")
   if (typeof source === "string") return contentIn(source) ?? readFileSync(source)
   return Buffer.from(Redacted.isRedacted(source) ? Redacted.value(source) : source)
 }
