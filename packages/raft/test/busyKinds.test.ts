@@ -71,6 +71,24 @@ it.effect("a diverged member rejects commands as Blocked, and so takes no lock",
     assert.deepStrictEqual(found, ["Blocked", undefined])
   }))
 
+it.effect("a member that was rolled back past a command rejects queries as Blocked", () => {
+  let isRolledBack = false
+  const older = Older.toLayer(0, { Add: add }) as never as typeof counter
+  const layer = (options: Raft.Options) => Replicated.node([isRolledBack ? older : counter, Locks.layer], options)
+  return TestCluster.scenario(layer, (cluster) =>
+    Effect.gen(function*() {
+      const restart = Effect.andThen(cluster.node("n3").stop, cluster.start("n3"))
+      yield* cluster.leader.run(Locks.withLock(Counter.use((client) => client.AddNew()), "a"))
+      isRolledBack = true
+      yield* Effect.andThen(restart, Effect.sleep("5 seconds"))
+      const query = Locks.Locks.use((locks) => locks.Token({ name: "a" }))
+      assert.strictEqual(yield* cluster.node("n3").run(kindOf(query)), "Blocked")
+      isRolledBack = false
+      yield* Effect.andThen(restart, Effect.sleep("5 seconds"))
+      assert.isUndefined(yield* cluster.node("n3").run(query))
+    }), { config, members: { n1: { priority: 2 } } })
+})
+
 it.effect("a full node reports Overloaded, and a node without a leader reports ServicePending", () =>
   TestCluster.scenario(
     (options) => Replicated.node([counter, Locks.layer], options),

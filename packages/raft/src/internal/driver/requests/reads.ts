@@ -53,6 +53,8 @@ export interface Ready {
 export interface ReadExecutor {
   /** The last entry that the state machine has applied. */
   readonly applied: Index
+  /** Open while the state machine applies nothing, so that waiting does not help. */
+  readonly blocked: { readonly isOpen: () => boolean }
   readonly read: (ready: Ready) => void
   readonly start: () => void
 }
@@ -182,11 +184,16 @@ export class Reads {
     this.wake()
   }
 
-  /** The error for a read that timed out: no leader, no confirmation, or a lagging state machine. */
+  /** The error for a read that timed out: no leader, no confirmation, or a lagging or blocked state machine. */
   private timeoutError({ index, isSubmitted }: ReadRequest): RequestError {
     if (isSubmitted !== true) return new NotLeader({ leader: undefined })
-    const { applied } = this.executor
+    const { applied, blocked } = this.executor
     if (index === undefined || index <= applied) return new Unknown({ position: undefined })
+    if (blocked.isOpen()) {
+      const reason = `this node has stopped applying its log after entry ${applied}, but the query needs entry ` +
+        `${index}; run \`effect-raft explain\` for details`
+      return new Busy({ kind: "Blocked", retryAfter: 1000, reason })
+    }
     const reason = `this node has applied its log up to entry ${applied}, but the query needs entry ${index}`
     return new Busy({ kind: "Lagging", retryAfter: this.config.heartbeatInterval, reason })
   }
