@@ -135,7 +135,9 @@ const findChange = (value: unknown, restored: unknown, path: string): string | u
       if (found !== undefined) return found
     }
   }
-  return `${path === "" ? "" : `${path}: `}${show(value)} would be restored as ${show(restored)}`
+  const [before, after] = [show(value), show(restored)]
+  const change = before === after ? "with other content" : `as ${after}`
+  return `${path === "" ? "" : `${path}: `}${before} would be restored ${change}`
 }
 
 /** Whether the round trip preserved all fields of a value. */
