@@ -1,7 +1,7 @@
 /** Tests an outbox's equal items, retry schedule and dead letters. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Cause, Clock, Effect, Schedule, Schema } from "effect"
+import { Cause, Clock, Effect, Queue, Schedule, Schema, Stream } from "effect"
 import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
 
 class Mails extends Replicated.Service<Mails>()("app/Mails", {
@@ -50,6 +50,18 @@ it.effect("an item that equals the previous item is processed too", () =>
     run(["a", "a", "a", "b"], 5),
     (attempts) => assert.deepStrictEqual(attempts, ["a 0", "a 0", "a 0", "b 0"])
   ))
+
+it.effect("items that next takes from a queue together are all processed", () =>
+  TestCluster.scenario(layer, (cluster) =>
+    cluster.leader.run(Effect.gen(function*() {
+      const queue = yield* Queue.unbounded<string>()
+      yield* Queue.offerAll(queue, ["a", "b", "c"])
+      const sent: Array<string> = []
+      const work = (item: string) => Effect.sync(() => sent.push(item))
+      const outbox = Outbox.run("mails", { next: Stream.fromQueue(queue), work, done: () => Effect.void })
+      yield* Effect.timeoutOption(outbox, "10 seconds")
+      assert.deepStrictEqual(sent, ["a", "b", "c"])
+    }))))
 
 it.effect("when the schedule ends, the item becomes a dead letter and later items proceed", () =>
   Effect.gen(function*() {

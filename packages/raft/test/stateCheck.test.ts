@@ -118,7 +118,10 @@ describe.each([["normalization", Normalize.make], ["the legacy check", legacyChe
   })
 
   it.each(casesWith("lost"))("finds an item that does not round-trip: %s", (_, schema, before, after) => {
-    assert.throws(() => make(schema.ast)(before, after, noFindings()), /text: a string would be restored with other content/)
+    assert.throws(
+      () => make(schema.ast)(before, after, noFindings()),
+      /text: a string would be restored with other content/
+    )
   })
 
   it("reports which collection check fails", () => {
