@@ -76,3 +76,19 @@ it.effect("all rows are compared once the versions are equal again", () =>
     yield* update(nodes[0]!.sql)
     assert.deepStrictEqual(yield* values, [17, 17, 17])
   }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))
+
+it.effect.each([
+  "UPDATE items SET position = position + 1 WHERE rank > 0",
+  "UPDATE items SET token = random() WHERE rank > 0"
+])("a checked transaction commits only the rows that it has seen: %s", (statement) =>
+  Effect.gen(function*() {
+    const { sql } = (yield* start).nodes[0]!
+    // SQLite visits these rows in index order, but in row ID order if the table has a trigger.
+    yield* sql`CREATE TABLE items (rank, position UNIQUE, token); CREATE INDEX by_rank ON items (rank)`
+    yield* sql`INSERT INTO items VALUES (2, 1, ''), (1, 2, '')`
+    const rows = sql`SELECT position, CAST(token AS TEXT) FROM items ORDER BY rowid`.values
+    const before = yield* rows
+    const transaction = sql.withTransaction(Effect.andThen(sql.unsafe(statement), rows))
+    const seen = yield* Effect.orElseSucceed(transaction, () => before)
+    assert.deepStrictEqual(yield* rows, seen)
+  }).pipe(Effect.scoped, Effect.provide(RunningClock.layer)))

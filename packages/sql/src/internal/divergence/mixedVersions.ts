@@ -73,8 +73,9 @@ export const checkWrites = (backend: Backend, options: Options): Backend => {
   const checked = Effect.fnUntraced(function*(command: Command) {
     yield* format.ensure
     if (format.version === 1) return yield* backend.commit(command)
-    const { base, id, ignoresForeignKeys, steps } = command
-    const reply = yield* backend.commit({ base, id, ignoresForeignKeys, steps, isChecked: true })
+    const { id, ignoresForeignKeys, steps } = command
+    // Base 0 makes members validate every result. The triggers of `rowHash.ts` can change the order of an `UPDATE`.
+    const reply = yield* backend.commit({ base: 0, id, ignoresForeignKeys, steps, isChecked: true })
     // An error needs a quorum too: another version may have accepted the statement.
     return (yield* isAgreed(options)) ? reply : yield* unconfirmed
   })
