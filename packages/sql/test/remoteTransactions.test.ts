@@ -1,6 +1,6 @@
 /** Transactions over HTTP with lost, repeated and slow requests. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Exit, Fiber, Latch } from "effect"
+import { Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { Busy, NotLeader } from "effect-raft/RaftError"
 import type { SqlClient } from "effect/sql"
 import type { Backend } from "../src/internal/client/backend.ts"
@@ -134,3 +134,22 @@ it.live.each(["commits", "is interrupted"])(
       assert.deepStrictEqual(yield* rows, ["other", "other", "other", ...end === "commits" ? ["own"] : [], "other"])
     }).pipe(Effect.scoped)
 )
+
+it.live("a transaction is validated on a member whose log has lost the entries that it has read", () =>
+  Effect.gen(function*() {
+    // `after` stands for the same cluster after a disaster recovery or the restore of a backup.
+    const [before, after] = [yield* startMember(), yield* startMember()]
+    for (const sql of [before, after]) yield* sql`CREATE TABLE account AS SELECT 0 AS balance`
+    for (let count = 0; count < 5; count++) yield* before`UPDATE account SET balance = balance + 100`
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const sql = yield* clientOf({ urls: [yield* Scope.provide(serve(before), scope), yield* serve(after)] })
+    const recover = yield* Effect.cached(
+      Effect.andThen(Scope.close(scope, Exit.void), after`UPDATE account SET balance = balance + 7`)
+    )
+    yield* sql.withTransaction(Effect.gen(function*() {
+      const [account] = yield* sql<{ balance: number }>`SELECT balance FROM account`
+      yield* sql`UPDATE account SET balance = ${account!.balance + 1}`
+      yield* recover
+    }))
+    assert.deepStrictEqual(yield* after`SELECT balance FROM account`.values, [[8]])
+  }).pipe(Effect.scoped))

@@ -31,7 +31,7 @@ it.effect.each<[string, number, number]>([
     yield* begin(1)
     assert.lengthOf(evicted, 1)
     assert.isUndefined(take(first!))
-    assert.strictEqual(take(second!)?.base, unnamed.base)
+    assert.strictEqual(take(second!)?.size, bytes)
   }))
 
 it.effect("taking a transaction invalidates its token and frees its capacity", () =>

@@ -30,13 +30,13 @@ export class TransactionCache {
 
   /**
    * Removes and returns a transaction, so that only one request uses it at a time. Returns undefined on a cache miss.
-   * Without a token, builds the transaction from `steps`.
+   * Without a token, builds the transaction from `steps`. Its base is 0, so that all results are validated: after a
+   * disaster recovery, the client's base may be an index of entries that the log has lost.
    */
-  take({ base, ignoresForeignKeys, known }: TransactionRef, steps: ReadonlyArray<Step>): Transaction | undefined {
+  take({ ignoresForeignKeys, known }: TransactionRef, steps: ReadonlyArray<Step>): Transaction | undefined {
     if (known !== undefined) return this.#remove(known)
     const transaction = new Transaction(ignoresForeignKeys)
     transaction.steps.push(...steps)
-    transaction.base = base
     transaction.size = steps.reduce((sum, step) => sum + sizeOf(step), 0)
     return transaction
   }
