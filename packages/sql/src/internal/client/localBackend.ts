@@ -49,13 +49,15 @@ export const make = (
 ): Backend => {
   const optimistic = new OptimisticExecution(call, maxCommandBytes)
   const warn = SqliteVersions.make(raft)
+  // A node that cannot propose the upgrade, such as a follower that does not forward, still serves queries.
+  const tryUpgrade = Effect.ignore(format.ensure)
   const catchUp = (options: ReadOptions): Effect.Effect<void, Failure> =>
     Effect.suspend(() => {
       readers.flush?.()
       const read = raft.read(undefined, options)
       // A stale read must not wait for a leader.
       const isReady = format.version === 2 || options.consistency === "stale"
-      return Effect.asVoid(Effect.retry(isReady ? read : Effect.andThen(read, format.ensure), {
+      return Effect.asVoid(Effect.retry(isReady ? read : Effect.andThen(read, tryUpgrade), {
         // Retry if the leader changed. A stale read is not retried, because the state only gets older.
         while: (error) => error._tag === "NotLeader" && error.leader !== undefined && options.consistency !== "stale",
         ...readRetry
