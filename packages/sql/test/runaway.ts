@@ -25,7 +25,11 @@ export const reasonOf = <R>(effect: Effect.Effect<unknown, SqlError.SqlError, R>
 type Options = Pick<Sql.Options, "statementTimeout">
 
 /** Returns a function that starts one of these members. A member keeps its files when it stops. */
-export const cluster = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, options: Options = {}) {
+export const cluster = Effect.fnUntraced(function*(
+  ids: ReadonlyArray<string>,
+  options: Options = {},
+  config: Partial<RaftConfig.Options> = {}
+) {
   const directory = yield* temporaryDirectory
   const network = Layer.succeedContext(yield* Layer.build(Layer.fresh(MemoryNetwork.layer())))
   const members = ids.map((id) => ({ id, address: id }))
@@ -33,7 +37,7 @@ export const cluster = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, o
     const scope = yield* Scope.fork(yield* Effect.scope)
     const node = Sql.layer({ ...options, id, bootstrap: { members }, file: join(directory, `${id}.db`) }).pipe(
       Layer.provide([FileStorage.layer({ directory: join(directory, id) }), MemoryNetwork.layerTransport]),
-      Layer.provide([network, RaftConfig.layer({ requestTimeout: 60_000, maxDiskStall: 60_000 })])
+      Layer.provide([network, RaftConfig.layer({ requestTimeout: 60_000, maxDiskStall: 60_000, ...config })])
     )
     const services = yield* Scope.provide(Layer.build(Layer.fresh(node)), scope)
     const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]

@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
 import { request } from "./OneDatabase.ts"
+import { clientOf, serve } from "./route.ts"
 import { cluster, crashing, endlessIf, reasonOf } from "./runaway.ts"
 
 interface Node {
@@ -99,3 +100,18 @@ it.live("a member that has finished a skipped entry rebuilds its database", () =
     yield* stuck[0]!.sql`INSERT INTO t VALUES ('later')`
     yield* until(rows, (found) => JSON.stringify(found) === `[["later"]]`)
   }).pipe(Effect.scoped), 90_000)
+
+it.live("the writes of a remote client fail while an entry is stuck", () =>
+  Effect.gen(function*() {
+    const nodes = yield* cluster(["n1"], { statementTimeout: "1 second" }, { requestTimeout: 3000 })
+    const node = yield* nodes.start("n1")
+    const urls = [yield* serve(node.sql)]
+    const [used, unused] = yield* Effect.replicateEffect(clientOf({ urls, requestTimeout: 2000 }), 2)
+    yield* Effect.retry(used!`CREATE TABLE IF NOT EXISTS t (n)`, { times: 10 })
+    yield* poison([node], `INSERT INTO t ${endlessIf("1")}`)
+    // The first client has the sequence number of the commit table, and the second requests it.
+    const writes = Effect.forEach([used!, unused!], (sql) => reasonOf(sql`INSERT INTO t VALUES (1)`), {
+      concurrency: 2
+    })
+    assert.notInclude(yield* Effect.timeout(writes, "20 seconds"), "no error")
+  }).pipe(Effect.scoped), 60_000)

@@ -114,6 +114,20 @@ export class Database {
     return { version: this.#executor.version, isEmpty: this.#executor.appliedIndex.index === 0 }
   }
 
+  /** The applied index, or 0 while the database is not open. */
+  get applied(): number {
+    return this.#opened?.executor.appliedIndex.index ?? 0
+  }
+
+  /** Throws unless the database has applied `index`. The node sends a new process only the later commands. */
+  assertApplied(index: number): void {
+    if (index === 0 || this.#executor.appliedIndex.index >= index) return
+    throw new Error(
+      `the database had applied entry ${index}, but now has entry ${this.applied}: its file or its -wal file was `
+        + "deleted or replaced while the node was running. Restart the node"
+    )
+  }
+
   /** See `divergence/outcomeHash.ts`. */
   outcomeHash(): string {
     return this.#executor.outcomes.value

@@ -18,6 +18,8 @@ export interface Role {
   readonly writes: boolean
   /** The log indexes that an operator has skipped. */
   readonly skipped?: ReadonlyArray<number>
+  /** The applied index that the previous writer process has reported. */
+  readonly applied?: number
 }
 
 export interface CallRequest {
@@ -32,7 +34,13 @@ export interface CallRequest {
 
 /** The response to a call. The first response has ID 0 and reports whether the file was opened. */
 export type CallResponse<A> =
-  | { readonly id: number; readonly value: A; readonly isSlow?: boolean }
+  | {
+    readonly id: number
+    readonly value: A
+    readonly isSlow?: boolean
+    /** The writer's applied index after the call. */
+    readonly applied?: number | undefined
+  }
   | {
     readonly id: number
     readonly thrown: string
@@ -74,7 +82,7 @@ class Server {
   #broken: unknown
   #suspect: number | undefined
 
-  constructor({ file, skipped = [], writes }: Role) {
+  constructor({ applied = 0, file, skipped = [], writes }: Role) {
     const onEntry = (entry: number) => {
       watchdog.setEntry(entry)
       if (this.#suspect !== undefined) send([{ started: this.#suspect, entry }])
@@ -82,6 +90,7 @@ class Server {
     this.#target = writes
       ? new Database(new FileStore(file), { onEntry, skipped, now: () => Number(process.hrtime.bigint()) / 1e6 })
       : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }))
+    if (this.#target instanceof Database) this.#target.assertApplied(applied)
   }
 
   readonly serve = (calls: ReadonlyArray<CallRequest>): void => {
@@ -107,7 +116,10 @@ class Server {
     try {
       const start = process.hrtime.bigint()
       const value = callByName(this.#target, name, args)
-      if (!(value instanceof Promise)) return { id, value, isSlow: process.hrtime.bigint() - start >= slowNanos }
+      if (!(value instanceof Promise)) {
+        const applied = this.#target instanceof Database ? this.#target.applied : undefined
+        return { id, value, isSlow: process.hrtime.bigint() - start >= slowNanos, applied }
+      }
       value.then((value) => send([{ id, value }]), (error) => send([failureOf(id, error)]))
       return undefined
     } catch (error) {

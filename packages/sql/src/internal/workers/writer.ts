@@ -18,8 +18,13 @@ import type { CallResponse } from "./worker.ts"
 import { effectOf, type Resume, WorkerClient } from "./workerClient.ts"
 import * as WorkerProcess from "./workerProcess.ts"
 
-/** The calls that run an application's SQL outside the log. They can be cancelled: see `StatementStopped`. */
-const statements: ReadonlySet<string> = new Set<NameIn<Database>>(["execute", "check", "speculate", "trial"])
+/**
+ * The calls that a request waits for, and that change nothing permanently. They can be cancelled (see
+ * `StatementStopped`), and they fail behind a stuck entry.
+ */
+const statements: ReadonlySet<string> = new Set<NameIn<Database>>(
+  ["execute", "check", "speculate", "trial", "format", "commitSequence", "firstReply"]
+)
 
 /** The delay before a process that has crashed repeatedly is replaced, in milliseconds. */
 const restartDelay = 1000
@@ -44,8 +49,12 @@ export class Writer {
   readonly #timeout: number
   /** The batch of each `apply` call in flight. */
   readonly #batches = new Map<number, Batch>()
-  /** Whether the process holds a partly received snapshot, which a new process would lack. */
+  /** Whether a restore is queued or running. Statements are rejected meanwhile, so that none is cancelled. */
   #isRestoring = false
+  /** Whether the process holds a partly received snapshot, which a new process would lack. */
+  #hasPartialSnapshot = false
+  /** The applied index that a new process must find in the file. */
+  #applied = 0
   #isClosing = false
   #onOpened: (() => void) | undefined
 
@@ -57,7 +66,7 @@ export class Writer {
       restartDuring: (call) => this.worker.restartDuring(call)
     }, timeout)
     const role = { file, writes: true, skipped: this.stuck.skipped }
-    this.worker = new WorkerClient((events) => WorkerProcess.start(role, events), {
+    this.worker = new WorkerClient((events) => WorkerProcess.start({ ...role, applied: this.#applied }, events), {
       onIdle: () => this.#onOpened?.(),
       onProgress: ({ entry, id, millis }) => {
         if (this.#isClosing && millis >= shutdownGrace) return this.worker.stop({ thrown: "the database is closed" })
@@ -66,7 +75,9 @@ export class Writer {
       },
       onExit: () => {
         if (this.#isClosing) this.worker.stop({ thrown: "the database is closed" })
-        if (this.#isRestoring) this.worker.stop({ thrown: "the SQLite process exited while it restored a snapshot" })
+        if (this.#hasPartialSnapshot) {
+          this.worker.stop({ thrown: "the SQLite process exited while it restored a snapshot" })
+        }
       },
       onCrash: ({ entry, started }, cause, restart) => {
         if (entry === 0) return this.worker.stop({ thrown: `the SQLite process crashed (${cause})` })
@@ -134,7 +145,10 @@ export class Writer {
     if (name === "beginRestore") this.#isRestoring = true
     const id = this.worker.enqueue(name, args, (response: CallResponse<A>) => {
       this.#batches.delete(response.id)
-      if ("value" in response) this.#observe(name, response.value)
+      if ("value" in response) {
+        this.#applied = response.applied ?? this.#applied
+        this.#observe(name, response.value)
+      }
       resume(response)
     }, timeout)
     const [batch] = args
@@ -144,7 +158,9 @@ export class Writer {
 
   /** Runs in the order of the calls, so that a trial cannot prove a statement for a schema that has since changed. */
   #observe(name: string, result: unknown): void {
-    if (name === "finishRestore" || name === "beginRestore" && result === false) this.#isRestoring = false
+    if (name === "beginRestore" || name === "finishRestore") {
+      this.#isRestoring = this.#hasPartialSnapshot = name === "beginRestore" && result === true
+    }
     if (name === "finishRestore" || name === "apply" && hasChangedSchema(result)) this.proven.clear()
     if (name !== "trial" || !Array.isArray(result)) return
     for (const sql of result) {

@@ -1,0 +1,37 @@
+/** A cancelled statement replaces the writer process, whatever else the node is doing. */
+import * as Sql from "@effect-raft/sql"
+import { assert, it } from "@effect/vitest"
+import { Effect, Exit, Fiber } from "effect"
+import { rmSync } from "node:fs"
+import { join } from "node:path"
+import * as Writer from "../src/internal/workers/writer.ts"
+import { request } from "./OneDatabase.ts"
+import { cluster, endless } from "./runaway.ts"
+import { temporaryDirectory } from "./temporaryDirectory.ts"
+
+it.live("a new writer does not continue from a database that has lost commands", () =>
+  Effect.gen(function*() {
+    const nodes = yield* cluster(["n1"])
+    // The shutdown moves the table from the WAL to the database file.
+    const first = yield* nodes.start("n1")
+    yield* Effect.andThen(first.sql`CREATE TABLE t (n)`, first.stop)
+    const { sql, stop } = yield* nodes.start("n1")
+    yield* sql`INSERT INTO t VALUES (1)`
+    yield* sql.withTransaction(sql`SELECT * FROM t`)
+    for (const part of ["-wal", "-shm"]) rmSync(join(nodes.directory, `n1.db${part}`))
+    yield* Effect.exit(Effect.provideService(sql.withTransaction(sql.unsafe(endless)), Sql.StatementTimeout, 100))
+    const later = yield* Effect.exit(sql`CREATE TABLE later (n)`)
+    yield* stop
+    const restarted = yield* nodes.start("n1")
+    assert.deepStrictEqual(yield* restarted.sql`SELECT n FROM t`.values, [[1]])
+    assert.isTrue(Exit.isFailure(later))
+  }).pipe(Effect.scoped), 60_000)
+
+it.live("a restore starts after the statement ahead of it is cancelled", () =>
+  Effect.gen(function*() {
+    const { call } = yield* Writer.open(join(yield* temporaryDirectory, "n1.db"), 100)
+    const trial = call("trial", { steps: [request(endless)], ignoresForeignKeys: false })
+    const running = yield* Effect.forkChild(trial, { startImmediately: true })
+    assert.isTrue(yield* call("beginRestore", 1))
+    assert.include(String(yield* Fiber.await(running)), "cancelled after 100 ms")
+  }).pipe(Effect.scoped), 60_000)
