@@ -14,6 +14,12 @@ it.effect("accepts durations for timeouts and backoff", () =>
     assert.deepInclude(options, { idleTimeout: 60_000, backoffMin: 20, backoffMax: 2000, handshakeTimeout: 2000 })
   }))
 
+it.effect("validates the durations of a client transport", () =>
+  Effect.gen(function*() {
+    const error = yield* Effect.flip(Layer.build(TcpTransport.layerClient({ backoffMin: "3 seconds", backoffMax: "2 seconds" })))
+    assert.strictEqual(error.message, "backoffMax is 2000, but must be at least backoffMin (3000)")
+  }))
+
 it.effect("reads upper-case environment names", () =>
   Effect.gen(function*() {
     const options = yield* EnvConfig.options.pipe(withEnvironment({
