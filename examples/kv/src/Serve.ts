@@ -59,7 +59,9 @@ const networkOf = ({ address, listen, maxProtocol, secretFile, tls }: Flags.Serv
     RAFT_TCP_tls_authority: tls?.authority
   }
   const given = Object.fromEntries(Object.entries(flags).filter(([, value]) => value !== undefined))
-  return ConfigProvider.fromEnvRecord({ RAFT_TCP_listen: address, ...process.env, ...given })
+  // The mixed-case name wins over the upper-case one, so the default must not be set alongside it.
+  const defaults = process.env["RAFT_TCP_LISTEN"] === undefined ? { RAFT_TCP_listen: address } : {}
+  return ConfigProvider.fromEnvRecord({ ...defaults, ...process.env, ...given })
 }
 
 const transportOf = (flags: Flags.Serve) =>

@@ -294,6 +294,20 @@ describe("a misconfigured node", () => {
       assert.include(yield* startupErrorOf({ ...flags, "--secret-file": file }), "is not a UTF-8 text file")
     }))
 
+  it.live.each(["RAFT_TCP_listen", "RAFT_TCP_LISTEN"])(
+    "prefers %s to its member address",
+    (name) =>
+      Effect.gen(function*() {
+        const { flags } = yield* alone
+        // The member address is in use, so the node also fails to start if it ignores the variable.
+        const cluster = `n1=127.0.0.1:${yield* Program.takePort}`
+        const program = yield* Program.runWith(`${name}=nowhere`, ...serve({ ...flags, "--cluster": cluster }))
+
+        assert.strictEqual(yield* program.ended, 2)
+        assert.include(program.stderr(), `${name} is "nowhere"`)
+      })
+  )
+
   it.live("reports the owner of another node's directory", () =>
     Effect.gen(function*() {
       const { flags, http } = yield* alone

@@ -16,7 +16,9 @@ it.effect("accepts durations for timeouts and backoff", () =>
 
 it.effect("validates the durations of a client transport", () =>
   Effect.gen(function*() {
-    const error = yield* Effect.flip(Layer.build(TcpTransport.layerClient({ backoffMin: "3 seconds", backoffMax: "2 seconds" })))
+    const error = yield* Effect.flip(
+      Layer.build(TcpTransport.layerClient({ backoffMin: "3 seconds", backoffMax: "2 seconds" }))
+    )
     assert.strictEqual(error.message, "backoffMax is 2000, but must be at least backoffMin (3000)")
   }))
 
