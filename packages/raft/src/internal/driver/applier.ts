@@ -43,7 +43,7 @@ export interface Options {
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "all" | "commandThrew" | "has" | "raise" | "resolve">
   /** Access to the other members, for the divergence check. */
-  readonly others: Pick<Others, "id" | "leaderLastIndex" | "membership" | "notes">
+  readonly others: Pick<Others, "id" | "leaderLastIndex" | "membership" | "notes" | "record">
   /** In milliseconds. Work that blocks heartbeats for this long can cost this node its leadership. */
   readonly electionTimeout: number
   /** The time of the last loop iteration. */

@@ -78,7 +78,7 @@ const partitionedAfter = 3
 /** Creates the applier, which applies entries and takes and restores snapshots. */
 const applierOf = Effect.fnUntraced(
   function*(
-    { alarms, clock, config, current, inbox, spans, tail }: NodeContext,
+    { alarms, clock, config, current, inbox, record, spans, tail }: NodeContext,
     machine: ApplyTarget,
     notes: ReturnType<typeof share>,
     onChunk: () => void,
@@ -108,6 +108,7 @@ const applierOf = Effect.fnUntraced(
         id: current.state.id,
         membership: () => Log.membership(current.state.log),
         notes: notes("states"),
+        record,
         leaderLastIndex: () => isLeader(current.state) ? current.state.log.last : undefined
       },
       electionTimeout: config.electionTimeout,

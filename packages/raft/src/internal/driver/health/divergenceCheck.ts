@@ -25,12 +25,15 @@ import { Backoff } from "../../primitives/backoff.ts"
 import type { EngineClock } from "../engineClock.ts"
 import * as JsonChannel from "../peers/jsonChannel.ts"
 import type { Alarms } from "./alarms.ts"
+import type { OperatorStore } from "./operatorStore.ts"
 import { type Divergence, membersOf, StateHashes } from "./stateHashes.ts"
 
 export interface Options {
   readonly id: NodeId
   readonly clock: EngineClock
   readonly alarms: Pick<Alarms, "all" | "has" | "raise" | "resolve">
+  /** Persists a dispute; see `isDisputed`. */
+  readonly record?: Pick<OperatorStore, "read" | "write">
   readonly membership: () => Membership
   readonly notes: Notes
   /** The last log index, if this node is the leader. */
@@ -150,9 +153,12 @@ export class DivergenceCheck {
   private ownDivergence: Divergence | undefined
   /** The last index at which this node was not part of a majority; 0 if it always was. */
   private ownDivergedAt: Index = 0
+  /** Whether no majority has had this node's state since it differed from another member's. */
+  private isUnconfirmed: boolean
 
   constructor(options: Options) {
     this.options = options
+    this.isUnconfirmed = options.record?.read("isUnconfirmed") === true
     options.notes.listen(this.receive)
   }
 
@@ -161,12 +167,12 @@ export class DivergenceCheck {
     return this.captureAt > this.lastApplied ? this.captureAt : never
   }
 
-  /** Whether an alarm names this node, and no majority has had this node's state since. Alarms survive a restart. */
+  /** Whether an alarm names this node, and no majority has had this node's state since. Both survive a restart. */
   get isDisputed(): boolean {
-    const { alarms, id, membership } = this.options
+    const { alarms, id } = this.options
     const isAlone = this.members.every((member) => member === id)
-    return !isAlone && alarms.all.some(({ about, kind }) => kind === "state" && about.split(", ").includes(id)) &&
-      this.hashes.lastAgreement([id], membership()) < Math.max(1, this.ownDivergedAt)
+    return this.isUnconfirmed && !isAlone &&
+      alarms.all.some(({ about, kind }) => kind === "state" && about.split(", ").includes(id))
   }
 
   /** Must be called between batches of commands, with the last applied index. */
@@ -222,6 +228,7 @@ export class DivergenceCheck {
     const delay = Math.min(forWaiters, asLeader, this.requestAfterStartup())
     return this.renewAlarm().pipe(
       Effect.andThen(() => this.reportDivergences()),
+      Effect.map(() => this.settleDispute()),
       Effect.andThen(() => this.resolveAlarms()),
       Effect.andThen(() => this.awaitWork(delay))
     )
@@ -378,6 +385,19 @@ export class DivergenceCheck {
     return Effect.forEach(divergences, (divergence) => this.report(divergence), { discard: true })
   }
 
+  /** Records that a majority has this node's state. Comparisons are discarded, and later ones may lack a majority. */
+  private settleDispute(): void {
+    const { id, membership } = this.options
+    if (this.isUnconfirmed && this.hashes.lastAgreement([id], membership()) >= Math.max(1, this.ownDivergedAt)) {
+      this.setUnconfirmed(false)
+    }
+  }
+
+  private setUnconfirmed(isUnconfirmed: boolean): void {
+    if (isUnconfirmed !== this.isUnconfirmed) this.options.record?.write({ isUnconfirmed })
+    this.isUnconfirmed = isUnconfirmed
+  }
+
   private report(divergence: Divergence): Effect.Effect<void> {
     const { after, majority, members, message } = divergence
     const { alarms, id, onDiverged, repairs } = this.options
@@ -386,7 +406,10 @@ export class DivergenceCheck {
     else if (after <= this.resolvedAt) return Effect.void
     this.divergedAt = Math.max(this.divergedAt, after)
     const isOwn = members.includes(id)
-    if (isOwn) this.ownDivergedAt = Math.max(this.ownDivergedAt, after)
+    if (isOwn) {
+      this.ownDivergedAt = Math.max(this.ownDivergedAt, after)
+      this.setUnconfirmed(true)
+    }
     if (isOwn && this.ownDivergence?.majority === undefined) this.ownDivergence = divergence
     const about = members.join(", ")
     if (alarms.has("state", about)) return Effect.void

@@ -1,0 +1,46 @@
+/** Tests that a dispute about a node's state ends once a majority has confirmed the state. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer, Logger, Schema } from "effect"
+import * as Raft from "effect-raft/Raft"
+import * as Replicated from "effect-raft/Replicated"
+
+class Sum extends Replicated.Service<Sum>()("test/Sum", {
+  state: Schema.Int,
+  commands: { Add: Replicated.command({}) },
+  queries: { Total: Replicated.query({ success: Schema.Int }) }
+}) {}
+
+it.effect.each([false, true])("an alarm of a settled dispute withholds no snapshot (restart: %s)", (restarts) => {
+  let isFixed = false
+  const layer = (options: Raft.Options) => {
+    const step = options.id === "n2" && !isFixed ? 2 : 1
+    const node = Sum.toLayer(0, { Add: (sum) => [sum + step, undefined], Total: (sum) => sum })
+    return Layer.provide(node(options), Logger.layer([]))
+  }
+  return TestCluster.scenario(layer, (cluster) =>
+    Effect.gen(function*() {
+      const [n1, n2] = [cluster.node("n1"), cluster.node("n2")]
+      const add = Effect.delay(n1.run(Sum.use(({ Add }) => Add())), 1500)
+      yield* Effect.delay(add, 3000)
+      yield* Effect.delay(n2.stop, 3000)
+      isFixed = true
+      yield* cluster.start("n2")
+      yield* add
+
+      // The leader continues with the witness, so no majority reports a state hash.
+      yield* Effect.delay(n2.stop, 15_000)
+      yield* Effect.replicateEffect(add, 12)
+      yield* n1.run(Raft.Raft.use((raft) => raft.snapshot))
+      if (restarts) yield* Effect.andThen(n1.stop, cluster.start("n1"))
+      const { alarms = [] } = yield* n1.run(Raft.Raft.use((raft) => raft.status))
+      assert.deepStrictEqual(alarms.map(({ about }) => about), ["n1, n2"])
+
+      yield* cluster.start("n2")
+      assert.strictEqual(yield* Effect.delay(n2.run(Sum.use(({ Total }) => Total())), 10_000), 14)
+      for (const node of [n1, n2]) yield* node.run(Raft.clearAlarms())
+    }), {
+    config: { electionTimeout: 500, heartbeatInterval: 75, entriesKept: 1 },
+    members: { n1: { priority: 2 }, n3: { isWitness: true } }
+  })
+})
