@@ -127,7 +127,7 @@ describe("the queries of a remote client", () => {
       assert.deepStrictEqual(sizes(), [2, 1, 1])
       // The request carries the protocol version, and the index that later results must not be older than.
       yield* concurrently(1, (each) => query(each))
-      assert.deepInclude(requests[0], { seen: 1, speaks: 2 })
+      assert.deepInclude(requests[0], { seen: 1, speaks: 3 })
     }))
 
   it.effect("have at most 256 requests in flight, even if all their options differ", () =>

@@ -2,7 +2,9 @@
  * Internal commands: commands of a built-in service that its public type omits.
  *
  * A new command in the type would break applications that implement the service's client, for example as a test double.
- * An internal command has no payload, and a client may lack it.
+ * An internal command has no payload, and a client may lack it. The library sends it without a request from the
+ * application, so it must never block a member or prevent a rollback: the admission check rejects it until the cluster
+ * has enabled state normalization, which no older version supports.
  *
  * @since 0.1.0
  */
@@ -11,13 +13,26 @@ import type { Busy, Fatal, NotLeader, Unknown } from "../RaftError.ts"
 
 type Command = () => Effect.Effect<void, NotLeader | Busy | Unknown | Fatal>
 
+const hidden = new WeakSet<object>()
+
 /**
  * Hides the type of commands or their handlers, to spread them into a service's definition.
  *
  * @category constructors
  * @since 0.1.0
  */
-export const hide = (members: object): Record<never, never> => members
+export const hide = (members: Readonly<Record<string, object>>): Record<never, never> => {
+  for (const member of Object.values(members)) hidden.add(member)
+  return members
+}
+
+/**
+ * Checks whether a command was declared with `hide`.
+ *
+ * @category guards
+ * @since 0.1.0
+ */
+export const isInternal = (command: object): boolean => hidden.has(command)
 
 /** A client's functions are the commands and queries of its service. */
 const isCommand = (member: unknown): member is Command => typeof member === "function"

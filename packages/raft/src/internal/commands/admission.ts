@@ -13,6 +13,8 @@ export interface Options {
   readonly checkFor: StateMachine["Service"]["checkFor"]
   /** The metadata of the other members. Returns a new array after each change. */
   readonly others: () => ReadonlyArray<OtherMember>
+  /** The capabilities that the cluster has enabled. Returns a new array after each change. */
+  readonly agreed?: () => ReadonlyArray<string>
   /** Called with the reason whenever a command is rejected until the members change. */
   readonly onBusy: (reason: string) => void
 }
@@ -26,18 +28,21 @@ const retryAfter = 1000
 export class Admission {
   private readonly options: Options
   private others: ReturnType<Options["others"]> | undefined
+  private agreed: ReadonlyArray<string> | undefined
   private cachedCheck: CommandCheck | undefined
 
   constructor(options: Options) {
     this.options = options
   }
 
-  /** The check for the current members. It is a new object after each change to them. */
+  /** The check for the current members and capabilities. It is a new object after each change to them. */
   get check(): CommandCheck | undefined {
     const others = this.options.others()
-    if (others !== this.others) {
+    const agreed = this.options.agreed?.()
+    if (others !== this.others || agreed !== this.agreed) {
       this.others = others
-      this.cachedCheck = this.options.checkFor?.(others)
+      this.agreed = agreed
+      this.cachedCheck = this.options.checkFor?.(others, agreed)
     }
     return this.cachedCheck
   }
@@ -55,7 +60,7 @@ export class Admission {
     }
     const { check } = this
     if (check === undefined || (isKnown && check.isUniform)) return undefined
-    const obstacle = check.obstacle(command)
+    const obstacle = check.obstacle(command, isKnown)
     if (obstacle === undefined) return undefined
     if (obstacle.isFinal === true) return new TypeError(obstacle.reason)
     onBusy(obstacle.reason)

@@ -141,7 +141,10 @@ const machineOf = Effect.fnUntraced(function*(parts: Parts) {
   const { codecs, id, nameOf = (tag: string) => `${id}.${tag}` } = options
   const checked = { first: id, commands: commandsIn(parts), codecs, nameOf }
   const machine = Machine.make(options, yield* Machine.NormalizesStates)
-  return StateMachine.of({ ...machine, checkFor: (others) => CommandCompatibility.make(checked, others) })
+  return StateMachine.of({
+    ...machine,
+    checkFor: (others, agreed) => CommandCompatibility.make(checked, others, agreed)
+  })
 }, withGuardedLoggers)
 
 const run = <Self>(parts: Parts, options: Raft.Options): ReturnType<NodeLayer<Self>> => {

@@ -31,13 +31,14 @@ export interface Options {
   readonly canForward: boolean
 }
 
-const makeAdmission = Effect.fnUntraced(function*({ config, handshake }: Options) {
+const makeAdmission = Effect.fnUntraced(function*({ config, handshake }: Options, sessionTable: SessionTable) {
   const { checkFor } = yield* StateMachine
   const run = Effect.runSyncWith(yield* Effect.context<never>())
   return new Admission({
     maxCommandBytes: config.maxCommandBytes,
     checkFor,
     others: () => handshake.members,
+    agreed: () => sessionTable.agreed,
     onBusy: (reason) => void (handshake.isNew(reason) && run(Effect.logWarning(reason)))
   })
 })
@@ -48,7 +49,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const queryTime = new QueryTime(yield* Clock.Clock, sessionTable)
   const feed = yield* CurrentFeed
   if (feed !== undefined) feed.recent.originOf = () => Log.membership(current.state.log).origin ?? 0
-  const admission = yield* makeAdmission(options)
+  const admission = yield* makeAdmission(options, sessionTable)
   const generateKey = yield* UniqueIds.makeGenerator(current.state.id)
   const proposals = new Proposals(config, inbox.wake, admission, () => current.state.isBlocked === true)
   const forwarding: CommandRouter = new CommandRouter({
@@ -62,7 +63,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     common: () => handshake.common,
     wake: inbox.wake,
     admission,
-    checksCommands: (node) => handshake.checksCommands(node),
+    checksCommands: (node) => handshake.checksCommands(node, sessionTable.agreed),
     limits: config
   })
   const machine = new SessionStateMachine({

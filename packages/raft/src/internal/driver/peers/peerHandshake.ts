@@ -160,10 +160,15 @@ export class PeerHandshake {
     return this.others.met
   }
 
-  /** Whether a node runs the admission check on the commands that it forwards. */
-  checksCommands(id: NodeId): boolean {
-    return id === this.current.state.id ||
-      abilitiesOf({ attributes: this.peerAttributes.get(id) ?? {} }).includes(admissionFlag)
+  /**
+   * Whether a node runs the admission check on the commands that it forwards. A node that lacks one of the `agreed`
+   * capabilities checks by outdated rules, and may forward a command that no member can apply.
+   */
+  checksCommands(id: NodeId, agreed: ReadonlyArray<string>): boolean {
+    if (id === this.current.state.id) return true
+    const words = abilitiesOf({ attributes: this.peerAttributes.get(id) ?? {} })
+    return words.includes(admissionFlag) &&
+      agreed.map(encodeURIComponent).every((word) => words.includes(word) || words.includes(`-${word}`))
   }
 
   private get others(): PeerMetadata {

@@ -26,10 +26,11 @@ export const shortWait = 500
 
 /**
  * The client's protocol version. Version 2 adds the outcomes `busy` and `absent`, and responses that cover only the
- * leading commands. Older clients do not send it, and older members ignore it.
+ * leading commands. From version 3, a client sends no undeclared fields in an empty struct. Older clients do not send
+ * it, and older members ignore it.
  */
 const Speaks = Schema.optionalKey(Natural)
-export const speaks = 2
+export const speaks = 3
 
 /**
  * The `membersAt` of the client's newest member list. The response includes a list only if the member has a newer one.

@@ -9,6 +9,8 @@ export interface Operation {
   /** Its name in the log, which differs from its tag if a node runs several services. */
   readonly name: string
   readonly payload: Coder
+  /** Removes the fields of a payload's empty structs; undefined if it has none. */
+  readonly prune?: ReturnType<typeof PayloadEncoder.prunerOf>
   readonly success: Coder
   readonly error: Coder | undefined
 }
@@ -30,6 +32,7 @@ export const of = ({ commands, prefix = "", queries }: Described) => {
       Object.entries(operations).map(([tag, { error, payload, success }]) => [tag, {
         name: prefix + tag,
         payload: { ...coderOf(payload), encode: PayloadEncoder.make(payload) },
+        prune: PayloadEncoder.prunerOf(payload),
         success: coderOf(success),
         error: error === undefined ? undefined : coderOf(error)
       }])

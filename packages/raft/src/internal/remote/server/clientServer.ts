@@ -12,6 +12,7 @@ import * as Operations from "../protocol/payloadCodecs.ts"
 import * as CommandHandler from "./commandHandler.ts"
 import { type Limits, LoadShedding } from "./loadShedding.ts"
 import * as LongPollHandler from "./longPollHandler.ts"
+import { withoutUndeclaredFields } from "./olderPayloads.ts"
 import * as QueryHandler from "./queryHandler.ts"
 import { type Truncation, writeWithin } from "./responseLimits.ts"
 import { SentResults } from "./sentResults.ts"
@@ -143,7 +144,9 @@ export class RequestServer {
     if ("who" in request) return Effect.sync(() => this.#members.list(this.#host.state()))
     const limit = Math.min(request.wait, maxWait)
     const options = { ...this.#options, services: channel.services ?? this.services }
-    if ("do" in request) return CommandHandler.handle(options, request, limit)
+    if ("do" in request) {
+      return CommandHandler.handle(options, withoutUndeclaredFields(request, options.services), limit)
+    }
     if ("any" in request) return this.#hold(LongPollHandler.any(options, request, limit), channel)
     if ("tell" in request) return this.#hold(LongPollHandler.changes(options, request, limit), channel)
     return request.unlike === undefined

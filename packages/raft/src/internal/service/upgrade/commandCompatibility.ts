@@ -11,10 +11,13 @@
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import { isInternal } from "../../../shared/InternalCommands.ts"
 import * as Text from "../../../shared/Text.ts"
 import type { CommandCheck, Obstacle, OtherMember } from "../../../StateMachine.ts"
 import { messageOf } from "../../primitives/defects.ts"
 import { type Codecs, parse, Unsupported } from "../codec/codecs.ts"
+import { prunerOf } from "../codec/payloadEncoder.ts"
+import { capability } from "../determinism/stateRule.ts"
 import { fieldsOf, nameOf as nameOfField, type Path, uses } from "./payloadFields.ts"
 
 /** The fields of a payload. */
@@ -24,8 +27,15 @@ export interface Fields {
   readonly inCode: ReadonlyArray<string>
 }
 
+interface Command extends Fields {
+  /** See `InternalCommands.ts`. */
+  readonly isInternal?: boolean
+  /** See `payloadEncoder.ts`. */
+  readonly prune?: ReturnType<typeof prunerOf>
+}
+
 /** A node's commands, with their payload fields. */
-export type Commands = ReadonlyMap<string, Fields>
+export type Commands = ReadonlyMap<string, Command>
 
 /** The commands that a member advertises. Null means all fields: there was no space for their names. */
 type Advertised = Readonly<Record<string, ReadonlyArray<string> | null>>
@@ -58,9 +68,11 @@ export const commandsOf = (
   commands: Readonly<Record<string, { readonly payload: Schema.Codec<unknown, unknown> }>>
 ): Commands =>
   new Map(
-    Object.entries(commands).map(([tag, { payload }]) => [tag, {
-      inJson: fieldsOf(Schema.toEncoded(Schema.toCodecJson(payload)).ast, []),
-      inCode: fieldsOf(payload.ast).map(nameOfField)
+    Object.entries(commands).map(([tag, command]) => [tag, {
+      inJson: fieldsOf(Schema.toEncoded(Schema.toCodecJson(command.payload)).ast, []),
+      inCode: fieldsOf(command.payload.ast).map(nameOfField),
+      isInternal: isInternal(command),
+      prune: prunerOf(command.payload)
     }])
   )
 
@@ -138,18 +150,33 @@ const reasonOf = ({ field, isMisordered, member, tag }: Gap, { first, nameOf }: 
     : `${what} is rejected until ${member} runs a version of the service that has it`
 }
 
-export const make = (options: Options, others: ReadonlyArray<OtherMember>): CommandCheck => {
+/** `agreed` lists the capabilities that the cluster has enabled. */
+export const make = (
+  options: Options,
+  others: ReadonlyArray<OtherMember>,
+  agreed: ReadonlyArray<string> = [capability]
+): CommandCheck => {
+  const isLegacy = !agreed.includes(capability)
   const all = others.flatMap(memberOf)
   const gaps = all.flatMap((member) => gapsOf(member, options))
-  const obstacle = (command: Uint8Array | string): Obstacle | undefined => {
+  const obstacle = (command: Uint8Array | string, isKnown = false): Obstacle | undefined => {
     try {
       const [tag, json] = parse(typeof command === "string" ? command : Text.decode(command))
-      options.codecs.acceptPayload(tag, json)
+      const legacy = isLegacy ? options.commands.get(tag) : undefined
+      if (legacy?.isInternal === true) {
+        return { reason: `${options.nameOf(tag)} is postponed until the cluster has enabled ${capability}` }
+      }
+      // Older members forward undeclared fields of an empty struct, and the legacy rule applies such commands.
+      options.codecs.acceptPayload(tag, isKnown && legacy?.prune !== undefined ? legacy.prune(json) : json)
       const gap = gaps.find((each) => each.tag === tag && uses(json, each.field))
       return gap && { reason: reasonOf(gap, options) }
     } catch (error) {
       return { reason: messageOf(error), isFinal: !(error instanceof Unsupported) }
     }
   }
-  return { isUniform: gaps.length === 0 && !all.some((member) => supportsMore(member, options)), obstacle }
+  const postpones = isLegacy && [...options.commands.values()].some((command) => command.isInternal)
+  return {
+    isUniform: !postpones && gaps.length === 0 && !all.some((member) => supportsMore(member, options)),
+    obstacle
+  }
 }

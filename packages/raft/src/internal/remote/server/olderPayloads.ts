@@ -1,0 +1,23 @@
+/**
+ * Adapts the payloads of older clients, which send whatever object their caller passed for an empty struct. A member
+ * would take its fields for those of a newer version of the service, and reject the command permanently.
+ */
+import { isTooDeep } from "../../service/codec/depthLimit.ts"
+import type { Call, RunCommands } from "../protocol/clientMessages.ts"
+import type { ServedService } from "./queryHandler.ts"
+
+/** The first protocol version whose clients remove these fields themselves. */
+const prunesFrom = 3
+
+export const withoutUndeclaredFields = (
+  request: RunCommands,
+  services: ReadonlyMap<string, ServedService>
+): RunCommands => {
+  if ((request.speaks ?? 1) >= prunesFrom) return request
+  const calls = request.do.map((call): Call => {
+    const [service, tag, payload] = call
+    const prune = services.get(service)?.commands.get(tag)?.prune
+    return prune === undefined || isTooDeep(payload) ? call : [service, tag, prune(payload)]
+  })
+  return { ...request, do: calls }
+}

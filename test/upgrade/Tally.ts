@@ -1,0 +1,17 @@
+/** A service with a command without a payload, alongside the locks. Tests load it with either version. */
+import { Schema } from "effect"
+import { Locks, type Raft, Replicated } from "effect-raft"
+
+export class Tally extends Replicated.Service<Tally>()("test/Tally", {
+  state: Schema.Int,
+  commands: { Count: Replicated.command({ success: Schema.Int }) },
+  queries: { Total: Replicated.query({ success: Schema.Int }) }
+}) {
+  static readonly layer = Tally.toLayer(0, { Count: (total) => [total + 1, total + 1], Total: (total) => total })
+}
+
+export const withLocks = (options: Raft.Options) => Replicated.node([Tally.layer, Locks.layer], options)
+
+export const client = (options: Replicated.ClientOptions) => Replicated.client([Tally], options)
+
+export const { answer } = Replicated
