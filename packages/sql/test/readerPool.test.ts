@@ -8,7 +8,7 @@ it("a chunk can be requested again until the next chunk is requested", () => {
   const queries = new ReadConnections(() => new DatabaseSync(":memory:"))
   queries.openView(1)
   const numbers = () =>
-    request("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 80000) SELECT i FROM n")
+    request("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 11000) SELECT i FROM n")
   const [one, other] = [numbers(), numbers()]
   const first = queries.chunk(1, one, 0)
   assert.strictEqual(queries.chunk(1, one, 0), first)

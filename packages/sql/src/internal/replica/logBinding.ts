@@ -28,9 +28,11 @@ export const logSetAside = (path: string, category: Category, reason: string): E
     }`
   )
 
+interface Node extends Pick<Raft["Service"], "outcomeOf" | "summary"> {}
+
 /** Waits until the committed log shows whether it contains `position`. */
 const isCommitted = Effect.fnUntraced(
-  function*(raft: Pick<Raft["Service"], "outcomeOf" | "summary">, position: Position) {
+  function*(raft: Node, position: Position) {
     /** An entry of a later term at a lower index. If it commits, `position` never will. */
     let rival: Position | undefined
     while (true) {
@@ -85,7 +87,7 @@ export class LogBinding {
   }
 
   /** Run this once the node has started. It keeps the database, or sets it aside. */
-  readonly confirm = Effect.fnUntraced({ self: this }, function*(raft: Pick<Raft["Service"], "outcomeOf" | "summary">) {
+  readonly confirm = Effect.fnUntraced({ self: this }, function*(raft: Node) {
     if (this.#unconfirmed === undefined) return
     const { disk, position } = this.#unconfirmed
     yield* Effect.logInfo(`the database has applied entry ${position.index}, and waits until the log confirms it`)
