@@ -112,7 +112,7 @@ const rows: Readonly<Record<string, Row>> = {
     right: shop({ Order: [euros, add], OrderSome: [euros, (total, order) => total + Math.max(0, order.euros)] }),
     wrong: shop({ Order: [euros, (total, order) => total + Math.max(0, order.euros)] })
   },
-  "change the state schema": {
+  "change the state schema (schema migration)": {
     right: inCents((total) => ({ cents: 100 * total })),
     wrong: inCents((total) => ({ cents: total }))
   },
