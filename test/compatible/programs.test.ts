@@ -37,6 +37,11 @@ const comparable = (text: string): string => withoutRoutine(text).replace(/\bter
 const changedOutput = new Map([
   // A snapshot also records the capabilities that the cluster has agreed on.
   ["backed up counters: 1 byte", "backed up counters: 99 byte"],
+  // Reworded messages.
+  [
+    "electionTimeout is 500, but must be at least twice heartbeatInterval (400), or one late heartbeat ends a term",
+    "electionTimeout is 500, but must be at least twice heartbeatInterval (400), or one late heartbeat triggers an election"
+  ],
   [
     "✗ not so: what is committed is on the disks of a majority (1 is on n1)",
     "✗ invariant violated: committed entries are on the disks of a quorum (1 is on n1)"
