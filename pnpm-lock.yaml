@@ -239,6 +239,9 @@ importers:
         specifier: ^4.14.8
         version: 4.14.8
     devDependencies:
+      '@effect-raft/sql':
+        specifier: workspace:^
+        version: link:../sql
       '@effect-raft/storage':
         specifier: workspace:^
         version: link:../storage

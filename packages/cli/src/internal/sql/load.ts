@@ -1,0 +1,16 @@
+/**
+ * Loads a public module of `@effect-raft/sql` on demand. The package is an optional peer, and needs newer versions of
+ * Node and Effect than the CLI, so the CLI may import only types from it statically.
+ */
+import * as Effect from "effect/Effect"
+import { type Failure, nothingChanged } from "../terminal/failure.ts"
+
+/** `importModule` is a dynamic import, such as `() => import("@effect-raft/sql/Transfer")`. */
+export const load = <Module>(importModule: () => Promise<Module>): Effect.Effect<Module, Failure> =>
+  Effect.tryPromise({
+    try: importModule,
+    catch: (cause) => {
+      const [firstLine] = String(cause instanceof Error ? cause.message : cause).split("\n")
+      return nothingChanged(`this command requires @effect-raft/sql to be installed: ${firstLine}`)
+    }
+  })
