@@ -23,7 +23,7 @@ export interface Layer {
 }
 
 const nodes =
-  "raft|membership|snapshots|disks|transfer|followerReads|leaderless|slowDisks|slowMachines|promises|stopping"
+  "raft|membership|snapshots|disks|transfer|followerReads|leaderless|slowDisks|slowMachines|messageDurability|stopping"
 
 export const layers: ReadonlyArray<Layer> = [
   {
@@ -71,7 +71,7 @@ export const layers: ReadonlyArray<Layer> = [
     name: "wire",
     description: "sockets, frames and malformed input",
     files: [
-      "packages/transport/test/{wire,handshake,strangers,connections,protocol,sendQueue,secrets,sockets,tls,dialling,clusterId,names,fuzz,operator}*.test.ts"
+      "packages/transport/test/{wire,handshake,invalidPeers,connections,protocol,sendQueue,secrets,sockets,tls,dialling,clusterId,names,fuzz,operator}*.test.ts"
     ],
     areas: ["transport"]
   },

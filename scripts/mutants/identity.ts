@@ -72,7 +72,7 @@ export const identity: ReadonlyArray<Row> = [
     find: "hello.node !== dialled",
     replace: "false",
     removes: "rejects a peer whose ID differs from the one it connected to",
-    test: "packages/transport/test/strangers.test.ts"
+    test: "packages/transport/test/invalidPeers.test.ts"
   },
   {
     name: "missing-secret-is-accepted",

@@ -160,7 +160,7 @@ export const sql: ReadonlyArray<Row> = [
     find: "request.headers[\"origin\"] !== undefined",
     replace: "false",
     removes: "rejects requests from browsers",
-    test: "packages/sql/test/outside.test.ts"
+    test: "packages/sql/test/remoteClient.test.ts"
   },
   {
     name: "diverged-database-is-not-marked",
