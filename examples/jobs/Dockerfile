@@ -25,7 +25,7 @@ VOLUME /data
 USER node
 
 # Peers dial the address in RAFT_members. Inside the container, the node listens on all interfaces.
-ENV NODE_ENV=production JOBS_DATA=/data JOBS_HOST=0.0.0.0 JOBS_PORT=8080 RAFT_TCP_listen=0.0.0.0:7101
+ENV NODE_ENV=production JOBS_DATA=/data JOBS_HOST=0.0.0.0 JOBS_PORT=8080 RAFT_TCP_LISTEN=0.0.0.0:7101
 EXPOSE 7101 8080
 
 # Node runs as PID 1 so that it receives SIGTERM, which a shell or a package manager would not forward. Docker waits

@@ -162,7 +162,11 @@ export const make = (options: Input): Effect.Effect<Options, ConfigError> => {
     const value = config[field]
     const minimum = mayBeZero.includes(field) ? 0 : 1
     if (!Number.isSafeInteger(value) || value < minimum) {
-      return Effect.fail(new ConfigError({ field, value, expected: `a whole number, ${minimum} or more` }))
+      const isMalformed = isDuration(field) && typeof options[field] === "string" && Number.isNaN(value)
+      const expected = isMalformed
+        ? `milliseconds or a duration such as "2 seconds", not ${JSON.stringify(options[field])}`
+        : `a whole number, ${minimum} or more`
+      return Effect.fail(new ConfigError({ field, value, expected }))
     }
   }
   const { electionTimeout, heartbeatInterval } = config

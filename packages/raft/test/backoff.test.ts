@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Backoff } from "../src/internal/primitives/backoff.ts"
+import { Backoff } from "../src/shared/Backoff.ts"
 
 it("the delay grows with consecutive failures, and resets after a success or a quiet period", () => {
   const backoff = new Backoff({ first: 100, longest: 500 })

@@ -31,6 +31,8 @@ describe("durations", () => {
       })
       assert.strictEqual((yield* Effect.flip(RaftConfig.make({ requestTimeout: "Infinity" }))).field, "requestTimeout")
       assert.strictEqual((yield* Effect.flip(RaftConfig.make(Object({ maxInbox: "5 seconds" })))).field, "maxInbox")
+      const malformed = yield* Effect.flip(RaftConfig.make(Object({ electionTimeout: "2s" })))
+      assert.include(malformed.message, `such as "2 seconds", not "2s"`)
     }))
 
   it.effect("bound the staleness of queries and watches, on a member and on a remote client", () =>

@@ -3,20 +3,20 @@
  * has no leader, is busy, or reports an unknown outcome.
  */
 import { Busy, NotLeader, Unknown } from "effect-raft/RaftError"
+import * as Backoff from "effect-raft/shared/Backoff"
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Effect from "effect/Effect"
 
 /** The default retry timeout, in milliseconds. */
 const defaultTimeout = 10_000
 
-/** The initial and maximum delay of the exponential backoff, in milliseconds. Each failure doubles the delay. */
-const backoff = { initial: 20, max: 200 }
+const backoff: Backoff.Limits = { first: 20, longest: 200 }
 
 /** The delay before the next attempt, in milliseconds; undefined if the error is not retryable. */
 const delayAfter = (error: unknown, failures: number): number | undefined => {
   if (error instanceof Busy) return error.retryAfter
   const isRetryable = error instanceof Unknown || error instanceof NotLeader
-  return isRetryable ? Math.min(backoff.max, backoff.initial * 2 ** failures) : undefined
+  return isRetryable ? Backoff.after(backoff, failures) : undefined
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Retries an optimistic transaction after a serialization conflict. */
+import * as Backoff from "effect-raft/shared/Backoff"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -25,8 +26,7 @@ export const CurrentAttempt = Context.Reference<Attempt | undefined>("@effect-ra
   defaultValue: () => undefined
 })
 
-/** The maximum backoff, in milliseconds. */
-const maxBackoff = 500
+const limits: Backoff.Limits = { first: 1, longest: 500 }
 
 /**
  * The first retry is immediate, so that it joins the next batch of other callers' transactions; with 16 callers this
@@ -35,7 +35,7 @@ const maxBackoff = 500
 const backoff = (attempts: number) =>
   attempts === 0
     ? Effect.void
-    : Effect.flatMap(Random.next, (jitter) => Effect.sleep(jitter * Math.min(maxBackoff, 2 ** attempts)))
+    : Effect.flatMap(Random.next, (jitter) => Effect.sleep(jitter * Backoff.after(limits, attempts)))
 
 /**
  * Returns a function that retries a conflicted transaction up to `times` times. It retries whatever the failure was,

@@ -11,7 +11,7 @@
 import * as Exit from "effect/Exit"
 import type { Index, NodeId, Term } from "../../../engine/data/LogPosition.ts"
 import { Busy, Unknown } from "../../../RaftError.ts"
-import { Backoff } from "../../primitives/backoff.ts"
+import { Backoff } from "../../../shared/Backoff.ts"
 import { hasCapacity, type Limits } from "../../primitives/batchLimits.ts"
 import { maxSizeOf, Writer } from "../entryFormat.ts"
 import * as SessionKey from "../sessions/sessionKey.ts"

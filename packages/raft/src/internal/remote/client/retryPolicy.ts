@@ -2,8 +2,8 @@
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
+import * as Backoff from "../../../shared/Backoff.ts"
 import * as Millis from "../../../shared/Millis.ts"
-import * as Backoff from "../../primitives/backoff.ts"
 
 /** Converts a timeout option to milliseconds. An invalid one is a defect. */
 export const timeoutOf = (option: string, duration: Duration.Input): Effect.Effect<number> => {
