@@ -19,7 +19,14 @@ import { RequestServer } from "../remote/server/clientServer.ts"
 import { copyOf } from "../service/determinism/resultCopy.ts"
 import { Rejection } from "../service/determinism/stateRule.ts"
 import * as TypedClient from "../service/localClient.ts"
-import { checkNames, optionsOf, type Part, type Parts, prefixOf, serviceCapability } from "../service/multiService.ts"
+import {
+  checkNames,
+  type HostedService,
+  type HostedServices,
+  optionsOf,
+  prefixOf,
+  serviceCapability
+} from "../service/multiService.ts"
 import type { Described } from "../service/registry.ts"
 import type { Description, NodeLayer } from "../service/serviceDefinition.ts"
 import * as Machine from "../service/stateMachine.ts"
@@ -51,24 +58,24 @@ const serve = Effect.fnUntraced(function*(raft: object, services: ReadonlyArray<
 })
 
 /** The service behind each layer, for `together`. For a retired service, this is only its ID. */
-const described = Attachment.make<Part | string>("Part")
+const described = Attachment.make<HostedService | string>("HostedService")
 
 /** The `retryAfter` of a command whose service does not run on all members yet, in milliseconds. */
 const retryAfter = 1000
 
 /** The commands of all services, keyed by their names in the log. */
-const commandsOf = (parts: Parts) =>
+const commandsOf = (parts: HostedServices) =>
   [parts.first, ...parts.others].flatMap((part) =>
     Object.entries(part.described.commands).map(([tag, command]) => [prefixOf(part, parts) + tag, command] as const)
   )
 
-const commandsIn = (parts: Parts) => CommandCompatibility.commandsOf(Object.fromEntries(commandsOf(parts)))
+const commandsIn = (parts: HostedServices) => CommandCompatibility.commandsOf(Object.fromEntries(commandsOf(parts)))
 
 /** Filters the node's change feed down to one service. */
 const sourceOf = (
   feed: ChangeNotifier.ChangeNotifier,
-  parts: Parts,
-  part: Part,
+  parts: HostedServices,
+  part: HostedService,
   codecs: Machine.Options["codecs"]
 ): ChangeStream.Source => {
   const tags = new Map(Object.keys(part.described.commands).map((tag) => [prefixOf(part, parts) + tag, tag]))
@@ -77,7 +84,7 @@ const sourceOf = (
 
 /** Creates the local client of each service. */
 const clientsOf = Effect.fnUntraced(function*(
-  parts: Parts,
+  parts: HostedServices,
   { codecs }: Machine.Options,
   node: Raft.Options
 ) {
@@ -88,7 +95,7 @@ const clientsOf = Effect.fnUntraced(function*(
   // A test double of a node does not report a command's log position.
   const { propose }: Pick<NodeAccess.NodeAccess, "propose"> = NodeAccess.access.find(raft) ?? raft
 
-  const clientOf = (part: Part): object => {
+  const clientOf = (part: HostedService): object => {
     const { id } = part.described
     const prefix = prefixOf(part, parts)
     const isAgreed = feed === undefined || prefix === ""
@@ -116,7 +123,7 @@ const clientsOf = Effect.fnUntraced(function*(
 })
 
 /** Describes the services for the client server. */
-const servicesOf = Effect.fnUntraced(function*(parts: Parts, { codecs }: Machine.Options) {
+const servicesOf = Effect.fnUntraced(function*(parts: HostedServices, { codecs }: Machine.Options) {
   const feed = yield* ChangeNotifier.Current
   return [parts.first, ...parts.others].map((part) => ({
     ...part.described,
@@ -128,7 +135,7 @@ const servicesOf = Effect.fnUntraced(function*(parts: Parts, { codecs }: Machine
 })
 
 /** Creates one node's state machine. Warns if an initial state does not round-trip through a snapshot. */
-const machineOf = Effect.fnUntraced(function*(parts: Parts) {
+const machineOf = Effect.fnUntraced(function*(parts: HostedServices) {
   for (const { described: { codecs, id }, initial } of [parts.first, ...parts.others]) {
     try {
       codecs.rules.normalize(undefined, initial, { invalid: undefined })
@@ -147,7 +154,7 @@ const machineOf = Effect.fnUntraced(function*(parts: Parts) {
   })
 }, withGuardedLoggers)
 
-const run = <Self>(parts: Parts, options: Raft.Options): ReturnType<NodeLayer<Self>> => {
+const run = <Self>(parts: HostedServices, options: Raft.Options): ReturnType<NodeLayer<Self>> => {
   const machine = optionsOf(parts)
   // Each client has the methods of its service, whose types the compiler has checked.
   const clients = Layer.effectContext(
@@ -174,7 +181,7 @@ const run = <Self>(parts: Parts, options: Raft.Options): ReturnType<NodeLayer<Se
 }
 
 /** Creates the layer constructor for nodes that host one service. */
-export const alone = <Self>(part: Part): NodeLayer<Self> => {
+export const alone = <Self>(part: HostedService): NodeLayer<Self> => {
   const parts = { first: part, others: [], retired: [] }
   const node = Object.assign((options: Raft.Options) => run<Self>(parts, options), {
     machine: machineOf(parts)
@@ -194,12 +201,12 @@ export const retired = (id: string): NodeLayer<never> => {
 }
 
 /** Resolves the layers to services, and checks that they can share a node. */
-const partsOf = (layers: ReadonlyArray<NodeLayer<never>>): Parts => {
+const partsOf = (layers: ReadonlyArray<NodeLayer<never>>): HostedServices => {
   const [first, ...others] = layers.map((layer) => described.find(layer))
   if (first === undefined || typeof first === "string" || others.includes(undefined)) {
     throw new TypeError("a node needs the layers of its services, and the first one must not be retired")
   }
-  const parts: Parts = {
+  const parts: HostedServices = {
     first,
     others: others.filter((part) => typeof part === "object"),
     retired: others.filter((part) => typeof part === "string")

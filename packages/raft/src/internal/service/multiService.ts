@@ -18,7 +18,7 @@ import type { StateCodec } from "./upgrade/stateMigrations.ts"
 import * as Selector from "./watch/selector.ts"
 
 /** A service as hosted by a node. */
-export interface Part {
+export interface HostedService {
   readonly described: Described
   readonly initial: unknown
   readonly handlers: object
@@ -29,20 +29,20 @@ export interface Part {
 }
 
 /** A node's services, and the IDs of its retired services. */
-export interface Parts {
-  readonly first: Part
-  readonly others: ReadonlyArray<Part>
+export interface HostedServices {
+  readonly first: HostedService
+  readonly others: ReadonlyArray<HostedService>
   readonly retired: ReadonlyArray<string>
 }
 
 /** The capability of members that run the service `id` alongside the first service; see `StateMachine.abilities`. */
-export const serviceCapability = (id: string, { first }: Parts): string => `${id} beside ${first.described.id}`
+export const serviceCapability = (id: string, { first }: HostedServices): string => `${id} beside ${first.described.id}`
 
 /** The capability of members whose version of the service has a `due` function. */
 const dueCapability = (id: string): string => `${id}+due`
 
 /** The prefix of a service's command and query names. */
-export const prefixOf = ({ described: { id } }: Part, { first }: Parts): string =>
+export const prefixOf = ({ described: { id } }: HostedService, { first }: HostedServices): string =>
   id === first.described.id ? "" : `${id}/`
 
 const never = Number.POSITIVE_INFINITY
@@ -50,16 +50,16 @@ const never = Number.POSITIVE_INFINITY
 /** Runs a logging effect. */
 type Log = (line: Effect.Effect<void>) => void
 
-const dueHandlersOf = ({ described, due, onDue }: Part, log: Log): DueHandlers =>
+const dueHandlersOf = ({ described, due, onDue }: HostedService, log: Log): DueHandlers =>
   new DueHandlers({ id: described.id, rules: described.codecs.rules, due, onDue, log })
 
 /**
  * Returns the options for a node's state machine. Call it once per node. `log` receives errors from `due` and `onDue`.
  */
-export const optionsOf = (parts: Parts, log: Log = () => {}): Options =>
+export const optionsOf = (parts: HostedServices, log: Log = () => {}): Options =>
   parts.others.length + parts.retired.length === 0 ? singleService(parts.first, log) : multipleServices(parts, log)
 
-const singleService = (part: Part, log: Log): Options => {
+const singleService = (part: HostedService, log: Log): Options => {
   const { described: { codecs, id }, due, handlers, initial } = part
   const timed = dueHandlersOf(part, log)
   const several = snapshotsOf(
@@ -104,23 +104,23 @@ class States {
     this.cells = cells
   }
 
-  of({ described: { id }, initial }: Part): unknown {
+  of({ described: { id }, initial }: HostedService): unknown {
     const cell = this.cells.get(id)
     return cell === undefined ? initial : cell.value
   }
 
-  with(part: Part, value: unknown, revision: number): States {
+  with(part: HostedService, value: unknown, revision: number): States {
     return Object.is(value, this.of(part))
       ? this
       : new States(new Map(this.cells).set(part.described.id, { value, revision }))
   }
 
-  isInitial(part: Part): boolean {
+  isInitial(part: HostedService): boolean {
     return this.cells.get(part.described.id)?.isInitial ?? Object.is(this.of(part), part.initial)
   }
 
   /** Normalizes the initial state of a service that has no other state yet. */
-  normalizeInitial({ described: { codecs, id }, initial }: Part, revision: number): States {
+  normalizeInitial({ described: { codecs, id }, initial }: HostedService, revision: number): States {
     if (this.cells.has(id)) return this
     try {
       const value = codecs.rules.normalize(undefined, initial, { invalid: undefined })
@@ -139,11 +139,11 @@ const statesOf = (state: unknown): States => state as States
 /** A command or query, with its name in the log. */
 interface Operation {
   readonly name: string
-  readonly part: Part
+  readonly part: HostedService
   readonly tag: string
 }
 
-const operationsOf = (parts: Parts): ReadonlyArray<Operation> =>
+const operationsOf = (parts: HostedServices): ReadonlyArray<Operation> =>
   [parts.first, ...parts.others].flatMap((part) =>
     Object.keys({ ...part.described.commands, ...part.described.queries })
       .map((tag) => ({ name: prefixOf(part, parts) + tag, part, tag }))
@@ -152,13 +152,13 @@ const operationsOf = (parts: Parts): ReadonlyArray<Operation> =>
 const displayNameOf = ({ part, tag }: Pick<Operation, "part" | "tag">): string => `${part.described.id}.${tag}`
 
 /** Looks up an operation by its whole name, because one service ID may be a prefix of another. */
-const lookupIn = (parts: Parts): (name: string) => Operation => {
+const lookupIn = (parts: HostedServices): (name: string) => Operation => {
   const operations = new Map(operationsOf(parts).map((each) => [each.name, each]))
   return (name) => operations.get(name) ?? { name, part: parts.first, tag: name }
 }
 
 /** Maps the name of a command or query in the log to its display name. */
-const nameIn = (parts: Parts): (name: string) => string => {
+const nameIn = (parts: HostedServices): (name: string) => string => {
   const lookup = lookupIn(parts)
   return (name) => displayNameOf(lookup(name))
 }
@@ -169,7 +169,7 @@ const nameIn = (parts: Parts): (name: string) => string => {
  * The commands of a retired service are no longer declared, so all names that start with its prefix are ignored. Logs
  * of released versions must replay that way, so no running service may have a command there.
  */
-export const checkNames = (parts: Parts): void => {
+export const checkNames = (parts: HostedServices): void => {
   const { first, others, retired } = parts
   const ids = [first, ...others].map((part) => part.described.id).concat(retired)
   if (new Set(ids).size < ids.length) throw new TypeError(`a service is listed twice: ${ids.join(", ")}`)
@@ -195,14 +195,14 @@ export const checkNames = (parts: Parts): void => {
   }
 }
 
-const multipleServices = (parts: Parts, log: Log): Options => {
+const multipleServices = (parts: HostedServices, log: Log): Options => {
   const { first, others, retired } = parts
   const all = [first, ...others]
   const timed = all.filter(({ due }) => due !== undefined).map((part) => ({ part, changes: dueHandlersOf(part, log) }))
   const timedIn = (agreed: ReadonlyArray<string>) =>
     timed.filter(({ part }) => agreed.includes(dueCapability(part.described.id)))
   let revision = 0
-  const replace = (states: States, part: Part, value: unknown): States => states.with(part, value, ++revision)
+  const replace = (states: States, part: HostedService, value: unknown): States => states.with(part, value, ++revision)
   const lookup = lookupIn(parts)
   return {
     id: first.described.id,
@@ -233,10 +233,10 @@ const multipleServices = (parts: Parts, log: Log): Options => {
   }
 }
 
-type Replace = (states: States, part: Part, value: unknown) => States
+type Replace = (states: States, part: HostedService, value: unknown) => States
 
 /** The handlers of all services, each operating on its own service's state. */
-const handlersOf = (parts: Parts, replace: Replace): object => {
+const handlersOf = (parts: HostedServices, replace: Replace): object => {
   const ignore: Apply = (states) => [states, undefined]
   const handlers = new Map<string, Apply | RunQuery>([[ignored, ignore]])
   for (const part of [parts.first, ...parts.others]) {
@@ -269,7 +269,7 @@ const handlersOf = (parts: Parts, replace: Replace): object => {
 /** The tag that replaces commands of retired services. */
 const ignored = ""
 
-const codecsOf = (parts: Parts, replace: Replace): Codecs.Codecs => {
+const codecsOf = (parts: HostedServices, replace: Replace): Codecs.Codecs => {
   const all = [parts.first, ...parts.others]
   const commands = Object.fromEntries(
     all.flatMap((part) =>
@@ -300,7 +300,7 @@ const opening = "[\"effect-raft/services\","
  * While no other service has changed its state and none is retired, the snapshot is that of the first service alone, so
  * members that run only that service can read it.
  */
-const snapshotsOf = ({ first, others, retired }: Parts, replace: Replace): StateCodec => {
+const snapshotsOf = ({ first, others, retired }: HostedServices, replace: Replace): StateCodec => {
   const all = [first, ...others]
   function* read(source: Parameters<StateCodec["read"]>[0]): ReturnType<StateCodec["read"]> {
     let states = new States(new Map())

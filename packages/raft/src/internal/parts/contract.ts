@@ -1,0 +1,148 @@
+/** The contract between a node and its parts. `Part` exports all of it. */
+import type * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
+import type * as Stream from "effect/Stream"
+import type { LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
+import type { Raft } from "../../Raft.ts"
+import type { StateMachine } from "../../StateMachine.ts"
+import type { Loaded, StorageError } from "../../Storage.ts"
+
+/**
+ * The state machine of a part: a `StateMachine` without timed changes, which may keep its state on its own disk.
+ *
+ * It receives only its own commands, so their indexes have gaps. The node calls `apply`, `read`, `snapshot`, `restore`,
+ * `agree` and `keep` one at a time, in log order. A call that suspends delays no other service. The names in
+ * `abilities` are shared by all services of a node, so prefix them with the part's ID.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Machine extends Omit<StateMachine["Service"], "due" | "isVolatile" | "timeInFunctions" | "wake"> {
+  /** Present if the state outlives the process. */
+  readonly disk?: Disk | undefined
+}
+
+/**
+ * The log that a node has opened.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Log {
+  /** Identifies the log. It is the node's disk ID, which changes when the data directory is replaced or restored. */
+  readonly id: number
+  readonly node: NodeId
+  /** Everything that the node has recovered from its storage. */
+  readonly loaded: Loaded
+}
+
+/**
+ * The operations of a state that outlives the process. After a restart, the node skips the commands that the state
+ * contains, and skips the part's snapshot unless it is newer.
+ *
+ * Store the position of the last command atomically with each batch, and include it in snapshots. No fsync is needed,
+ * because the log and the snapshot repair a lost tail.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Disk {
+  /**
+   * Binds the state to the log, before any other call. If the state was stored with another `log.id`, set it aside, or
+   * fail, which fails the node's layer. Then store `log.id`.
+   */
+  readonly bind: (log: Log) => Effect.Effect<void, StorageError>
+  /** Returns the position of the last command in the state; term and index 0 if there is none. */
+  readonly position: Effect.Effect<LogPosition>
+  /**
+   * Sets the state aside and continues with an empty one, bound to the same log. The node calls it if the committed log
+   * does not contain `position`, as after a disaster recovery. The state may then be the only copy of some commands.
+   */
+  readonly reset: Effect.Effect<void>
+}
+
+/**
+ * `propose` and `read` of `Raft`, addressed to one part.
+ *
+ * A caller waits up to `requestTimeout` for the part's apply queue, in addition to the wait for the log. A command then
+ * fails with `Unknown`, and a query with `Busy`. Commands also fail with `Busy` while the queue is full, and until all
+ * members run the part.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Access extends Pick<Raft["Service"], "propose" | "read"> {}
+
+/**
+ * The figures that a part adds to the node's status.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Report {
+  /** The size of the part's own files, in bytes. */
+  readonly diskBytes?: number | undefined
+  /** Anything else for operators. It is omitted if its JSON is longer than 4,096 characters. */
+  readonly details?: Schema.Json | undefined
+}
+
+/**
+ * A part on a running node.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Connected<Client> {
+  /** The implementation of the service that the part provides. */
+  readonly client: Client
+  /**
+   * Handles `requestPart` of an `Operator`, whose name is `by`. It runs once per request, outside the apply queue, and
+   * the stream is consumed at the operator's pace. The operator receives the `message` of an error. A node with
+   * `allowsRemoteChanges: false` rejects all requests.
+   */
+  readonly onRequest?:
+    | ((request: Schema.Json, by: string) => Stream.Stream<Uint8Array, { readonly message: string }>)
+    | undefined
+}
+
+/**
+ * A part whose resources are open, before its node starts.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Opened<Client> {
+  readonly machine: Machine
+  /** Runs once the node has started. */
+  readonly connect: (access: Access) => Effect.Effect<Connected<Client>, never, Raft | Scope>
+  /** Returns the part's figures for `Raft.status` and the metrics. It is called often, so it must be cheap. */
+  readonly report?: (() => Report) | undefined
+}
+
+/**
+ * The definition of a part, for `make`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Definition<Self, Client> {
+  /** The part's name in the log and in snapshots, 1 to 255 bytes long. Never change it. */
+  readonly id: string
+  /** The service that the node's layer provides. */
+  readonly provides: Context.Key<Self, Client>
+  /**
+   * Acquires the part's resources, once per node. They are released after the node has stopped. The context has the
+   * node's `Layer.CurrentMemoMap`, to share layers with the application.
+   */
+  readonly open: Effect.Effect<Opened<Client>, StorageError, Scope>
+  /** Peer metadata, which is added to the node's `attributes`. */
+  readonly attributes?: Readonly<Record<string, string>> | undefined
+  /**
+   * Only for a state machine that has run on `Raft.layer` before, and whose logs and snapshots must stay valid. Returns
+   * whether a command, or the first 16 bytes of a snapshot, belong to it. They are then stored without the part's ID,
+   * and must not start with `[` or 0xFF. A node can have one such part.
+   */
+  readonly recognizes?: ((bytes: Uint8Array) => boolean) | undefined
+}

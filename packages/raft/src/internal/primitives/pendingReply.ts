@@ -1,0 +1,22 @@
+/** The placeholder for a reply that a state machine computes after its `apply` has returned. */
+import type * as Effect from "effect/Effect"
+
+/**
+ * A placeholder that `apply` may return for a command that it finishes in the background. Local callers receive the
+ * placeholder itself. For a remote client, the node waits for `reply`, and counts it toward the reply cache's limit.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export class PendingReply {
+  readonly #reply: Effect.Effect<unknown>
+
+  constructor(reply: Effect.Effect<unknown>) {
+    this.#reply = reply
+  }
+
+  /** Waits for the reply. */
+  get reply(): Effect.Effect<unknown> {
+    return this.#reply
+  }
+}

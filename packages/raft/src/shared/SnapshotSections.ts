@@ -1,0 +1,197 @@
+/**
+ * The snapshot format of a node with several state machines. It follows the session table, and is streamed.
+ *
+ *     0xFF "parts" │ version 1 │ size 4 │ table of contents as JSON │ for each section: (size 4 │ bytes)* │ 0 4
+ *
+ * The table of contents comes first, so that a reader can stop after the last section that it needs. While only the
+ * typed services or only SQL have had commands, the snapshot is that state machine's own, without sections.
+ *
+ * @since 0.1.0
+ */
+import * as Effect from "effect/Effect"
+import * as Pull from "effect/Pull"
+import * as Schema from "effect/Schema"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { SnapshotUnsupported } from "../StateMachine.ts"
+import * as Text from "./Text.ts"
+
+/**
+ * The ID of the section that holds all typed services.
+ *
+ * @category constants
+ * @since 0.1.0
+ */
+export const typedId = "effect-raft/Replicated"
+
+const magic = Uint8Array.of(0xff, ...Text.encode("parts"))
+const version = 1
+const sizeBytes = 4
+const headBytes = 16
+const maxContentsBytes = 1024 * 1024
+const empty = new Uint8Array(0)
+
+const Contents = Schema.fromJsonString(Schema.Array(Schema.Struct({ id: Schema.String, last: Schema.Natural })))
+
+/**
+ * An entry in the table of contents.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Entry {
+  readonly id: string
+  /** The index of the part's last command; 0 for the typed services. */
+  readonly last: number
+}
+
+/**
+ * The snapshot of one state machine.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Section<E = never> extends Entry {
+  readonly bytes: Stream.Stream<Uint8Array, E>
+}
+
+const concat = (left: Uint8Array, right: Uint8Array): Uint8Array => {
+  const both = new Uint8Array(left.length + right.length)
+  both.set(left)
+  both.set(right, left.length)
+  return both
+}
+
+const framed = (chunk: Uint8Array): Uint8Array => {
+  const frame = concat(new Uint8Array(sizeBytes), chunk)
+  new DataView(frame.buffer).setUint32(0, chunk.length)
+  return frame
+}
+
+/**
+ * Encodes sections as one snapshot.
+ *
+ * @category encoding
+ * @since 0.1.0
+ */
+export const write = <E>(sections: ReadonlyArray<Section<E>>): Stream.Stream<Uint8Array, E> => {
+  const contents = Text.encode(Schema.encodeSync(Contents)(sections.map(({ id, last }) => ({ id, last }))))
+  // An empty chunk is a keepalive. Framing it would end the section.
+  const frames = ({ bytes }: Section<E>) =>
+    Stream.concat(Stream.map(bytes, (chunk) => chunk.length === 0 ? chunk : framed(chunk)), Stream.make(framed(empty)))
+  return sections.reduce<Stream.Stream<Uint8Array, E>>(
+    (all, section) => Stream.concat(all, frames(section)),
+    Stream.make(concat(Uint8Array.of(...magic, version), framed(contents)))
+  )
+}
+
+const truncated = () => Effect.die(new RangeError("the snapshot ends in the middle of a section"))
+
+/** Reads a stream of chunks by byte counts. */
+class ByteReader<E> {
+  readonly #pull: Pull.Pull<ReadonlyArray<Uint8Array>, E>
+  #chunks: Array<Uint8Array> = []
+  #isDone = false
+
+  constructor(pull: Pull.Pull<ReadonlyArray<Uint8Array>, E>) {
+    this.#pull = pull
+  }
+
+  /** Returns 1 to `max` bytes; undefined at the end. */
+  next(max: number): Effect.Effect<Uint8Array | undefined, E> {
+    return Effect.suspend(() => {
+      const chunk = this.#chunks.shift()
+      if (chunk !== undefined) {
+        this.unread(chunk.subarray(max))
+        return Effect.succeed(chunk.subarray(0, max))
+      }
+      if (this.#isDone) return Effect.undefined
+      const filled = Pull.matchEffect(this.#pull, {
+        onSuccess: (chunks) => Effect.sync(() => void (this.#chunks = chunks.filter(({ length }) => length > 0))),
+        onFailure: Effect.failCause,
+        onDone: () => Effect.sync(() => void (this.#isDone = true))
+      })
+      return Effect.flatMap(filled, () => this.next(max))
+    })
+  }
+
+  unread(chunk: Uint8Array): void {
+    if (chunk.length > 0) this.#chunks.unshift(chunk)
+  }
+
+  /** Returns `count` bytes, or fewer at the end. */
+  take(count: number, taken: Uint8Array = empty): Effect.Effect<Uint8Array, E> {
+    return taken.length === count ? Effect.succeed(taken) : Effect.flatMap(
+      this.next(count - taken.length),
+      (chunk) => chunk === undefined ? Effect.succeed(taken) : this.take(count, concat(taken, chunk))
+    )
+  }
+
+  get size(): Effect.Effect<number, E> {
+    return Effect.flatMap(
+      this.take(sizeBytes),
+      (bytes) => bytes.length < sizeBytes ? truncated() : Effect.succeed(new DataView(bytes.buffer).getUint32(0))
+    )
+  }
+}
+
+const streamOf = <E>(next: Effect.Effect<Uint8Array | undefined, E>): Stream.Stream<Uint8Array, E> =>
+  Stream.unfold(undefined, () => Effect.map(next, (chunk) => chunk && [chunk, undefined]))
+
+/** Returns a function that reads the chunks of a section. It first skips the unread bytes of earlier sections. */
+const sectionReader = <E>(reader: ByteReader<E>) => {
+  let current = 0
+  /** The unread bytes of the current frame. */
+  let left = 0
+  return Effect.fnUntraced(function*(section: number) {
+    while (current <= section) {
+      if (left === 0) left = yield* reader.size
+      if (left === 0) {
+        current++
+        continue
+      }
+      const chunk = (yield* reader.next(left)) ?? (yield* truncated())
+      left -= chunk.length
+      if (current === section) return chunk
+    }
+    return undefined
+  })
+}
+
+/**
+ * An opened snapshot: either its sections, or the bytes of a single state machine and the first 16 of them.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type Opened<E> =
+  | { readonly _tag: "Sections"; readonly sections: ReadonlyArray<Section<E>> }
+  | { readonly _tag: "Single"; readonly head: Uint8Array; readonly bytes: Stream.Stream<Uint8Array, E> }
+
+/**
+ * Opens the bytes that follow a snapshot's session table. Read the sections in order; any of them may be skipped or
+ * read in part. Dies with `SnapshotUnsupported` if a newer version wrote the snapshot.
+ *
+ * @category decoding
+ * @since 0.1.0
+ */
+export const open = Effect.fnUntraced(function*<E>(
+  snapshot: Stream.Stream<Uint8Array, E>
+): Effect.fn.Return<Opened<E>, E, Scope> {
+  const reader = new ByteReader<E>(yield* Stream.toPull(snapshot))
+  const head = yield* reader.take(headBytes)
+  if (!magic.every((byte, offset) => head[offset] === byte)) {
+    reader.unread(head)
+    return { _tag: "Single", head, bytes: streamOf(reader.next(Number.POSITIVE_INFINITY)) }
+  }
+  if (head[magic.length] !== version) {
+    const detail = "the snapshot was written by a newer version of effect-raft. Start the node with that version"
+    return yield* Effect.die(new SnapshotUnsupported({ detail }))
+  }
+  reader.unread(head.subarray(magic.length + 1))
+  const size = yield* reader.size
+  if (size > maxContentsBytes) return yield* Effect.die(new RangeError("the snapshot's table of contents is corrupt"))
+  const contents = Schema.decodeSync(Contents)(Text.decode(yield* reader.take(size)))
+  const next = sectionReader(reader)
+  return { _tag: "Sections", sections: contents.map((entry, i) => ({ ...entry, bytes: streamOf(next(i)) })) }
+})
