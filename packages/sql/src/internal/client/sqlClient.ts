@@ -34,12 +34,28 @@ export interface Options {
   readonly transformQueryNames?: ((name: string) => string) | undefined
 }
 
-/** The mode of the next transaction. Other drivers ignore it. */
-export type Purpose = "ordinary" | "readOnly" | "withoutForeignKeys"
+/**
+ * The mode of the next transaction. Other drivers ignore it. An `interactive` transaction is driven from outside its
+ * effect, so it cannot be retried.
+ */
+export type Purpose = "ordinary" | "readOnly" | "withoutForeignKeys" | "interactive"
 
 export const CurrentPurpose = Context.Reference<Purpose>("@effect-raft/sql/CurrentPurpose", {
   defaultValue: () => "ordinary"
 })
+
+/** Runs an effect in a transaction with this purpose. */
+export const withPurpose = <A, E, R>(
+  purpose: Purpose,
+  effect: Effect.Effect<A, E, R>
+): Effect.Effect<A, E | SqlError.SqlError, R | SqlClient.SqlClient> =>
+  Effect.flatMap(
+    SqlClient.SqlClient,
+    (sql) =>
+      sql.withTransaction(Effect.provideService(effect, CurrentPurpose, "ordinary")).pipe(
+        Effect.provideService(CurrentPurpose, purpose)
+      )
+  )
 
 const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean => consistency === "linearizable"
 
@@ -83,6 +99,7 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
       const options = yield* Connections.readOptions
       return connectTo(yield* Effect.catch(attempt.restore(backend.view(options)), Errors.unavailable))
     }
+    if (purpose === "interactive") ConflictRetry.reserveInstead(attempt)
     const transaction = new ClientTransaction(
       backend,
       new Transaction(purpose === "withoutForeignKeys", attempt.contention)

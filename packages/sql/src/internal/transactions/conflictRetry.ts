@@ -11,6 +11,8 @@ import { Conflict } from "../database/openTransaction.ts"
 /** One attempt of a transaction. */
 export interface Attempt {
   hasStarted: boolean
+  /** Whether a conflict is reported to the caller without a retry. */
+  isLast?: boolean
   readonly contention: Contention
   /**
    * Restores the caller's interruptibility. Effect runs begin and commit uninterruptibly, but here both may wait for
@@ -25,6 +27,15 @@ export interface Attempt {
 export const CurrentAttempt = Context.Reference<Attempt | undefined>("@effect-raft/sql/CurrentAttempt", {
   defaultValue: () => undefined
 })
+
+/** A transaction gets a reservation after this many conflicts. */
+export const conflictsToReserve = 3
+
+/** Disables retries of a transaction that has not run a statement yet, and makes it start with a reservation. */
+export const reserveInstead = (attempt: Attempt): void => {
+  attempt.isLast = true
+  attempt.contention.conflicts = conflictsToReserve
+}
 
 const limits: Backoff.Limits = { first: 1, longest: 500 }
 
@@ -49,7 +60,8 @@ export const make = (times: number, client: string, release?: Backend["release"]
       const attempted = Effect.provideService(restore(transaction), CurrentAttempt, attempt)
       return Effect.catchCause(attempted, (cause) => {
         const isConflict = attempt.transaction?.state.end instanceof Conflict
-        if (!isConflict || contention.conflicts >= times || Cause.hasInterrupts(cause)) return Effect.failCause(cause)
+        const isLast = attempt.isLast === true || contention.conflicts >= times
+        if (!isConflict || isLast || Cause.hasInterrupts(cause)) return Effect.failCause(cause)
         const earlier = contention.conflicts++
         // Other writers wait for a transaction that has a reservation, so it must not back off.
         const delay = backoff(contention.lease === undefined ? earlier : 0)

@@ -16,6 +16,7 @@ import { type Backend, type Contention, Transaction } from "../client/backend.ts
 import { decodeReservation, encodeV2 } from "../protocol/commandCodec.ts"
 import type { ControlFields } from "../protocol/statement.ts"
 import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
+import { conflictsToReserve } from "./conflictRetry.ts"
 import { ReservationQueue } from "./reservationQueue.ts"
 
 export interface Options {
@@ -39,7 +40,8 @@ const [renewalsPerLease, maxRenewals] = [3, 360] as const
  * A transaction reserves after 3, 6, 12, 24… conflicts. One that is always idle for longer than its lease therefore
  * stalls other writers only a few times.
  */
-const isStarving = ({ conflicts }: Contention): boolean => conflicts >= 3 && Number.isInteger(Math.log2(conflicts / 3))
+const isStarving = ({ conflicts }: Contention): boolean =>
+  conflicts >= conflictsToReserve && Number.isInteger(Math.log2(conflicts / conflictsToReserve))
 
 /** What a member tracks for one attempt of a transaction. */
 interface Attempt {

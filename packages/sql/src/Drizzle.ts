@@ -1,0 +1,37 @@
+/**
+ * Runs Drizzle's Effect driver, `drizzle-orm/effect-sqlite-node`, on the replicated database. It needs the package
+ * `@effect/sql-sqlite-node`, whose service the driver asks for.
+ *
+ * @since 0.1.0
+ */
+import { SqliteClient, TypeId } from "@effect/sql-sqlite-node/SqliteClient"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { SqlClient } from "effect/sql"
+import * as Errors from "./internal/client/errors.ts"
+
+type Extras = Omit<SqliteClient, keyof SqlClient.SqlClient>
+
+const extras: Extras = {
+  [TypeId]: TypeId,
+  // Each node has its own file, and a remote client has none.
+  config: { filename: "" },
+  backup: () => Errors.invalid("to copy a replicated database, run `effect-raft sql export`"),
+  loadExtension: () => Errors.invalid("a replicated database cannot load extensions")
+}
+
+/**
+ * A layer that provides the `SqliteClient` of `@effect/sql-sqlite-node`, backed by the `SqlClient` of a member or of a
+ * remote client. Both share their transactions. Its `backup` and `loadExtension` fail.
+ *
+ * @category layers
+ * @since 0.1.0
+ */
+export const layer: Layer.Layer<SqliteClient, never, SqlClient.SqlClient> = Layer.effect(
+  SqliteClient,
+  Effect.map(SqlClient.SqlClient, (sql) => {
+    const client: SqlClient.SqlClient & Extras = Object.assign(sql.bind(undefined), sql, extras)
+    // `SqliteClient` hides `updateValues` by typing it `never`, which no value satisfies.
+    return client as SqliteClient & SqlClient.SqlClient
+  })
+)

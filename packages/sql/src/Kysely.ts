@@ -1,0 +1,88 @@
+/**
+ * Runs Kysely on the replicated database. It needs the package `kysely`.
+ *
+ * @since 0.1.0
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
+import { SqlClient } from "effect/sql"
+import { type Dialect, Kysely, type KyselyConfig, type Transaction, type TransactionBuilder } from "kysely"
+import * as Client from "./internal/client/sqlClient.ts"
+import * as Dialects from "./internal/kysely/dialect.ts"
+import * as Driver from "./internal/kysely/driver.ts"
+
+/**
+ * Options for `make`: Kysely's `plugins` and `log`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Options extends Omit<KyselyConfig, "dialect"> {}
+
+/** The current services, outside any transaction: Kysely outlives the one in which it is created. */
+const services: Effect.Effect<Driver.Services, never, SqlClient.SqlClient> = Effect.gen(function*() {
+  const sql = yield* SqlClient.SqlClient
+  const context = yield* Effect.context<SqlClient.SqlClient>()
+  return Context.add(Context.omit(sql.transactionService)(context), SqlClient.SqlClient, sql)
+})
+
+/**
+ * A Kysely dialect for the current `SqlClient`, for libraries that create their own `Kysely`. Prefer `make`.
+ *
+ * A dialect cannot retry a transaction. Each one takes a reservation instead, so other writers wait for it, and can
+ * still fail with `SerializationError` if a write was already in flight. Closing the scope rolls back open
+ * transactions.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const dialect: Effect.Effect<Dialect, never, SqlClient.SqlClient | Scope> = Effect.gen(function*() {
+  return Dialects.make(Driver.make(yield* services, yield* Effect.scope))
+})
+
+/** Runs a Kysely callback in the current transaction. What it throws is a defect, which `runPromise` throws again. */
+const inTransaction = <DB, A>(callback: (transaction: Transaction<DB>) => Promise<A>, options: Options) =>
+  Effect.flatMap(Effect.context<SqlClient.SqlClient>(), (context) => {
+    const database = new Kysely<DB>({ ...options, dialect: Dialects.make(Driver.make(context, "joined")) })
+    return Effect.promise(() => database.transaction().execute(callback))
+  })
+
+/** Replaces a builder's `execute` by one that retries. Every isolation level is serializable. */
+const withRetries = <DB>(
+  builder: TransactionBuilder<DB>,
+  context: Driver.Services,
+  options: Options,
+  purpose: Client.Purpose
+): TransactionBuilder<DB> => {
+  const { setAccessMode, setIsolationLevel } = builder
+  const overrides: Pick<TransactionBuilder<DB>, "execute" | "setAccessMode" | "setIsolationLevel"> = {
+    execute: (callback) =>
+      Effect.runPromiseWith(context)(Client.withPurpose(purpose, inTransaction(callback, options))),
+    setAccessMode: (mode) =>
+      withRetries(setAccessMode.call(builder, mode), context, options, mode === "read only" ? "readOnly" : "ordinary"),
+    setIsolationLevel: (level) => withRetries(setIsolationLevel.call(builder, level), context, options, purpose)
+  }
+  return Object.assign(builder, overrides)
+}
+
+/**
+ * Creates a `Kysely` for the current `SqlClient`, of a member or of a remote client. Its promises reject with
+ * `SqlError`.
+ *
+ * Like `withTransaction`, its `transaction().execute(callback)` runs the callback again after a conflict. Other
+ * transactions, such as `startTransaction()` and those of instances derived by `withPlugin`, work as in `dialect`.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const make = <DB>(options: Options = {}): Effect.Effect<Kysely<DB>, never, SqlClient.SqlClient | Scope> =>
+  Effect.gen(function*() {
+    const context = yield* services
+    class ReplicatedKysely extends Kysely<DB> {
+      override transaction(): TransactionBuilder<DB> {
+        return withRetries(super.transaction(), context, options, "ordinary")
+      }
+    }
+    return new ReplicatedKysely({ ...options, dialect: yield* dialect })
+  })
