@@ -121,6 +121,22 @@ importers:
         specifier: workspace:^
         version: link:../../packages/raft
 
+  examples/audit:
+    dependencies:
+      effect:
+        specifier: 4.2.1
+        version: 4.2.1
+      effect-raft:
+        specifier: workspace:^
+        version: link:../../packages/raft
+    devDependencies:
+      '@effect-raft/testing':
+        specifier: workspace:^
+        version: link:../../packages/testing
+      '@effect/platform-node':
+        specifier: 4.2.1
+        version: 4.2.1(effect@4.2.1)(redis@6.3.1)
+
   examples/counter:
     dependencies:
       '@effect-raft/storage':

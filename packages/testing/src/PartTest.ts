@@ -1,0 +1,98 @@
+/**
+ * Conformance suite for the state machine of a `Part`: all cases of `StateMachineTest`, and the contract of `Part.Disk`.
+ *
+ * The suite simulates a killed process by copying the directory while the state machine is open. It cannot simulate a
+ * power failure, which may also tear or reorder writes.
+ *
+ * ```ts
+ * PartTest.suite("AuditLog", {
+ *   fileSystem: NodeFileSystem.layer,
+ *   machine: (directory) => openMachine(`${directory}/audit.log`),
+ *   commands: ["login", "export", "logout"].map((text) => Buffer.from(text)),
+ *   queries: ["log"]
+ * })
+ * ```
+ *
+ * @since 0.1.0
+ */
+import { describe, it } from "@effect/vitest"
+import type * as Part from "effect-raft/Part"
+import type { StateMachine } from "effect-raft/StateMachine"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { FileSystem } from "effect/FileSystem"
+import type * as Layer from "effect/Layer"
+import { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { diskCases, divergenceCases } from "./internal/suites/part/diskCases.ts"
+import { type DiskCase, Fixture } from "./internal/suites/part/fixture.ts"
+import * as StateMachineTest from "./StateMachineTest.ts"
+
+/**
+ * The state machine under test, with at least four sample commands, and queries that together reveal the whole state.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Subject extends Omit<StateMachineTest.Subject, "machine"> {
+  /** The file system for the suite's temporary directories, such as `NodeFileSystem.layer`. */
+  readonly fileSystem: Layer.Layer<FileSystem>
+  /** Opens the state machine on the files in a directory, until the scope closes. The directory may be empty. */
+  readonly machine: (directory: string) => Effect.Effect<Part.Machine, unknown, Scope>
+}
+
+/** Creates a state machine that lasts until the end of the current case. */
+const NewMachine = Context.Reference<Effect.Effect<StateMachine["Service"]>>(
+  "@effect-raft/testing/PartTest/NewMachine",
+  {
+    defaultValue: () => Effect.die(new Error("no case is running"))
+  }
+)
+
+const stateMachineCases = (subject: Subject): ReadonlyArray<DiskCase> =>
+  StateMachineTest.cases({ ...subject, machine: Effect.flatten(NewMachine) }).map(([title, check]) => [
+    title,
+    Effect.fnUntraced(function*(fixture) {
+      const clock = yield* Clock.Clock
+      const machine = Effect.map(
+        Effect.flatMap(fixture.directory, (directory) => fixture.open(directory)),
+        (opened) => ({
+          ...opened,
+          // The clocks of `StateMachineTest` reject delays, but copying a file may need them.
+          snapshot: Effect.map(opened.snapshot, Stream.provideService(Clock.Clock, clock))
+        })
+      )
+      const context = yield* Effect.context<FileSystem | Scope>()
+      // Only these two: the state machine must see the clock and the random numbers of the case.
+      const own = Context.pick(FileSystem, Scope)(context)
+      yield* Effect.provideService(check, NewMachine, Effect.orDie(Effect.provideContext(machine, own)))
+    })
+  ])
+
+/**
+ * Returns the test cases, for runners other than Vitest. Each is a name and an effect that dies on failure.
+ *
+ * @category testing
+ * @since 0.1.0
+ */
+export const cases = (subject: Subject): ReadonlyArray<readonly [title: string, check: Effect.Effect<void>]> => {
+  if (subject.commands.length < 4) throw new RangeError("PartTest needs at least four commands")
+  const fixture = new Fixture(subject)
+  return [...stateMachineCases(subject), ...diskCases, ...divergenceCases].map(([title, check]) => [
+    title,
+    Effect.suspend(() => check(fixture)).pipe(Effect.scoped, Effect.provide(subject.fileSystem), Effect.orDie)
+  ])
+}
+
+/**
+ * Declares the tests in Vitest under `name`.
+ *
+ * @category testing
+ * @since 0.1.0
+ */
+export const suite = (name: string, subject: Subject): void => {
+  describe(`${name} as Part`, () => {
+    for (const [title, check] of cases(subject)) it.live(title, () => check)
+  })
+}

@@ -1,0 +1,175 @@
+/** The cases for `Part.Disk`, and for the divergence check and the repair of a state that outlives its process. */
+import { assert } from "@effect/vitest"
+import type * as Part from "effect-raft/Part"
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Exit from "effect/Exit"
+import * as Stream from "effect/Stream"
+import { type DiskCase, type Fixture, otherLog } from "./fixture.ts"
+
+/** Asserts the number of commands in a state on disk, and that the state matches them. */
+const expectOneOf = (fixture: Fixture, counts: ReadonlyArray<number>) =>
+  Effect.fnUntraced(function*(machine: Part.Machine) {
+    const count = yield* fixture.expectConsistent(machine)
+    if (machine.disk !== undefined) assert.include(counts, count, "the number of commands up to its position")
+  })
+
+const fullSnapshot = (fixture: Fixture, log?: number) => fixture.after(fixture.commands.length, fixture.snapshotOf, log)
+
+export const diskCases: ReadonlyArray<DiskCase> = [
+  [
+    "reports the position of its last command, or 0 when it is new",
+    (fixture) =>
+      fixture.after(
+        0,
+        Effect.fnUntraced(function*(machine) {
+          for (let count = 0; machine.disk !== undefined && count <= fixture.commands.length; count++) {
+            assert.strictEqual(yield* fixture.countOf(machine), count)
+            yield* fixture.apply(machine, count, Math.min(count + 1, fixture.commands.length))
+          }
+        })
+      )
+  ],
+  [
+    "keeps its state and its position when it is closed and opened again",
+    Effect.fnUntraced(function*(fixture) {
+      yield* fixture.run(yield* fixture.filled(fixture.half), expectOneOf(fixture, [fixture.half]))
+    })
+  ],
+  [
+    "has exactly the commands up to its position when its process is killed after any command",
+    Effect.fnUntraced(function*(fixture) {
+      const directory = yield* fixture.directory
+      yield* fixture.run(
+        directory,
+        (machine) =>
+          Effect.forEach(fixture.commands, (command) =>
+            machine.apply([command]).pipe(
+              Effect.andThen(fixture.afterKill(directory)),
+              Effect.flatMap((copy) => fixture.run(copy, fixture.expectConsistent))
+            ))
+      )
+    })
+  ],
+  [
+    "starts empty beside another log, or rejects that log and keeps its state",
+    Effect.fnUntraced(function*(fixture) {
+      const directory = yield* fixture.filled(fixture.half)
+      const exit = yield* Effect.exit(fixture.run(directory, expectOneOf(fixture, [0]), otherLog))
+      if (Exit.hasDies(exit)) return yield* exit
+      // The other log has applied all commands meanwhile, or none.
+      const [count, log] = Exit.isSuccess(exit) ? [fixture.commands.length, otherLog] : [fixture.half, undefined]
+      yield* fixture.run(directory, expectOneOf(fixture, [count]), log)
+    })
+  ],
+  [
+    "is empty after `reset`, and stays bound to its log",
+    Effect.fnUntraced(function*(fixture) {
+      const directory = yield* fixture.filled(fixture.half)
+      yield* fixture.run(
+        directory,
+        (machine) => Effect.andThen(machine.disk?.reset ?? Effect.void, expectOneOf(fixture, [0])(machine))
+      )
+      yield* fixture.run(directory, expectOneOf(fixture, [fixture.commands.length]))
+    })
+  ],
+  [
+    "takes the position from the snapshot of another node, and stays bound to its own log",
+    Effect.fnUntraced(function*(fixture) {
+      const snapshot = Stream.succeed(yield* fullSnapshot(fixture, otherLog))
+      const directory = yield* fixture.filled(fixture.half)
+      const expectAll = expectOneOf(fixture, [fixture.commands.length])
+      yield* fixture.run(
+        directory,
+        (machine) =>
+          Effect.andThen(
+            fixture.restore(machine, snapshot),
+            machine.disk === undefined ? Effect.void : expectAll(machine)
+          )
+      )
+      yield* fixture.run(directory, expectAll)
+    })
+  ],
+  [
+    "has a consistent state when a snapshot's stream fails, or its process is killed during a restore",
+    Effect.fnUntraced(function*(fixture) {
+      const bytes = yield* fullSnapshot(fixture)
+      const directory = yield* fixture.filled(fixture.half)
+      const killed = Effect.flatMap(fixture.afterKill(directory), (copy) => fixture.run(copy, fixture.expectConsistent))
+      const context = yield* Effect.context<Effect.Services<typeof killed>>()
+      const end = Effect.andThen(Effect.orDie(Effect.provideContext(killed, context)), Effect.fail("broken"))
+      const broken = Stream.concat(Stream.succeed(bytes.subarray(0, -1)), Stream.fromEffect(end))
+      const error = yield* fixture.run(
+        directory,
+        (machine) => Effect.catch(machine.restore(broken), (error) => Effect.succeed(error))
+      )
+      assert.strictEqual(error, "broken", "`restore` must fail with the error of the stream")
+      yield* fixture.run(directory, fixture.expectConsistent)
+    })
+  ]
+]
+
+export const divergenceCases: ReadonlyArray<DiskCase> = [
+  [
+    "compares as equal regardless of batches, restarts and snapshots",
+    Effect.fnUntraced(function*(fixture) {
+      const expected = yield* fixture.after(fixture.commands.length, fixture.keptOf)
+      const finish = (from: number) => (machine: Part.Machine) =>
+        Effect.andThen(
+          Effect.forEach(fixture.commands.slice(from), (command) => machine.apply([command])),
+          () => fixture.keptOf(machine)
+        )
+      const restarted = yield* fixture.run(
+        yield* fixture.filled(fixture.half),
+        (machine) => Effect.flatMap(fixture.countOf(machine), (count) => finish(count)(machine))
+      )
+      assert.deepStrictEqual(restarted, expected, "after a restart")
+      const snapshot = Stream.succeed(yield* fixture.after(fixture.half, fixture.snapshotOf, otherLog))
+      const restored = yield* fixture.after(
+        0,
+        (machine) => Effect.andThen(fixture.restore(machine, snapshot), () => finish(fixture.half)(machine))
+      )
+      assert.deepStrictEqual(restored, expected, "after a restore")
+    })
+  ],
+  [
+    "compares as different when its query results differ",
+    Effect.fnUntraced(function*(fixture) {
+      const observe = (machine: Part.Machine) =>
+        Effect.all({ kept: fixture.keptOf(machine), results: fixture.resultsOf(machine) })
+      const [first, all] = [yield* fixture.after(1, observe), yield* fixture.after(fixture.commands.length, observe)]
+      if (all.kept !== undefined && !Equal.equals(first.results, all.results)) assert.notDeepEqual(first.kept, all.kept)
+    })
+  ],
+  [
+    "is replaced by the next snapshot after `repair.discard`, even by an older one",
+    Effect.fnUntraced(function*(fixture) {
+      const snapshot = Stream.succeed(yield* fixture.after(fixture.half, fixture.snapshotOf, otherLog))
+      const directory = yield* fixture.filled(fixture.commands.length)
+      yield* fixture.run(
+        directory,
+        Effect.fnUntraced(function*(machine) {
+          if (machine.repair === undefined || machine.disk === undefined) return
+          yield* machine.repair.discard
+          yield* fixture.restore(machine, snapshot)
+          yield* expectOneOf(fixture, [fixture.half])(machine)
+        })
+      )
+      yield* fixture.run(directory, expectOneOf(fixture, [fixture.commands.length]))
+    })
+  ],
+  [
+    "is empty when its process is killed after `repair.discard`",
+    Effect.fnUntraced(function*(fixture) {
+      const directory = yield* fixture.filled(fixture.half)
+      yield* fixture.run(
+        directory,
+        Effect.fnUntraced(function*({ repair }) {
+          if (repair === undefined) return
+          yield* repair.discard
+          yield* fixture.run(yield* fixture.afterKill(directory), expectOneOf(fixture, [0]))
+        })
+      )
+    })
+  ]
+]

@@ -1,0 +1,143 @@
+/** Opens a part's state machine in temporary directories, as a node does, and observes its state. */
+import { assert } from "@effect/vitest"
+import * as MemoryStorage from "effect-raft/MemoryStorage"
+import * as Part from "effect-raft/Part"
+import type { Command } from "effect-raft/StateMachine"
+import { Storage } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import { FileSystem } from "effect/FileSystem"
+import * as Layer from "effect/Layer"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+
+interface Subject {
+  readonly machine: (directory: string) => Effect.Effect<Part.Machine, unknown, Scope>
+  readonly commands: ReadonlyArray<Uint8Array>
+  readonly queries: ReadonlyArray<unknown>
+}
+
+export type DiskCase = readonly [
+  title: string,
+  check: (fixture: Fixture) => Effect.Effect<unknown, unknown, FileSystem | Scope>
+]
+
+export const [ownLog, otherLog] = [7, 8] as const
+
+const logOf = (id: number) =>
+  Effect.flatMap(Storage, (storage) => storage.open({ cluster: "raft", node: "n1", incarnation: id })).pipe(
+    Effect.map((loaded): Part.Log => ({ id, node: "n1", loaded })),
+    Effect.provide(Layer.fresh(MemoryStorage.layer))
+  )
+
+/** Waits for the replies that the state machine computes in the background. */
+const withFinalReplies = (machine: Part.Machine): Part.Machine => ({
+  ...machine,
+  apply: (commands) =>
+    Effect.flatMap(
+      machine.apply(commands),
+      Effect.forEach((reply) => reply instanceof Part.PendingReply ? reply.reply : Effect.succeed(reply))
+    )
+})
+
+/** Enables all capabilities of the state machine, as a cluster does after a start and after a restore. */
+const agree = ({ abilities = [], agree }: Part.Machine) =>
+  agree?.(abilities.filter((each) => !each.startsWith("-"))) ?? Effect.void
+
+export class Fixture {
+  readonly #subject: Subject
+  /** The commands of other services take the indexes in between, and terms change. */
+  readonly commands: ReadonlyArray<Command>
+  readonly half: number
+
+  constructor(subject: Subject) {
+    this.#subject = subject
+    this.commands = subject.commands.map((payload, offset) => ({
+      payload,
+      position: { term: 2 + Math.floor(offset / 2), index: 5 + 10 * offset },
+      now: 1000 * (offset + 1)
+    }))
+    this.half = Math.floor(this.commands.length / 2)
+  }
+
+  readonly directory = Effect.flatMap(FileSystem, (files) => files.makeTempDirectoryScoped({ prefix: "effect-raft-" }))
+
+  /** Returns a new directory with the files as a killed process would leave them now. */
+  readonly afterKill = Effect.fnUntraced({ self: this }, function*(directory: string) {
+    const copy = yield* this.directory
+    yield* (yield* FileSystem).copy(directory, copy, { overwrite: true })
+    return copy
+  })
+
+  readonly open = Effect.fnUntraced({ self: this }, function*(directory: string, log: number = ownLog) {
+    const machine = yield* this.#subject.machine(directory)
+    if (machine.disk !== undefined) yield* machine.disk.bind(yield* logOf(log))
+    return withFinalReplies(machine)
+  })
+
+  /** Opens the state machine, uses it and closes it. */
+  run<A, E, R>(directory: string, use: (machine: Part.Machine) => Effect.Effect<A, E, R>, log?: number) {
+    return Effect.scoped(Effect.flatMap(Effect.tap(this.open(directory, log), agree), use))
+  }
+
+  /** Runs `use` on a new state machine that has applied the first `count` commands. */
+  readonly after = <A, E, R>(count: number, use: (machine: Part.Machine) => Effect.Effect<A, E, R>, log?: number) =>
+    Effect.flatMap(
+      this.directory,
+      (directory) =>
+        this.run(directory, (machine) => Effect.andThen(this.apply(machine, 0, count), () => use(machine)), log)
+    )
+
+  /** Returns a directory whose state has the first `count` commands. */
+  readonly filled = (count: number) =>
+    Effect.tap(this.directory, (directory) => this.run(directory, (machine) => this.apply(machine, 0, count)))
+
+  apply(machine: Part.Machine, from: number, to = this.commands.length): Effect.Effect<ReadonlyArray<unknown>> {
+    return from < to ? machine.apply(this.commands.slice(from, to)) : Effect.succeed([])
+  }
+
+  readonly snapshotOf = (machine: Part.Machine): Effect.Effect<Uint8Array> =>
+    Effect.map(
+      Effect.flatMap(machine.snapshot, (stream) => Stream.runCollect(stream)),
+      (chunks) => Uint8Array.from(chunks.flatMap((chunk) => [...chunk]))
+    )
+
+  restore<E>(machine: Part.Machine, snapshot: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E> {
+    return Effect.andThen(machine.restore(snapshot), () => agree(machine))
+  }
+
+  readonly resultsOf = (machine: Part.Machine): Effect.Effect<ReadonlyArray<unknown>> =>
+    Effect.forEach(this.#subject.queries, (query) => machine.read(query, this.commands.at(-1)?.position.index ?? 0))
+
+  /** The bytes that the divergence check compares. Undefined if the state machine offers none now. */
+  readonly keptOf = Effect.fnUntraced(function*(machine: Part.Machine) {
+    const kept = machine.keep?.()
+    yield* kept?.ready ?? Effect.void
+    return kept && { form: kept.form, bytes: [...kept.bytes()].flatMap((chunk) => [...chunk]) }
+  })
+
+  /** The number of commands up to the position that the state machine reports. A state in memory reports none. */
+  readonly countOf = Effect.fnUntraced({ self: this }, function*({ disk }: Part.Machine) {
+    if (disk === undefined) return 0
+    const { index, term } = yield* disk.position
+    const count = 1 + this.commands.findIndex(({ position }) => position.index === index && position.term === term)
+    assert.isTrue(count > 0 || index === 0 && term === 0, `no command has term ${term} and index ${index}`)
+    return count
+  })
+
+  /**
+   * Asserts that the state has exactly the commands up to its position, and that the remaining commands then get their
+   * usual replies. Returns the number of commands that it had.
+   */
+  readonly expectConsistent = Effect.fnUntraced({ self: this }, function*(machine: Part.Machine) {
+    const count = yield* this.countOf(machine)
+    const observe = (each: Part.Machine) =>
+      Effect.all({
+        before: this.resultsOf(each),
+        replies: Effect.suspend(() => this.apply(each, count)),
+        after: Effect.suspend(() => this.resultsOf(each))
+      })
+    const message = `the state differs from that of the ${count} commands up to its position`
+    assert.deepStrictEqual(yield* observe(machine), yield* this.after(count, observe), message)
+    return count
+  })
+}
