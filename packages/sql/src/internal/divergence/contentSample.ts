@@ -23,8 +23,11 @@ const maxBytes = 256 * 1024
 const hashToUnit = (...values: ReadonlyArray<string | number>): number =>
   hash("sha256", values.join(" "), "buffer").readUInt32LE() / 2 ** 32
 
-/** Excludes internal and virtual tables, whose content may differ between SQLite versions. */
-export const tablesOf = `SELECT name, wr FROM pragma_table_list
+/**
+ * Excludes internal and virtual tables, whose content may differ between SQLite versions. Without `temp.`, an
+ * application table that has the name of a pragma function would hide the function.
+ */
+export const tablesOf = `SELECT name, wr FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND name NOT GLOB 'effect_raft*'
   ORDER BY name`
 
@@ -34,7 +37,7 @@ const maxValueBytes = 16 * 1024
 /** The quoted names of a table's columns, except for virtual generated columns. */
 export const storedColumns = (connection: SqliteConnection, table: string): ReadonlyArray<string> =>
   Array.from(
-    connection.iterate("SELECT name FROM pragma_table_xinfo(?, 'main') WHERE hidden <> 2 ORDER BY cid", table),
+    connection.iterate("SELECT name FROM temp.pragma_table_xinfo(?, 'main') WHERE hidden <> 2 ORDER BY cid", table),
     ({ name }) => quote(String(name))
   )
 

@@ -19,7 +19,7 @@ const add = `${ownTable}_hash`
 const maxColumns = 60
 
 /** Full-text tables keep their rows in these tables. Their indexes may differ between SQLite versions. */
-const contentTables = `SELECT name, wr FROM pragma_table_list
+const contentTables = `SELECT name, wr FROM temp.pragma_table_list
   WHERE schema = 'main' AND type = 'shadow' AND name GLOB '*_content'`
 
 const events = [["INSERT", "new."], ["UPDATE", "new."], ["DELETE", "old."]] as const

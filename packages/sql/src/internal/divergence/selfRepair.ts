@@ -29,9 +29,6 @@ export class SelfRepair {
     this.#call = call
   }
 
-  /** Stops serving from this database, sets it aside and rebuilds it from another member. */
-  readonly rebuild = (reason: string): void => this.#control?.rebuild(reason)
-
   /** See `RepairControl`. */
   readonly awaitAgreement: Effect.Effect<boolean> = Effect.suspend(() =>
     this.#control?.awaitAgreement ?? Effect.succeed(false)

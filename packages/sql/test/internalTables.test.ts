@@ -1,0 +1,35 @@
+/** Application statements that touch what the node itself queries or writes. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Fiber, Latch } from "effect"
+import { command, OneDatabase, request, summarize } from "./OneDatabase.ts"
+import { clientOf, serve, startMember } from "./singleMember.ts"
+
+const functions = ["table_list", "table_xinfo", "index_info", "index_xinfo", "foreign_key_list", "foreign_keys"]
+
+it.each(functions)("a table named pragma_%s does not stop the database", (name) => {
+  const one = new OneDatabase(undefined, 2)
+  one.run("CREATE TABLE t (n)", "CREATE TABLE keyed (n PRIMARY KEY) WITHOUT ROWID", `CREATE TABLE pragma_${name} (n)`)
+  // Ten commands are one second, so these take a sample.
+  for (let n = 0; n < 10; n++) one.apply({ ...command(request("INSERT INTO t VALUES (1)")), isChecked: true })
+  one.apply({ kind: "verify" })
+  const results = one.run(`DROP TABLE pragma_${name}`, "INSERT INTO t VALUES (2) RETURNING n")
+  assert.deepStrictEqual(results.map(summarize), [[[]], [[{ n: 2 }]]])
+})
+
+// A member that has just restarted validates every result, so the others must not skip that.
+it.live("a transaction that has read the commit table conflicts with the record of a conflict", () =>
+  Effect.gen(function*() {
+    const member = yield* startMember({ retries: 0 }, { requestTimeout: 30_000 })
+    yield* member`CREATE TABLE t (n)`
+    const remote = yield* clientOf({ urls: [yield* serve(member)], retries: 0, requestTimeout: 30_000 })
+    const [hasRead, mayCommit] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+    const steps = [remote`INSERT INTO t SELECT count(*) FROM t RETURNING n`, hasRead.open, mayCommit.await]
+    const loser = yield* Effect.forkChild(Effect.flip(remote.withTransaction(Effect.all(steps))))
+    yield* Effect.andThen(hasRead.await, member`INSERT INTO t VALUES (1)`)
+    const { reason } = yield* Effect.flip(member.withTransaction(Effect.gen(function*() {
+      yield* member`SELECT count(*) FROM effect_raft_commits`
+      yield* member`INSERT INTO t VALUES (2)`
+      yield* Effect.andThen(mayCommit.open, Fiber.join(loser))
+    })))
+    assert.strictEqual(reason._tag, "SerializationError")
+  }).pipe(Effect.scoped))
