@@ -75,3 +75,10 @@ it.effect("only statements that are neither proven nor executed on this member c
     transaction.steps.push({ ...request(unproven), resultDigest: "d" })
     assert.deepStrictEqual(yield* callsOf(transaction), ["catchUp", "trial", "log"])
   }))
+
+it("a trial continues after an error that the client has handled, and does not prove that statement", () => {
+  const one = make()
+  const transaction = one.begin()
+  for (const sql of ["SELECT * FROM missing", "INSERT INTO t (n) VALUES (1)"]) transaction.execute(sql)
+  assert.deepStrictEqual(one.database.trial(transaction.command()), ["INSERT INTO t (n) VALUES (1)"])
+})

@@ -28,7 +28,8 @@ export const runTrial = (
       // The log stops at the same statement.
       const fails = step.resultDigest === undefined ? "rejection" in outcome : resultDigest !== step.resultDigest
       if (fails || hasEnded) break
-      if (process.hrtime.bigint() - start < maxProvenNanos) fast.add(step.sql)
+      // A statement whose error the client has handled may not even compile.
+      if ("rows" in outcome && process.hrtime.bigint() - start < maxProvenNanos) fast.add(step.sql)
     }
   } finally {
     executor.rollBack()
