@@ -268,7 +268,7 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "repeated-commit-did-not-happen",
     file: "sql/failover.ts",
-    find: "result.head._tag === \"Failed\" : !result.isCertain",
+    find: "[\"Failed\", \"NeedsAll\"].includes(result.head._tag) : !result.isCertain",
     replace: "false : !result.isCertain",
     removes: "keeps a commit in doubt when a member fails its repeat",
     test: "packages/sql/test/remoteTransactions.test.ts"

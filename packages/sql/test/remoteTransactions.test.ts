@@ -4,6 +4,7 @@ import { Effect, Exit, Fiber, Latch, Scope } from "effect"
 import { Busy, NotLeader } from "effect-raft/RaftError"
 import type { SqlClient } from "effect/sql"
 import type { Backend } from "../src/internal/client/backend.ts"
+import { forbidden } from "../src/internal/remote/authorization.ts"
 import { responseCodec } from "../src/internal/remote/messages.ts"
 import * as Route from "../src/internal/remote/route.ts"
 import { forward, proxy } from "./proxy.ts"
@@ -38,6 +39,20 @@ it.live.each([new NotLeader({ leader: undefined }), new Busy({ retryAfter: 10 })
       assert.notInclude(message, "nothing was written")
     }).pipe(Effect.scoped)
 )
+
+it.live("a commit is in doubt if a proxy's repeat misses the cache and the full request is rejected", () =>
+  Effect.gen(function*() {
+    const { rows, url } = yield* setup
+    const denial = responseCodec.encode({ _tag: "Done", refusal: { errcode: forbidden, message: "revoked" } }, [])
+    let commits = 0
+    const repeating = yield* proxy(async (body, tag) => {
+      if (tag !== "CommitOnce") return forward(url, body)
+      return commits++ > 0 ? denial : forward(url, body).then(() => forward(url, body))
+    })
+    const sql = yield* clientOf({ urls: [repeating], requestTimeout: 30_000 })
+    const { reason } = yield* Effect.flip(sql.withTransaction(sql`INSERT INTO t VALUES (1)`))
+    assert.deepStrictEqual([reason._tag, yield* rows], ["ConnectionError", [1]])
+  }).pipe(Effect.scoped))
 
 it.live("a repeat that a member rejects before the log gets the first reply", () =>
   Effect.gen(function*() {

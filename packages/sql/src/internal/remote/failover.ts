@@ -148,11 +148,11 @@ const isDenied = (result: object): boolean => "isDenied" in result && result.isD
 const queries: ReadonlySet<RequestHead["_tag"]> = new Set(["Read", "ReadKept", "NextPiece"])
 
 /**
- * Whether a repeatable commit may have been applied. A member's `NotLeader` or `Busy` is no proof of the opposite,
- * because a proxy may have sent the request to another member first.
+ * Whether a repeatable commit may have been applied. A member's `NotLeader`, `Busy` or cache miss is no proof of the
+ * opposite, because a proxy may have sent the request before.
  */
 const leavesDoubt = (result: MemberResponse | SendFailure): boolean =>
-  "head" in result ? result.head._tag === "Failed" : !result.isCertain
+  "head" in result ? ["Failed", "NeedsAll"].includes(result.head._tag) : !result.isCertain
 
 const timeoutOf = (duration: Duration.Input): number => {
   const millis = Millis.of(duration)
