@@ -4,8 +4,10 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
+import { encode } from "../src/internal/protocol/commandCodec.ts"
+import { pack } from "../src/internal/protocol/packedCommands.ts"
 import * as Writer from "../src/internal/workers/writer.ts"
-import { request } from "./OneDatabase.ts"
+import { command, OneDatabase, request } from "./OneDatabase.ts"
 import { cluster, endless } from "./runaway.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
@@ -35,3 +37,13 @@ it.live("a restore starts after the statement ahead of it is cancelled", () =>
     assert.isTrue(yield* call("beginRestore", 1))
     assert.include(String(yield* Fiber.await(running)), "cancelled after 100 ms")
   }).pipe(Effect.scoped), 60_000)
+
+it("a batch that is sent again reports its changes, because the first response was lost", () => {
+  const { database } = new OneDatabase()
+  const commands = ["CREATE TABLE t (n)", "INSERT INTO t VALUES (1)"].map((sql) => encode(command(request(sql))))
+  const batch = { terms: [1, 1], indexes: [1, 2], times: [0, 0], ...pack(commands) }
+  database.apply(batch)
+  const { hasChangedSchema, tables } = database.apply(batch)
+  assert.include(tables, "t")
+  assert.isTrue(hasChangedSchema)
+})

@@ -183,6 +183,10 @@ export class Database {
     replies.forEach((reply, at) => results[offsets[at] ?? 0] = reply)
     const { appliedIndex } = this.#executor
     const sampled = appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined
+    // A process that has exited may have applied these entries without reporting what they changed.
+    if (results.some((result) => "alreadyApplied" in result)) {
+      return { results, tables: [...tables, ...allNames(this.#database)], sampled, hasChangedSchema: true }
+    }
     return { results, tables, sampled, ...entries.some(changesSchema) && { hasChangedSchema: true } }
   }
 
