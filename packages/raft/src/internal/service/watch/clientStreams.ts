@@ -1,10 +1,11 @@
 /** Associates a client with its streams, for `Replicated.watch` and `Replicated.changes`. */
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Place } from "../../commands/changes/changeBuffer.ts"
 import type { RequestError } from "../../driver/requests/requestErrors.ts"
 import * as Attachment from "../../primitives/attachment.ts"
 import type { Change } from "./changeStream.ts"
+import * as WatchObserver from "./watchObserver.ts"
 import type { Watched } from "./watchStream.ts"
 
 /** The streams of a local or remote client. */
@@ -27,8 +28,9 @@ export const attach = streamsOf.attach
 export const watch = (client: object, watched: Watched): Stream.Stream<unknown, RequestError> => {
   const { options, payload, tag } = watched
   const query = (client as Queries)[tag]
-  return streamsOf.find(client)?.watch(watched) ??
+  const results = streamsOf.find(client)?.watch(watched) ??
     Stream.concat(query === undefined ? Stream.empty : Stream.fromEffect(query(payload, options)), Stream.never)
+  return Stream.unwrap(Effect.map(WatchObserver.Current, (observer) => observer?.observe(results) ?? results))
 }
 
 /** Streams the changes of a service. A mock client has none. */

@@ -1,0 +1,82 @@
+/**
+ * Lets the consumer of a stream control the watches that the stream is built from, through any stream operators.
+ *
+ * A watch emits only results that differ from its previous one. A consumer that removes each result from the state,
+ * like `Outbox`, would therefore miss an equal result that follows. It cannot restart its whole stream instead, because
+ * other sources would repeat or lose elements.
+ */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
+import * as Latch from "effect/Latch"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+
+interface Watch {
+  /** Queries the current result. */
+  readonly current: Effect.Effect<Option.Option<unknown>, unknown>
+  /** Open while the watch must restart. */
+  readonly restart: Latch.Latch
+  /** The last emitted result; null before the first. */
+  last: unknown
+  /** Whether the watch has emitted a result since `mark`. */
+  hasEmitted: boolean
+}
+
+export class WatchObserver {
+  private readonly watches = new Set<Watch>()
+  /** The number of consecutive results that were equal to the previous result of their watch. */
+  repeats = 0
+
+  /** Records that the consumer starts to process an element. */
+  mark(): void {
+    for (const watch of this.watches) watch.hasEmitted = false
+  }
+
+  /** Makes each watch that has been silent since `mark` emit its current result, unless its last result is null. */
+  restartSilent(): void {
+    for (const { hasEmitted, last, restart } of this.watches) if (!hasEmitted && last !== null) restart.openUnsafe()
+  }
+
+  /** Whether `element` is the last result of a watch whose query now has another result. False if the query fails. */
+  isOutdated(element: unknown): Effect.Effect<boolean> {
+    return Effect.suspend(() => {
+      const source = [...this.watches].find(({ last }) => Equal.equals(last, element))
+      return source === undefined ? Effect.succeed(false) : source.current.pipe(
+        Effect.map(Option.exists((result) => !Equal.equals(result, element))),
+        Effect.orElseSucceed(() => false)
+      )
+    })
+  }
+
+  /** Registers a watch while it runs. The watch remains pull-based, so it emits no result that is already outdated. */
+  observe<E>(results: Stream.Stream<unknown, E>): Stream.Stream<unknown, E> {
+    return Stream.suspend(() => {
+      const restart = Latch.makeUnsafe()
+      const watch: Watch = { current: Stream.runHead(results), restart, last: null, hasEmitted: false }
+      this.watches.add(watch)
+      const end = Effect.andThen(restart.await, Cause.done())
+      const untilRestart = Stream.transformPull(
+        results,
+        (pull) => Effect.as(restart.close, Effect.raceFirst(end, pull))
+      )
+      return Stream.forever(untilRestart).pipe(
+        Stream.tap((result) => Effect.sync(() => this.record(watch, result))),
+        Stream.ensuring(Effect.sync(() => this.watches.delete(watch)))
+      )
+    })
+  }
+
+  private record(watch: Watch, result: unknown): void {
+    this.repeats = result !== null && Equal.equals(result, watch.last) ? this.repeats + 1 : 0
+    watch.last = result
+    watch.hasEmitted = true
+    watch.restart.closeUnsafe()
+  }
+}
+
+/** The observer of the watches in the current stream, if its consumer provides one. */
+export const Current = Context.Reference<WatchObserver | undefined>("effect-raft/WatchObserver", {
+  defaultValue: () => undefined
+})

@@ -1,0 +1,77 @@
+/** Tests an outbox whose `next` is not a plain watch, and items that `done` does not remove. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
+import { assert, it } from "@effect/vitest"
+import { Effect, Logger, Schema, Stream } from "effect"
+import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
+
+class Mails extends Replicated.Service<Mails>()("app/Mails", {
+  state: Schema.Array(Schema.String),
+  commands: {
+    Add: Replicated.command({ payload: { items: Schema.Array(Schema.String) } }),
+    Sent: Replicated.command({ payload: { item: Schema.String } })
+  },
+  queries: { Next: Replicated.query({ success: Schema.NullOr(Schema.String) }) }
+}) {
+  static readonly layer = Mails.toLayer([], {
+    Add: (mails, { items }) => [[...mails, ...items], undefined],
+    Sent: (mails, { item }) => [mails[0] === item ? mails.slice(1) : mails, undefined],
+    Next: (mails) => mails[0] ?? null
+  })
+}
+
+const layer = (options: Raft.Options) => Replicated.node([Mails.layer, Locks.layer], options)
+const watch = Replicated.watch(Mails, "Next")
+const remove = (item: string) => Mails.use(({ Sent }) => Sent({ item }))
+
+/** Runs an outbox for 30 seconds, and returns the item of each attempt. */
+const run = Effect.fnUntraced(
+  function*(items: ReadonlyArray<string>, parts: Partial<Outbox.Parts<string, unknown, Mails>>) {
+    const attempts: Array<string> = []
+    const work = (item: string, token: number) =>
+      Effect.suspend(() => {
+        // Sleep once there are too many, so that a loop without a delay ends.
+        return attempts.push(item) > 100 ? Effect.never : parts.work?.(item, token) ?? Effect.void
+      })
+    const outbox = Outbox.run("mails", { next: watch, done: remove, ...parts, work })
+    const program = Effect.andThen(Mails.use(({ Add }) => Add({ items })), Effect.timeoutOption(outbox, "30 seconds"))
+    yield* TestCluster.scenario(layer, (cluster) => cluster.leader.run(program), {
+      config: { electionTimeout: 2000, heartbeatInterval: 500 }
+    })
+    return attempts
+  },
+  Effect.provide(Logger.layer([]))
+)
+
+const fixed = Stream.make("x", "x", "y").pipe(Stream.rechunk(1))
+
+it.effect.each([
+  { name: "a finite stream", next: fixed, expected: "xxy" },
+  { name: "a stream followed by a watch", next: Stream.concat(fixed, watch), expected: "xxyaab" },
+  { name: "a mapped watch", next: Stream.map(watch, (item) => item), expected: "aab" },
+  { name: "a watch with a slow operator", next: Stream.tap(watch, () => Effect.sleep(300)), expected: "aab" },
+  { name: "a buffered watch", next: Stream.buffer(watch, { capacity: 4 }), expected: "aab" },
+  { name: "a merged watch", next: Stream.merge(watch, Stream.tap(fixed, () => Effect.sleep(2000))), expected: "aabxxy" }
+])(
+  "each item of $name is processed once",
+  ({ expected, next }) =>
+    Effect.map(run(["a", "a", "b"], { next }), (attempts) => assert.strictEqual(attempts.join(""), expected))
+)
+
+it.effect("an item that done does not remove is repeated with backoff", () =>
+  Effect.map(run(["a"], { done: () => Effect.void }), ({ length }) => assert.closeTo(length, 20, 3)))
+
+it.effect("a failing item is not retried once it has been removed from the state", () =>
+  Effect.gen(function*() {
+    let failures = 0
+    const fail = Effect.suspend(() => Effect.andThen(++failures === 2 ? remove("bad") : Effect.void, Effect.fail("no")))
+    const attempts = yield* run(["bad", "a"], { work: (item) => item === "bad" ? fail : Effect.void })
+    assert.deepStrictEqual(attempts, ["bad", "bad", "a"])
+  }))
+
+it.effect("a failing item from another source is retried although a watch has changed", () =>
+  Effect.gen(function*() {
+    let failures = 0
+    const next = Stream.merge(Stream.drain(watch), Stream.make("x"))
+    const work = () => failures++ === 0 ? Effect.andThen(remove("a"), Effect.fail("no")) : Effect.void
+    assert.deepStrictEqual(yield* run(["a"], { next, work }), ["x", "x"])
+  }))
