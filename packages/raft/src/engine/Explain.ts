@@ -4,6 +4,7 @@
  * An explanation reflects one node's view. Query the leader about an uncommitted entry, and a leaderless node about a
  * missing leader. All times are milliseconds before now.
  */
+import * as FollowerStatus from "./data/FollowerStatus.ts"
 import * as Log from "./data/Log.ts"
 import type { Index, LogPosition, NodeId } from "./data/LogPosition.ts"
 import * as Membership from "./data/membership/Membership.ts"
@@ -222,6 +223,13 @@ const diskMismatches = (state: State): ReadonlyArray<string> =>
     `The new disk lacks its votes and acknowledged entries. Remove ${id} and add the node under a new id`
   )
 
+/** Members that store the log but have reported that they no longer apply it. */
+const blockedMembers = ({ role }: State<Leader>): ReadonlyArray<string> =>
+  role.progress.filter(({ readiness }) => FollowerStatus.obstacleOf(readiness) === "Release").map(({ id, readiness }) =>
+    `${id} has stopped applying its log after entry ${FollowerStatus.appliedOf(readiness)}, because it needs a ` +
+    `different application version or its state has diverged. Query ${id} for the cause`
+  )
+
 /** Members whose disks have lost acknowledged entries. */
 const losses = (state: State): ReadonlyArray<string> =>
   LogRepair.lossesOfMembers(state).map(({ at, id, index }) => {
@@ -244,6 +252,7 @@ export const explain = (state: State, index?: Index): Explanation => {
       ...known,
       reasons: [
         ...asLeader(state, index),
+        ...blockedMembers(state),
         ...losses(state),
         ...diskMismatches(state),
         ...ofIdentity(state),
