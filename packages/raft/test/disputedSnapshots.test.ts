@@ -1,7 +1,7 @@
-/** Tests that a dispute about a node's state ends once a majority has confirmed the state. */
+/** Tests that a leader's snapshot is withheld until its state is confirmed, and no longer. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Schema } from "effect"
+import { Effect, Layer, Logger, Option, Schema } from "effect"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
 
@@ -43,4 +43,30 @@ it.effect.each([false, true])("an alarm of a settled dispute withholds no snapsh
     config: { electionTimeout: 500, heartbeatInterval: 75, entriesKept: 1 },
     members: { n1: { priority: 2 }, n3: { isWitness: true } }
   })
+})
+
+it.effect.each([1, 2])("a snapshot is sent only once its state has been compared (the leader adds %i)", (step) => {
+  const layer = (options: Raft.Options) => {
+    const Add = (sum: number) => [sum + (options.id === "n1" ? step : 1), undefined] as const
+    return Sum.toLayer(0, { Add, Total: (sum) => sum })(options)
+  }
+  const totals: Array<number | null> = []
+  const scenario = TestCluster.scenario(layer, (cluster) =>
+    Effect.gen(function*() {
+      const n1 = cluster.node("n1")
+      yield* Effect.delay(cluster.node("n3").stop, 3000)
+      yield* Effect.replicateEffect(n1.run(Sum.use(({ Add }) => Add())), 5)
+      yield* n1.run(Raft.Raft.use((raft) => raft.snapshot))
+      yield* cluster.start("n3")
+      yield* Effect.sleep(step === 1 ? 1000 : 10_000)
+      for (const id of ["n2", "n3"]) {
+        const total = cluster.node(id).run(Sum.use(({ Total }) => Total()))
+        totals.push(Option.getOrNull(yield* Effect.option(Effect.timeout(total, 200))))
+      }
+    }), { config: { electionTimeout: 500, heartbeatInterval: 75, entriesKept: 1 }, members: { n1: { priority: 2 } } })
+  // A scenario fails if it ends with a divergence alarm.
+  return Effect.map(
+    Effect.exit(Effect.provide(scenario, Logger.layer([]))),
+    ({ _tag }) => assert.deepStrictEqual([_tag, ...totals], step === 1 ? ["Success", 5, 5] : ["Failure", 5, null])
+  )
 })

@@ -205,6 +205,11 @@ export class Applier {
     return this.divergenceCheck.isDisputed ? "Disputed" : "Trusted"
   }
 
+  /** See `DivergenceCheck.awaitsComparison`. */
+  awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
+    return this.divergenceCheck.awaitsComparison(index, peers)
+  }
+
   /** Warnings about the state machine, for operators. */
   get warnings(): ReadonlyArray<string> {
     const failure = this.snapshotFailure

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Struct from "effect/Struct"
 import * as Log from "../../engine/data/Log.ts"
 import type { NodeId } from "../../engine/data/LogPosition.ts"
-import { isVoter, isWitness } from "../../engine/data/membership/Membership.ts"
+import { isWitness } from "../../engine/data/membership/Membership.ts"
 import { isLeader } from "../../engine/data/State.ts"
 import * as Engine from "../../engine/Engine.ts"
 import * as SnapshotSending from "../../engine/rules/snapshots/SnapshotSending.ts"
@@ -31,6 +31,7 @@ import { Reads } from "../driver/requests/reads.ts"
 import * as ChunkSender from "../driver/snapshots/chunkSender.ts"
 import * as SaveAndRestore from "../driver/snapshots/saveAndRestore.ts"
 import { SnapshotExport } from "../driver/snapshots/snapshotExport.ts"
+import { isWithheld } from "../driver/snapshots/withheldSnapshots.ts"
 import { EventHistory } from "../observability/history/eventHistory.ts"
 import { LeaderHistory } from "../observability/history/leaderHistory.ts"
 import type { Counters } from "../observability/metrics/counters.ts"
@@ -131,7 +132,7 @@ export const assemble = Effect.fnUntraced(
 
     const network = activity.sending(connection)
     const chunks = yield* ChunkSender.make({
-      isWithheld: (to) => isWithheld(applier, current.state, to),
+      isWithheld: (to, message) => isWithheld(applier, current.state, to, message),
       storage,
       connection: network,
       unsent: inbox.chunkUnsent
@@ -192,12 +193,3 @@ export const assemble = Effect.fnUntraced(
     return { ...commandParts, clients, sender, applier, reads, operations, operators, ...histories, exporter, writer }
   }
 )
-
-/**
- * Whether this node's snapshot is withheld from a member, which would otherwise adopt a diverged state and outvote the
- * correct member. Learners are exempt from a dispute, so that an operator can replace members with a chosen state.
- */
-const isWithheld = ({ snapshotTrust }: Applier, { log }: Loop.Current["state"], to: NodeId): boolean => {
-  if (snapshotTrust === "Trusted" || isWitness(Log.membership(log), to)) return false
-  return snapshotTrust === "Diverged" || isVoter(Log.membership(log), to)
-}

@@ -87,6 +87,12 @@ const urgentTimeout = 250
  */
 const maxStepMillis = burstMillis / 2
 
+/**
+ * How long a snapshot waits for a comparison, in milliseconds, plus twice the duration of the last one. It exceeds the
+ * time in which a mismatch becomes a dispute.
+ */
+const snapshotTimeout = 3000
+
 const never = Number.POSITIVE_INFINITY
 
 /**
@@ -155,6 +161,8 @@ export class DivergenceCheck {
   private ownDivergedAt: Index = 0
   /** Whether no majority has had this node's state since it differed from another member's. */
   private isUnconfirmed: boolean
+  /** The last snapshot that has waited for a comparison, and until when it waits. */
+  private uncompared: { readonly index: Index; readonly until: number } | undefined
 
   constructor(options: Options) {
     this.options = options
@@ -173,6 +181,23 @@ export class DivergenceCheck {
     const isAlone = this.members.every((member) => member === id)
     return this.isUnconfirmed && !isAlone &&
       alarms.all.some(({ about, kind }) => kind === "state" && about.split(", ").includes(id))
+  }
+
+  /**
+   * Whether the leader's snapshot at `index` must wait until its state has been compared with that of `peers`. Starts
+   * that comparison. The wait is limited, because a member may never report a hash.
+   */
+  awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
+    const { clock, id, keep, membership } = this.options
+    if (keep === undefined || peers.length === 0 || this.hashes.isConfirmed(index, id, peers, membership())) {
+      return false
+    }
+    if (this.uncompared?.index !== index) {
+      this.uncompared = { index, until: clock.now() + snapshotTimeout + 2 * (1 + sleepFactor) * this.slowest.took }
+      this.isUrgent = true
+      this.wakeup.openUnsafe()
+    }
+    return clock.now() < this.uncompared.until
   }
 
   /** Must be called between batches of commands, with the last applied index. */

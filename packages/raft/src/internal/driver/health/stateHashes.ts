@@ -64,6 +64,15 @@ export class StateHashes {
     return Math.max(0, ...agreed.map(([after]) => after))
   }
 
+  /** Whether, at or after `index`, a majority had the state of `id`, or all `peers` reported and none differed. */
+  isConfirmed(index: Index, id: NodeId, peers: ReadonlyArray<NodeId>, membership: Membership): boolean {
+    return this.lastAgreement([id], membership) >= index || [...this.all].some(([after, { states }]) => {
+      const own = states.get(id)
+      return after >= index && own !== undefined && peers.every((peer) => states.has(peer)) &&
+        divergenceOf(after, states, own, membership) === undefined
+    })
+  }
+
   /** Whether a majority has reported a hash at this index. */
   hasQuorum(after: Index, membership: Membership): boolean {
     return Quorum.isMajority(membership, [...this.all.get(after)?.states.keys() ?? []])

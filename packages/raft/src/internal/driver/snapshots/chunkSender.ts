@@ -19,8 +19,8 @@ export interface ChunkSender {
 export interface Options {
   readonly storage: Storage["Service"]
   readonly connection: Pick<Connection, "send">
-  /** Whether the member must not receive this node's snapshot now. Its chunks then count as unsent. */
-  readonly isWithheld?: (to: NodeId) => boolean
+  /** Whether the member must not receive this chunk now. The chunk then counts as unsent. */
+  readonly isWithheld?: (to: NodeId, message: InstallSnapshot) => boolean
   readonly unsent: (to: NodeId, offset: number) => void
 }
 
@@ -35,7 +35,9 @@ export const make = Effect.fnUntraced(function*({ connection, isWithheld, storag
   /** Returns whether the chunk was sent. The read fails if a newer snapshot has replaced this one. */
   const sendOne = (to: NodeId, message: InstallSnapshot): Effect.Effect<boolean> =>
     read(message).pipe(
-      Effect.map((chunk) => isWithheld?.(to) !== true && connection.send(to, { message, entries: undefined, chunk })),
+      Effect.map((chunk) =>
+        isWithheld?.(to, message) !== true && connection.send(to, { message, entries: undefined, chunk })
+      ),
       Effect.catch(() => Effect.succeed(false))
     )
 

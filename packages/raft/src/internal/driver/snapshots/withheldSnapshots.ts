@@ -1,0 +1,40 @@
+/**
+ * Withholds the leader's snapshot from a member that would otherwise adopt a diverged state, and then outvote the
+ * correct member.
+ */
+import * as FollowerStatus from "../../../engine/data/FollowerStatus.ts"
+import * as Log from "../../../engine/data/Log.ts"
+import type { NodeId } from "../../../engine/data/LogPosition.ts"
+import { isVoter, isWitness } from "../../../engine/data/membership/Membership.ts"
+import type { InstallSnapshot } from "../../../engine/data/Message.ts"
+import { isLeader, type State } from "../../../engine/data/State.ts"
+import type { Applier } from "../applier.ts"
+
+/** The members other than `to` that can report a state hash: they respond, and compute their state from the log. */
+const peersOf = (state: State, to: NodeId): ReadonlyArray<NodeId> => {
+  if (!isLeader(state)) return []
+  const { log, now, role, settings } = state
+  return role.progress
+    .filter(({ heardAt, id, match, readiness }) =>
+      id !== to && !isWitness(Log.membership(log), id) && now - heardAt < settings.electionTimeout &&
+      match >= log.boundary.index && FollowerStatus.obstacleOf(readiness) !== "Release"
+    )
+    .map(({ id }) => id)
+}
+
+/**
+ * Whether a chunk is withheld from a member. Learners are exempt from a dispute, so that an operator can replace members
+ * with a chosen state. Until a comparison has covered the snapshot, only its last chunk is withheld, so the transfer and
+ * the comparison overlap.
+ */
+export const isWithheld = (
+  applier: Pick<Applier, "awaitsComparison" | "snapshotTrust">,
+  state: State,
+  to: NodeId,
+  { length, offset, snapshot }: InstallSnapshot
+): boolean => {
+  const [membership, trust] = [Log.membership(state.log), applier.snapshotTrust]
+  if (isWitness(membership, to)) return false
+  if (trust !== "Trusted") return trust === "Diverged" || isVoter(membership, to)
+  return applier.awaitsComparison(snapshot.index, peersOf(state, to)) && offset + length >= snapshot.size
+}
