@@ -97,6 +97,7 @@ const isDuration = (field: keyof Options): boolean => durations.some((name) => n
 export const defaults: Required<Options> = {
   ...Settings.defaults,
   quietHeartbeatInterval: 150,
+  maxKeptBytes: 64 * 1024 * 1024,
   maxDiskStall: 1000,
   requestTimeout: 5000,
   maxRequests: 16384,

@@ -54,6 +54,11 @@ export interface Settings {
    * The number of entries kept before a snapshot, so that slightly lagging followers need no snapshot. Default: 10,000.
    */
   readonly entriesKept: number
+  /**
+   * The maximum bytes of the entries kept before a snapshot, whatever `entriesKept` allows. If absent, there is no
+   * limit. Default of a node: 64 MiB.
+   */
+  readonly maxKeptBytes?: number
   /** The size of a snapshot chunk in bytes. Default: 256 KiB. */
   readonly snapshotChunkBytes: number
   /** The maximum number of unacknowledged chunks per follower. Default: 8. */

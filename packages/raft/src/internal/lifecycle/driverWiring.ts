@@ -82,7 +82,7 @@ const applierOf = Effect.fnUntraced(
     { alarms, clock, config, current, inbox, record, spans, tail }: NodeContext,
     machine: ApplyTarget,
     notes: ReturnType<typeof share>,
-    onChunk: () => void,
+    listeners: Pick<SaveAndRestore.Options, "onBackoff" | "onChunk">,
     { exporter, takeSnapshot }: { readonly exporter: SnapshotExport; readonly takeSnapshot: Effect.Effect<unknown> }
   ) {
     const { repair } = yield* StateMachine
@@ -92,7 +92,7 @@ const applierOf = Effect.fnUntraced(
       storage,
       snapshotEntries: config.snapshotEntries,
       isWithoutState: (snapshot) => SnapshotSending.isWithoutState(current.state, snapshot),
-      onChunk,
+      ...listeners,
       untilReplaceable: () => exporter.whileExporting(),
       onTaken: inbox.snapshotTaken,
       onFailed: inbox.snapshotFailed,
@@ -156,7 +156,9 @@ export const assemble = Effect.fnUntraced(
     const exporter = new SnapshotExport({ storage, clock, current, maxBytes: maxNoteBytes, onChunk: countChunk })
     const takeSnapshot: Effect.Effect<void> = Effect.ignore(Effect.suspend(() => operations.snapshot()))
     const snapshots = { exporter, takeSnapshot }
-    const applier: Applier = yield* applierOf(fitted, commandParts.machine, notes, countChunk, snapshots)
+    let isBackingOff = false
+    const listeners = { onChunk: countChunk, onBackoff: (now: boolean) => void (isBackingOff = now) }
+    const applier: Applier = yield* applierOf(fitted, commandParts.machine, notes, listeners, snapshots)
     const checkStaleness = (maxAge: number) => {
       const { id, leader } = current.state
       const isStale = maxAge < Number.POSITIVE_INFINITY
@@ -168,7 +170,8 @@ export const assemble = Effect.fnUntraced(
     const reads = new Reads(config, inbox.wake, applier, checkStaleness)
     // Sending a snapshot to a member counts as progress, because a new snapshot must wait for it.
     const progress = () => snapshotChunks + SnapshotSending.movedAt(current.state)
-    const operations = new AdminRequests(config, inbox.wake, { progress, failure: () => applier.snapshotFailure })
+    const status = { progress, failure: () => applier.snapshotFailure, isBackingOff: () => isBackingOff }
+    const operations = new AdminRequests(config, inbox.wake, status)
 
     const writer = LogWriter.make({
       storage,

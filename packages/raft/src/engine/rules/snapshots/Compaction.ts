@@ -142,11 +142,18 @@ const recordSnapshot = (state: State, { checksum, index, size }: Taken): Next =>
   return next({ ...kept, snapshotting: { index, requests, write: written.write } }, written)
 }
 
-/** The new log boundary: `entriesKept` before the snapshot, or earlier if an active follower needs more entries. */
+/** The boundary that keeps at most `factor` times `entriesKept` and `maxKeptBytes` before the snapshot at `index`. */
+const boundaryWithin = ({ log, settings }: State, index: Index, factor: number): Index => {
+  const { entriesKept, maxKeptBytes = Number.POSITIVE_INFINITY } = settings
+  const byCount = index - factor * entriesKept
+  const excess = Sizes.between(log.sizes, byCount, index) - factor * maxKeptBytes
+  return excess > 0 ? Sizes.within(log.sizes, Math.max(0, byCount), index, excess) : byCount
+}
+
+/** The new log boundary. It keeps up to twice the usual entries if an active follower needs them. */
 const firstKept = (state: State, index: Index): Index => {
-  const { entriesKept } = state.settings
-  const usual = index - entriesKept
-  const oldest = usual - entriesKept
+  const usual = boundaryWithin(state, index, 1)
+  const oldest = boundaryWithin(state, index, 2)
   const needed = isLeader(state)
     ? state.role.progress.filter(({ match, mode }) => mode === "replicate" && match >= oldest).map(({ match }) => match)
     : []

@@ -49,7 +49,15 @@ interface Request<E = unknown> extends Caller<E> {
   input?: Input | undefined
   /** The snapshot progress when the request arrived or its timeout was last extended. */
   progress?: number
+  /** When a snapshot request next checks whether snapshots are failing. */
+  checkAt?: number
 }
+
+/**
+ * How long a snapshot request waits through failed attempts, however long `requestTimeout` is, and the interval at
+ * which it checks for a failure from then on. In milliseconds.
+ */
+const [failureTimeout, failureInterval] = [8000, 500] as const
 
 const changeExit = (outcome: Outcome, leader: NodeId | undefined): Exit.Exit<Index, ChangeError> => {
   if (outcome._tag === "ChangeDone") return Exit.succeed(outcome.index)
@@ -76,6 +84,8 @@ export interface SnapshotStatus {
   readonly progress: () => number
   /** Why the last snapshot failed; undefined if it succeeded. */
   readonly failure: () => string | undefined
+  /** Whether a snapshot has failed and the next attempt has not started. */
+  readonly isBackingOff?: () => boolean
 }
 
 export class AdminRequests {
@@ -158,6 +168,7 @@ export class AdminRequests {
       request.expiresAt ??= now + this.config.requestTimeout
       if (input !== undefined || (isAwaited && noLeaderError !== undefined)) continue
       request.input = inputOf(handle, now, request.expiresAt)
+      if (request.input._tag === "RequestSnapshot") request.checkAt = Math.min(request.expiresAt, now + failureTimeout)
       inputs.push(request.input)
     }
     if (this.isAborting) inputs.push({ _tag: "AbortTransfer", now })
@@ -173,11 +184,18 @@ export class AdminRequests {
     else this.settle(outcome.request, request, request.exitOf(outcome, leader))
   }
 
-  /** Fails the requests that have timed out. A snapshot's timeout is extended as long as it makes progress. */
+  /** Fails the requests that have timed out. A snapshot's timeout is extended while an attempt makes progress. */
   expire(now: number): void {
     const progress = this.snapshots.progress()
     for (const [handle, request] of this.requests) {
       const { expiresAt = Number.POSITIVE_INFINITY, input, timeoutError, noLeaderError } = request
+      if (request.checkAt !== undefined && request.checkAt <= now) {
+        request.checkAt = now + failureInterval
+        if (this.snapshots.isBackingOff?.() === true) {
+          this.settle(handle, request, Exit.fail(this.snapshotTimeoutError))
+          continue
+        }
+      }
       if (expiresAt > now) continue
       if (input?._tag === "RequestSnapshot" && request.progress !== progress) {
         request.progress = progress
@@ -197,7 +215,9 @@ export class AdminRequests {
   /** When the next request expires; infinity if there is none. */
   get expiry(): number {
     let first = Number.POSITIVE_INFINITY
-    for (const { expiresAt = first } of this.requests.values()) first = Math.min(first, expiresAt)
+    for (const { checkAt = first, expiresAt = first } of this.requests.values()) {
+      first = Math.min(first, checkAt, expiresAt)
+    }
     return first
   }
 

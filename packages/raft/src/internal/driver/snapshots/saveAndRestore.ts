@@ -66,6 +66,8 @@ export interface Options {
   readonly untilReplaceable?: () => Effect.Effect<void> | undefined
   readonly onTaken: (index: Index, taken: SnapshotTaken) => void
   readonly onFailed: (index: Index) => void
+  /** Called with `true` when a snapshot has failed, and with `false` when the delay before the next one ends. */
+  readonly onBackoff?: (isBackingOff: boolean) => void
   readonly spans: SnapshotSpans
 }
 
@@ -75,7 +77,7 @@ const backoffLimits = { first: 1000, longest: 60_000 }
 export const make = Effect.fnUntraced(
   function*(options: Options) {
     const { isWithoutState, machine, onFailed, onChunk = () => {}, onTaken, snapshotEntries, spans, storage } = options
-    const { untilReplaceable = () => undefined } = options
+    const { onBackoff = () => {}, untilReplaceable = () => undefined } = options
     const writing = yield* FiberHandle.make<void, never>()
     const backoff = new Backoff(backoffLimits)
     let failure: string | undefined
@@ -88,7 +90,8 @@ export const make = Effect.fnUntraced(
       failure = isExpected ? error.reason : messageOf(error)
       const message = `the snapshot at entry ${index} failed, so the log is not compacted: ${failure}`
       yield* isExpected ? Effect.logInfo(message) : Effect.logWarning(message, cause)
-      yield* Effect.sleep(backoff.failed(yield* Monotonic.now))
+      onBackoff(true)
+      yield* Effect.ensuring(Effect.sleep(backoff.failed(yield* Monotonic.now)), Effect.sync(() => onBackoff(false)))
       onFailed(index)
     })
 
