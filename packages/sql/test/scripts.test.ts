@@ -164,3 +164,24 @@ it.live("queries on a file see each acknowledged schema change", () =>
       }),
       join(directory, "app.db")
     ))))
+
+it.live("a string ends at its first NUL, as in SQLite", () =>
+  withSql((sql) =>
+    Effect.gen(function*() {
+      yield* sql.unsafe("CREATE TABLE t (n); INSERT INTO t VALUES (1)\0; DELETE FROM t")
+      assert.deepStrictEqual(yield* sql`SELECT n FROM t`.values, [[1]])
+    })
+  ))
+
+it.live("a migration that adds a foreign key with a default is told to use withoutForeignKeys, which works", () =>
+  withSql((sql) =>
+    Effect.gen(function*() {
+      yield* sql.unsafe("CREATE TABLE t (id INTEGER PRIMARY KEY); INSERT INTO t VALUES (1)")
+      const file =
+        "PRAGMA foreign_keys = OFF; ALTER TABLE t ADD COLUMN up DEFAULT 1 REFERENCES t; PRAGMA foreign_keys = ON"
+      const migrate = Migrator.make({})({ loader: Migrator.fromRecord({ "1_up": sql.unsafe(file) }) })
+      assert.include((yield* Effect.flip(sql.withTransaction(sql.unsafe(file)))).message, "Sql.withoutForeignKeys")
+      yield* Sql.withoutForeignKeys(migrate)
+      assert.deepStrictEqual(yield* sql`SELECT * FROM t`.values, [[1, 1]])
+    })
+  ))

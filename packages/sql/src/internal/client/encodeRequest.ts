@@ -5,6 +5,7 @@ import * as Effect from "effect/Effect"
 import { SqlClient, SqlError } from "effect/sql"
 import { isAnyArrayBuffer } from "node:util/types"
 import type { Form, Request, Value } from "../protocol/statement.ts"
+import { overrideIn } from "../workers/statementTimeout.ts"
 import { fail } from "./errors.ts"
 import { expand } from "./expandSql.ts"
 
@@ -41,6 +42,8 @@ export const make: Effect.Effect<MakeRequests> = Effect.map(Turns.drawTicket, (n
   let count = 0
   return (text, all, form) =>
     Effect.withFiber((fiber) => {
+      // An invalid timeout must throw before anything is sent.
+      overrideIn(fiber)
       const statements = expand(text, all)
       if (typeof statements === "string") return reject(statements, all)
       const at = fiber.getRef(Clock.Clock).currentTimeMillisUnsafe()

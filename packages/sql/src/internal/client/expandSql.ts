@@ -45,7 +45,8 @@ const withoutTransactions = (statements: ReadonlyArray<Parsed>): ReadonlyArray<P
 const parse = (sql: string, hasParams: boolean): ReadonlyArray<Parsed> | "unchanged" => {
   const numbering = new Numbering()
   let isReplaced = false
-  const all = Array.from(statementsOf(sql), (tokens): Parsed => {
+  // SQLite stops reading at a NUL.
+  const all = Array.from(statementsOf(sql.split("\0", 1)[0] ?? ""), (tokens): Parsed => {
     const pragma = pragmaOf(tokens)
     const replacement = pragma && replacementOf(pragma)
     isReplaced ||= replacement !== undefined

@@ -32,9 +32,17 @@ const isReply = (reply: unknown): reply is Reply =>
 /** A node that restored a snapshot containing the command does not have the command's result. */
 const resultLost = new Unknown({ position: undefined, reason: "the command was committed, but its result was lost" })
 
+/** The caller stopped waiting for a logged command, which an operator may still skip. */
+const unapplied = (cause: unknown) => {
+  const detail = cause instanceof Error ? cause.message : String(cause)
+  return Effect.fail(
+    new Unknown({ position: undefined, reason: `the write is logged, but not applied yet: ${detail}` })
+  )
+}
+
 const replyOf = (reply: unknown): Effect.Effect<Reply, Unknown> => {
   if (!(reply instanceof Pending)) return isReply(reply) ? Effect.succeed(reply) : Effect.fail(resultLost)
-  return Effect.flatMap(Effect.catchDefect(reply.reply, () => Effect.fail(resultLost)), replyOf)
+  return Effect.flatMap(Effect.catchDefect(reply.reply, unapplied), replyOf)
 }
 
 /** Retry policy for reads during a leader change. The delay is in milliseconds. */

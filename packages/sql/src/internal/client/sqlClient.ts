@@ -9,6 +9,7 @@ import { Reactivity } from "effect/reactivity"
 import { SqlClient, type SqlError, Statement } from "effect/sql"
 import type { Connection } from "effect/sql/SqlConnection"
 import * as ConflictRetry from "../transactions/conflictRetry.ts"
+import { currentOverride } from "../workers/statementTimeout.ts"
 import { type Backend, Transaction } from "./backend.ts"
 import { ClientTransaction } from "./clientTransaction.ts"
 import * as Connections from "./connection.ts"
@@ -94,6 +95,8 @@ export const make = Effect.fnUntraced(function*(backend: Backend, options: Optio
     // `sql.reserve` acquires a connection without a transaction.
     if (attempt === undefined || attempt.hasStarted) return plain
     attempt.hasStarted = true
+    // An invalid timeout must be a defect now, and not while the commit is in flight.
+    yield* currentOverride
     const purpose = yield* CurrentPurpose
     if (purpose === "readOnly") {
       const options = yield* Connections.readOptions

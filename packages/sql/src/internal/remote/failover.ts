@@ -11,7 +11,7 @@ import * as Random from "effect/Random"
 import { Buffer } from "node:buffer"
 import { tooLarge } from "../client/errors.ts"
 import type { ResultSet, Step } from "../protocol/statement.ts"
-import { StatementTimeout, toMillis } from "../workers/statementTimeout.ts"
+import { currentOverride } from "../workers/statementTimeout.ts"
 import {
   keepaliveHeader,
   maxRequestBytes,
@@ -125,8 +125,8 @@ const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
       wasAlive = true
     }
     const keepalive = { [keepaliveHeader]: String(Math.ceil(silence / 4)) }
-    const override = yield* StatementTimeout
-    const timeout = override === undefined ? {} : { [timeoutHeader]: String(toMillis(override)) }
+    const override = yield* currentOverride
+    const timeout = override === undefined ? {} : { [timeoutHeader]: String(override) }
     const send = (own: Headers) => post(member, { ...own, ...keepalive, ...timeout }, body, onData)
     const once = Effect.isEffect(headers) ? Effect.flatMap(headers, send) : send(headers)
     // After a denial, evaluate the headers again: the credentials may have expired.
@@ -144,7 +144,7 @@ const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
 
 const isDenied = (result: object): boolean => "isDenied" in result && result.isDenied === true
 
-/** The requests that `requestTimeout` limits even while the member is working on them. */
+/** The requests that end after `requestTimeout` plus any `StatementTimeout`, even while the member is working. */
 const queries: ReadonlySet<RequestHead["_tag"]> = new Set(["Read", "ReadKept", "NextPiece"])
 
 /**
@@ -175,13 +175,14 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
     const isCommand = head._tag === "Commit"
     let end = (yield* Monotonic.now) + requestTimeout
     let [denials, isInDoubt, canExtend] = [0, false, head._tag === "CommitOnce"]
+    const queryEnd = queries.has(head._tag) ? end + ((yield* currentOverride) ?? 0) : Infinity
     // Leave time to fail over from a silent member, but only once: the request itself may be slow.
     let canFailOver = !isCommand && only === undefined && urls.length > 1
     for (let failures = 0;; failures++) {
       const at = current
       const member = only ?? urls[at % urls.length] ?? "the cluster"
       const left = end - (yield* Monotonic.now)
-      const limits = { silence: canFailOver ? left / 2 : left, end: queries.has(head._tag) ? end : Infinity }
+      const limits = { silence: canFailOver ? left / 2 : left, end: queryEnd }
       const { result, wasAlive } = yield* attempt(member, body, limits)
       isInDoubt ||= head._tag === "CommitOnce" && leavesDoubt(result)
       const response = { ..."head" in result ? result : failed(member, result, isCommand), isInDoubt }

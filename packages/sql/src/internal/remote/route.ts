@@ -1,11 +1,12 @@
 /** The HTTP route that serves the database to remote clients. */
 import * as ByteSize from "effect/ByteSize"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { HttpIncomingMessage, HttpRouter, HttpServerRequest, HttpServerResponse } from "effect/http"
 import * as Layer from "effect/Layer"
 import { SqlClient } from "effect/sql"
 import { tooLarge } from "../client/errors.ts"
-import { StatementTimeout } from "../workers/statementTimeout.ts"
+import { type Limit, StatementTimeout, TimeoutLimit, toMillis } from "../workers/statementTimeout.ts"
 import { type Allowed, mayReserve, rejectionOf } from "./authorization.ts"
 import type { Member } from "./deduplication.ts"
 import { withKeepalives } from "./keepalive.ts"
@@ -25,6 +26,16 @@ export interface Options {
    * statement. An effect is evaluated per request, so it can identify the caller. Default: any SQL is allowed.
    */
   readonly allows?: Allowed | Effect.Effect<Allowed, never, HttpServerRequest.HttpServerRequest> | undefined
+  /**
+   * The maximum timeout of a client's statements, whatever its `StatementTimeout` is. Default: the member's
+   * `statementTimeout` if `allows` is set, and otherwise no limit.
+   */
+  readonly maxStatementTimeout?: Duration.Input | undefined
+}
+
+const limitOf = ({ allows, maxStatementTimeout }: Options): Limit => {
+  if (maxStatementTimeout !== undefined) return toMillis(maxStatementTimeout, "maxStatementTimeout")
+  return allows === undefined ? Infinity : "statementTimeout"
 }
 
 /** The member behind each `SqlClient` of `Sql.layer`. */
@@ -82,5 +93,6 @@ export const layer = (path: HttpRouter.PathInput, options: Options) =>
     const member = members.get(yield* SqlClient.SqlClient)
     if (member === undefined) return yield* Effect.die(new Error("Sql.route needs the SqlClient of Sql.layer"))
     const server = yield* Server.make(member)
-    return HttpRouter.add("POST", path, handleRequest(member, server, options))
+    const handler = Effect.provideService(handleRequest(member, server, options), TimeoutLimit, limitOf(options))
+    return HttpRouter.add("POST", path, handler)
   }))

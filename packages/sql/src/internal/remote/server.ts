@@ -36,7 +36,10 @@ const failed = (error: Conflict | Failure): Reply => ({
   items: []
 })
 
-const noView: Reply = rejected({ errcode: 1, message: "the read view expired after one idle minute" })
+const noView: Reply = rejected({
+  errcode: 1,
+  message: "the read view expired after one idle minute, or its member has restarted"
+})
 
 const noStatement: Reply = rejected({ errcode: 1, message: "the statement is missing" })
 

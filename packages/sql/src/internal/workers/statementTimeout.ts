@@ -11,21 +11,37 @@ export const StatementTimeout = Context.Reference<Duration.Input | undefined>("@
   defaultValue: () => undefined
 })
 
+/** The upper limit of a remote client's timeout: milliseconds, or the value of the option. */
+export type Limit = number | "statementTimeout"
+
+export const TimeoutLimit = Context.Reference<Limit>("@effect-raft/sql/TimeoutLimit", { defaultValue: () => Infinity })
+
 /** Converts the `statementTimeout` option to milliseconds. An invalid value is a defect. */
 export const fromOption = (option: Duration.Input = "30 seconds"): Effect.Effect<number> =>
   Effect.sync(() => toMillis(option))
 
 /** Throws if the timeout is invalid. */
-export const toMillis = (timeout: Duration.Input): number => {
+export const toMillis = (timeout: Duration.Input, name = "statementTimeout"): number => {
   const millis = Millis.of(timeout)
   if (millis > 0) return millis
-  throw new RangeError(`statementTimeout must be a positive duration or Infinity, but is ${String(timeout)}`)
+  throw new RangeError(`${name} must be a positive duration or Infinity, but is ${String(timeout)}`)
 }
+
+/** A fiber's `StatementTimeout` in milliseconds, if it has one. Throws if the timeout is invalid. */
+export const overrideIn = (fiber: Fiber.Fiber<unknown, unknown>): number | undefined => {
+  const override = fiber.getRef(StatementTimeout)
+  return override === undefined ? undefined : toMillis(override)
+}
+
+/** `overrideIn` for the current fiber. An invalid timeout is a defect. */
+export const currentOverride: Effect.Effect<number | undefined> = Effect.withFiber((fiber) =>
+  Effect.succeed(overrideIn(fiber))
+)
 
 /** The timeout of a fiber's statements, in milliseconds. `fallback` is the value of the option. */
 export const timeoutIn = (fiber: Fiber.Fiber<unknown, unknown>, fallback: number): number => {
-  const override = fiber.getRef(StatementTimeout)
-  return override === undefined ? fallback : toMillis(override)
+  const limit = fiber.getRef(TimeoutLimit)
+  return Math.min(overrideIn(fiber) ?? fallback, limit === "statementTimeout" ? fallback : limit)
 }
 
 /**
@@ -59,7 +75,8 @@ export const interrupted = 9
 export const timedOut = (millis: number): Rejection => ({
   errcode: interrupted,
   message: `the statement was cancelled after ${millis} ms and changed nothing. `
-    + "To allow more time, set statementTimeout or provide Sql.StatementTimeout"
+    + "To allow more time, set statementTimeout or provide Sql.StatementTimeout. "
+    + "Over HTTP, the route's maxStatementTimeout also applies"
 })
 
 export const crashed = (cause: string): Rejection => ({

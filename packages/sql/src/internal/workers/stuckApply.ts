@@ -23,6 +23,8 @@ const maxSqlLength = 200
 interface Running {
   readonly call: number
   readonly position: SlowEntry["position"]
+  /** The distinct SQL strings of the entry. */
+  readonly statements: ReadonlyArray<string>
   readonly sql: string
   millis: number
   crashes: number
@@ -43,10 +45,13 @@ const decodeOrIgnore = (bytes: Uint8Array | undefined): LogCommand | undefined =
   }
 }
 
+const statementsOf = (command: LogCommand | undefined): ReadonlyArray<string> =>
+  command === undefined || "kind" in command ? [] : [...new Set(command.steps.map(({ sql }) => sql))]
+
 /** Omits the parameters, because alarms are stored and shown to operators. */
 const sqlOf = (command: LogCommand | undefined): string => {
   if (command === undefined || "kind" in command) return `the internal command ${command?.kind}`
-  const sql = [...new Set(command.steps.map(({ sql }) => sql))].join("; ").replaceAll(/[\s\p{Cc}]+/gu, " ").trim()
+  const sql = statementsOf(command).join("; ").replaceAll(/[\s\p{Cc}]+/gu, " ").trim()
   return sql.length > maxSqlLength ? `${sql.slice(0, maxSqlLength)}…` : sql
 }
 
@@ -67,6 +72,11 @@ export class StuckApply implements StuckEntries {
   get millis(): number {
     const { crashes = 0, millis = 0 } = this.#running ?? {}
     return crashes >= maxCrashes ? Number.POSITIVE_INFINITY : millis
+  }
+
+  /** The SQL strings of the current entry, if it is stuck. */
+  get statements(): ReadonlyArray<string> {
+    return this.millis >= this.stuckMillis ? this.#running?.statements ?? [] : []
   }
 
   /** Why requests that have waited too long for the writer fail. */
@@ -117,7 +127,8 @@ export class StuckApply implements StuckEntries {
     const offset = batch?.indexes.indexOf(index) ?? -1
     if (batch === undefined || offset < 0 || this.skipped.includes(index)) return undefined
     const position = { term: batch.terms[offset] ?? 0, index }
-    this.#last = { call, position, sql: sqlOf(decodeOrIgnore(unpack(batch)[offset])), millis: 0, crashes: 0 }
+    const command = decodeOrIgnore(unpack(batch)[offset])
+    this.#last = { call, position, statements: statementsOf(command), sql: sqlOf(command), millis: 0, crashes: 0 }
     return this.#last
   }
 }

@@ -46,6 +46,8 @@ export class Writer {
   readonly stuck: StuckApply
   /** The SQL strings that need no trial. See `writeTrial.ts`. */
   readonly proven = new Set<string>()
+  /** The SQL strings of stuck entries. They are never proven again, or a caller's retry would get stuck too. */
+  readonly #disproven = new Set<string>()
   readonly #timeout: number
   /** The batch of each `apply` call in flight. */
   readonly #batches = new Map<number, Batch>()
@@ -71,7 +73,7 @@ export class Writer {
       onProgress: ({ entry, id, millis }) => {
         if (this.#isClosing && millis >= shutdownGrace) return this.worker.stop({ thrown: "the database is closed" })
         this.stuck.onProgress(id, entry, millis)
-        this.#failOverdue()
+        this.#onSlowEntry()
       },
       onExit: () => {
         if (this.#isClosing) this.worker.stop({ thrown: "the database is closed" })
@@ -82,7 +84,7 @@ export class Writer {
       onCrash: ({ entry, started }, cause, restart) => {
         if (entry === 0) return this.worker.stop({ thrown: `the SQLite process crashed (${cause})` })
         this.stuck.onCrash(started, entry, cause)
-        this.#failOverdue()
+        this.#onSlowEntry()
         fork(Effect.delay(Effect.sync(restart), restartDelay))
       }
     })
@@ -115,8 +117,13 @@ export class Writer {
     return millis > 0 && isOverdue(millis, timeoutIn(fiber, this.#timeout)) ? this.stuck.reason : undefined
   }
 
-  #failOverdue(): void {
-    const { millis, reason } = this.stuck
+  #onSlowEntry(): void {
+    const { millis, reason, statements } = this.stuck
+    for (const sql of statements) {
+      this.proven.delete(sql)
+      if (this.#disproven.size >= maxProven) this.#disproven.clear()
+      if (sql.length <= maxProvenLength) this.#disproven.add(sql)
+    }
     const matches = (timeout: number) => isOverdue(millis, timeout)
     this.worker.failStatements(matches, reason)
     this.pipeline.failWaiters(matches, reason)
@@ -165,7 +172,7 @@ export class Writer {
     if (name !== "trial" || !Array.isArray(result)) return
     for (const sql of result) {
       if (this.proven.size >= maxProven) this.proven.clear()
-      if (sql.length <= maxProvenLength) this.proven.add(sql)
+      if (sql.length <= maxProvenLength && !this.#disproven.has(sql)) this.proven.add(sql)
     }
   }
 }
