@@ -136,18 +136,20 @@ const servicesOf = Effect.fnUntraced(function*(parts: HostedServices, { codecs }
 
 /** Creates one node's state machine. Warns if an initial state does not round-trip through a snapshot. */
 const machineOf = Effect.fnUntraced(function*(parts: HostedServices) {
+  let hasLossyInitial = false
   for (const { described: { codecs, id }, initial } of [parts.first, ...parts.others]) {
     try {
       codecs.rules.normalize(undefined, initial, { invalid: undefined })
     } catch (error) {
       if (!Rejection.is(error)) throw error
+      hasLossyInitial = true
       yield* Effect.logWarning(`the initial state of ${id} does not round-trip through a snapshot: ${error.message}`)
     }
   }
   const options = optionsOf(parts, Effect.runSyncWith(yield* Effect.context<never>()))
   const { codecs, id, nameOf = (tag: string) => `${id}.${tag}` } = options
   const checked = { first: id, commands: commandsIn(parts), codecs, nameOf }
-  const machine = Machine.make(options, yield* Machine.NormalizesStates)
+  const machine = Machine.make({ ...options, hasLossyInitial }, yield* Machine.NormalizesStates)
   return StateMachine.of({
     ...machine,
     checkFor: (others, agreed) => CommandCompatibility.make(checked, others, agreed)

@@ -17,7 +17,7 @@ import { messageOf } from "../primitives/defects.ts"
 import * as Eager from "../primitives/eager.ts"
 import { type Codecs, Unsupported } from "./codec/codecs.ts"
 import { MutationCheck } from "./determinism/mutationCheck.ts"
-import { capability, type Findings, Rejection, ruleFor, type Rules } from "./determinism/stateRule.ts"
+import { capability, type Findings, Rejection, ruleFor, type Rules, stableCapability } from "./determinism/stateRule.ts"
 import * as HandlerResult from "./handlerResult.ts"
 import { isQueryRequest, noResult, type QueryRequest, type QueryResult, RerunBatch } from "./localQueries.ts"
 import { isExhaustion } from "./resourceErrors.ts"
@@ -68,6 +68,10 @@ export interface Options {
   readonly handlers: object
   /** Normalizes the initial states that a restored snapshot omits, if the node runs several services. */
   readonly normalizeOmitted?: (state: unknown) => unknown
+  /** See `stabilize.ts`. */
+  readonly stabilize?: (state: unknown) => unknown
+  /** Whether a snapshot would not restore some service's initial state. */
+  readonly hasLossyInitial?: boolean
   /** See `StateMachine`. */
   readonly abilities?: ReadonlyArray<string>
   readonly due?: (state: unknown, agreed: ReadonlyArray<string>) => number
@@ -95,6 +99,7 @@ class Machine {
   private revision = 0
   private isStrict = false
   private rule: keyof Rules = "legacy"
+  private isStable = false
   /** The revision of the state that was last restored from a snapshot. */
   private restoredRevision: number | undefined
   private readonly findings: Findings = { invalid: undefined }
@@ -233,9 +238,12 @@ class Machine {
     const [before, rule] = [this.rule, ruleFor(agreed)]
     const isRestored = this.restoredRevision === this.revision
     const select = Effect.sync(() => {
-      const { normalizeOmitted } = this.options
+      const { normalizeOmitted, stabilize } = this.options
       if (rule === "normalize" && normalizeOmitted !== undefined) this.setState(normalizeOmitted(this.state))
+      const isStable = rule === "normalize" && agreed.includes(stableCapability)
+      if (isStable && (isRestored || !this.isStable) && stabilize !== undefined) this.setState(stabilize(this.state))
       this.rule = rule
+      this.isStable = isStable
     })
     if (rule === before || rule === "legacy" || isRestored) return select
     return this.restore(Stream.fromIterable(this.snapshot(), { chunkSize: 1 })).pipe(
@@ -360,7 +368,11 @@ export const make = (options: Options, normalizes = true): StateMachine.StateMac
     ),
     nameOf: (work) => machine.nameOf(work),
     keep: () => machine.keep(),
-    abilities: [...options.abilities ?? [], normalizes ? capability : `-${capability}`],
+    abilities: [
+      ...options.abilities ?? [],
+      normalizes ? capability : `-${capability}`,
+      normalizes && options.hasLossyInitial === true ? stableCapability : `-${stableCapability}`
+    ],
     agree: (agreed) => Effect.suspend(() => machine.agree(agreed)),
     ...(options.due !== undefined && {
       due: (agreed) => machine.due(agreed),

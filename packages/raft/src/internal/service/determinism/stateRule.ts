@@ -9,6 +9,12 @@
 /** See `StateMachine.abilities`. */
 export const capability = "effect-raft/normalized-states"
 
+/**
+ * The capability of replacing lossy states; see `stabilize.ts`. Only a node with a lossy initial state requests it, so
+ * that other clusters can still roll back to a version without it.
+ */
+export const stableCapability = "effect-raft/stable-states"
+
 /** A state that a snapshot cannot restore. The message starts with the path of the offending value. */
 export class Rejection extends Error {
   readonly #isRejection = true

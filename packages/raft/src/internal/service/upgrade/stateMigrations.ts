@@ -102,7 +102,7 @@ export const make = (
 }
 
 /** Decodes chunks as they are encoded, and yields an empty chunk after each unit of work. */
-function* roundTrip(chunks: Iterable<Uint8Array>, read: StateCodec["read"]): Generator<Uint8Array, unknown> {
+export function* roundTrip(chunks: Iterable<Uint8Array>, read: StateCodec["read"]): Generator<Uint8Array, unknown> {
   const [input, source, pause] = [chunks[Symbol.iterator](), new JsonScanner(), new Uint8Array(0)]
   const reading = read(source)
   for (let step = reading.next();; step = reading.next()) {

@@ -1,0 +1,34 @@
+/**
+ * Replaces a lossy state, which an initial state can be, with a state that a snapshot restores unchanged.
+ *
+ * One round trip may not suffice: a price of 0.58 that is stored as `Math.floor(100 * price)` is restored as 0.57, and
+ * then as 0.56. A member that restored a snapshot would be one round trip ahead of the others.
+ */
+import type { Codecs } from "../codec/codecs.ts"
+import { isExhaustion } from "../resourceErrors.ts"
+import { roundTrip, type StateCodec } from "../upgrade/stateMigrations.ts"
+import { Rejection } from "./stateRule.ts"
+
+const maxRoundTrips = 16
+
+const restored = ({ encode, read }: StateCodec, state: unknown): unknown => {
+  const steps = roundTrip(encode(state), read)
+  for (let step = steps.next();; step = steps.next()) if (step.done === true) return step.value
+}
+
+/** Returns the state unchanged if it cannot be encoded, or if it still changes after `maxRoundTrips`. */
+export const stabilize = ({ rules }: Pick<Codecs, "rules">, snapshots: StateCodec, state: unknown): unknown => {
+  try {
+    for (let count = 0, current = state; count <= maxRoundTrips; count++) {
+      try {
+        return rules.normalize(undefined, current, { invalid: undefined })
+      } catch (error) {
+        if (!Rejection.is(error)) throw error
+        current = restored(snapshots, current)
+      }
+    }
+  } catch (error) {
+    if (isExhaustion(error)) throw error
+  }
+  return state
+}
