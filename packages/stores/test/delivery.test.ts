@@ -1,8 +1,8 @@
 /** Delivery of requests, acknowledgements and interrupts that are duplicated, concurrent, or meant for a later run. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
-import { type Message, MessageStorage } from "effect/cluster"
+import { Effect, Layer } from "effect"
+import { type Message, MessageStorage, Sharding } from "effect/cluster"
 import type { Rpc } from "effect/rpc"
 import * as Fixtures from "../../testing/src/internal/suites/messageStorage/fixtures.ts"
 import { Claims } from "../src/internal/cluster/messages/claims.ts"
@@ -26,6 +26,20 @@ const start = Effect.gen(function*() {
 const alone = Effect.provide([TestStores.singleNode, RunningClock.layer])
 
 describe("a request", () => {
+  it.effect("is delivered by the next read if the read that claimed it is interrupted", () =>
+    Effect.gen(function*() {
+      const { fixtures, storage } = yield* start
+      const [answered, open] = [fixtures.plain(ann), fixtures.plain(ann)]
+      for (const message of [answered, open]) yield* storage.saveRequest(message)
+      // A read that reaches its limit wakes the runner after it has claimed its messages.
+      const runner = Layer.mock(Sharding.Sharding, { pollStorage: Effect.never })
+      yield* Effect.provide(storage.saveReply(fixtures.exit(answered.envelope.requestId)), runner)
+      const read = yield* Effect.timeoutOption(storage.unprocessedMessages([ann.shardId], { limit: 1 }), "1 second")
+      assert.strictEqual(read._tag, "None")
+      assert.lengthOf(yield* storage.unprocessedMessages([ann.shardId]), 1)
+      assert.lengthOf(yield* storage.unprocessedMessages([ann.shardId]), 0)
+    }).pipe(alone))
+
   it.effect("keeps its reply when its sender retries after a lost response", () =>
     Effect.gen(function*() {
       const { fixtures, storage } = yield* start

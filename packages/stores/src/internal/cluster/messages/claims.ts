@@ -80,6 +80,15 @@ export class Claims {
     if (others?.size === 0) this.entities.delete(claim.entity)
   }
 
+  /** Reverts `add`. Other messages of the request stay claimed. */
+  remove(request: string, position: number): void {
+    const claim = this.requests.get(request)
+    if (claim === undefined || !claim.positions.includes(position)) return
+    if (claim.positions.length === 1) return this.release(request)
+    this.positions.delete(position)
+    this.requests.set(request, { ...claim, positions: claim.positions.filter((each) => each !== position) })
+  }
+
   releaseEntity(address: EntityAddress): void {
     this.hasReturnedMessages = true
     for (const id of this.entities.get(entityKey(address)) ?? []) this.release(id)

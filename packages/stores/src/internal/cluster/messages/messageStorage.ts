@@ -19,7 +19,7 @@ import { LocalReads } from "./localReads.ts"
 import * as SaveReplies from "./saveReplies.ts"
 import * as SaveRequests from "./saveRequests.ts"
 import * as Transaction from "./transaction.ts"
-import { incoming } from "./unprocessedMessages.ts"
+import { incoming, releaseOnInterrupt } from "./unprocessedMessages.ts"
 
 export interface Options {
   readonly maxRequests: number
@@ -147,6 +147,10 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const storage = yield* MessageStorage.makeEncoded(yield* makeEncoded(options, localReads, claims))
   return MessageStorage.MessageStorage.of({
     ...storage,
+    unprocessedMessages(shards, options) {
+      // Effect replies to a malformed message through `this`.
+      return releaseOnInterrupt(claims, storage.unprocessedMessages.call(this, shards, options))
+    },
     registerReplyHandler: (message) => localReads.whileWaiting(message, storage.registerReplyHandler(message)),
     requestIdForPrimaryKey: (request) =>
       Effect.flatMap(

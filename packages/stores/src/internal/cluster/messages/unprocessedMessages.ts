@@ -1,6 +1,7 @@
 /** Reads and claims unprocessed messages for the local runner. */
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import type { Encoded } from "effect/cluster/MessageStorage"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import { leaseRead, staleRead } from "../mailboxRequests.ts"
 import type { Pagination } from "../pagination.ts"
@@ -17,6 +18,22 @@ export interface Options {
   readonly claims: Claims
   readonly localReads: LocalReads
 }
+
+/** The messages that the current read has claimed. */
+const Claimed = Context.Reference<Array<readonly [request: string, position: number]> | undefined>(
+  "@effect-raft/stores/Claimed",
+  { defaultValue: () => undefined }
+)
+
+/** Releases the claims of a read that is interrupted, also while Effect decodes its messages. */
+export const releaseOnInterrupt = <A, E>(claims: Claims, read: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Effect.suspend(() => {
+    const claimed: Array<readonly [string, number]> = []
+    const release = Effect.sync(() => {
+      for (const [request, position] of claimed) claims.remove(request, position)
+    })
+    return Effect.onInterrupt(Effect.provideService(read, Claimed, claimed), () => release)
+  })
 
 /** Reads from the local node, if it has every request that the runner was woken for. */
 const readLocal = ({ localReads, pagination, self }: Options) =>
@@ -38,10 +55,13 @@ const unprocessedMessages = (options: Options): Encoded["unprocessedMessages"] =
   const { claims, localReads } = options
   const tryLocal = readLocal(options)
   return Effect.fnUntraced(function*(shards, now, { addresses, limit = null } = {}) {
-    const time = yield* Monotonic.now
+    const [time, claimed] = [yield* Monotonic.now, yield* Claimed]
     const request = { shards, now, limit, addresses: addresses?.map(addressOf) ?? null, claimed: claims.at(time) }
     const { found, hasMore } = (yield* tryLocal(request)) ?? (yield* readFromLeader(options, request))
-    for (const { envelope, place } of found) claims.add(envelope, place, time)
+    for (const { envelope, place } of found) {
+      claims.add(envelope, place, time)
+      claimed?.push([envelope.requestId, place])
+    }
     localReads.markRead(found)
     // If the entities are at capacity, Effect keeps the IDs and reads more only at its next poll. Poll now so that
     // other messages are not delayed, unless the runner returned messages: it would only read those again.
