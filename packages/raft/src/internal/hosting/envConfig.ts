@@ -6,6 +6,7 @@ import * as Result from "effect/Result"
 import * as Environment from "../../Environment.ts"
 import * as MemberList from "../../MemberList.ts"
 import * as RaftConfig from "../../RaftConfig.ts"
+import * as WrappedMembers from "./wrappedMembers.ts"
 
 const members: Environment.Kind<ReadonlyArray<MemberList.Named>> = {
   expected: "a list of members with distinct ids and addresses, id=host:port,id=host:port,…",
@@ -48,14 +49,16 @@ export const readClient = Effect.gen(function*() {
   const { cluster, members } = settings
   const requestTimeout = optional("requestTimeout", Environment.time(RaftConfig.defaults.requestTimeout))
   const options = yield* Config.all({ cluster, members, requestTimeout })
-  if (options.members !== undefined) return { ...options, members: options.members }
-  return yield* missing("RAFT_members is missing: set it to one or more members of the cluster")
+  if (options.members === undefined) return yield* missing("RAFT_members is missing: set it to one or more members of the cluster")
+  yield* WrappedMembers.check(options.members)
+  return { ...options, members: options.members }
 })
 
 /** Reads a node's options from `RAFT_*`. */
 export const read = Effect.gen(function*() {
   yield* Environment.check(["RAFT"], names, true)
   const { id, members, ...others } = yield* Config.all(settings)
+  if (members !== undefined) yield* WrappedMembers.check(members)
   if (id !== undefined) return { ...others, id, bootstrap: members && { members } }
   return yield* missing("RAFT_id is missing: set it to the id of this node")
 })
