@@ -10,8 +10,22 @@ export class Tally extends Replicated.Service<Tally>()("test/Tally", {
   static readonly layer = Tally.toLayer(0, { Count: (total) => [total + 1, total + 1], Total: (total) => total })
 }
 
+const meta = { all: Schema.Array(Schema.NullOr(Schema.Struct({}))) }
+
+/** Replies with the JSON of a payload that has a nested empty struct. */
+export class Echo extends Replicated.Service<Echo>()("test/Echo", {
+  state: Schema.Null,
+  commands: { Show: Replicated.command({ payload: meta, success: Schema.String }) },
+  queries: { Peek: Replicated.query({ payload: meta, success: Schema.String }) }
+}) {
+  static readonly layer = Echo.toLayer(null, {
+    Show: (state, payload) => [state, JSON.stringify(payload)],
+    Peek: (_, payload) => JSON.stringify(payload)
+  })
+}
+
 export const withLocks = (options: Raft.Options) => Replicated.node([Tally.layer, Locks.layer], options)
 
-export const client = (options: Replicated.ClientOptions) => Replicated.client([Tally], options)
+export const client = (options: Replicated.ClientOptions) => Replicated.client([Tally, Echo], options)
 
 export const { answer } = Replicated

@@ -89,6 +89,35 @@ describe("a command without a payload that an older caller passes an object to",
     ))
 })
 
+describe("fields in a nested empty struct", () => {
+  const payload = { all: [null, { by: "ann" }] }
+  const json = JSON.stringify(payload)
+  const show = current.Echo.use(({ Show }) => Show(payload))
+
+  it.effect("reach the handlers from a member and from remote clients of both versions", () =>
+    scenario(current.Echo.layer, (cluster) =>
+      Effect.scoped(Effect.gen(function*() {
+        const both = Effect.all([show, current.Echo.use(({ Peek }) => Peek(payload))])
+        assert.deepStrictEqual(yield* cluster.node("n2").run(both), [json, json])
+        const transport = Layer.succeed(Transport, Transport.of({ join: cluster.network.join }))
+        for (const version of [older, current]) {
+          const client = Layer.provide(version.client({ members: [{ id: "n2", address: "n2" }] }), transport)
+          assert.deepStrictEqual(yield* Effect.provide(both, client), [json, json])
+        }
+      }))))
+
+  it.effect("reach the handlers during a rolling upgrade", () =>
+    scenario(
+      older.Echo.layer,
+      Effect.fnUntraced(function*(cluster, restart) {
+        for (const upgraded of ids) {
+          yield* restart(upgraded, current.Echo.layer)
+          for (const id of ids) assert.strictEqual(yield* cluster.node(id).run(show), json)
+        }
+      })
+    ))
+})
+
 describe("contention for a lock", () => {
   const contend = Effect.replicateEffect(Locks.withLock(Effect.sleep(100), "a"), 2, { concurrency: 2 })
 

@@ -170,6 +170,59 @@ describe("a field whose name in code differs from its JSON name", () => {
   })
 })
 
+describe("a field that a member requires and this node does not", () => {
+  type Codec = Schema.Codec<unknown, unknown>
+  const { Array, Int, Struct, TaggedStruct } = Schema
+  const commands = (payload: Codec) => CommandCompatibility.commandsOf({ Put: { payload: Struct({ at: payload }) } })
+  const checkOf = (own: Codec, other: Codec) =>
+    CommandCompatibility.make(
+      { first: "app/A", commands: commands(own), codecs: { acceptPayload: (_, json) => json }, nameOf: (tag) => tag },
+      [{ id: "n2", attributes: CommandCompatibility.withCommands(commands(other)) }]
+    )
+  const places: ReadonlyArray<readonly [string, (schema: Codec) => Codec, (json: object) => unknown]> = [
+    ["a struct", (schema) => schema, (json) => json],
+    ["an array", (schema) => Array(Schema.NullOr(schema)), (json) => [null, { n: 1 }, json]],
+    ["a record", (schema) => Schema.Record(Schema.String, schema), (json) => ({ a: json })],
+    ["a map", (schema) => Schema.HashMap(Struct({ id: Int }), schema), (json) => [[{ id: 1 }, json]]],
+    [
+      "a tagged union",
+      (schema) => Array(Schema.Union([TaggedStruct("A", { it: schema }), TaggedStruct("B", { it: Struct({ m: Int }) })])),
+      (json) => [{ _tag: "B", it: { m: 1 } }, { _tag: "A", it: json }]
+    ]
+  ]
+
+  it.each(places)("cannot be omitted in %s", (_, wrap, embed) => {
+    const required = wrap(Struct({ n: Int }))
+    const check = checkOf(wrap(Struct({ n: Schema.optional(Int) })), required)
+    const reason = (json: object) => check.obstacle(JSON.stringify(["Put", { at: embed(json) }]))?.reason
+    assert.isFalse(check.isUniform)
+    assert.isUndefined(reason({ n: 1 }))
+    for (const json of [{}, { n: null }]) assert.match(reason(json) ?? "", /without the field at\.(.*\.)?n .* until n2/)
+    assert.isTrue(checkOf(required, required).isUniform)
+  })
+
+  it("can be null if the member accepts null", () => {
+    const { obstacle } = checkOf(Struct({ n: Schema.optional(Int) }), Struct({ n: Schema.NullOr(Int) }))
+    assert.isUndefined(obstacle(`["Put",{"at":{"n":null}}]`))
+    assert.isDefined(obstacle(`["Put",{"at":{}}]`))
+  })
+})
+
+it("fields in a nested empty struct are rejected while a member with normalization does not accept them", () => {
+  const commands = CommandCompatibility.commandsOf({ Put: { payload: Schema.Struct({ meta: Schema.Struct({}) }) } })
+  const reason = (attributes: Readonly<Record<string, string>>, meta: object, agreed?: ReadonlyArray<string>) =>
+    CommandCompatibility.make(
+      { first: "app/A", commands, codecs: { acceptPayload: (_, json) => json }, nameOf: (tag) => tag },
+      [{ id: "n2", attributes }],
+      agreed
+    ).obstacle(JSON.stringify(["Put", { meta }]))?.reason
+  const older = { "effect-raft/commands": `{"Put":["meta"]}` }
+  assert.match(reason(older, { by: "ann" }) ?? "", /rejected until n2/)
+  assert.isUndefined(reason(older, {}))
+  assert.isUndefined(reason(older, { by: "ann" }, []))
+  assert.isUndefined(reason(CommandCompatibility.withCommands(commands), { by: "ann" }))
+})
+
 describe("the fields of a payload", () => {
   const Line = Schema.Struct({ id: Schema.Int, note: Schema.optionalKey(Schema.String) })
   const jsonOf = (schema: Schema.Codec<unknown, unknown>) =>

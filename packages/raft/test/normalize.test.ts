@@ -170,33 +170,30 @@ describe("the state hash", () => {
 })
 
 describe("a payload", () => {
-  const Empty = Schema.Struct({})
   class Reset extends Replicated.Service<Reset>()("test/Reset", {
     state: Schema.Int,
     commands: {
       Reset: Replicated.command({}),
-      Nested: Replicated.command({ payload: { all: Schema.Array(Schema.NullOr(Empty)) } }),
       Tag: Replicated.command({ payload: { tags: ShortKeys } })
     },
     queries: {}
   }) {}
   const done = () => [0, undefined] as const
-  const { machine } = Reset.toLayer(1, { Reset: done, Nested: done, Tag: done })
+  const { machine } = Reset.toLayer(1, { Reset: done, Tag: done })
 
-  it.effect.each(["[\"Reset\",{\"to\":1}]", "[\"Nested\",{\"all\":[null,{\"to\":1}]}]"])(
-    "with a field in an empty struct is unsupported, except in entries from before the capability: %s",
-    (text) =>
+  it.effect(
+    "that is empty is unsupported with a field, except in entries from before the capability",
+    () =>
       Effect.gen(function*() {
-        const node = yield* machine
+        const [node, text] = [yield* machine, "[\"Reset\",{\"to\":1}]"]
         assert.isUndefined(yield* apply(node, text))
         yield* agree(node)
         assert.instanceOf(yield* apply(node, text), CommandUnsupported)
       })
   )
 
-  it("is logged without the fields that a caller passes in an empty struct", () => {
+  it("that is empty is logged without the fields that a caller passes", () => {
     assert.strictEqual(Text.decode(Reset.encodeCommand("Reset", booking)), "[\"Reset\",{}]")
-    assert.strictEqual(Text.decode(Reset.encodeCommand("Nested", { all: [booking] })), "[\"Nested\",{\"all\":[{}]}]")
   })
 
   it("is rejected if a record key fails its check", () => {

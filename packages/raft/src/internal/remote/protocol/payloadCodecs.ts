@@ -9,7 +9,7 @@ export interface Operation {
   /** Its name in the log, which differs from its tag if a node runs several services. */
   readonly name: string
   readonly payload: Coder
-  /** Removes the fields of a payload's empty structs; undefined if it has none. */
+  /** Removes the fields of an empty payload; undefined for any other payload. */
   readonly prune?: ReturnType<typeof PayloadEncoder.prunerOf>
   readonly success: Coder
   readonly error: Coder | undefined

@@ -1,8 +1,7 @@
 /**
- * Adapts the payloads of older clients, which send whatever object their caller passed for an empty struct. A member
+ * Adapts the payloads of older clients, which send whatever object their caller passed for an empty payload. A member
  * would take its fields for those of a newer version of the service, and reject the command permanently.
  */
-import { isTooDeep } from "../../service/codec/depthLimit.ts"
 import type { Call, RunCommands } from "../protocol/clientMessages.ts"
 import type { ServedService } from "./queryHandler.ts"
 
@@ -17,7 +16,7 @@ export const withoutUndeclaredFields = (
   const calls = request.do.map((call): Call => {
     const [service, tag, payload] = call
     const prune = services.get(service)?.commands.get(tag)?.prune
-    return prune === undefined || isTooDeep(payload) ? call : [service, tag, prune(payload)]
+    return prune === undefined ? call : [service, tag, prune(payload)]
   })
   return { ...request, do: calls }
 }

@@ -1,8 +1,9 @@
 /**
  * Closes two gaps between a payload and its JSON that Effect's codecs leave.
  *
- * - `Schema.Struct({})` passes all fields through. A node could then not tell the first field that a newer version adds
- *   to a payload from a field that a caller passed by accident.
+ * - `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. A node could then
+ *   not tell the first field that a newer version adds from a field that a caller passed by accident. Inside a payload,
+ *   an empty struct stands for any object, and keeps its fields.
  * - A record drops the keys that fail their check, so the handler would receive less than was sent.
  */
 import * as Schema from "effect/Schema"
@@ -13,7 +14,7 @@ import { isObject } from "./shape.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
-/** Returns JSON without the fields of its empty structs. Returns the same object if there are none. */
+/** Returns an empty object for an object with fields, and any other JSON unchanged. */
 type Prune = (json: unknown) => unknown
 
 const isEmptyStruct = (ast: SchemaAST.AST): boolean =>
@@ -33,23 +34,31 @@ const objectTypesOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> => {
   return ["Objects", "Arrays", "Declaration", "Any", "Unknown", "ObjectKeyword"].includes(ast._tag) ? [ast] : []
 }
 
-/** `candidates` are the types that the JSON can have. It is an empty struct only if all of them are. */
-const prune = (candidates: ReadonlyArray<SchemaAST.AST>, json: unknown): unknown => {
-  const types = isObject(json) ? candidates.flatMap(objectTypesOf) : []
-  if (types.length === 0 || types.some(({ _tag }) => _tag !== "Objects" && _tag !== "Arrays")) return json
-  const entries = Object.entries(Object(json))
-  if (types.every(isEmptyStruct)) return entries.length === 0 ? json : {}
-  const pruned = entries.map(([name, field]) =>
-    [name, prune(types.flatMap((type) => typesAt(type, name)), field)] as const
-  )
-  if (pruned.every(([, field], index) => Object.is(field, entries[index]?.[1]))) return json
-  return Array.isArray(json) ? pruned.map(([, field]) => field) : Object.fromEntries(pruned)
+const jsonAstOf = (payload: Codec): SchemaAST.AST => SchemaAST.toEncoded(Schema.toCodecJson(payload).ast)
+
+const hasFields = (json: unknown): boolean => isObject(json) && Object.keys(json).length > 0
+
+/** Returns undefined unless the payload is an empty struct whenever it is an object. */
+export const prunerOf = (payload: Codec): Prune | undefined => {
+  const types = objectTypesOf(jsonAstOf(payload))
+  return types.length > 0 && types.every(isEmptyStruct) ? (json) => hasFields(json) ? {} : json : undefined
 }
 
-/** Returns undefined if the payload has no empty struct. */
-export const prunerOf = (payload: Codec): Prune | undefined => {
-  const types = [SchemaAST.toEncoded(Schema.toCodecJson(payload).ast)]
-  return types.some((ast) => some(ast, isEmptyStruct)) ? (json) => prune(types, json) : undefined
+/** `candidates` are the types that the JSON can have. It is an empty struct only if all of them are. */
+const fillsEmptyStruct = (candidates: ReadonlyArray<SchemaAST.AST>, json: unknown): boolean => {
+  const types = hasFields(json) ? candidates.flatMap(objectTypesOf) : []
+  if (types.length === 0 || types.some(({ _tag }) => _tag !== "Objects" && _tag !== "Arrays")) return false
+  return types.every(isEmptyStruct) ||
+    Object.entries(Object(json)).some(([name, field]) =>
+      fillsEmptyStruct(types.flatMap((type) => typesAt(type, name)), field)
+    )
+}
+
+/** Creates a test that a payload's JSON has fields in a nested empty struct. Undefined if the schema has none. */
+export const nestedFieldsTest = (payload: Codec): ((json: unknown) => boolean) | undefined => {
+  const ast = jsonAstOf(payload)
+  if (prunerOf(payload) !== undefined || !some(ast, isEmptyStruct)) return undefined
+  return (json) => fillsEmptyStruct([ast], json)
 }
 
 /** Creates the encoder for a payload. It throws if the payload does not match the schema. */

@@ -8,6 +8,8 @@
  *
  * Fields are identified by their JSON names. Older library versions know only the names used in code. So nodes
  * advertise both, plus a marker, and compare a field with two names only against members that sent the marker.
+ *
+ * Nodes also advertise their required fields if there is space, so that a command that omits one is rejected too.
  */
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -16,9 +18,10 @@ import * as Text from "../../../shared/Text.ts"
 import type { CommandCheck, Obstacle, OtherMember } from "../../../StateMachine.ts"
 import { messageOf } from "../../primitives/defects.ts"
 import { type Codecs, parse, Unsupported } from "../codec/codecs.ts"
-import { prunerOf } from "../codec/payloadEncoder.ts"
+import { nestedFieldsTest, prunerOf } from "../codec/payloadEncoder.ts"
 import { capability } from "../determinism/stateRule.ts"
 import { fieldsOf, nameOf as nameOfField, type Path, uses } from "./payloadFields.ts"
+import * as RequiredFields from "./requiredFields.ts"
 
 /** The fields of a payload. */
 export interface Fields {
@@ -32,6 +35,8 @@ interface Command extends Fields {
   readonly isInternal?: boolean
   /** See `payloadEncoder.ts`. */
   readonly prune?: ReturnType<typeof prunerOf>
+  readonly hasNestedFields?: ReturnType<typeof nestedFieldsTest>
+  readonly required?: ReadonlyArray<RequiredFields.Requirement>
 }
 
 /** A node's commands, with their payload fields. */
@@ -40,19 +45,25 @@ export type Commands = ReadonlyMap<string, Command>
 /** The commands that a member advertises. Null means all fields: there was no space for their names. */
 type Advertised = Readonly<Record<string, ReadonlyArray<string> | null>>
 
-/** A command, or a field of a command, that a member does not support. */
+/** Payloads of a command that a member does not support. */
 interface Gap {
   readonly tag: string
-  readonly field: Path
-  readonly member: string
-  /** The member lists its services in a different order. */
-  readonly isMisordered?: boolean
+  readonly includes: (json: unknown) => boolean
+  readonly reason: string
 }
 
 const attribute = "effect-raft/commands"
 
 /** Marks that the advertised fields include their JSON names. */
 const marker = ["effect-raft/fields", "json"] as const
+
+/**
+ * Marks that the node accepts fields in a nested empty struct. Older library versions with state normalization stop
+ * applying entries at such a field.
+ */
+const nestedMarker = ["effect-raft/empty-structs", "open"] as const
+
+const requiredAttribute = "effect-raft/required"
 
 /**
  * The maximum combined length of the commands and the user's attributes, in characters. Transports carry 4 KiB of
@@ -64,16 +75,25 @@ const AdvertisedJson = Schema.fromJsonString(Schema.Record(Schema.String, Schema
 const encode = Schema.encodeSync(AdvertisedJson)
 const decode = Schema.decodeUnknownOption(AdvertisedJson)
 
+const RequiredJson = Schema.fromJsonString(Schema.Record(Schema.String, Schema.Array(RequiredFields.Requirement)))
+const encodeRequired = Schema.encodeSync(RequiredJson)
+const decodeRequired = Schema.decodeUnknownOption(RequiredJson)
+
 export const commandsOf = (
   commands: Readonly<Record<string, { readonly payload: Schema.Codec<unknown, unknown> }>>
 ): Commands =>
   new Map(
-    Object.entries(commands).map(([tag, command]) => [tag, {
-      inJson: fieldsOf(Schema.toEncoded(Schema.toCodecJson(command.payload)).ast, []),
-      inCode: fieldsOf(command.payload.ast).map(nameOfField),
-      isInternal: isInternal(command),
-      prune: prunerOf(command.payload)
-    }])
+    Object.entries(commands).map(([tag, command]) => {
+      const { ast } = Schema.toEncoded(Schema.toCodecJson(command.payload))
+      return [tag, {
+        inJson: fieldsOf(ast, []),
+        inCode: fieldsOf(command.payload.ast).map(nameOfField),
+        isInternal: isInternal(command),
+        prune: prunerOf(command.payload),
+        hasNestedFields: nestedFieldsTest(command.payload),
+        required: RequiredFields.requirementsOf(ast)
+      }]
+    })
   )
 
 const namesOf = ({ inCode, inJson }: Fields): ReadonlyArray<string> => [
@@ -92,7 +112,18 @@ export const withCommands = (
   const advertise = (of: (fields: Fields) => ReadonlyArray<string> | null) =>
     encode(Object.fromEntries([...commands].map(([tag, fields]) => [tag, of(fields)])))
   const advertised = [advertise(namesOf), advertise(() => null)].find((text) => taken + text.length <= maxSize)
-  return advertised === undefined ? attributes : { ...attributes, [attribute]: advertised, [marker[0]]: marker[1] }
+  if (advertised === undefined) return attributes
+  const requiring = [...commands].flatMap(([tag, { required = [] }]) => required.length === 0 ? [] : [[tag, required] as const])
+  const required = encodeRequired(Object.fromEntries(requiring))
+  const fits = taken + advertised.length + required.length <= maxSize
+  const nests = [...commands.values()].some(({ hasNestedFields }) => hasNestedFields !== undefined)
+  return {
+    ...attributes,
+    [attribute]: advertised,
+    [marker[0]]: marker[1],
+    ...(requiring.length > 0 && fits && { [requiredAttribute]: required }),
+    ...(nests && { [nestedMarker[0]]: nestedMarker[1] })
+  }
 }
 
 export interface Options {
@@ -110,12 +141,21 @@ interface Member {
   readonly advertised: Advertised
   /** Whether it advertises the JSON names of fields. */
   readonly hasJsonNames: boolean
+  /** See `nestedMarker`. */
+  readonly acceptsNestedFields: boolean
+  readonly required: ReadonlyMap<string, ReadonlyArray<RequiredFields.Requirement>>
 }
 
 const memberOf = ({ attributes, id }: OtherMember): ReadonlyArray<Member> =>
   Option.match(decode(attributes[attribute]), {
     onNone: () => [],
-    onSome: (advertised) => [{ id, advertised, hasJsonNames: attributes[marker[0]] === marker[1] }]
+    onSome: (advertised) => [{
+      id,
+      advertised,
+      hasJsonNames: attributes[marker[0]] === marker[1],
+      acceptsNestedFields: attributes[nestedMarker[0]] === nestedMarker[1],
+      required: new Map(Object.entries(Option.getOrElse(decodeRequired(attributes[requiredAttribute]), () => ({}))))
+    }]
   })
 
 /** The service ID in a prefixed command name. */
@@ -125,15 +165,46 @@ const serviceOf = (name: string): string => name.slice(0, Math.max(0, name.lastI
  * Finds this node's commands and fields that a member does not support. Commands of the first service have no prefix.
  * If the member prefixes them, its services are in a different order, and it supports none of the commands.
  */
-const gapsOf = ({ id: member, hasJsonNames, advertised }: Member, { commands, first }: Options): ReadonlyArray<Gap> => {
+const gapsOf = ({ id, hasJsonNames, advertised }: Member, { commands, first, nameOf }: Options): ReadonlyArray<Gap> => {
   const isMisordered = Object.keys(advertised).some((name) => !commands.has(name) && serviceOf(name) === first)
+  const why = isMisordered
+    ? `is rejected because ${id} lists ${first} after another service. It must remain the first`
+    : `is rejected until ${id} runs a version of the service that has it`
   return [...commands].flatMap(([tag, { inCode, inJson }]): ReadonlyArray<Gap> => {
-    if (isMisordered || !Object.hasOwn(advertised, tag)) return [{ tag, field: [], member, isMisordered }]
+    if (isMisordered || !Object.hasOwn(advertised, tag)) {
+      return [{ tag, includes: () => true, reason: `${nameOf(tag)} ${why}` }]
+    }
     const known = advertised[tag]
     const isLacking = (name: string) => known?.includes(name) === false && (hasJsonNames || inCode.includes(name))
-    return inJson.filter((field) => isLacking(nameOfField(field))).map((field) => ({ tag, field, member }))
+    return inJson.filter((field) => isLacking(nameOfField(field))).map((field) => ({
+      tag,
+      includes: (json) => uses(json, field),
+      reason: `the field ${nameOfField(field)} of ${nameOf(tag)} ${why}`
+    }))
   })
 }
+
+/** Finds the fields that a member requires and this node does not. */
+const omissionsOf = ({ id, required }: Member, { commands, nameOf }: Options): ReadonlyArray<Gap> =>
+  [...commands].flatMap(([tag, command]) => {
+    const own = new Set(command.required?.map((field) => JSON.stringify(field)))
+    return (required.get(tag) ?? []).filter((field) => !own.has(JSON.stringify(field))).map((field): Gap => ({
+      tag,
+      includes: (json) => RequiredFields.omits(json, field),
+      reason: `${nameOf(tag)} without the field ${RequiredFields.nameOf(field)} is rejected until ${id} runs a ` +
+        "version of the service that does not require it"
+    }))
+  })
+
+/** Finds the commands with a nested empty struct, if a member does not accept fields there. */
+const nestedGapsOf = ({ acceptsNestedFields, id }: Member, { commands, nameOf }: Options): ReadonlyArray<Gap> =>
+  [...commands].flatMap(([tag, { hasNestedFields }]) =>
+    acceptsNestedFields || hasNestedFields === undefined ? [] : [{
+      tag,
+      includes: hasNestedFields,
+      reason: `${nameOf(tag)} with fields in a Schema.Struct({}) is rejected until ${id} runs a version that accepts them`
+    }]
+  )
 
 /** Whether a member supports a command or field that this node does not. */
 const supportsMore = ({ advertised }: Member, { commands }: Options): boolean =>
@@ -143,13 +214,6 @@ const supportsMore = ({ advertised }: Member, { commands }: Options): boolean =>
     return known === undefined || fields?.every((field) => known.includes(field)) === false
   })
 
-const reasonOf = ({ field, isMisordered, member, tag }: Gap, { first, nameOf }: Options): string => {
-  const what = field.length === 0 ? nameOf(tag) : `the field ${nameOfField(field)} of ${nameOf(tag)}`
-  return isMisordered === true
-    ? `${what} is rejected because ${member} lists ${first} after another service. It must remain the first`
-    : `${what} is rejected until ${member} runs a version of the service that has it`
-}
-
 /** `agreed` lists the capabilities that the cluster has enabled. */
 export const make = (
   options: Options,
@@ -158,7 +222,7 @@ export const make = (
 ): CommandCheck => {
   const isLegacy = !agreed.includes(capability)
   const all = others.flatMap(memberOf)
-  const gaps = all.flatMap((member) => gapsOf(member, options))
+  const gaps = all.flatMap((member) => [...gapsOf(member, options), ...omissionsOf(member, options), ...isLegacy ? [] : nestedGapsOf(member, options)])
   const obstacle = (command: Uint8Array | string, isKnown = false): Obstacle | undefined => {
     try {
       const [tag, json] = parse(typeof command === "string" ? command : Text.decode(command))
@@ -166,10 +230,10 @@ export const make = (
       if (legacy?.isInternal === true) {
         return { reason: `${options.nameOf(tag)} is postponed until the cluster has enabled ${capability}` }
       }
-      // Older members forward undeclared fields of an empty struct, and the legacy rule applies such commands.
+      // Older members forward undeclared fields of an empty payload, and the legacy rule applies such commands.
       options.codecs.acceptPayload(tag, isKnown && legacy?.prune !== undefined ? legacy.prune(json) : json)
-      const gap = gaps.find((each) => each.tag === tag && uses(json, each.field))
-      return gap && { reason: reasonOf(gap, options) }
+      const gap = gaps.find((each) => each.tag === tag && each.includes(json))
+      return gap && { reason: gap.reason }
     } catch (error) {
       return { reason: messageOf(error), isFinal: !(error instanceof Unsupported) }
     }

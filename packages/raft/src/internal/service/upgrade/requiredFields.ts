@@ -1,0 +1,102 @@
+/**
+ * Lists the required fields of a payload schema at any depth, and tests whether a payload omits one.
+ *
+ * A version that makes a field optional, or removes it, can encode a payload that another version cannot decode.
+ */
+import * as Schema from "effect/Schema"
+import * as SchemaAST from "effect/SchemaAST"
+import { isObject } from "../codec/shape.ts"
+
+/**
+ * A step towards a field: a field name, a tuple index, `null` for all elements of an array or record, or a discriminant
+ * with the value that selects one member of a union.
+ */
+const Step = Schema.Union([
+  Schema.String,
+  Schema.Natural,
+  Schema.Null,
+  Schema.Tuple([Schema.String, Schema.Union([Schema.String, Schema.Finite, Schema.Boolean])])
+])
+type Step = typeof Step.Type
+
+/**
+ * The steps to a required field. `Schema.optional` encodes `undefined` as null, so null counts as an omission too,
+ * unless the steps end with `false`.
+ */
+export const Requirement = Schema.Array(Schema.Union([Step, Schema.Literal(false)]))
+export type Requirement = typeof Requirement.Type
+
+const membersOf = (ast: SchemaAST.AST): ReadonlyArray<SchemaAST.AST> =>
+  ast._tag === "Union" ? ast.types.flatMap(membersOf) : [ast]
+
+const scalars = ["String", "Number", "Boolean", "Literal", "Enum", "TemplateLiteral"]
+
+const rejectsNull = (ast: SchemaAST.AST): boolean =>
+  membersOf(ast).every(({ _tag }) => scalars.includes(_tag) || _tag === "Objects" || _tag === "Arrays")
+
+/** The value of a required literal field. */
+const literalOf = (ast: SchemaAST.AST, field: PropertyKey): string | number | boolean | undefined => {
+  const type = ast._tag === "Objects" ? ast.propertySignatures.find(({ name }) => name === field)?.type : undefined
+  if (type?._tag !== "Literal" || SchemaAST.isOptional(type)) return undefined
+  return typeof type.literal === "bigint" ? undefined : type.literal
+}
+
+/** The step that selects `member` among the object types of a union, if it has a discriminant. */
+const selectorOf = (member: SchemaAST.AST, all: ReadonlyArray<SchemaAST.AST>): Step | undefined => {
+  for (const { name } of member._tag === "Objects" ? member.propertySignatures : []) {
+    const value = literalOf(member, name)
+    const isUnique = all.every((other) => other === member || (literalOf(other, name) ?? value) !== value)
+    if (value !== undefined && isUnique) return [String(name), value]
+  }
+  return undefined
+}
+
+/** Skips declarations and unions without a discriminant, and expands a recursive schema only once. */
+export const requirementsOf = (
+  ast: SchemaAST.AST,
+  ancestors: ReadonlyArray<SchemaAST.AST> = []
+): ReadonlyArray<Requirement> => {
+  if (ancestors.includes(ast)) return []
+  const inner = (type: SchemaAST.AST) => requirementsOf(type, [...ancestors, ast])
+  const below = (step: Step, type: SchemaAST.AST) => inner(type).map((steps) => [step, ...steps])
+  switch (ast._tag) {
+    case "Objects":
+      if (ast.propertySignatures.length === 0) {
+        const [only, ...others] = ast.indexSignatures
+        return only === undefined || others.length > 0 ? [] : below(null, only.type)
+      }
+      return ast.propertySignatures.flatMap(({ name, type }) => {
+        if (typeof name !== "string") return []
+        const own: Requirement = rejectsNull(type) ? [name] : [name, false]
+        return SchemaAST.isOptional(type) ? below(name, type) : [own, ...below(name, type)]
+      })
+    case "Arrays":
+      return ast.elements.length === 0 && ast.rest.length === 1
+        ? ast.rest.flatMap((type) => below(null, type))
+        : ast.elements.flatMap((type, index) => below(index, type))
+    case "Union": {
+      const objects = membersOf(ast).filter(({ _tag }) => !scalars.includes(_tag) && _tag !== "Null")
+      return objects.length === 1 ? objects.flatMap(inner) : objects.flatMap((member) => {
+        const selector = selectorOf(member, objects)
+        return selector === undefined ? [] : below(selector, member)
+      })
+    }
+    case "Suspend":
+      return inner(ast.thunk())
+    default:
+      return []
+  }
+}
+
+export const nameOf = (requirement: Requirement): string =>
+  requirement.flatMap((step) => step === null ? ["*"] : step === false || isObject(step) ? [] : [step]).join(".")
+
+/** Whether the JSON of a payload has an object that lacks the required field. */
+export const omits = (json: unknown, [step, ...rest]: Requirement): boolean => {
+  if (step === undefined || step === false || !isObject(json)) return false
+  if (step === null) return Object.values(json).some((element) => omits(element, rest))
+  if (typeof step === "object") return Reflect.get(json, step[0]) === step[1] && omits(json, rest)
+  const value: unknown = Object.hasOwn(json, step) ? Reflect.get(json, step) : undefined
+  if (rest.length === 0) return value === undefined || value === null
+  return rest[0] === false ? value === undefined : omits(value, rest)
+}
