@@ -186,7 +186,8 @@ describe("a field that a member requires and this node does not", () => {
     ["a map", (schema) => Schema.HashMap(Struct({ id: Int }), schema), (json) => [[{ id: 1 }, json]]],
     [
       "a tagged union",
-      (schema) => Array(Schema.Union([TaggedStruct("A", { it: schema }), TaggedStruct("B", { it: Struct({ m: Int }) })])),
+      (schema) =>
+        Array(Schema.Union([TaggedStruct("A", { it: schema }), TaggedStruct("B", { it: Struct({ m: Int }) })])),
       (json) => [{ _tag: "B", it: { m: 1 } }, { _tag: "A", it: json }]
     ]
   ]

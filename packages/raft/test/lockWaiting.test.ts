@@ -49,16 +49,19 @@ describe("withLockIfAvailable", () => {
       }))
   )
 
-  it.effect.each([30_000, 12_000])("waits for maxWait on a node that is partitioned for %i ms", (outage) =>
-    TestCluster.scenario(Locks.layer, (cluster) =>
-      Effect.gen(function*() {
-        yield* Effect.delay(cluster.node("n3").isolate, 2000)
-        yield* Effect.forkChild(Effect.delay(cluster.heal, outage))
-        const attempt = Locks.withLockIfAvailable(Effect.void, "a", { maxWait: 20_000 })
-        const [result, millis] = yield* timed(cluster.node("n3").run(attempt))
-        assert.strictEqual(Option.isSome(result), outage < 20_000)
-        assert.closeTo(millis, Math.min(outage, 20_000) + 1000, 1000)
-      }), { config }))
+  it.effect.each([30_000, 12_000])(
+    "waits for maxWait on a node that is partitioned for %i ms",
+    (outage) =>
+      TestCluster.scenario(Locks.layer, (cluster) =>
+        Effect.gen(function*() {
+          yield* Effect.delay(cluster.node("n3").isolate, 2000)
+          yield* Effect.forkChild(Effect.delay(cluster.heal, outage))
+          const attempt = Locks.withLockIfAvailable(Effect.void, "a", { maxWait: 20_000 })
+          const [result, millis] = yield* timed(cluster.node("n3").run(attempt))
+          assert.strictEqual(Option.isSome(result), outage < 20_000)
+          assert.closeTo(millis, Math.min(outage, 20_000) + 1000, 1000)
+        }), { config })
+  )
 
   it.effect("limits the wait, and not the work", () =>
     onLeader(Effect.gen(function*() {

@@ -6,12 +6,15 @@ import { logged } from "./TypedNodes.ts"
 
 const providers = {
   "node --env-file": (text: string) =>
-    ConfigProvider.fromEnv({ env: Object.fromEntries(Object.entries(parseEnv(text)).map(([key, value = ""]) => [key, value])) }),
+    ConfigProvider.fromEnv({
+      env: Object.fromEntries(Object.entries(parseEnv(text)).map(([key, value = ""]) => [key, value]))
+    }),
   "a .env provider": (text: string) => ConfigProvider.fromDotEnvContents(text)
 }
 
 describe.each(Object.entries(providers))("a member list read by %s", (_, providerOf) => {
-  const from = (text: string) => Effect.provideService(ConfigProvider.ConfigProvider, providerOf(`RAFT_id=n1\n${text}\n`))
+  const from = (text: string) =>
+    Effect.provideService(ConfigProvider.ConfigProvider, providerOf(`RAFT_id=n1\n${text}\n`))
 
   it.effect("is rejected by nodes and clients if it continues on a second line", () =>
     Effect.gen(function*() {

@@ -32,7 +32,11 @@ describe("a request", () => {
       const [answered, open] = [fixtures.plain(ann), fixtures.plain(ann)]
       for (const message of [answered, open]) yield* storage.saveRequest(message)
       // A read that reaches its limit wakes the runner after it has claimed its messages.
-      const runner = Layer.mock(Sharding.Sharding, { pollStorage: Effect.never })
+      const runner = Layer.mock(Sharding.Sharding, {
+        pollStorage: Effect.never,
+        getShardId: () => ann.shardId,
+        hasShardId: () => true
+      })
       yield* Effect.provide(storage.saveReply(fixtures.exit(answered.envelope.requestId)), runner)
       const read = yield* Effect.timeoutOption(storage.unprocessedMessages([ann.shardId], { limit: 1 }), "1 second")
       assert.strictEqual(read._tag, "None")

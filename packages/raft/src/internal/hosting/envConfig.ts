@@ -49,7 +49,9 @@ export const readClient = Effect.gen(function*() {
   const { cluster, members } = settings
   const requestTimeout = optional("requestTimeout", Environment.time(RaftConfig.defaults.requestTimeout))
   const options = yield* Config.all({ cluster, members, requestTimeout })
-  if (options.members === undefined) return yield* missing("RAFT_members is missing: set it to one or more members of the cluster")
+  if (options.members === undefined) {
+    return yield* missing("RAFT_members is missing: set it to one or more members of the cluster")
+  }
   yield* WrappedMembers.check(options.members)
   return { ...options, members: options.members }
 })

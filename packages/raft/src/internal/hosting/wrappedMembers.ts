@@ -7,8 +7,8 @@
 import * as Config from "effect/Config"
 import * as ConfigProvider from "effect/ConfigProvider"
 import * as Effect from "effect/Effect"
-import type { Named } from "../../MemberList.ts"
 import * as Environment from "../../Environment.ts"
+import type { Named } from "../../MemberList.ts"
 
 /** The rest of a list entry after its ID, and any further entries. */
 const continuation = /^[^\s=,;/]+:\d+\s*([,;]|$)/
@@ -22,13 +22,16 @@ const isSibling = (id: string, other: string): boolean =>
 /** Fails if another variable continues the list. A trailing separator alone is valid, and causes a warning. */
 export const check = Effect.fnUntraced(function*(members: ReadonlyArray<Named>) {
   const provider = yield* ConfigProvider.ConfigProvider
-  const load = (path: ReadonlyArray<string>) => Effect.mapError(provider.load(path), (error) => new Config.ConfigError(error))
+  const load = (path: ReadonlyArray<string>) =>
+    Effect.mapError(provider.load(path), (error) => new Config.ConfigError(error))
   const isOpen = /[,;]$/.test(yield* Environment.setting("RAFT_members", Environment.text))
   const root = yield* load([])
   for (const key of root?._tag === "Record" ? root.keys : []) {
     const id = key.replace(/^[,;]\s*/, "")
     const isLinked = isOpen || id !== key
-    if (!isLinked || members.some((member) => member.id === id) || !members.some((member) => isSibling(id, member.id))) continue
+    if (
+      !isLinked || members.some((member) => member.id === id) || !members.some((member) => isSibling(id, member.id))
+    ) continue
     if (!continuation.test((yield* load([key]))?.value ?? "")) continue
     const message = `RAFT_members continues on a second line, which would be ignored: ${id} is a separate variable. ` +
       "Put the whole list on one line"
@@ -36,5 +39,7 @@ export const check = Effect.fnUntraced(function*(members: ReadonlyArray<Named>) 
   }
   if (!isOpen) return
   const ids = members.map(({ id }) => id).join(", ")
-  yield* Effect.logWarning(`RAFT_members ends with a separator after ${ids}. If it has a second line, that line is ignored`)
+  yield* Effect.logWarning(
+    `RAFT_members ends with a separator after ${ids}. If it has a second line, that line is ignored`
+  )
 })

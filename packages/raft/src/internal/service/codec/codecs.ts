@@ -75,7 +75,9 @@ interface Definition {
 
 export interface Codecs {
   readonly encodeCommand: (tag: string, payload: unknown) => string
-  /** With `isStrict`, a field of an empty payload is an unknown field. Older versions logged such fields by accident. */
+  /**
+   * With `isStrict`, a field of an empty payload is an unknown field. Older versions logged such fields by accident.
+   */
   readonly decodeCommand: (text: string, isStrict?: boolean) => readonly [tag: string, payload: unknown]
   /**
    * Fast path: decodes the command in `bytes[start, end)` if its payload has only numbers and booleans. Avoids building

@@ -1,9 +1,9 @@
 /**
  * Closes two gaps between a payload and its JSON that Effect's codecs leave.
  *
- * - `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. A node could then
- *   not tell the first field that a newer version adds from a field that a caller passed by accident. Inside a payload,
- *   an empty struct stands for any object, and keeps its fields.
+ * - `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. A node could
+ *   then not tell the first field that a newer version adds from a field that a caller passed by accident. Inside a
+ *   payload, an empty struct stands for any object, and keeps its fields.
  * - A record drops the keys that fail their check, so the handler would receive less than was sent.
  */
 import * as Schema from "effect/Schema"

@@ -113,7 +113,9 @@ export const withCommands = (
     encode(Object.fromEntries([...commands].map(([tag, fields]) => [tag, of(fields)])))
   const advertised = [advertise(namesOf), advertise(() => null)].find((text) => taken + text.length <= maxSize)
   if (advertised === undefined) return attributes
-  const requiring = [...commands].flatMap(([tag, { required = [] }]) => required.length === 0 ? [] : [[tag, required] as const])
+  const requiring = [...commands].flatMap(([tag, { required = [] }]) =>
+    required.length === 0 ? [] : [[tag, required] as const]
+  )
   const required = encodeRequired(Object.fromEntries(requiring))
   const fits = taken + advertised.length + required.length <= maxSize
   const nests = [...commands.values()].some(({ hasNestedFields }) => hasNestedFields !== undefined)
@@ -202,7 +204,9 @@ const nestedGapsOf = ({ acceptsNestedFields, id }: Member, { commands, nameOf }:
     acceptsNestedFields || hasNestedFields === undefined ? [] : [{
       tag,
       includes: hasNestedFields,
-      reason: `${nameOf(tag)} with fields in a Schema.Struct({}) is rejected until ${id} runs a version that accepts them`
+      reason: `${
+        nameOf(tag)
+      } with fields in a Schema.Struct({}) is rejected until ${id} runs a version that accepts them`
     }]
   )
 
@@ -222,7 +226,9 @@ export const make = (
 ): CommandCheck => {
   const isLegacy = !agreed.includes(capability)
   const all = others.flatMap(memberOf)
-  const gaps = all.flatMap((member) => [...gapsOf(member, options), ...omissionsOf(member, options), ...isLegacy ? [] : nestedGapsOf(member, options)])
+  const gaps = all.flatMap((
+    member
+  ) => [...gapsOf(member, options), ...omissionsOf(member, options), ...isLegacy ? [] : nestedGapsOf(member, options)])
   const obstacle = (command: Uint8Array | string, isKnown = false): Obstacle | undefined => {
     try {
       const [tag, json] = parse(typeof command === "string" ? command : Text.decode(command))
