@@ -145,7 +145,8 @@ const withHeader = Effect.fnUntraced(function*<E>(
 
 /**
  * Creates a backup stream from a remote snapshot, such as one from `Operator`'s `readSnapshot`. The stream fails at its
- * end with `Damaged` if the bytes do not match the snapshot's checksum.
+ * end with `Damaged` if the bytes do not match the snapshot's checksum. `state` is the same stream without the backup's
+ * header.
  *
  * @category constructors
  * @since 0.1.0
@@ -163,8 +164,9 @@ export const receive = Effect.fnUntraced(function*<E>(
     )
     return Stream.concat(hashed, end)
   })
-  const backup: Reading<E | BackupError> = {
+  const backup: Reading<E | BackupError> & { readonly state: Stream.Stream<Uint8Array, E | BackupError> } = {
     entriesBehind: 0,
+    state: checked,
     ...(yield* withHeader(node, { cluster, node }, snapshot, checked))
   }
   return backup

@@ -56,8 +56,8 @@ export interface Options {
    */
   readonly syncBytes?: number | undefined
   /**
-   * The number of snapshots to retain, including the current one, which is the only one the node needs. Default: 1.
-   * Maximum: 1000.
+   * The number of snapshots to retain, including the current one, which is the only one the node needs. Point-in-time
+   * recovery can start from an older one, if the log still reaches it. Default: 1. Maximum: 1000.
    */
   readonly snapshotsKept?: number | undefined
   /**

@@ -55,6 +55,7 @@ export const make: (
       read: (from, to, maxBytes) => WriteAheadLog.read(session, from, to, maxBytes),
       takeSnapshot: session.snapshots.take,
       readSnapshot: session.snapshots.readSnapshot,
+      snapshots: session.snapshots.retained,
       keepAlarms: (text) =>
         Effect.provideService(SmallFile.replace(directory, alarmFile, Buffer.from(text)), Disk, disk)
     }

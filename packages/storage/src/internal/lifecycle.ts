@@ -32,6 +32,7 @@ export interface Session extends Omit<Calls, "open" | "watch"> {
    */
   readonly write: Calls["write"]
   readonly keepAlarms: NonNullable<Calls["keepAlarms"]>
+  readonly snapshots: NonNullable<Calls["snapshots"]>
 }
 
 /** Tracks in-flight calls. */
@@ -139,6 +140,7 @@ export const make: (
       withSession((current) => current.readSnapshot(snapshot, offset, length)),
     keepAlarms: (text) => withSession((current) => current.keepAlarms(text)),
     size,
+    snapshots: () => session?.snapshots() ?? [],
     watch: (warn) => DiskMonitor.run({ file: () => session?.file(), size }, warn)
   })
 })

@@ -25,6 +25,9 @@ export const bytesIn = (directory: string): number => {
   }
 }
 
+/** When the file was last modified, in whole milliseconds since the epoch. */
+export const modifiedAt = (path: string): number | undefined => statsOf(path)?.mtime.getTime()
+
 /** Milliseconds since the file was last modified. Negative if the clock has since been set back. */
 export const ageOf = (path: string, now: number): number | undefined => {
   const changed = statsOf(path)?.mtimeMs

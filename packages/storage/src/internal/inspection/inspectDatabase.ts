@@ -1,13 +1,16 @@
 /** Inspects a point-in-time view of a `SqliteStorage` database. Read-only; ignores the lock. */
 import type { Log } from "effect-raft/engine"
+import * as Entries from "effect-raft/Entries"
 import { Corrupt, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { existsSync, realpathSync, statSync } from "node:fs"
 import { basename } from "node:path"
+import { corruptRow } from "../sqlite/corruptRows.ts"
 import { Databases, type View } from "../sqlite/database.ts"
 import { lockOf } from "../sqlite/databaseFiles.ts"
 import * as MetadataRows from "../sqlite/metadataRows.ts"
 import * as OpenDatabase from "../sqlite/openDatabase.ts"
+import { entriesOf } from "../sqlite/openStorage.ts"
 import { SnapshotBlocks } from "../sqlite/snapshotBlocks.ts"
 import * as Tables from "../sqlite/tables.ts"
 import { collectDamage, emptyResult, type Inspect, type InspectionResult, type LogFile } from "./inspectionResult.ts"
@@ -76,9 +79,19 @@ const contentsOf = Effect.fnUntraced(function*(database: View, collect: ReturnTy
     recovered,
     lost,
     snapshots,
+    takenAt: state.since,
+    read: readerOf(database),
     blockSize: Tables.blockSize
   }
 })
+
+const readerOf = (database: View): InspectionResult["read"] => (from, to, maxBytes) =>
+  Effect.flatMap(database.run("read", [Tables.findEntries(from, to, maxBytes)]), ([rows = []]) => {
+    const entries = entriesOf(rows, from, to)
+    return entries === undefined
+      ? corruptRow(database, "entries", rows[0], `entries starting at ${from} are corrupt`)
+      : Effect.succeed(Entries.within(entries, maxBytes))
+  })
 
 const fileOf = (path: string, format: number, log: Log.Log | undefined): LogFile => ({
   name: basename(path),

@@ -8,9 +8,11 @@ import { blockSize } from "../snapshots/snapshotFile.ts"
 import * as SnapshotNames from "../snapshots/snapshotNames.ts"
 import * as SnapshotStore from "../snapshots/snapshotStore.ts"
 import * as CorruptionMarker from "../wal/corruptionMarker.ts"
+import * as EntryReader from "../wal/entryReader.ts"
 import * as LogRecovery from "../wal/logRecovery.ts"
 import * as Segment from "../wal/segment.ts"
 import { collectDamage, emptyResult, type Inspect, type InspectionResult, type LogFile } from "./inspectionResult.ts"
+import * as OlderSnapshots from "./olderSnapshots.ts"
 
 /** The largest values that `FileStorage` accepts, because the node's own options are unknown. */
 const options: LogRecovery.Options = { maxRecordBytes: 1024 * 1024 * 1024, scanBytes: 1024 * 1024 }
@@ -71,10 +73,16 @@ const read = Effect.fnUntraced(function*(directory: string) {
     lost,
     isUnfinished,
     snapshots,
+    takenAt: snapshots?.retained().at(-1)?.takenAt,
+    olderSnapshots: OlderSnapshots.open(yield* Disk, directory, seed, recovered.snapshot?.index ?? 0),
+    read: log && readerOf({ index: log.index, segments }, directory),
     blockSize,
     startupErrors
   } satisfies InspectionResult
 })
+
+const readerOf = (source: EntryReader.Source, directory: string): InspectionResult["read"] => (from, to, maxBytes) =>
+  EntryReader.read(source, directory, from, to, maxBytes)
 
 /** The range of log entries in each segment, keyed by the segment's sequence number. */
 type Ranges = ReadonlyMap<number, { readonly first: number; readonly last: number }>

@@ -1,10 +1,11 @@
 /** The internal result of an inspection, common to both storage backends. */
 import type { State } from "effect-raft/engine"
 import * as Recovery from "effect-raft/Recovery"
-import type { Corrupt, Damaged, Identity, Storage, StorageError } from "effect-raft/Storage"
+import type { Corrupt, Damaged, Identity, RetainedSnapshot, Storage, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import type { Scope } from "effect/Scope"
+import type { Stream } from "effect/Stream"
 
 /**
  * The path contains no node's data, or contains several databases and is therefore ambiguous.
@@ -30,6 +31,10 @@ export interface LogFile {
   readonly entries: { readonly first: number; readonly last: number } | undefined
 }
 
+export interface OlderSnapshot extends RetainedSnapshot {
+  readonly bytes: Stream<Uint8Array, StorageError>
+}
+
 export interface InspectionResult {
   /** The node that owns the storage. Undefined if unknown. */
   readonly owner: Identity | undefined
@@ -42,6 +47,12 @@ export interface InspectionResult {
   readonly isUnfinished: boolean
   /** Reads the current snapshot. Undefined if it is missing or does not match the log. */
   readonly snapshots: Pick<Storage["Service"], "readSnapshot"> | undefined
+  /** When the current snapshot was stored. */
+  readonly takenAt?: number | undefined
+  /** Opens the retained snapshots before the current one, oldest first. */
+  readonly olderSnapshots: Effect.Effect<ReadonlyArray<OlderSnapshot>, StorageError, Scope>
+  /** Reads entries of the intact log. Undefined if there is no such log. */
+  readonly read: Storage["Service"]["read"] | undefined
   /** The number of snapshot bytes that one checksum covers, and so the unit of loss. */
   readonly blockSize: number
   /** The errors that would prevent a node from starting. */
@@ -60,6 +71,8 @@ export const emptyResult: InspectionResult = {
   lost: undefined,
   isUnfinished: false,
   snapshots: undefined,
+  olderSnapshots: Effect.succeed([]),
+  read: undefined,
   blockSize: 1,
   startupErrors: [],
   hidden: []

@@ -22,6 +22,13 @@ export const isName = (name: string): boolean => name.endsWith(suffix)
 /** Parses the snapshot's last index from its file name. */
 export const indexIn = (name: string): number => Number(name.slice(0, indexDigits))
 
+/** The inverse of `nameOf`. Undefined for any other name. */
+export const parse = (name: string): SnapshotTaken & { readonly index: number } | undefined => {
+  const [, size, checksum = ""] = name.split(/[-.]/)
+  const found = { index: indexIn(name), size: Number(size), checksum: Number.parseInt(checksum, 16) }
+  return nameOf(found.index, found) === name ? found : undefined
+}
+
 /** Fails if a directory without a log contains a snapshot: data that other nodes rely on has been lost. */
 export const assertNone = Effect.fnUntraced(function*(directory: string) {
   const found = (yield* (yield* Disk).list(directory)).find(isName)

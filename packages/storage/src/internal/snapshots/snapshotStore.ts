@@ -7,13 +7,14 @@
  * all snapshots that never became current.
  */
 import { Log, type LogPosition } from "effect-raft/engine"
-import type { SnapshotChunk, SnapshotTaken, Storage, StorageError } from "effect-raft/Storage"
+import type { RetainedSnapshot, SnapshotChunk, SnapshotTaken, Storage, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { join } from "node:path"
 import { Disk } from "../disk/disk.ts"
 import { failed } from "../disk/file.ts"
+import * as FileStats from "../disk/fileStats.ts"
 import { corrupt } from "../wal/logScan.ts"
 import { CurrentSnapshot } from "./currentSnapshot.ts"
 import { ReceivedSnapshot } from "./receivedSnapshot.ts"
@@ -33,6 +34,8 @@ export interface SnapshotStore {
   /** Makes the snapshot current, once a durable record references it. */
   readonly makeCurrent: (snapshot: Log.Snapshot) => Effect.Effect<void, StorageError>
   readonly readSnapshot: Storage["Service"]["readSnapshot"]
+  /** The older snapshots and the current one. */
+  readonly retained: () => ReadonlyArray<RetainedSnapshot>
   /** Deletes the files that a crash left in the directory. */
   readonly removeLeftovers: Effect.Effect<void>
 }
@@ -75,6 +78,7 @@ export const open = Effect.fnUntraced(function*(options: Options, seed: number, 
     receive: (chunk) => store.receive(chunk),
     prepare: (snapshot) => store.prepare(snapshot),
     makeCurrent: (snapshot) => store.makeCurrent(snapshot),
+    retained: () => store.retained(),
     readSnapshot: (snapshot, offset, length) => store.read(snapshot, offset, length),
     removeLeftovers: Effect.forEach(leftovers, (each) => Effect.ignore(disk.remove(join(directory, each))), {
       discard: true
@@ -95,6 +99,8 @@ class Store {
   readonly #pending = new Map<string, Pending>()
   /** The file names of retained older snapshots, oldest first. */
   #older: ReadonlyArray<string> = []
+  /** Cached, because the node reads it for every status. */
+  #retained: ReadonlyArray<RetainedSnapshot> | undefined
 
   constructor(disk: Disk, options: Options, seed: number, scope: Scope.Scope) {
     this.#disk = disk
@@ -109,7 +115,13 @@ class Store {
     const all = [...this.#older, ...names]
     const excess = Math.max(0, all.length - (this.#options.snapshotsKept - 1))
     this.#older = all.slice(excess)
+    this.#retained = undefined
     return all.slice(0, excess)
+  }
+
+  retained(): ReadonlyArray<RetainedSnapshot> {
+    return this.#retained ??= [...this.#older, this.#current?.name].filter((name) => name !== undefined)
+      .map((name) => ({ index: indexIn(name), takenAt: FileStats.modifiedAt(join(this.#directory, name)) }))
   }
 
   /** Only one snapshot is taken at a time, so one temporary file is enough. */
@@ -175,7 +187,7 @@ class Store {
         yield* this.#closeReceived()
         unused.push(receivedTempName)
       }
-      if (previous?.name !== undefined) unused.push(...this.addOlder([previous.name]))
+      unused.push(...this.addOlder(previous?.name === undefined ? [] : [previous.name]))
       for (const each of unused) if (!this.#isKept(each)) yield* this.#remove(each)
       if (previous !== undefined) yield* previous.replace()
     })

@@ -71,6 +71,10 @@ export const open = Effect.fnUntraced(function*(path: string, identity: Identity
     read: (from, to, maxBytes) => read(session, from, to, maxBytes),
     takeSnapshot: (index, bytes) => Effect.onExit(session.snapshots.take(index, bytes), () => removeUnused(session)),
     readSnapshot: (snapshot, offset, length) => session.snapshots.read(snapshot, offset, length),
+    snapshots: () => {
+      const { recovered: { snapshot }, since: takenAt } = session.state
+      return snapshot === undefined ? [] : [{ index: snapshot.index, takenAt }]
+    },
     keepAlarms: (text) => Effect.asVoid(database.run("keep alarms", [MetadataRows.alarms(text)]))
   }
   return opened
@@ -190,7 +194,7 @@ const read = Effect.fnUntraced(function*(session: OpenStorage, from: Index, to: 
 })
 
 /** Concatenates the entries of consecutive rows. Undefined if a row is corrupt or missing. */
-const entriesOf = (rows: ReadonlyArray<Row>, from: Index, to: Index): Entries.Entries | undefined => {
+export const entriesOf = (rows: ReadonlyArray<Row>, from: Index, to: Index): Entries.Entries | undefined => {
   const slabs: Array<Entries.Entries> = []
   let next = from
   for (const row of rows) {

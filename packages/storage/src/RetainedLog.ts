@@ -1,0 +1,83 @@
+/**
+ * Read-only access to a node's retained snapshots and log entries, for tools that replay the log.
+ *
+ * The node may be running: the lock is ignored, and the files stay readable after the node has compacted them. A disk
+ * does not store the commit index, so the last entries may be uncommitted.
+ *
+ * @since 0.1.0
+ */
+import type { Log, LogPosition } from "effect-raft/engine"
+import * as Entries from "effect-raft/Entries"
+import { type Identity, type RetainedSnapshot, snapshotBytes, type StorageError } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { resolve } from "node:path"
+import * as Inspect from "./internal/inspection/inspect.ts"
+import { NotAStorage } from "./internal/inspection/inspectionResult.ts"
+
+type Index = LogPosition.Index
+
+/**
+ * A snapshot, whose blocks are verified as they are read.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Snapshot extends RetainedSnapshot {
+  readonly bytes: Stream.Stream<Uint8Array, StorageError>
+}
+
+/**
+ * The snapshots and the log of a node, as they were when they were opened.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface RetainedLog {
+  readonly owner: Identity
+  /** The indexes and terms of the entries. If the log is corrupt, this is its intact part. */
+  readonly log: Log.Log
+  /** The corruption at which the log ends, if any. */
+  readonly corruption: string | undefined
+  /** The snapshots that the log continues without a gap, oldest first. */
+  readonly snapshots: ReadonlyArray<Snapshot>
+  /** Streams the entries from `from` to `to`, inclusive, in batches of 1 MiB. They must be in the log. */
+  readonly entries: (from: Index, to: Index) => Stream.Stream<Entries.Entries, StorageError>
+}
+
+const batchBytes = 1024 * 1024
+
+/**
+ * Opens a node's data directory or its SQLite file, until the scope closes.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const open = Effect.fnUntraced(function*(
+  directory: string
+): Effect.fn.Return<RetainedLog, NotAStorage | StorageError, Scope> {
+  const path = resolve(directory)
+  const found = yield* Inspect.inspect(path)
+  const { lost, olderSnapshots, owner, read, recovered, snapshots, startupErrors, takenAt } = found
+  if (owner === undefined || read === undefined) {
+    return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
+  }
+  const { log, snapshot } = recovered
+  const current = snapshot === undefined || snapshots === undefined || snapshot.size === 0
+    ? []
+    : [{ index: snapshot.index, takenAt, bytes: snapshotBytes(snapshots, snapshot) }]
+  const batchFrom = (to: Index) => (from: Index) =>
+    Effect.map(read(from, to, batchBytes), (batch) => {
+      const last = Entries.last(batch)
+      return [[batch], last < to ? Option.some(last + 1) : Option.none()] as const
+    })
+  return {
+    owner,
+    log,
+    corruption: (lost?.found ?? startupErrors.at(-1))?.message,
+    snapshots: [...(yield* olderSnapshots), ...current].filter(({ index }) => index >= log.boundary.index),
+    entries: (from, to) => from > to ? Stream.empty : Stream.paginate(from, batchFrom(to))
+  }
+})
