@@ -66,6 +66,30 @@ export const reads: ReadonlyArray<Row> = [
     removes: "has no lease until an entry from its own term is committed"
   },
   {
+    name: "hint-overrides-the-promise",
+    file: "raft/Election.ts",
+    find: "state.heardLeaderAt : Roles.promisedAt(state)",
+    replace: "state.heardLeaderAt : Number.NEGATIVE_INFINITY",
+    removes: "keeps its lease promise when the leader is reported down",
+    test: "packages/raft/test/engine/fastFailover.test.ts"
+  },
+  {
+    name: "restart-forgets-the-promise",
+    file: "raft/Engine.ts",
+    find: "promisedAt: contactAt",
+    replace: "promisedAt: Number.NEGATIVE_INFINITY",
+    removes: "assumes after a restart that it has promised a lease",
+    test: "packages/raft/test/engine/fastFailover.test.ts"
+  },
+  {
+    name: "lease-from-a-waived-round",
+    file: "raft/LeaderLease.ts",
+    find: "sequence: role.sequence, requestedUntil",
+    replace: "requestedUntil",
+    removes: "derives a lease only from rounds that requested it",
+    test: "packages/raft/test/engine/leaderLease.test.ts"
+  },
+  {
     name: "old-commit-index-bounds-staleness",
     file: "raft/StaleReads.ts",
     find: "commit && Log.termAt(log, tidings.commit) === tidings.term",

@@ -120,6 +120,14 @@ export interface Self {
    * connected peer sends a new `past`, and for every connected peer when this node calls `introduce`.
    */
   readonly judge?: (peer: Peer, isDialled: boolean) => string | undefined
+  /**
+   * Reports that a peer's process seems to have died: there is no connection to it, and an attempt to connect failed. A
+   * remote client does not reconnect, so it gets the report when its connection closes.
+   *
+   * Followers then replace a dead leader without waiting for the election timeout. The report is only a hint: it may be
+   * wrong, repeated or missing. It does not block.
+   */
+  readonly onPeerDown?: (peer: NodeId) => void
   /** `true` for a remote client, which has no log and exchanges only side-channel messages (`Notes`). */
   readonly isClient?: boolean
 }

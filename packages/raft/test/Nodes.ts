@@ -125,6 +125,13 @@ export const leading = (options: Options = {}): State.State => {
   return flushed(winner)[0]
 }
 
+/** The same leader, as if lease reads had been in use since its first round. */
+export const leasing = (leader: State.State): State.State => {
+  const { now, role, settings } = leader
+  if (role._tag !== "Leader") throw new Error(`${leader.id} is not the leader`)
+  return { ...leader, role: { ...role, lease: { ...role.lease, requestedUntil: now + 2 * settings.electionTimeout } } }
+}
+
 /** Reports that the state machine has applied every entry passed to it. */
 export const applied = (state: State.State): State.State =>
   Engine.step(state, { _tag: "Applied", now: state.now, index: state.handed })[0]

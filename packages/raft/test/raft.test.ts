@@ -154,6 +154,7 @@ describe("read", () => {
       const nodes = yield* TestNodes.make()
       const leader = yield* nodes.awaitLeader
       yield* elapse(leader.raft.propose(bytes("a")), 500)
+      yield* elapse(leader.raft.read("count", { consistency: "lease" }), 1)
       yield* nodes.network.isolate(leader.id)
 
       const within = yield* elapse(leader.raft.read("count", { consistency: "lease" }), 1)

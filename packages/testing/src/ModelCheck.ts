@@ -140,7 +140,8 @@ const never: Transitions.Allowance = {
   wipes: 0,
   proposals: 0,
   reads: 0,
-  leaseReads: 0
+  leaseReads: 0,
+  hints: 0
 }
 
 const limitsOf = (
@@ -188,9 +189,13 @@ const observed = ({ cluster }: Script.Played): EngineCluster.Cluster =>
 const setUp = (configuration: Configuration, reduce: EngineCluster.Reduce | undefined): Script.Played =>
   Script.play(scriptOf(linesOf(configuration)), reduce)
 
-/** Returns the nodes exempt from symmetry reduction: those named in `wishes`, witnesses, and nodes with a priority. */
-const fixedNodes = ({ setup, wishes = [] }: Configuration): ReadonlySet<string> =>
+/**
+ * Returns the nodes exempt from symmetry reduction: those named in `wishes`, witnesses, and nodes with a priority. With
+ * hints all nodes are exempt, because their IDs order their election slots.
+ */
+const fixedNodes = ({ allowance: { hints = 0 }, setup, wishes = [] }: Configuration): ReadonlySet<string> =>
   new Set([
+    ...hints > 0 ? setup.flatMap((line) => line.match(/\bn\d+\b/g) ?? []) : [],
     ...wishes.flatMap((request) => request.match(/\bn\d+\b/g) ?? []),
     ...setup.flatMap((line) => line.match(/\bn\d+(?=[*^])/g) ?? [])
   ])
@@ -203,7 +208,8 @@ const recordState = (
   move: number
 ): number | undefined => {
   const flights = Transitions.openFlights(world)
-  const number = StateHash.hashOf(Symmetry.make(world.cluster, fixed, flights), world.left, flights, limits.isOrdered)
+  const symmetry = Symmetry.make(world.cluster, fixed, flights, Transitions.hasHints(world))
+  const number = StateHash.hashOf(symmetry, world.left, flights, limits.isOrdered)
   if (known.has(number)) return undefined
   known.add(number)
   tree.parents.push(from)

@@ -86,6 +86,26 @@ export const isolate: Fault = onNetwork(
 )
 
 /**
+ * Rejects most of a running node's connections, like a firewall, so that its peers get a false report that it is down.
+ * Half of the time it is the leader.
+ *
+ * @category faults
+ * @since 0.1.0
+ */
+export const firewall: Fault = onNetwork(
+  "firewall",
+  Effect.fnUntraced(function*(controls) {
+    const { ids, network } = controls
+    const target = yield* victim(controls)
+    for (const id of ids) {
+      if (id === target || (yield* Random.nextIntBetween(0, 3)) === 0) continue
+      yield* network.cut(target, id, { isRejected: true })
+      yield* network.cut(id, target, { isRejected: true })
+    }
+  })
+)
+
+/**
  * Drops, duplicates, delays and reorders messages.
  *
  * @category faults
@@ -322,6 +342,7 @@ export const all: ReadonlyArray<Fault> = [
   partition,
   oneWay,
   isolate,
+  firewall,
   flaky,
   kill,
   killAll,

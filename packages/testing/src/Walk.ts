@@ -1,7 +1,7 @@
 /**
  * Random walks: runs a simulated cluster through a seeded sequence of random events.
  *
- * The seed determines lost, duplicated and reordered messages, late timers, slow disks, crashes and operator requests.
+ * The seed determines lost, duplicated and reordered messages, late timers, slow disks, crashes, failover hints and operator requests.
  * The cluster invariants are checked after every step. At the end all faults are healed and the cluster must recover.
  *
  * @stability experimental
@@ -224,12 +224,25 @@ const requestSnapshot = (walker: Walker): void => {
   if (node?.isUp === true) EngineCluster.take(walker.cluster, node, [Requests.snapshot(walker.cluster)])
 }
 
+/** Reports a node as down to most of the other nodes, whether or not it is. Half of the time it is a leader. */
+const reportDown = (walker: Walker): void => {
+  const { cluster } = walker
+  const peer = oneOf(walker, randomBelow(walker, 2) === 0 ? leaders(walker) : walker.nodes)?.id
+  if (peer === undefined) return
+  for (const node of walker.nodes) {
+    if (node.isUp && randomBelow(walker, 4) > 0) {
+      EngineCluster.take(cluster, node, [{ _tag: "Timer", now: cluster.now, peerDown: peer }])
+    }
+  }
+}
+
 const randomEvent = (walker: Walker): void => {
   const { cluster, weather: { changes, deaths: crashes, wishes: adminRequests } } = walker
   if (adminRequests > 0 && randomBelow(walker, 200) < adminRequests) {
     return RandomAdminRequests.send(walker, walker.cluster, walker.nodes, walker.members)
   }
   if (randomBelow(walker, 60) === 0) return requestSnapshot(walker)
+  if (randomBelow(walker, 80) === 0) return reportDown(walker)
   if (randomBelow(walker, 20) === 0 && mayWipe(walker)) return loseDisk(walker)
   const kind = randomBelow(walker, 100)
   const node = oneOf(walker, walker.isManaged && randomBelow(walker, 2) === 0 ? leaders(walker) : walker.nodes)

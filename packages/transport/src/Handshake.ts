@@ -44,11 +44,12 @@ export interface Protocols {
  *
  * - 3: Raft messages; large ones are fragmented and interleaved with other frames
  * - 4: adds side-channel messages (`note`) and cluster ID (`past`) updates
+ * - 5: adds the flags `waivesLease` of `AppendEntries` and `isOptimistic` of `RequestRead`
  *
  * @category limits
  * @since 0.1.0
  */
-export const protocols: Protocols = { oldest: 3, newest: 4 }
+export const protocols: Protocols = { oldest: 3, newest: 5 }
 
 /**
  * The maximum payload size of a handshake frame, in bytes.
@@ -85,7 +86,7 @@ export const anyNode = ""
  * @category models
  * @since 0.1.0
  */
-export interface Hello extends Omit<Self, "past" | "judge"> {
+export interface Hello extends Omit<Self, "past" | "judge" | "onPeerDown"> {
   readonly protocols: Protocols
   /** Identifies the sender's process. Connections with the same session come from the same process. */
   readonly session: number

@@ -18,8 +18,8 @@ const pastOf = (origin: number): Past => ({ origin, founders: 0 })
 const noteFrame = (...bytes: ReadonlyArray<number>) =>
   seal(Kind.note, Buffer.alloc(headerBytes), Uint8Array.from(bytes))
 
-describe("a node on protocol 4", () => {
-  it.live("connects to a newer peer, and rejects one that no longer supports protocol 4", () =>
+describe("a node on protocol 4 or later", () => {
+  it.live("connects to a newer peer, and rejects one that no longer supports protocol 5", () =>
     Effect.gen(function*() {
       const m = yield* startNodeM()
       const a = yield* connectedPeer(m.port, newer)
@@ -27,7 +27,7 @@ describe("a node on protocol 4", () => {
       yield* eventually("a's message is received", () => m.received.length === 1)
 
       const b = yield* connect(m.port)
-      b.sendHello({ node: "b", protocols: { oldest: 5, newest: 99 } })
+      b.sendHello({ node: "b", protocols: { oldest: 6, newest: 99 } })
 
       yield* eventually("b is rejected", () => b.isClosed)
       assert.strictEqual(b.rejection, "Protocol")

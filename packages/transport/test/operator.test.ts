@@ -172,7 +172,7 @@ describe("an operator receives the reason why a node is unreachable", () => {
       const old = yield* startNodeM({ maxProtocol: 3 }, { cluster: "raft" })
       assert.match(
         yield* unreachableReason(`127.0.0.1:${old.port}`),
-        /^Version: m supports protocol 3, operator supports protocol 4/
+        /^Version: m supports protocol 3, operator supports protocols 4 to 5/
       )
     }).pipe(quiet))
 

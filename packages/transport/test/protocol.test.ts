@@ -1,7 +1,7 @@
 /** Tests the exact bytes of each message type. Changing them requires a new protocol version. */
 import { headerBytes } from "@effect-raft/transport/Frame"
 import { protocols } from "@effect-raft/transport/Handshake"
-import { decode, encode } from "@effect-raft/transport/MessageCodec"
+import { decode, encode, Encoder } from "@effect-raft/transport/MessageCodec"
 import { assert, describe, it } from "@effect/vitest"
 import { Result } from "effect"
 import { Membership, type Message } from "effect-raft/engine"
@@ -101,9 +101,9 @@ const samples: { readonly [Tag in Message.Message["_tag"]]: Sample } = {
   ]
 }
 
-describe("protocols 3 and 4", () => {
+describe("protocols 3 to 5", () => {
   it("are those that this version supports", () => {
-    assert.deepStrictEqual(protocols, { oldest: 3, newest: 4 })
+    assert.deepStrictEqual(protocols, { oldest: 3, newest: 5 })
   })
 
   for (const [tag, [envelope, kind, body]] of Object.entries(samples)) {
@@ -117,6 +117,25 @@ describe("protocols 3 and 4", () => {
       assert.deepStrictEqual(Result.isSuccess(decoded) && decoded.success.message, envelope.message)
     })
   }
+
+  it("encode a flag as a frame kind from protocol 5 on, and drop it before", () => {
+    const flags = [[samples.AppendEntries, { waivesLease: true }, 28], [samples.RequestRead, { isOptimistic: true }, 29]] as const
+    const encoder = new Encoder()
+    for (const [[envelope, kind], flag, flaggedKind] of flags) {
+      const flagged = { ...envelope, message: { ...envelope.message, ...flag } }
+      const plain = Buffer.concat(encode(envelope))
+
+      const frame = Buffer.concat(encoder.encode(flagged, 5))
+      const decoded = decode(flaggedKind, frame.subarray(headerBytes))
+
+      assert.deepStrictEqual([plain.readUInt8(5), frame.readUInt8(5)], [kind, flaggedKind])
+      assert.deepStrictEqual(frame.subarray(headerBytes), plain.subarray(headerBytes))
+      assert.deepStrictEqual(Result.isSuccess(decoded) && decoded.success.message, flagged.message)
+      assert.deepStrictEqual(Buffer.concat(encoder.encode(flagged, 4)), plain)
+      assert.deepStrictEqual(Buffer.concat(encoder.encode(envelope, 5)), plain)
+      assert.deepStrictEqual(Buffer.concat(encoder.encode(flagged, 5)), frame)
+    }
+  })
 
   it("allow a membership in a PreVoteReply, and reject an invalid one", () => {
     const [, kind, body] = samples.PreVoteReply

@@ -86,7 +86,8 @@ const appendEntries = (random: SeededRandom, from: string): Envelope => {
     runs: entries?.runs ?? [],
     memberships: entries === undefined ? [] : Entries.memberships(entries) ?? [],
     commit: random.number(),
-    sequence: random.number()
+    sequence: random.number(),
+    ...(random.happens() && { waivesLease: true })
   }
   return { message, entries }
 }
@@ -176,7 +177,8 @@ export const randomEnvelope = (
         term,
         read: random.number(),
         round: random.number(),
-        isLease: random.happens()
+        isLease: random.happens(),
+        ...(random.happens() && { isOptimistic: true })
       })
     case "ReadReply":
       return withoutEntries({

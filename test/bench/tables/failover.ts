@@ -1,60 +1,111 @@
-/** Failover time: how long writes are unavailable after the leader's process is killed. */
+/** Failover time: how long callers wait after the leader's process is killed or frozen. */
+import { Effect } from "effect"
 import { RaftConfig } from "effect-raft"
 import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
+import { freePorts } from "../../freePorts.ts"
 import * as Cluster from "../Cluster.ts"
-import { ours } from "../Figures.ts"
+import { type Goal, ours, spread } from "../Figures.ts"
 import { node } from "../Program.ts"
 import type { Measured, Options, Table } from "../Table.ts"
 
 const program = join(import.meta.dirname, "../nodes/failover.ts")
 const { electionTimeout } = RaftConfig.defaults
-/** Each timeout is uniformly distributed between one and two times `electionTimeout`. */
-const meanTimeout = 1.5 * electionTimeout
+const ids = ["1", "2", "3"]
 
-const what = "next acknowledged write"
-const reference = { what: "mean election timeout", unit: "ms" }
+/** A node's response: see `nodes/failover.ts`. */
+interface Resumed {
+  readonly operations: Readonly<Record<string, number>>
+  readonly leader: string
+}
 
-const killsOf = ({ isQuick }: Options): number => isQuick ? 4 : 20
+/** A result: when the first or the last of the two surviving nodes' callers resumed. */
+type Row = readonly [what: string, caller: string, of: typeof Math.min]
 
-/** The minimum time for which all three nodes run before the next kill. */
-const settleTime = electionTimeout
-const timeout = 30_000
+interface Scenario {
+  readonly workload: "service" | "lease" | "sql"
+  readonly signal: "SIGKILL" | "SIGSTOP"
+  readonly rows: ReadonlyArray<Row>
+}
 
-const isLeader = ({ text }: Cluster.OutputLine): boolean => text.includes("acknowledged")
+/** A frozen leader closes no connection, so it is replaced after an election timeout. */
+const frozen = "next acknowledged write, leader frozen"
 
-const measure = (options: Options): Promise<Measured> =>
-  Cluster.use((nodeArgs) => node(program, nodeArgs), async (cluster) => {
-    const first = cluster.nextLines(1, timeout, isLeader)
+const killed: ReadonlyArray<Scenario> = [
+  {
+    workload: "service",
+    signal: "SIGKILL",
+    rows: [
+      ["next acknowledged write", "write", Math.min],
+      ["forwarded write", "write", Math.max],
+      ["linearizable read", "read", Math.max],
+      ["write of a remote client", "remote", Math.max]
+    ]
+  },
+  {
+    workload: "sql",
+    signal: "SIGKILL",
+    rows: [["SQL transaction on a member", "member", Math.max], ["SQL transaction over HTTP", "http", Math.max]]
+  }
+]
+
+const scenarios: ReadonlyArray<Scenario> = [
+  ...killed,
+  { workload: "lease", signal: "SIGKILL", rows: [["next acknowledged write, lease reads in use", "write", Math.min]] },
+  { workload: "service", signal: "SIGSTOP", rows: [[frozen, "write", Math.min]] }
+]
+
+const faultsOf = ({ isQuick }: Options): number => isQuick ? 3 : 15
+
+const now = () => performance.timeOrigin + performance.now()
+
+const resumed = (cluster: Cluster.Cluster, nodes: ReadonlyArray<string>, since: number) =>
+  Promise.all(nodes.map(async (id): Promise<Resumed> => JSON.parse(await cluster.request(id, String(since)))))
+
+const run = async ({ rows, signal, workload }: Scenario, options: Options): Promise<Measured> => {
+  const httpPorts = await Effect.runPromise(freePorts(ids.length))
+  return Cluster.use((nodeArgs) => node(program, [...nodeArgs, workload, httpPorts.join()]), async (cluster) => {
+    const measured: Array<Measured[number]> = []
     cluster.startAll()
-    let [leader] = await first
-    const measured: Array<Measured[number]> = [{ ...reference, value: meanTimeout }]
-    for (let kill = 0; kill < killsOf(options) && leader !== undefined; kill++) {
-      const killed = leader.id
-      await sleep(settleTime + Math.random() * electionTimeout)
-      const next = cluster.nextLines(1, timeout, (line) => line.id !== killed && isLeader(line))
-      const killedAt = performance.timeOrigin + performance.now()
-      await cluster.kill(killed)
-      leader = (await next)[0]
-      const { acknowledged }: { readonly acknowledged: number } = JSON.parse(leader?.text ?? "{}")
-      measured.push({ what, unit: "ms", value: acknowledged - killedAt })
-      const isBack = cluster.nextLines(1, timeout, (line) => line.id === killed && !isLeader(line))
-      cluster.start(killed)
-      await isBack
+    for (let fault = 0; fault < faultsOf(options); fault++) {
+      await resumed(cluster, ids, now())
+      // A restarted node grants no votes for an election timeout.
+      await sleep((1 + Math.random()) * electionTimeout)
+      const [status] = await resumed(cluster, ids, now())
+      const leader = ids.find((id) => `n${id}` === status?.leader)
+      if (leader === undefined) throw new Error("the cluster has no leader")
+      process.kill(cluster.processOf(leader), signal)
+      const results = await resumed(cluster, ids.filter((id) => id !== leader), now()).finally(() => cluster.kill(leader))
+      for (const [what, caller, of] of rows) {
+        measured.push({ what, unit: "ms", value: of(...results.map(({ operations }) => operations[caller] ?? Number.NaN)) })
+      }
+      cluster.start(leader)
     }
     return measured
   })
+}
+
+/** Measures each scenario, and adds the median of the frozen leader as the reference. */
+const measure = async (options: Options): Promise<Measured> => {
+  const measured: Array<Measured[number]> = []
+  for (const scenario of scenarios) measured.push(...await run(scenario, options))
+  const { median } = spread(measured.filter(({ what }) => what === frozen).map(({ value }) => value))
+  return [...measured, { ...reference, value: median }]
+}
+
+const reference = { what: "median with a frozen leader", unit: "ms" }
+
+const goalOf = ([what]: Row): Goal => ({ what, unit: "ms", against: ours, reference, must: 0.2, aim: 0.1 })
 
 export const failover: Table = {
   name: "failover",
   title: "Failover",
   conditions: (options) =>
     `Three processes on loopback TCP with default settings: the election timeout is ${electionTimeout} to `
-    + `${2 * electionTimeout} ms. The leader is killed (SIGKILL) ${
-      killsOf(options)
-    } times. Each time it is restarted, and `
-    + `rejoins before the next kill. The new leader writes immediately.`,
+    + `${2 * electionTimeout} ms. Each caller waits 10 ms between calls. The leader is killed (SIGKILL) or frozen `
+    + `(SIGSTOP) ${faultsOf(options)} times per row, and rejoins before the next fault. A result is the time until a `
+    + `call that began after the fault has succeeded.`,
   rounds: { full: 1, quick: 1 },
-  goals: [{ what, unit: "ms", against: ours, reference, must: 1.3, aim: 1.1 }],
+  goals: killed.flatMap(({ rows }) => rows.map(goalOf)),
   contestants: [{ name: ours, settings: "all defaults, invariants on", measure }]
 }

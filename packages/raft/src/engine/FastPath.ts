@@ -93,6 +93,7 @@ const continueLog = (
   }
   if (receive.now > draft.now) draft.now = receive.now
   draft.tidings = StaleReads.leaderCommitOf(draft, message)
+  draft.promisedAt = Roles.promisedAfter(draft, message)
   draft.heardLeaderAt = draft.now
   const [electionDeadline, seed] = Roles.randomElectionDeadline(draft)
   draft.electionDeadline = electionDeadline

@@ -175,6 +175,18 @@ const leasesDuringTransfers: Reduce = (state, inputs) => {
   return [{ ...after, transfer }, outputs]
 }
 
+/** A follower that acts on a report that the leader is down although it has promised a lease. */
+const ignoresPromises: Reduce = (state, inputs) =>
+  Engine.stepAll({ ...state, promisedAt: Number.NEGATIVE_INFINITY }, inputs)
+
+/** A leader that derives a lease from rounds that waived it. */
+const leasesFromWaivedRounds: Reduce = (state, inputs) => {
+  const isLease = inputs.some((input) => input._tag === "Read" && input.isLease)
+  if (!isLease || !State.isLeader(state)) return Engine.stepAll(state, inputs)
+  const lease = { ...state.role.lease, requestedUntil: Number.MAX_SAFE_INTEGER }
+  return Engine.stepAll({ ...state, role: { ...state.role, lease } }, inputs)
+}
+
 /** Switches membership directly, without a joint configuration. */
 const changesInOneStep: Reduce = (state, inputs) => {
   const [after, outputs] = Engine.stepAll(state, inputs)
@@ -254,6 +266,18 @@ const ignoresRejections: Reduce = (state, inputs) =>
   )
 
 export const engines: ReadonlyArray<Broken> = [
+  {
+    bug: "ignores its lease promise when the leader is reported down",
+    reduce: ignoresPromises,
+    where: Configurations.leasesWithHints,
+    violation: /a read includes/
+  },
+  {
+    bug: "derives a lease from rounds that waived it",
+    reduce: leasesFromWaivedRounds,
+    where: Configurations.firstLeaseWithHints,
+    violation: /a read includes/
+  },
   { bug: "votes twice in a term", reduce: votesTwice, where: Configurations.election, violation: /vote|one leader/ },
   {
     bug: "does not persist its vote",

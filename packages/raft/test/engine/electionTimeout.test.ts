@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, Settings, type State } from "effect-raft/engine"
-import { accepted, append, flushed, leading, membership, node, receiveMessage, step, timer } from "../Nodes.ts"
+import { accepted, append, flushed, leading, leasing, membership, node, receiveMessage, step, timer } from "../Nodes.ts"
 
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 
@@ -15,7 +15,7 @@ const drawn: NonNullable<State.State["identity"]> = {
 }
 
 /** A leader that has committed the first entry of its term. */
-const committed = (): State.State => receiveMessage(leading(), accepted("n2", 1, 1, 1))[0]
+const committed = (): State.State => receiveMessage(leasing(leading()), accepted("n2", 1, 1, 1))[0]
 
 const readResults = (state: State.State, now: number): ReadonlyArray<string> =>
   step(state, { _tag: "Read", now, read: 9, isLease: true })[1]

@@ -1,9 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Describe, Engine, Log, Settings, type State } from "effect-raft/engine"
-import { accepted, append, flushed, leading, membership, node, receiveMessage, step, timer } from "../Nodes.ts"
+import { Describe, Engine, Log, Settings, State } from "effect-raft/engine"
+import { accepted, append, flushed, membership, node, type Options, receiveMessage, step, timer } from "../Nodes.ts"
+import * as Nodes from "../Nodes.ts"
 
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 const lease = electionTimeout * 0.9
+
+/** A new leader that has requested a lease since its first round. */
+const leading = (options?: Options): State.State => Nodes.leasing(Nodes.leading(options))
 
 /** A leader whose first entry was committed by a response to its first round. */
 const committed = (): State.State => receiveMessage(leading(), accepted("n2", 1, 1, 1))[0]
@@ -138,5 +142,68 @@ describe("a lease (§6.4.1)", () => {
     assert.deepStrictEqual(receiveMessage(again, request)[1], [])
     const [, outputs] = receiveMessage({ ...again, now: 1000 + electionTimeout }, request)
     assert.include(outputs.map(Describe.output).join("\n"), "granted")
+  })
+})
+
+describe("a leader's request for a lease", () => {
+  const waivers = ([, outputs]: ReturnType<typeof step>) =>
+    outputs.flatMap((output) =>
+      output._tag === "Send" && output.message._tag === "AppendEntries" ? [output.message.waivesLease === true] : []
+    )
+
+  /** Acknowledges the leader's latest round. */
+  const acknowledged = (leader: State.State): State.State =>
+    receiveMessage(leader, accepted("n2", 1, 1, State.isLeader(leader) ? leader.role.sequence : 0))[0]
+
+  it("starts with the first lease read, which needs a round that did not waive the lease", () => {
+    const idle = timer(acknowledged(Nodes.leading()))
+    assert.deepStrictEqual(waivers(idle), [true, true])
+    const { now } = idle[0]
+
+    const first = readAt(idle[0], now)
+    const [late] = receiveMessage(first[0], accepted("n2", 1, 1, 2))
+
+    assert.deepStrictEqual(waivers(first), [false, false])
+    assert.deepStrictEqual(readResults(late, now), [])
+    assert.strictEqual(readResults(acknowledged(late), now).length, 1)
+  })
+
+  it("ends two election timeouts after the last lease read, and the lease is then void", () => {
+    const start = acknowledged(Nodes.leading())
+    let leader = acknowledged(readAt(start, start.now)[0])
+    while (leader.now < start.now + 2 * electionTimeout) {
+      const beat = timer(leader)
+      const isIdle = beat[0].now >= start.now + 2 * electionTimeout
+      assert.deepStrictEqual([...new Set(waivers(beat))], [isIdle])
+      leader = acknowledged(beat[0])
+    }
+
+    assert.deepStrictEqual(readResults(leader, leader.now), [])
+  })
+})
+
+describe("an optimistic read", () => {
+  const read = { _tag: "Read", read: 9, isLease: true, isOptimistic: true } as const
+
+  it("needs no round and requests no lease", () => {
+    const [leader] = receiveMessage(Nodes.leading(), accepted("n2", 1, 1, 1))
+
+    const [after, outputs] = step(leader, { ...read, now: leader.now })
+
+    assert.deepStrictEqual([after.role, outputs.map(Describe.output)], [leader.role, ["read #9 may be answered at 1"]])
+  })
+
+  it("waits until the leader has committed an entry from its own term", () => {
+    const leader = Nodes.leading()
+
+    assert.isFalse(step(leader, { ...read, now: leader.now })[1].some(({ _tag }) => _tag === "ReadReady"))
+  })
+
+  it("on a follower is an optimistic request, which older leaders serve as a lease read", () => {
+    const [follower] = receiveMessage(node({ terms: [1] }), append("n2", 1, [1, 1]))
+
+    const [, [output]] = step(follower, { ...read, now: 0 })
+
+    assert.deepInclude(output?._tag === "Send" && output.message, { isLease: true, isOptimistic: true })
   })
 })

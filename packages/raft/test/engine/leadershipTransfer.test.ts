@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, type Message, type Output, type State } from "effect-raft/engine"
-import { accepted, append, described, flushed, leading, node, receiveMessage, step, timer } from "../Nodes.ts"
+import { accepted, append, described, flushed, leading, leasing, node, receiveMessage, step, timer } from "../Nodes.ts"
 
 /** The leader of n1, n2, n3, with all members caught up. */
 const leader = receiveMessage(receiveMessage(leading(), accepted("n2", 1, 1))[0], accepted("n3", 1, 1))[0]
@@ -135,7 +135,7 @@ describe("an aborted transfer", () => {
   })
 
   it("ends even after TimeoutNow, but the lease stays invalid until a later entry is committed", () => {
-    const [after, outputs] = abort(transfer(leader, "n3")[0])
+    const [after, outputs] = abort(transfer(leasing(leader), "n3")[0])
     const read = (state: State.State) =>
       describeAll(step(state, { _tag: "Read", now: state.now, read: 9, isLease: true })[1]).filter((line) =>
         line.includes("until")

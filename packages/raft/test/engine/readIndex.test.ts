@@ -8,6 +8,7 @@ import {
   flushed,
   granted,
   leading,
+  leasing,
   messages,
   node,
   outputLines,
@@ -183,8 +184,8 @@ describe("a leader that receives a read index request", () => {
   })
 
   it("replies immediately with a valid lease, and otherwise starts a heartbeat round", () => {
-    const [, outputs] = receiveMessage(leader, request({ isLease: true }))
-    const [, late] = receiveMessage(later(leader, 450), request({ isLease: true }))
+    const [, outputs] = receiveMessage(leasing(leader), request({ isLease: true }))
+    const [, late] = receiveMessage(later(leasing(leader), 450), request({ isLease: true }))
 
     assert.deepStrictEqual(outputLines(outputs), ["→ n3 ReadReply #5 at 1"])
     assert.include(outputLines(late), "→ n2 AppendEntries previous=1@1 commit=1 round=2")

@@ -50,6 +50,7 @@ export class Inbox {
   private taken: (SnapshotTaken & { readonly index: Index; readonly isFailed?: boolean }) | undefined
   private readonly entriesUnsent = new Map<NodeId, Index>()
   private readonly chunksUnsent = new Map<NodeId, number>()
+  private readonly peersDown = new Set<NodeId>()
 
   constructor(maxMessages: number, maxBytes: number) {
     this.limits = { count: maxMessages, bytes: maxBytes }
@@ -76,6 +77,8 @@ export class Inbox {
 
   /** Buffers a message, or drops it if the inbox is full. `incarnation` is the sender's disk ID. */
   message(envelope: Envelope, incarnation: number, past: Past | undefined): void {
+    // The peer has reconnected since it was reported down.
+    if (this.peersDown.size > 0) this.peersDown.delete(envelope.message.from)
     const size = sizeOf(envelope)
     if (!hasCapacity(this.limits, this.messages.length, this.bytes, size)) {
       this.lost++
@@ -108,6 +111,12 @@ export class Inbox {
     this.wake()
   }
 
+  /** Reports that a peer's process seems to have died. */
+  readonly peerDown = (peer: NodeId): void => {
+    this.peersDown.add(peer)
+    this.wake()
+  }
+
   readonly snapshotTaken = (index: Index, { checksum, size }: SnapshotTaken): void => {
     this.taken = { index, size, checksum }
     this.wake()
@@ -128,6 +137,10 @@ export class Inbox {
     for (const [to, offset] of this.chunksUnsent) inputs.push({ _tag: "ChunkUnsent", now, to, offset })
     if (this.taken !== undefined) inputs.push({ _tag: "SnapshotTaken", now, ...this.taken })
     this.messages.forEach((arrival, i) => inputs.push(received(arrival, -1 - i, now)))
+    if (this.peersDown.size > 0) {
+      for (const peerDown of this.peersDown) inputs.push({ _tag: "Timer", now, peerDown })
+      this.peersDown.clear()
+    }
     this.drained = this.messages
     this.newestWrite = 0
     this.newestApplied = 0

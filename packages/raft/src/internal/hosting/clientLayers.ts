@@ -105,18 +105,21 @@ export const client = <const S extends Services>(
   services: S,
   options: ClientOptions<Duration.Input>
 ): Layer.Layer<S[number]["Identifier"], TransportError, Transport> => {
-  const endpoints = Effect.gen(function*() {
+  const connect = Effect.gen(function*() {
     const transport = yield* Transport
+    let endpoints: TransportEndpoints.TransportEndpoints | undefined
     const connection = yield* transport.join({
       cluster: options.cluster ?? "raft",
       node: `client-${yield* generateClientId}`,
       incarnation: 0,
       attributes: {},
-      isClient: true
+      isClient: true,
+      onPeerDown: () => endpoints?.failDisconnected()
     }, () => {})
-    return yield* TransportEndpoints.make(connection, share(connection.notes)("clients"), options.members)
+    endpoints = yield* TransportEndpoints.make(connection, share(connection.notes)("clients"), options.members)
+    return endpoints
   })
-  return layerOf(services, endpoints, options)
+  return layerOf(services, connect, options)
 }
 
 /**

@@ -103,7 +103,8 @@ const join = Effect.fnUntraced(function*({ cluster, id }: Options, context: Node
   }
   const { incarnation = 0 } = current.state
   const { attributes, judge, past } = handshake
-  return yield* transport.join({ cluster, node: id, incarnation, attributes, past, judge }, receive)
+  const self = { cluster, node: id, incarnation, attributes, past, judge, onPeerDown: inbox.peerDown }
+  return yield* transport.join(self, receive)
 })
 
 /** How often to poll `peers` on a transport without handshake callbacks, in milliseconds. */

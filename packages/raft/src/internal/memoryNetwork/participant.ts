@@ -1,6 +1,6 @@
 /** A node or client on an in-memory network, with its connections and peer metadata. */
 import * as Effect from "effect/Effect"
-import type * as Queue from "effect/Queue"
+import * as Queue from "effect/Queue"
 import type { NodeId } from "../../engine/data/LogPosition.ts"
 import * as Text from "../../shared/Text.ts"
 import type { Envelope, Notes, Past, Peer, Self } from "../../Transport.ts"
@@ -18,6 +18,11 @@ export interface Arrival {
   readonly content: Envelope | Uint8Array | undefined
 }
 
+/** A report that a peer is down. */
+export interface PeerDown {
+  readonly down: NodeId
+}
+
 /** One end of a connection. */
 interface Link {
   readonly other: Participant
@@ -31,7 +36,7 @@ type Receive = (envelope: Envelope, incarnation: number, past?: Past) => void
 /** A node from joining the network until leaving it. A node that rejoins is a new participant. */
 export class Participant {
   readonly self: Self
-  readonly inbox: Queue.Queue<Arrival>
+  readonly inbox: Queue.Queue<Arrival | PeerDown>
   /** Forks an effect in the node's scope, so that it never runs after the node has left. */
   readonly fork: (effect: Effect.Effect<void>) => unknown
   members: ReadonlySet<NodeId> = new Set()
@@ -50,7 +55,7 @@ export class Participant {
   constructor(
     self: Self,
     receive: Receive,
-    inbox: Queue.Queue<Arrival>,
+    inbox: Queue.Queue<Arrival | PeerDown>,
     fork: (effect: Effect.Effect<void>) => unknown
   ) {
     this.self = self
@@ -89,6 +94,13 @@ export class Participant {
   disconnect(id: NodeId): void {
     this.connected.get(id)?.other.connected.delete(this.id)
     this.connected.delete(id)
+  }
+
+  /** Reports to the node that a peer is down, after `delay` milliseconds and after the messages in its inbox. */
+  reportDown(peer: NodeId, delay: number): void {
+    const report = () => void Queue.offerUnsafe(this.inbox, { down: peer })
+    if (delay === 0) return report()
+    this.fork(Effect.andThen(Effect.sleep(delay), Effect.sync(report)))
   }
 
   /** Whether this node rejects the peer. Each rejection is logged once. Clients are never rejected. */

@@ -69,3 +69,9 @@ export interface Backend {
   /** Opens a view that lasts until the scope closes. */
   readonly view: (options: ReadOptions) => Effect.Effect<View, Failure, Scope>
 }
+
+/**
+ * The options of a read whose result is validated later or need only be recent. It requests no leader lease, which would
+ * delay failover.
+ */
+export const optimisticRead: ReadOptions = { consistency: "lease", isOptimistic: true }

@@ -10,7 +10,7 @@ import { SqlClient, type SqlError, Statement } from "effect/sql"
 import type { Connection } from "effect/sql/SqlConnection"
 import * as ConflictRetry from "../transactions/conflictRetry.ts"
 import { currentOverride } from "../workers/statementTimeout.ts"
-import { type Backend, Transaction } from "./backend.ts"
+import { type Backend, optimisticRead, Transaction } from "./backend.ts"
 import { ClientTransaction } from "./clientTransaction.ts"
 import * as Connections from "./connection.ts"
 import * as EncodeRequest from "./encodeRequest.ts"
@@ -62,11 +62,11 @@ const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean 
 
 /**
  * A transaction's results, and errors derived from them, must not be older than its start. Validation at the end
- * guarantees that, so the start uses a lease read and saves a quorum round trip.
+ * guarantees that, so the start uses an optimistic read and saves a quorum round trip.
  */
 const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
   Effect.flatMap(Connections.readOptions, (options) => {
-    const initial = isLinearizable(options) ? { ...options, consistency: "lease" as const } : options
+    const initial = isLinearizable(options) ? { ...options, ...optimisticRead } : options
     return Effect.catch(backend.catchUp(initial), Errors.unavailable)
   })
 

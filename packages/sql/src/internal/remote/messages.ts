@@ -17,7 +17,8 @@ const { Boolean: Flag, Finite, Int, Literals, String: Text, Struct, TaggedStruct
 
 const Options = Struct({
   consistency: optional(Literals(["linearizable", "lease", "stale"])),
-  maxAge: optional(Finite)
+  maxAge: optional(Finite),
+  isOptimistic: optional(Flag)
 })
 
 const ReservationName = Text.check(Schema.isMaxLength(100))

@@ -3,7 +3,7 @@ import { Busy, Unknown } from "effect-raft/RaftError"
 import * as Monotonic from "effect-raft/shared/Monotonic"
 import * as Turns from "effect-raft/shared/Turns"
 import * as Effect from "effect/Effect"
-import { type Backend, type Failure, Transaction } from "../client/backend.ts"
+import { type Backend, type Failure, optimisticRead, Transaction } from "../client/backend.ts"
 import { describeFailure } from "../client/errors.ts"
 import { Conflict } from "../database/openTransaction.ts"
 import type { Command, Outcome, Reply, ResultSet, Step } from "../protocol/statement.ts"
@@ -81,7 +81,7 @@ const makeSequence = (members: Failover): Effect.Effect<number | undefined, Fail
     const now = yield* Monotonic.now
     if (last !== undefined && now < last.expires) return last.sequence
     const response = yield* members.send(
-      { _tag: "CatchUp", options: { consistency: "lease" }, needsSequence: true },
+      { _tag: "CatchUp", options: optimisticRead, needsSequence: true },
       []
     )
     const { head: { sequence } } = yield* Effect.mapError(

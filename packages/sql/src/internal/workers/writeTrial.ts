@@ -8,7 +8,7 @@
  */
 import { Busy } from "effect-raft/RaftError"
 import * as Effect from "effect/Effect"
-import type { Backend } from "../client/backend.ts"
+import { type Backend, optimisticRead } from "../client/backend.ts"
 import type { Command, Step } from "../protocol/statement.ts"
 import { orBusy } from "../transactions/optimisticExecution.ts"
 import { catchStopped } from "./statementTimeout.ts"
@@ -20,7 +20,7 @@ export const withTrials = (backend: Backend, writer: Pick<Writer, "call" | "prov
   const needsTrial = (step: Step) => !writer.proven.has(step.sql) && !executed.has(step)
   const tryAndCommit = Effect.fnUntraced(function*(command: Command) {
     // On a stale schema, the statement could fail immediately and still be endless in the log.
-    yield* backend.catchUp({ consistency: "lease" })
+    yield* backend.catchUp(optimisticRead)
     const { ignoresForeignKeys, steps } = command
     const trial = Effect.as(writer.call("trial", { ignoresForeignKeys, steps }), undefined)
     const stopped = yield* orBusy(catchStopped(trial, (rejection) => ({ rejection })))

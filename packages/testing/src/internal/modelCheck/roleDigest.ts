@@ -84,6 +84,7 @@ const putLeader = (
   // Rounds that all members have acknowledged are equivalent.
   const oldest = Math.max(0, ...role.progress.map(({ acknowledged }) => ago(acknowledged)))
   Digest.put(digest, Math.min(ago(role.lease.sequence), oldest) * 64 + role.lease.index)
+  Digest.put(digest, Symmetry.since(symmetry, role.lease.requestedUntil ?? Number.NEGATIVE_INFINITY, 0))
   putChange(digest, symmetry, role.change)
   putChange(digest, symmetry, role.wanted)
 }

@@ -72,6 +72,7 @@ const putMessage = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, message:
     case "AppendEntries":
       put(message.previous.index * 64 + message.previous.term)
       put(message.last * 64 + message.commit)
+      if (symmetry.hasHints) put(message.waivesLease === true ? 1 : 0)
       putRuns(digest, message.runs)
       return putMemberships(digest, symmetry, message.memberships)
     case "AppendReply":
@@ -177,6 +178,10 @@ const putNode = (digest: Digest.Digest, symmetry: Symmetry.Symmetry, node: Node)
     digest,
     Symmetry.since(symmetry, state.heardLeaderAt) * 64 + Symmetry.since(symmetry, state.electionDeadline, 0)
   )
+  if (symmetry.hasHints) {
+    const promisedAt = Symmetry.since(symmetry, state.promisedAt ?? state.heardLeaderAt)
+    Digest.put(digest, promisedAt * 32 + Symmetry.nameOf(symmetry, state.suspect))
+  }
   for (const position of [state.lost, state.lacks]) {
     Digest.put(digest, position === undefined ? 0 : position.index * 64 + position.term)
   }

@@ -28,6 +28,8 @@ export interface Symmetry {
   readonly origins: Map<number, number>
   /** The unit of time. */
   readonly unit: number
+  /** Whether a leader can be reported down. If not, states that differ only in lease promises are equivalent. */
+  readonly hasHints: boolean
 }
 
 /** Hashes the parts of a node's state that contain no node IDs. */
@@ -94,7 +96,8 @@ const order = (
 export const make = (
   cluster: Cluster,
   fixed: ReadonlySet<NodeId>,
-  flights: ReadonlyArray<EngineCluster.Flight>
+  flights: ReadonlyArray<EngineCluster.Flight>,
+  hasHints = false
 ): Symmetry => {
   const nodes = order(cluster, fixed, flights)
   const names = new Map<NodeId, number>()
@@ -115,7 +118,8 @@ export const make = (
     rounds,
     sequences,
     origins: new Map(),
-    unit: cluster.settings.heartbeatInterval
+    unit: cluster.settings.heartbeatInterval,
+    hasHints
   }
 }
 

@@ -32,6 +32,8 @@ export interface Allowance {
   /** Reads on leaders, or on all nodes if `readers` is `all`. */
   readonly reads: number
   readonly leaseReads: number
+  /** Reports to a follower that its leader is down, whether or not it is. */
+  readonly hints: number
 }
 
 /** The bounds of the search. */
@@ -73,7 +75,8 @@ export const kinds = [
   "wipes",
   "proposals",
   "reads",
-  "leaseReads"
+  "leaseReads",
+  "hints"
 ] as const satisfies ReadonlyArray<keyof Allowance>
 
 const requestsSlot = kinds.length
@@ -87,6 +90,7 @@ export const initial = (cluster: Cluster, { allowance, keepsSpent, wishes }: Lim
 export type Move =
   | { readonly _tag: "Deliver" | "Repeat" | "Lose"; readonly flight: Flight }
   | { readonly _tag: "Timeout" | "Restart" | "Wipe" | "Propose"; readonly node: Node }
+  | { readonly _tag: "Hint"; readonly node: Node; readonly peer: string }
   | { readonly _tag: "Damage"; readonly node: Node; readonly from: number }
   | { readonly _tag: "Persist"; readonly node: Node; readonly write: number }
   | { readonly _tag: "Crash"; readonly node: Node; readonly keeping: number }
@@ -96,6 +100,10 @@ export type Move =
 const isLeader = ({ state }: Node): boolean => state.role._tag === "Leader"
 
 const leftOf = ({ left }: World, kind: keyof Allowance): number => left[kinds.indexOf(kind)] ?? 0
+
+/** Whether a node suspects its leader or may still do so. Only then do lease promises affect elections. */
+export const hasHints = (world: World): boolean =>
+  leftOf(world, "hints") > 0 || [...world.cluster.nodes.values()].some(({ state }) => state.suspect !== undefined)
 
 const onNetwork = (
   { isOrdered }: Limits,
@@ -162,6 +170,11 @@ export const movesOf = (limits: Limits, world: World): ReadonlyArray<Move> => {
       continue
     }
     if (leftOf(world, isLeader(node) ? "heartbeats" : "timeouts") > 0) moves.push({ _tag: "Timeout", node })
+    const { leader } = node.state
+    // The engine ignores reports about other peers.
+    if (leftOf(world, "hints") > 0 && leader !== undefined && leader !== node.id) {
+      moves.push({ _tag: "Hint", node, peer: leader })
+    }
     onDisk(world, node, moves)
     ofClients(limits, world, node, moves)
   }
@@ -185,6 +198,8 @@ const costOf = (move: Move): keyof Allowance | undefined => {
       return "wipes"
     case "Propose":
       return "proposals"
+    case "Hint":
+      return "hints"
     case "Read":
       return move.isLease ? "leaseReads" : "reads"
     default:
@@ -237,6 +252,8 @@ const act = (cluster: Cluster, node: Node, move: Exclude<Move, { readonly flight
       return EngineCluster.take(cluster, node, [Requests.proposal(cluster, node, 1)])
     case "Read":
       return EngineCluster.take(cluster, node, [Requests.read(cluster, move.isLease)])
+    case "Hint":
+      return EngineCluster.take(cluster, node, [{ _tag: "Timer", now: cluster.now, peerDown: move.peer }])
     case "AdminRequest":
       return command(cluster, addressedTo(move.command, node))
   }
@@ -295,6 +312,8 @@ export const toCommands = (world: World, move: Move): ReadonlyArray<string> => {
       return [`damage ${move.node.id} from ${move.from}`]
     case "Read":
       return [`read ${move.node.id}${move.isLease ? " by lease" : ""}`]
+    case "Hint":
+      return [`report ${move.peer} down to ${move.node.id}`]
     case "AdminRequest":
       return [addressedTo(move.command, move.node)]
     default:

@@ -21,6 +21,7 @@
  *   apply n1 slow|fast · applied n1 4 · machine n1 waits|works
  *   snapshot n1 · snapshots n1 slow|fast|otherwise · taken n1 · untaken n1
  *   cut n1→n2 [n2→n1 …] · isolate n1 · block n1→n2 · heal [n1→n2 …]
+ *   report n1 down to n2                a hint for fast failover, whether or not n1 is down
  *   recover                             heal all faults, and check that a write succeeds
  *   show [n1]
  *

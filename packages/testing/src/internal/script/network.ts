@@ -1,6 +1,6 @@
 /** Script commands for messages and links. */
 import * as EngineCluster from "../../EngineCluster.ts"
-import type { Command, Commands, Stage } from "./context.ts"
+import { type Command, type Commands, liveNode, type Stage } from "./context.ts"
 import * as Notation from "./notation.ts"
 
 /** The maximum number of message rounds or timers that may follow one command. */
@@ -71,6 +71,10 @@ const matchingLinks = ({ cluster }: Stage, ...words: ReadonlyArray<string>): Rea
 
 /** Commands for messages and links. */
 export const network: Commands = {
+  report: (context, { words: [peerDown = "", , , id] }) => {
+    const { cluster } = context
+    EngineCluster.take(cluster, liveNode(context, id), [{ _tag: "Timer", now: cluster.now, peerDown }])
+  },
   deliver,
   say,
   drop: ({ cluster }, { words }) => {

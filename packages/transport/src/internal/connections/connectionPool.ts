@@ -11,6 +11,7 @@
  */
 import type { LogPosition } from "effect-raft/engine"
 import type { Peer } from "effect-raft/Transport"
+import * as Effect from "effect/Effect"
 import { type Refusal, refuse } from "../../Handshake.ts"
 import { type Conversation, peerOf } from "./conversation.ts"
 
@@ -50,6 +51,8 @@ export class Connections {
   readonly #met = new Map<NodeId, Peer>()
   /** Remote clients. They have a separate namespace, so a client is never mistaken for a node. */
   readonly #clients = new Map<NodeId, Conversation>()
+  /** Wakes the dialer of each peer that is waiting in `connected`. */
+  readonly #waiters = new Map<NodeId, () => void>()
   readonly #maxClients: number
 
   constructor(self: NodeId, maxClients = 0) {
@@ -73,6 +76,14 @@ export class Connections {
     return this.#current.get(id)
   }
 
+  /** Waits until there is a connection to the peer. Only the peer's dialer may call it. */
+  connected(id: NodeId): Effect.Effect<void> {
+    return Effect.callback<void>((resume) => {
+      if (this.#current.has(id)) return resume(Effect.void)
+      this.#waiters.set(id, () => resume(Effect.void))
+    }).pipe(Effect.ensuring(Effect.sync(() => this.#waiters.delete(id))))
+  }
+
   /** Looks up a client's connection by its `clientName`. */
   client(name: NodeId): Conversation | undefined {
     return this.#clients.get(name)
@@ -94,6 +105,7 @@ export class Connections {
     this.#current.set(id, candidate)
     this.#remember(peerOf(peer))
     current?.leave()
+    this.#waiters.get(id)?.()
     return undefined
   }
 

@@ -4,6 +4,9 @@
  * It retries forever, because a member may be down for a week or its DNS name may not exist yet. It uses capped
  * exponential backoff, with jitter so that the nodes of a restarting cluster do not all dial simultaneously.
  *
+ * A lost connection is redialled immediately. If that fails too, the member is reported down (`Self.onPeerDown`), which
+ * lets followers replace a dead leader without an election timeout.
+ *
  * A client dials only once, and receives the reason if the connection fails.
  *
  * @since 0.1.0
@@ -12,6 +15,8 @@ import type { LogPosition, Membership } from "effect-raft/engine"
 import { Unreachable } from "effect-raft/RaftError"
 import type { Contact } from "effect-raft/Transport"
 import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
+import * as Result from "effect/Result"
 import * as Schedule from "effect/Schedule"
 import * as Net from "node:net"
 import * as Tls from "node:tls"
@@ -41,7 +46,7 @@ export const faultOf = ({ address, id }: Membership.Member): string | undefined 
  */
 export const dial = (
   context: NodeContext,
-  connections: Pick<Connections, "get">,
+  connections: Pick<Connections, "get"> & Partial<Pick<Connections, "connected">>,
   log: TransportLog,
   member: Membership.Member,
   otherAddresses: ReadonlyArray<string> = []
@@ -52,12 +57,30 @@ export const dial = (
     const address = addresses[attempts++ % addresses.length] ?? member.address
     return runConnection(context, log, { ...member, address })
   })
-  const attempt = Effect.andThen(awaitDisconnected(connections, member.id), next).pipe(
-    Effect.tapError((closeReason) => Effect.sync(() => log.failed(member, closeReason)))
+  const { backoffMin } = context.options
+  const inbound = connections.connected?.(member.id) ?? Effect.never
+  /** Dials until a connection has opened and closed. Returns when it was dialled. */
+  const untilClosed = Effect.gen(function*() {
+    const step = yield* Schedule.toStepWithSleep(backoff(context.options))
+    const backOff = Effect.ignore(Effect.suspend(() => step(undefined)))
+    while (true) {
+      yield* awaitDisconnected(connections, member.id)
+      const dialledAt = context.now()
+      const result = yield* Effect.result(next)
+      if (Result.isSuccess(result)) return dialledAt
+      log.failed(member, result.failure)
+      // A member that rejects the handshake is alive.
+      const isDown = result.failure._tag === "Lost" && connections.get(member.id) === undefined
+      if (isDown) context.card.onPeerDown?.(member.id)
+      // An inbound connection ends the backoff, so that its loss is noticed immediately.
+      yield* isDown ? Effect.raceFirst(backOff, Effect.andThen(Effect.sleep(backoffMin), inbound)) : backOff
+    }
+  })
+  // A successful connection resets the backoff. If it was short-lived, the redial is delayed.
+  const delay = Effect.flatMap(Random.next, (jitter) => Effect.sleep(backoffMin * (0.8 + 0.4 * jitter)))
+  return Effect.forever(
+    Effect.flatMap(untilClosed, (dialledAt) => context.now() - dialledAt < backoffMin ? delay : Effect.void)
   )
-  // A successful connection resets the backoff, but a redial is always delayed.
-  const redialDelay = Schedule.jittered(Schedule.spaced(context.options.backoffMin))
-  return attempt.pipe(Effect.retry(backoff(context.options)), Effect.repeat(redialDelay), Effect.ignore)
 }
 
 /** Maps rejection codes to the `Unreachable` reasons that clients see. */
@@ -113,7 +136,7 @@ export const dialOnce = (
   Effect.uninterruptibleMask((restore) =>
     restore(connect(context, { id: contact.id ?? anyNode, address: contact.address })).pipe(
       // From here on the connection is supervised, so it is closed even if the caller is interrupted.
-      Effect.tap((connection) => Effect.sync(() => void run(Effect.asVoid(connection.attend)))),
+      Effect.tap((connection) => Effect.sync(() => void run(superviseForClient(context, connection)))),
       Effect.flatMap((connection) =>
         restore(Effect.raceFirst(
           Effect.map(connection.opened, () => connection.peer?.node ?? contact.address),
@@ -123,6 +146,12 @@ export const dialOnce = (
       Effect.mapError((closeReason) => unreachable(contact, closeReason))
     )
   )
+
+/** Supervises a client's connection, and reports its node as down when it closes. */
+const superviseForClient = ({ card }: NodeContext, connection: Conversation): Effect.Effect<void> =>
+  Effect.map(connection.attend, () => {
+    if (connection.wasOpen && connection.peer !== undefined) card.onPeerDown?.(connection.peer.node)
+  })
 
 /**
  * The redial schedule: capped exponential backoff with jitter.

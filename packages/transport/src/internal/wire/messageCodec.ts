@@ -22,7 +22,7 @@ import type { Waiting } from "../connections/sendQueue.ts"
 import { type ByteReader, decodeWith } from "./byteReader.ts"
 import { ByteWriter, nameSize } from "./byteWriter.ts"
 import * as Fields from "./messageFields.ts"
-import { formats, type MessageOf, type Tag } from "./messageFormats.ts"
+import { flagsProtocol, formats, type MessageOf, type Tag } from "./messageFormats.ts"
 import { WireError } from "./wireError.ts"
 
 /**
@@ -48,15 +48,18 @@ const noEntries: { readonly bytes: Uint8Array; readonly ends: ReadonlyArray<numb
  * @category encoding
  * @since 0.1.0
  */
-export const encode = (envelope: Envelope): ReadonlyArray<Uint8Array> => {
+export const encode = (envelope: Envelope): ReadonlyArray<Uint8Array> => encodeFor(envelope, flagsProtocol)
+
+const encodeFor = (envelope: Envelope, protocol: number): ReadonlyArray<Uint8Array> => {
   assertConsistent(envelope)
-  return encodeAs(envelope.message._tag, envelope.message, envelope)
+  return encodeAs(envelope.message._tag, envelope.message, envelope, protocol)
 }
 
 const encodeAs = <T extends Tag>(
   tag: T,
   message: MessageOf<T>,
-  { chunk, entries }: Envelope
+  { chunk, entries }: Envelope,
+  protocol: number
 ): ReadonlyArray<Uint8Array> => {
   const format = formats[tag]
   const { bytes, ends } = entries ?? noEntries
@@ -69,7 +72,8 @@ const encodeAs = <T extends Tag>(
   writer.u32s(ends)
   writer.raw(copied)
   const payload = copied === bytes ? chunk : bytes
-  return seal(format.kind, writer.buffer, payload?.length === 0 ? undefined : payload)
+  const kind = protocol >= flagsProtocol && format.flag?.isSet(message) === true ? format.flag.kind : format.kind
+  return seal(kind, writer.buffer, payload?.length === 0 ? undefined : payload)
 }
 
 /** Throws if the attached entries or chunk do not match the message, since the receiver could not decode it. */
@@ -96,12 +100,14 @@ const assertConsistent = ({ chunk, entries, message }: Envelope): void => {
 export class Encoder {
   #last: Envelope | undefined
   #frame: ReadonlyArray<Uint8Array> = []
+  #protocol = 0
 
-  /** Equivalent to the `encode` function. */
-  encode(envelope: Envelope): ReadonlyArray<Uint8Array> {
-    if (this.#last === undefined || !isSame(this.#last, envelope)) {
-      this.#frame = encode(envelope)
+  /** Like the `encode` function, for a connection with the given protocol version. */
+  encode(envelope: Envelope, protocol: number = flagsProtocol): ReadonlyArray<Uint8Array> {
+    if (this.#last === undefined || protocol !== this.#protocol || !isSame(this.#last, envelope)) {
+      this.#frame = encodeFor(envelope, protocol)
       this.#last = envelope
+      this.#protocol = protocol
     }
     return this.#frame
   }
@@ -111,7 +117,7 @@ export class Encoder {
 const isSame = ({ entries, message: one }: Envelope, { entries: others, message: other }: Envelope): boolean =>
   entries !== undefined && entries === others && one._tag === "AppendEntries" && other._tag === "AppendEntries"
   && one.from === other.from && one.term === other.term && one.previous.term === other.previous.term
-  && one.commit === other.commit && one.sequence === other.sequence
+  && one.commit === other.commit && one.sequence === other.sequence && one.waivesLease === other.waivesLease
 
 /**
  * The queueing priority of a message.
@@ -128,7 +134,14 @@ const mayOvertake = <T extends Tag>(tag: T, message: MessageOf<T>): boolean => f
 
 type Read = (reader: ByteReader, header: Fields.Header) => Envelope
 
-const readers: ReadonlyMap<number, Read> = new Map(Object.values(formats).map(({ kind, read }) => [kind, read]))
+const readers: ReadonlyMap<number, Read> = new Map(
+  Object.values(formats).flatMap(({ flag, kind, read }) =>
+    (flag === undefined ? [kind] : [kind, flag.kind]).map((each): [number, Read] => [
+      each,
+      (reader, header) => read(reader, header, each !== kind)
+    ])
+  )
+)
 
 /**
  * Decodes a frame's payload, or fails with a `WireError`. Entry and chunk bytes are views of `payload`. `sender` is the

@@ -30,14 +30,22 @@ export type MessageOf<T extends Tag> = Extract<Message.Message, { readonly _tag:
 interface Format<M extends Message.Message> {
   /** The frame kind. */
   readonly kind: number
+  /**
+   * An optional flag, encoded as a second frame kind with the same payload. Protocols before `flagsProtocol` drop it, so
+   * its absence must be safe.
+   */
+  readonly flag?: { readonly kind: number; readonly isSet: (message: M) => boolean }
   /** Whether the message may overtake entries sent earlier. Called only for messages without entries or a chunk. */
   readonly mayOvertake: (message: M) => boolean
   /** The number of bytes that `write` produces. */
   readonly size: (message: M) => number
   readonly write: (writer: ByteWriter, message: M) => void
   /** Reads the output of `write`, and any entries or chunk that follow it. */
-  readonly read: (reader: ByteReader, header: Header) => Envelope & { readonly message: M }
+  readonly read: (reader: ByteReader, header: Header, isFlagged: boolean) => Envelope & { readonly message: M }
 }
+
+/** The first protocol version with flags. */
+export const flagsProtocol = 5
 
 const always = () => true
 const never = () => false
@@ -91,6 +99,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
   },
   AppendEntries: {
     kind: Kind.message + 4,
+    flag: { kind: Kind.message + 12, isSet: (message) => message.waivesLease === true },
     // A follower rejects a heartbeat that refers to an entry it has not received. Every log contains index 0.
     mayOvertake: (message) => message.previous.index === 0,
     size: (message) => positionSize + 3 * 8 + runsSize(message.runs),
@@ -101,7 +110,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
       writer.u53(message.sequence)
       writeRuns(writer, message.runs)
     },
-    read: (reader, header) => readAppendEntries(reader, header)
+    read: (reader, header, isFlagged) => readAppendEntries(reader, header, isFlagged)
   },
   AppendReply: {
     kind: Kind.message + 5,
@@ -149,6 +158,7 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
   },
   RequestRead: {
     kind: Kind.message + 9,
+    flag: { kind: Kind.message + 13, isSet: (message) => message.isOptimistic === true },
     mayOvertake: always,
     size: () => 2 * 8 + 1,
     write: (writer, message) => {
@@ -156,13 +166,14 @@ export const formats: { readonly [T in Tag]: Format<MessageOf<T>> } = {
       writer.u53(message.round)
       writer.bool(message.isLease)
     },
-    read: (reader, header) =>
+    read: (reader, header, isOptimistic) =>
       withoutEntries({
         _tag: "RequestRead",
         ...header,
         read: reader.u53(),
         round: reader.u53(),
-        isLease: reader.bool()
+        isLease: reader.bool(),
+        ...(isOptimistic && { isOptimistic })
       })
   },
   ReadReply: {
@@ -209,7 +220,7 @@ const readPreVoteReply = (reader: ByteReader, header: Header): Message.PreVoteRe
   return { ...message, membership }
 }
 
-const readAppendEntries = (reader: ByteReader, header: Header) => {
+const readAppendEntries = (reader: ByteReader, header: Header, waivesLease: boolean) => {
   const previous = readPosition(reader, header)
   const [last, commit, sequence] = [reader.u53(), reader.u53(), reader.u53()]
   const runs = readRuns(reader, header)
@@ -221,7 +232,9 @@ const readAppendEntries = (reader: ByteReader, header: Header) => {
   // No spread: V8 is slow with `...header` in the middle of an object, and `AppendEntries` and `AppendReply` are the
   // most frequent messages.
   const { from, term } = header
-  const message = { _tag: "AppendEntries", from, term, previous, last, commit, sequence, runs, memberships } as const
+  const message: Message.AppendEntries = waivesLease
+    ? { _tag: "AppendEntries", from, term, previous, last, commit, sequence, runs, memberships, waivesLease }
+    : { _tag: "AppendEntries", from, term, previous, last, commit, sequence, runs, memberships }
   return { message, entries }
 }
 

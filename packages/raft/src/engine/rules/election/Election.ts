@@ -7,7 +7,7 @@
  */
 import * as Equal from "effect/Equal"
 import * as Chance from "../../data/Chance.ts"
-import type { Receive } from "../../data/Input.ts"
+import type { Receive, Timer } from "../../data/Input.ts"
 import * as Log from "../../data/Log.ts"
 import type { NodeId } from "../../data/LogPosition.ts"
 import * as LogPosition from "../../data/LogPosition.ts"
@@ -16,20 +16,24 @@ import type { PreVoteReply, RequestPreVote, RequestVote, TimeoutNow, VoteReply }
 import { flow, type Next, next, send, write } from "../../data/Next.ts"
 import * as Progress from "../../data/Progress.ts"
 import * as Quorum from "../../data/Quorum.ts"
-import { type Candidate, isLeader, type Leader, type PreCandidate, type State } from "../../data/State.ts"
+import { type Candidate, type Follower, isLeader, type Leader, type PreCandidate, type State } from "../../data/State.ts"
 import * as Bootstrap from "../cluster/Bootstrap.ts"
 import * as LogFormatUpgrade from "../cluster/LogFormatUpgrade.ts"
 import * as Reconfiguration from "../membership/Reconfiguration.ts"
 import * as LogRepair from "../replication/LogRepair.ts"
 import * as Proposing from "../replication/Proposing.ts"
+import * as FastFailover from "./FastFailover.ts"
 import * as Roles from "./Roles.ts"
 import * as Successor from "./Successor.ts"
 
 /**
  * Whether there was leader contact within the last election timeout. If so, candidates are ignored (§4.2.3, §6.4.1).
+ * If the leader was reported down, only contact that its lease may rely on counts.
  */
-export const hasActiveLeader = (state: State): boolean =>
-  state.role._tag === "Leader" || state.now < state.heardLeaderAt + Roles.electionTimeoutOf(state)
+export const hasActiveLeader = (state: State): boolean => {
+  const contactAt = state.suspect === undefined ? state.heardLeaderAt : Roles.promisedAt(state)
+  return state.role._tag === "Leader" || state.now < contactAt + Roles.electionTimeoutOf(state)
+}
 
 /**
  * Handles the election timeout: starts a pre-vote if this node is eligible, and otherwise keeps waiting. A node with a
@@ -45,20 +49,20 @@ export const onTimer = (state: State): Next => {
     && !Bootstrap.belongsElsewhere(state)
   if (!isEligible || Successor.defersElection(state)) return next(waiting)
   if (Bootstrap.isBootstrapping(state) && state.role._tag === "PreCandidate") return endBootstrapPreVote(waiting)
-  return startPreVote(waiting)
+  return startPreVote(FastFailover.awaitNextSlot(waiting))
 }
+
+/** Handles a follower's timer, which may report its leader as down (`FastFailover`). */
+export const onFollowerTimer = (state: State<Follower>, { peerDown }: Timer): Next =>
+  onTimer(peerDown === undefined ? state : FastFailover.onPeerDown(state, peerDown))
 
 /**
  * Starts a pre-vote and grants it to itself. A node that was notified of its removal also includes the current members,
  * so that their leader sends it the rest of the log.
  */
 const startPreVote = (state: State): Next => {
-  const [nonce, seed] = Chance.draw(state.seed)
-  const preCandidate: State<PreCandidate> = {
-    ...state,
-    seed,
-    role: { _tag: "PreCandidate", round: nonce, granted: [state.id], refused: [] }
-  }
+  const preCandidate = becomePreCandidate(state)
+  const nonce = preCandidate.role.round
   const last = Log.lastPosition(state.log)
   const members = Membership.others(Log.membership(state.log), state.id)
   const successors = state.successors?.members.map(({ id }) => id).filter((id) => !members.includes(id)) ?? []
@@ -70,6 +74,14 @@ const startPreVote = (state: State): Next => {
     ? { ...preCandidate, electionDeadline: now + 2 * heartbeatInterval }
     : preCandidate
   return flow(() => next(withDeadline, ...requests), startElectionIfElectable)(withDeadline)
+}
+
+/** Starts a new attempt. A retry in a slot continues the previous one, because a round trip may outlast a slot. */
+const becomePreCandidate = (state: State): State<PreCandidate> => {
+  const { role } = state
+  if (role._tag === "PreCandidate" && FastFailover.usesSlots(state)) return { ...state, role }
+  const [nonce, seed] = Chance.draw(state.seed)
+  return { ...state, seed, role: { _tag: "PreCandidate", round: nonce, granted: [state.id], refused: [] } }
 }
 
 /**
@@ -94,8 +106,9 @@ export const onRequestPreVote = (state: State, message: RequestPreVote, receive:
     && Bootstrap.allowsBootstrap(state, message.last, receive)
   const membership = Reconfiguration.membershipFor(state, receive)
   const header = { _tag: "PreVoteReply", from: state.id, term: state.term, round: message.round } as const
+  const after = granted ? FastFailover.yieldTo(state, message) : state
   return next(
-    isLeader(state) ? Reconfiguration.serveRemoved(state, receive) : state,
+    isLeader(state) ? Reconfiguration.serveRemoved(state, receive) : after,
     send(state, message.from, { ...header, granted, ...(membership && { membership }) })
   )
 }
@@ -129,7 +142,7 @@ const startElectionIfElectable = (state: State): Next =>
 /** Starts an election: increments the term, votes for itself, and requests votes from all other members (§3.4). */
 const startElection = (state: State, isTransfer: boolean): Next => {
   const candidate: State<Candidate> = {
-    ...state,
+    ...FastFailover.finish(state),
     term: state.term + 1,
     votedFor: state.id,
     leader: undefined,
@@ -168,7 +181,7 @@ export const onRequestVote = (state: State, message: RequestVote, receive: Recei
   if (state.votedFor === message.from) return next(state, send(state, message.from, reply))
   // The reply waits until the vote is durable, so that a crash cannot cause a double vote. Granting a vote also ends
   // this node's own candidacy.
-  const voter = Roles.awaitLeader({ ...state, role: Roles.follower, votedFor: message.from })
+  const voter = Roles.awaitLeader({ ...FastFailover.finish(state), role: Roles.follower, votedFor: message.from })
   const [voted, written] = write(voter, { hardState: true })
   return next(voted, written, send(voted, message.from, reply))
 }
@@ -205,6 +218,7 @@ export const becomeLeader = (state: State, membership = Log.membership(state.log
   return {
     ...state,
     leader: state.id,
+    suspect: undefined,
     role: {
       _tag: "Leader",
       since: state.log.last + 1,

@@ -3,6 +3,7 @@ import * as Chance from "../../data/Chance.ts"
 import * as Log from "../../data/Log.ts"
 import { epochOf, type NodeId, type Term } from "../../data/LogPosition.ts"
 import * as Membership from "../../data/membership/Membership.ts"
+import type { AppendEntries, InstallSnapshot } from "../../data/Message.ts"
 import { type Next, next, write } from "../../data/Next.ts"
 import type { Output } from "../../data/Output.ts"
 import type { Progress } from "../../data/Progress.ts"
@@ -110,8 +111,29 @@ export const adoptTerm = (state: State, term: Term): Next => {
 /** Steps down within the current term, keeping the vote. */
 export const stepDown = (state: State): Next => next(becomeFollower(state), ...failPendingRequests(state))
 
+/** When this node last promised to reject candidates for an election timeout. A lease may rely on it (§6.4.1). */
+export const promisedAt = (state: State): number => state.promisedAt ?? state.heardLeaderAt
+
+/** `promisedAt` after a message from the leader. A message that waives the lease does not revoke an earlier promise. */
+export const promisedAfter = (state: State, message: AppendEntries | InstallSnapshot): number =>
+  message._tag === "AppendEntries" && message.waivesLease === true ? promisedAt(state) : state.now
+
 /** Follows the leader of the current term. A candidate has lost the election, and keeps its vote. */
-export const followLeader = (state: State, leader: NodeId, leaderCommit = state.tidings): State<Follower> => {
+export const followLeader = (
+  state: State,
+  message: AppendEntries | InstallSnapshot,
+  leaderCommit = state.tidings
+): State<Follower> => {
   const [electionDeadline, seed] = randomElectionDeadline(state)
-  return { ...state, role: follower, leader, heardLeaderAt: state.now, seed, electionDeadline, tidings: leaderCommit }
+  return {
+    ...state,
+    role: follower,
+    leader: message.from,
+    heardLeaderAt: state.now,
+    promisedAt: promisedAfter(state, message),
+    suspect: undefined,
+    seed,
+    electionDeadline,
+    tidings: leaderCommit
+  }
 }

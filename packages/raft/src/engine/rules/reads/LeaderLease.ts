@@ -4,12 +4,31 @@
  * A member that acknowledges a heartbeat rejects all candidates for an election timeout. A round acknowledged by a
  * quorum therefore gives the leader a lease from the start of that round. This assumes bounded clock drift, and
  * `maxClockDrift` shortens the lease accordingly.
+ *
+ * That promise delays failover (`FastFailover`), so the leader requests it only while lease reads are in use. At other
+ * times its messages waive the lease.
  */
 import * as Log from "../../data/Log.ts"
 import * as Membership from "../../data/membership/Membership.ts"
 import * as Quorum from "../../data/Quorum.ts"
 import type { Leader, State } from "../../data/State.ts"
 import { identityOf } from "../cluster/ClusterId.ts"
+import * as Heartbeat from "../election/Heartbeat.ts"
+
+/** How long the leader keeps requesting a lease after a lease read, in election timeouts. */
+const idleTimeouts = 2
+
+/** Whether the leader's messages request the members' promise. */
+export const isRequested = ({ now, role }: State<Leader>): boolean =>
+  now < (role.lease.requestedUntil ?? Number.NEGATIVE_INFINITY)
+
+/** Records a lease read. If messages have waived the lease so far, only a new round can establish one. */
+export const request = (state: State<Leader>): State<Leader> => {
+  const requestedUntil = state.now + idleTimeouts * state.settings.electionTimeout
+  if (isRequested(state)) return { ...state, role: { ...state.role, lease: { ...state.role.lease, requestedUntil } } }
+  const { role } = Heartbeat.beginRound(state)
+  return { ...state, role: { ...role, lease: { ...role.lease, sequence: role.sequence, requestedUntil } } }
+}
 
 /**
  * How long members reject other candidates after leader contact, as agreed in the log. `undefined` until they have
@@ -33,6 +52,7 @@ const confirmedRound = (state: State<Leader>): number => {
 /**
  * The lease expiry: no other node can be leader before this time. Minus infinity if there is no lease:
  *
+ * - while it is not requested, and afterwards until a quorum has acknowledged a round that requested it;
  * - before an entry from the leader's own term is committed;
  * - during a leadership transfer, and afterwards until an entry that the target lacks is committed, because a delayed
  *   `TimeoutNow` could still succeed;
@@ -43,7 +63,7 @@ export const leaseEnd = (state: State<Leader>): number => {
   const { lease, rounds, since } = state.role
   const isVoid = state.transfer !== undefined || state.commit < Math.max(since, lease.index)
   const confirmed = confirmedRound(state)
-  if (isVoid || confirmed < lease.sequence) return Number.NEGATIVE_INFINITY
+  if (isVoid || !isRequested(state) || confirmed < lease.sequence) return Number.NEGATIVE_INFINITY
   if (Membership.isSoleVoter(Log.membership(state.log), state.id)) return Number.POSITIVE_INFINITY
   const agreed = agreedTimeout(state)
   const roundStart = rounds.findLast((round) => round.sequence <= confirmed)?.at

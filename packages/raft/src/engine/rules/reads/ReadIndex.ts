@@ -29,11 +29,24 @@ import * as LeaderLease from "./LeaderLease.ts"
 
 // ---- on the leader ----
 
+/** Until when a read needs no heartbeat round, and the state after it has requested the lease that it relies on. */
+const skipRound = (
+  state: State<Leader>,
+  { isLease, isOptimistic }: Read | RequestRead
+): readonly [State<Leader>, until: number] => {
+  if (isOptimistic === true) {
+    return [state, state.commit >= state.role.since ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY]
+  }
+  if (!isLease) return [state, Number.NEGATIVE_INFINITY]
+  const requesting = LeaderLease.request(state)
+  return [requesting, LeaderLease.leaseEnd(requesting)]
+}
+
 /** Serves the read from the lease if that is allowed and valid. Otherwise starts a heartbeat round for it. */
-export const onRead = (state: State<Leader>, { isLease, read }: Read): Next => {
-  const index = readIndex(state)
-  const validUntil = isLease ? LeaderLease.leaseEnd(state) : Number.NEGATIVE_INFINITY
-  if (state.now < validUntil) return next(state, { _tag: "ReadReady", read, index, validUntil })
+export const onRead = (before: State<Leader>, input: Read): Next => {
+  const { read } = input
+  const [state, validUntil] = skipRound(before, input)
+  if (state.now < validUntil) return next(state, { _tag: "ReadReady", read, index: readIndex(state), validUntil })
   return confirmByRound(state, read, undefined)
 }
 
@@ -50,9 +63,11 @@ const confirmByRound = (state: State<Leader>, read: number, asker: Asker | undef
  * Handles a read index request from another node. With a lease, the leader replies immediately and need not send the
  * expiry.
  */
-export const onRequestRead = (state: State<Leader>, { from, isLease, read, round: nonce }: RequestRead): Next => {
+export const onRequestRead = (before: State<Leader>, request: RequestRead): Next => {
+  const { from, read, round: nonce } = request
+  const [state, validUntil] = skipRound(before, request)
   const asker: Asker = { id: from, round: nonce }
-  if (isLease && state.now < LeaderLease.leaseEnd(state)) {
+  if (state.now < validUntil) {
     return next(sendCommitNow(state), readReply(state, asker, read, readIndex(state)))
   }
   const isDuplicate = state.role.reads.some((each) =>
@@ -96,12 +111,13 @@ export const completeConfirmedReads = (state: State): Next | undefined => {
 /**
  * Queues a read until the leader responds. Fails if there is no leader, or on a witness, which has no state to read.
  */
-export const forwardRead = (state: State, { isLease, read }: Read): Next => {
+export const forwardRead = (state: State, { isLease, isOptimistic, read }: Read): Next => {
   if (state.leader === undefined || Membership.isWitness(Log.membershipOf(state.log, state.id), state.id)) {
     return next(state, { _tag: "ReadFailed", read })
   }
   const [nonce, seed] = Chance.draw(state.seed)
-  return next({ ...state, seed, forwarded: [...state.forwarded, { read, round: nonce, isLease, asked: undefined }] })
+  const queued = { read, round: nonce, isLease, ...(isOptimistic && { isOptimistic }), asked: undefined }
+  return next({ ...state, seed, forwarded: [...state.forwarded, queued] })
 }
 
 /** Requests a read index for each queued read. If this node has become the leader, it confirms them itself. */
@@ -113,8 +129,9 @@ export const requestReadIndexes = (state: State): Next | undefined => {
   const outputs: Array<Output> = []
   const forwarded = state.forwarded.map((each) => {
     if (!isRequestDue(state, each)) return each
-    const { isLease, read, round } = each
-    outputs.push(send(state, leader, { _tag: "RequestRead", from: state.id, term, read, round, isLease }))
+    const { isLease, isOptimistic, read, round } = each
+    const request = { _tag: "RequestRead", from: state.id, term, read, round, isLease } as const
+    outputs.push(send(state, leader, isOptimistic ? { ...request, isOptimistic } : request))
     return { ...each, asked: { leader, term, at: now } }
   })
   return next({ ...state, forwarded }, ...outputs)

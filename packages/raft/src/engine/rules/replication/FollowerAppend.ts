@@ -47,7 +47,7 @@ const rejectEntries = (state: State, message: AppendEntries): Next => {
  * beyond the message are kept unless they conflict, because a longer message may have overtaken this one.
  */
 export const onAppendEntries = (state: State, message: AppendEntries, received: Receive): Next => {
-  const following = Roles.followLeader(state, message.from, StaleReads.leaderCommitOf(state, message))
+  const following = Roles.followLeader(state, message, StaleReads.leaderCommitOf(state, message))
   const { boundary } = following.log
   // Entries up to the boundary are committed and must match, so only later ones are compared.
   const fits = message.previous.index < boundary.index || Log.holds(following.log, message.previous)

@@ -16,6 +16,7 @@ import * as Progress from "../../data/Progress.ts"
 import * as Sizes from "../../data/Sizes.ts"
 import { isLeader, type Leader, type State } from "../../data/State.ts"
 import * as Roles from "../election/Roles.ts"
+import * as LeaderLease from "../reads/LeaderLease.ts"
 import * as SnapshotSending from "../snapshots/SnapshotSending.ts"
 
 // ---- responses ----
@@ -185,7 +186,8 @@ const appendEntries = (state: State<Leader>, to: NodeId, previous: LogPosition.L
     runs: Log.runsBetween(state.log, previous.index + 1, last),
     memberships: Log.membershipsBetween(state.log, previous.index + 1, last),
     commit: state.commit,
-    sequence: state.role.sequence
+    sequence: state.role.sequence,
+    waivesLease: LeaderLease.isRequested(state) ? undefined : true
   })
 
 /** Sends one message, possibly empty, with the entries from the member's `next` up to `last`. */

@@ -22,7 +22,7 @@ import * as Outcome from "../replication/ProposalOutcomes.ts"
 
 /** Handles a snapshot chunk. An empty chunk polls the transfer's progress. */
 export const onInstallSnapshot = (state: State, message: InstallSnapshot, { batch }: Receive): Next => {
-  const following = Roles.followLeader(state, message.from)
+  const following = Roles.followLeader(state, message)
   const { snapshot } = message
   const isKnown = snapshot.index <= following.commit
   if (isKnown && contradicts(following, snapshot)) {

@@ -20,16 +20,17 @@ import type { RequestError } from "./requestErrors.ts"
 /** The consistency level of a read; see `Raft.Consistency`. */
 export type Consistency = "linearizable" | "lease" | "stale"
 
-/** The levels at which the engine confirms a read index: with a quorum, or by the leader's lease. */
-type Confirmed = Exclude<Consistency, "stale">
+/** The levels at which the engine provides a read index: with a quorum, by the leader's lease, or unconfirmed. */
+type Confirmed = Exclude<Consistency, "stale"> | "optimistic"
 
-const confirmed: ReadonlyArray<Confirmed> = ["linearizable", "lease"]
+const confirmed: ReadonlyArray<Confirmed> = ["linearizable", "lease", "optimistic"]
 
 /** See `Raft.ReadOptions`. */
 export interface ReadOptions {
   readonly consistency: Consistency
   /** The staleness bound of a stale read: the maximum age of this node's applied state, in milliseconds. */
   readonly maxAge: number
+  readonly isOptimistic?: boolean | undefined
 }
 
 /** One caller's read. */
@@ -80,7 +81,7 @@ export class Reads {
    */
   private readonly unfit: (maxAge: number) => NotLeader | "confirm" | undefined
   /** Reads not yet submitted to the engine. They stay queued until a leader is known. */
-  private readonly waiting: Record<Confirmed, Array<ReadRequest>> = { linearizable: [], lease: [] }
+  private readonly waiting: Record<Confirmed, Array<ReadRequest>> = { linearizable: [], lease: [], optimistic: [] }
   private readonly groups = new Map<Handle, Group>()
   private lastHandle: Handle = 0
 
@@ -102,7 +103,7 @@ export class Reads {
   }
 
   /** The callback version of `read`, for callers that are not fibers. */
-  submit(request: ReadRequest, { consistency, maxAge }: ReadOptions): void {
+  submit(request: ReadRequest, { consistency, isOptimistic, maxAge }: ReadOptions): void {
     const { callers, config: { heartbeatInterval, maxRequests } } = this
     callers.add(request)
     if (callers.stopped !== undefined) return this.fail(request, callers.stopped)
@@ -115,7 +116,7 @@ export class Reads {
     else if (consistency === "stale") {
       this.executor.read({ index: 0, validUntil: Number.POSITIVE_INFINITY, requests: [request], reads: this })
       this.executor.start()
-    } else this.enqueue(request, consistency)
+    } else this.enqueue(request, consistency === "lease" && isOptimistic === true ? "optimistic" : consistency)
   }
 
   /** Cancels a read whose caller is no longer waiting. */
@@ -125,9 +126,9 @@ export class Reads {
 
   /** Returns one input per consistency level that has queued reads. Returns none while a leader is awaited. */
   collect(now: number, isAwaited: boolean): ReadonlyArray<Input> {
-    const { lease, linearizable } = this.waiting
-    if (lease.length + linearizable.length === 0) return none
-    for (const each of [linearizable, lease]) this.callers.startTimeouts(each, now + this.config.requestTimeout)
+    const { lease, linearizable, optimistic } = this.waiting
+    if (lease.length + linearizable.length + optimistic.length === 0) return none
+    for (const each of confirmed) this.callers.startTimeouts(this.waiting[each], now + this.config.requestTimeout)
     return isAwaited ? none : confirmed.flatMap((consistency) => this.group(consistency, now))
   }
 
@@ -139,7 +140,8 @@ export class Reads {
     for (const request of requests) request.isSubmitted = true
     const read = ++this.lastHandle
     this.groups.set(read, { consistency, requests })
-    return [{ _tag: "Read", now, read, isLease: consistency === "lease" }]
+    const input = { _tag: "Read", now, read, isLease: consistency !== "linearizable" } as const
+    return [consistency === "optimistic" ? { ...input, isOptimistic: true } : input]
   }
 
   ready({ index, read, validUntil }: ReadReady): void {

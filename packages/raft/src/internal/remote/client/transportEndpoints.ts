@@ -11,13 +11,20 @@ import type { MemberCache } from "./memberCache.ts"
 /** The interval at which a waiting client checks its connection to the member, in milliseconds. */
 const checkInterval = 500
 
+/** A request that waits for its response. */
+interface InFlight {
+  readonly settle: (response: string) => void
+  /** Fails the request if its connection is lost, and returns whether it did. */
+  readonly failIfDisconnected: () => boolean
+}
+
 export class TransportEndpoints implements Endpoints {
   readonly connections: NodeConnections
   private readonly notes: Notes
   private readonly deadlines: Deadlines.Deadlines
   private readonly maxBytes: number
   /** The requests in flight, by request number. */
-  private readonly inFlight = new Map<number, (response: string) => void>()
+  private readonly inFlight = new Map<number, InFlight>()
   private last = 0
 
   constructor(
@@ -32,7 +39,7 @@ export class TransportEndpoints implements Endpoints {
     this.maxBytes = connection.maxEntryBytes ?? Number.POSITIVE_INFINITY
     notes.listen((message) => {
       const response = decode(message)
-      if (response !== undefined) this.inFlight.get(response[0])?.(response[1])
+      if (response !== undefined) this.inFlight.get(response[0])?.settle(response[1])
     })
   }
 
@@ -47,6 +54,11 @@ export class TransportEndpoints implements Endpoints {
   readonly members = () => this.connections.current
 
   readonly updateMembers: NonNullable<Endpoints["updateMembers"]> = (members) => this.connections.updateMembers(members)
+
+  /** Fails the requests whose connection is lost, without waiting for their next check. */
+  failDisconnected(): void {
+    for (const request of [...this.inFlight.values()]) request.failIfDisconnected()
+  }
 
   /** Sends a request, connecting first if necessary. `member` is a node ID or a configured address. */
   readonly request = (member: string, request: string, attempt: Attempt): Effect.Effect<string | Failure> =>
@@ -95,8 +107,13 @@ export class TransportEndpoints implements Endpoints {
         elapsed += next
         this.deadlines.after(next, check)
       }
+      const failIfDisconnected = () => {
+        if (isConnected()) return false
+        settle(failureOf(id, "Absent", "the connection was lost", false))
+        return true
+      }
       const check = () => {
-        if (!isConnected()) return settle(failureOf(id, "Absent", "the connection was lost", false))
+        if (failIfDisconnected()) return
         if (elapsed < limit) return waitUntil(limit)
         // A large response takes time to transfer.
         if (elapsed < timeout && this.notes.isArriving?.(id) === true) return waitUntil(timeout)
@@ -110,7 +127,7 @@ export class TransportEndpoints implements Endpoints {
         cleanUp()
         resume(Effect.succeed(result))
       }
-      this.inFlight.set(number, settle)
+      this.inFlight.set(number, { settle, failIfDisconnected })
       waitUntil(limit)
       if (this.notes.send(id, message)) onSend()
       else {

@@ -1,6 +1,6 @@
 /** Model checker configurations for reads. */
 import type { Configuration } from "../../../ModelCheck.ts"
-import { led } from "./setups.ts"
+import { leased, led } from "./setups.ts"
 
 /**
  * Any node serves linearizable reads while leaders change.
@@ -26,7 +26,7 @@ export const reads: Configuration = {
 export const leases: Configuration = {
   name: "leases",
   about: "a leader serves lease reads while other nodes are elected",
-  setup: led,
+  setup: leased,
   allowance: { timeouts: 1, heartbeats: 1, leaseReads: 1 },
   isOrdered: true
 }
@@ -49,6 +49,8 @@ export const leasesWithOtherSettings: Configuration = {
     "timeout n1",
     "deliver",
     "timeout n1",
+    "deliver",
+    "read n1 by lease",
     "deliver"
   ],
   allowance: { timeouts: 2, heartbeats: 1, leaseReads: 1 },
@@ -65,8 +67,65 @@ export const leasesWithOtherSettings: Configuration = {
 export const leasesInTransfers: Configuration = {
   name: "leases-transfer",
   about: "a leader serves lease reads during a leadership transfer",
-  setup: led,
+  setup: leased,
   allowance: { timeouts: 1, leaseReads: 1 },
   wishes: ["transfer ? to n2 within 1"],
+  isOrdered: true
+}
+
+/**
+ * Followers receive true or false reports that the leader is down, while it holds a lease.
+ *
+ * @category configurations
+ * @since 0.1.0
+ */
+export const leasesWithHints: Configuration = {
+  name: "leases-hints",
+  about: "a leader serves lease reads while it is reported down",
+  setup: leased,
+  allowance: { hints: 2, timeouts: 1, leaseReads: 1 },
+  isOrdered: true
+}
+
+/**
+ * Followers receive reports that the leader is down, while it starts to request a lease.
+ *
+ * @category configurations
+ * @since 0.1.0
+ */
+export const firstLeaseWithHints: Configuration = {
+  name: "first-lease-hints",
+  about: "a leader serves its first lease reads while it is reported down",
+  setup: led,
+  allowance: { hints: 2, timeouts: 1, leaseReads: 2 },
+  isOrdered: true
+}
+
+/**
+ * Only n3 has promised n1 a lease, and it has restarted since. The leader is reported down.
+ *
+ * @category configurations
+ * @since 0.1.0
+ */
+export const leasesWithRestarts: Configuration = {
+  name: "leases-restarts",
+  about: "a leader serves lease reads while it is reported down and a follower has restarted",
+  setup: [...led, "read n1 by lease", "drop n1→n2", "deliver", "crash n3", "restart n3"],
+  allowance: { hints: 2, timeouts: 1, heartbeats: 1, leaseReads: 1 },
+  isOrdered: true
+}
+
+/**
+ * The leader is reported down during a leadership transfer, and may crash.
+ *
+ * @category configurations
+ * @since 0.1.0
+ */
+export const transfersWithHints: Configuration = {
+  name: "transfer-hints",
+  about: "a leader is reported down during a leadership transfer",
+  setup: leased,
+  allowance: { hints: 2, timeouts: 2, crashes: 1, leaseReads: 1 },
+  wishes: ["transfer ? to n3 within 1"],
   isOrdered: true
 }
