@@ -59,7 +59,9 @@ describe("when the leader is killed", () => {
   it.effect("writes, reads and remote clients resume within a fifth of the election timeout", () =>
     Effect.gen(function*() {
       const { client, followers, leader, network } = yield* start
-      const calls = [...followers.map(({ counter }) => counter), client].flatMap((each) => [each.Add({}), each.Total({})])
+      const calls = [...followers.map(({ counter }) => counter), client].flatMap((
+        each
+      ) => [each.Add({}), each.Total({})])
 
       assert.isBelow(yield* outage(calls, network.kill(leader.id)), electionTimeout / 5)
       assert.strictEqual(yield* settle(client.Total({})), 5)

@@ -1,8 +1,9 @@
 /**
  * Random walks: runs a simulated cluster through a seeded sequence of random events.
  *
- * The seed determines lost, duplicated and reordered messages, late timers, slow disks, crashes, failover hints and operator requests.
- * The cluster invariants are checked after every step. At the end all faults are healed and the cluster must recover.
+ * The seed determines lost, duplicated and reordered messages, late timers, slow disks, crashes, failover hints and
+ * operator requests. The cluster invariants are checked after every step. At the end all faults are healed and the
+ * cluster must recover.
  *
  * @stability experimental
  */

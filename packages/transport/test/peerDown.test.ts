@@ -11,7 +11,7 @@ const recorder = () => {
   return { reports, onPeerDown: (peer: string) => void reports.push(peer) }
 }
 
-/** Starts node `a`, which dials nobody. */
+/** Starts node `a`, which has no members to dial. */
 const startNodeA = Effect.gen(function*() {
   const scope = yield* Scope.fork(yield* Effect.scope)
   const { port } = yield* Scope.provide(startNodeM({}, { node: "a" }), scope)

@@ -119,7 +119,10 @@ describe("protocols 3 to 5", () => {
   }
 
   it("encode a flag as a frame kind from protocol 5 on, and drop it before", () => {
-    const flags = [[samples.AppendEntries, { waivesLease: true }, 28], [samples.RequestRead, { isOptimistic: true }, 29]] as const
+    const flags = [
+      [samples.AppendEntries, { waivesLease: true }, 28],
+      [samples.RequestRead, { isOptimistic: true }, 29]
+    ] as const
     const encoder = new Encoder()
     for (const [[envelope, kind], flag, flaggedKind] of flags) {
       const flagged = { ...envelope, message: { ...envelope.message, ...flag } }

@@ -75,9 +75,15 @@ const run = async ({ rows, signal, workload }: Scenario, options: Options): Prom
       const leader = ids.find((id) => `n${id}` === status?.leader)
       if (leader === undefined) throw new Error("the cluster has no leader")
       process.kill(cluster.processOf(leader), signal)
-      const results = await resumed(cluster, ids.filter((id) => id !== leader), now()).finally(() => cluster.kill(leader))
+      const results = await resumed(cluster, ids.filter((id) => id !== leader), now()).finally(() =>
+        cluster.kill(leader)
+      )
       for (const [what, caller, of] of rows) {
-        measured.push({ what, unit: "ms", value: of(...results.map(({ operations }) => operations[caller] ?? Number.NaN)) })
+        measured.push({
+          what,
+          unit: "ms",
+          value: of(...results.map(({ operations }) => operations[caller] ?? Number.NaN))
+        })
       }
       cluster.start(leader)
     }

@@ -68,7 +68,9 @@ describe("after the leader is reported down", () => {
   })
 
   it("a minority that cannot reach a healthy leader does not depose it", () => {
-    assert.deepStrictEqual(play("n1 n2 n3", "cut n1→n2 n2→n1", ...reports("n2"), "run 3000", "heal", "run 500"), ["n1@1"])
+    assert.deepStrictEqual(play("n1 n2 n3", "cut n1→n2 n2→n1", ...reports("n2"), "run 3000", "heal", "run 500"), [
+      "n1@1"
+    ])
     assert.deepStrictEqual(play("n1 n2", ...reports("n2"), "run 3000"), ["n1@1"])
     const two = ["cut n1→n2 n2→n1 n1→n3 n3→n1", ...reports("n2", "n3"), "run 3000", "heal", "run 500"]
     assert.deepStrictEqual(play("n1 n2 n3 n4 n5", ...two), ["n1@1"])
@@ -78,7 +80,8 @@ describe("after the leader is reported down", () => {
 describe("a follower whose leader is reported down", () => {
   const heartbeat = append("n2", 1, [1, 1])
   const waiver: Message.Message = { ...heartbeat, waivesLease: true }
-  const at = (state: State.State, now: number, message: Message.Message) => receiveMessage({ ...state, now }, message)[0]
+  const at = (state: State.State, now: number, message: Message.Message) =>
+    receiveMessage({ ...state, now }, message)[0]
   const reported = (state: State.State, peerDown = "n2") => step(state, { _tag: "Timer", now: state.now, peerDown })[0]
   const last = { term: 1, index: 1 }
 

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Describe, Engine, Log, Settings, State } from "effect-raft/engine"
-import { accepted, append, flushed, membership, node, type Options, receiveMessage, step, timer } from "../Nodes.ts"
 import * as Nodes from "../Nodes.ts"
+import { accepted, append, flushed, membership, node, type Options, receiveMessage, step, timer } from "../Nodes.ts"
 
 const { electionTimeout, heartbeatInterval } = Settings.defaults
 const lease = electionTimeout * 0.9

@@ -16,7 +16,14 @@ import type { PreVoteReply, RequestPreVote, RequestVote, TimeoutNow, VoteReply }
 import { flow, type Next, next, send, write } from "../../data/Next.ts"
 import * as Progress from "../../data/Progress.ts"
 import * as Quorum from "../../data/Quorum.ts"
-import { type Candidate, type Follower, isLeader, type Leader, type PreCandidate, type State } from "../../data/State.ts"
+import {
+  type Candidate,
+  type Follower,
+  isLeader,
+  type Leader,
+  type PreCandidate,
+  type State
+} from "../../data/State.ts"
 import * as Bootstrap from "../cluster/Bootstrap.ts"
 import * as LogFormatUpgrade from "../cluster/LogFormatUpgrade.ts"
 import * as Reconfiguration from "../membership/Reconfiguration.ts"

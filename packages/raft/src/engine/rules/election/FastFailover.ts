@@ -1,8 +1,9 @@
 /**
  * Fast failover: an election without the election timeout, after a hint that the leader's process has died.
  *
- * A follower whose leader is reported down (`Timer.peerDown`) suspects it. Once its lease promise has expired, it grants
- * pre-votes and starts its own. The hint may be wrong, so a quorum must suspect the leader before any term changes.
+ * A follower whose leader is reported down (`Timer.peerDown`) suspects it. Once its lease promise has expired, it
+ * grants pre-votes and starts its own. The hint may be wrong, so a quorum must suspect the leader before any term
+ * changes.
  *
  * The followers receive the hint at the same time. To avoid a split vote, each starts its pre-vote in its own time
  * slot, ordered by priority and then by ID. A follower with a shorter log only wastes its slot.
