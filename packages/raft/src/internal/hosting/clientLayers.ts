@@ -107,16 +107,17 @@ export const client = <const S extends Services>(
 ): Layer.Layer<S[number]["Identifier"], TransportError, Transport> => {
   const connect = Effect.gen(function*() {
     const transport = yield* Transport
-    let endpoints: TransportEndpoints.TransportEndpoints | undefined
+    let onPeerDown = () => {}
     const connection = yield* transport.join({
       cluster: options.cluster ?? "raft",
       node: `client-${yield* generateClientId}`,
       incarnation: 0,
       attributes: {},
       isClient: true,
-      onPeerDown: () => endpoints?.failDisconnected()
+      onPeerDown: () => onPeerDown()
     }, () => {})
-    endpoints = yield* TransportEndpoints.make(connection, share(connection.notes)("clients"), options.members)
+    const endpoints = yield* TransportEndpoints.make(connection, share(connection.notes)("clients"), options.members)
+    onPeerDown = () => endpoints.failDisconnected()
     return endpoints
   })
   return layerOf(services, connect, options)

@@ -57,7 +57,7 @@ export class TransportEndpoints implements Endpoints {
 
   /** Fails the requests whose connection is lost, without waiting for their next check. */
   failDisconnected(): void {
-    for (const request of [...this.inFlight.values()]) request.failIfDisconnected()
+    for (const request of this.inFlight.values()) request.failIfDisconnected()
   }
 
   /** Sends a request, connecting first if necessary. `member` is a node ID or a configured address. */
