@@ -280,5 +280,13 @@ export const sql: ReadonlyArray<Row> = [
     replace: "false",
     removes: "renews the reservation of an active transaction",
     test: "packages/sql/test/progress.test.ts"
+  },
+  {
+    name: "inline-query-outlives-a-large-write",
+    file: "sql/inlineReads.ts",
+    find: "writer.onChangedCosts = () => inline.invalidate()",
+    replace: "",
+    removes: "stops inline queries after a schema change or a large write",
+    test: "packages/sql/test/inlineReads.test.ts"
   }
 ]

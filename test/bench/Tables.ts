@@ -14,7 +14,7 @@ import { reads } from "./tables/reads.ts"
 import { recovery } from "./tables/recovery.ts"
 import { sides } from "./tables/sides.ts"
 import { snapshot } from "./tables/snapshot.ts"
-import { sql } from "./tables/sql.ts"
+import { sql, sqlReads } from "./tables/sql.ts"
 import { stores } from "./tables/stores.ts"
 
 export const tables: ReadonlyArray<Table> = [
@@ -26,6 +26,7 @@ export const tables: ReadonlyArray<Table> = [
   clients,
   stores,
   sql,
+  sqlReads,
   places,
   sides,
   page,

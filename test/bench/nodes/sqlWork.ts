@@ -1,4 +1,5 @@
-/** The SQL workloads: inserts, and transactions that read one row and update two. */
+/** The SQL workloads: inserts, transactions that read one row and update two, and queries. */
+import * as Sql from "@effect-raft/sql"
 import { Array as Arr, Effect } from "effect"
 import { SqlClient, type SqlError } from "effect/sql"
 import * as Orders from "./Orders.ts"
@@ -29,6 +30,20 @@ const transfer = (sql: SqlClient.SqlClient) =>
     yield* sql`UPDATE accounts SET balance = balance + 1 WHERE id = ${to}`
   }))
 
+const point = (sql: SqlClient.SqlClient) =>
+  Effect.suspend(() => sql`SELECT id, balance FROM accounts WHERE id = ${randomAccount()}`)
+
+const range = (sql: SqlClient.SqlClient) =>
+  Effect.suspend(() =>
+    sql`SELECT id, balance FROM accounts WHERE id >= ${randomAccount() % (accounts - 100)} ORDER BY id LIMIT 100`
+  )
+
+/** Nine point queries for each update of one row. */
+const mix = (sql: SqlClient.SqlClient) =>
+  Effect.suspend(() =>
+    Math.random() < 0.9 ? point(sql) : sql`UPDATE accounts SET balance = balance + 1 WHERE id = ${randomAccount()}`
+  )
+
 /**
  * PostgreSQL aborts one of two deadlocked transactions. It is retried, as effect-raft retries a serialization conflict.
  */
@@ -40,6 +55,11 @@ export const serve = Effect.gen(function*() {
   yield* Orders.signalReady
   yield* Orders.serve({
     inserts: Effect.suspend(() => insert(sql)),
-    transactions: Effect.retry(transfer(sql), { while: isDeadlock })
+    transactions: Effect.retry(transfer(sql), { while: isDeadlock }),
+    "point-queries": point(sql),
+    "lease-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "lease" }),
+    "stale-point-queries": Effect.provideService(point(sql), Sql.Consistency, { consistency: "stale" }),
+    "100-row-queries": range(sql),
+    "90%-reads": mix(sql)
   })
 })

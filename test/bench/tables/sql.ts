@@ -24,9 +24,20 @@ const plan = ({ isQuick }: Options): Bursts.Plan => ({
   length: 500,
   figures: (totals) =>
     totals.flatMap(({ callers, perSecond, cpuTime, work }) => {
-      const what = `${work}, ${Bursts.counted(callers, "caller")}`
+      const what = `${work.replace(/-(?!row)/g, " ")}, ${Bursts.counted(callers, "caller")}`
       return [{ what, unit: "per second", value: perSecond }, { what, unit: "CPU µs", value: cpuTime }]
     })
+})
+
+const readStages: ReadonlyArray<Bursts.Stage> = [
+  ...["point-queries", "lease-point-queries", "stale-point-queries"].map((work) => ({ work, callers: 1 })),
+  ...["point-queries", "100-row-queries", "90%-reads"].map((work) => ({ work, callers: 64 }))
+]
+
+const readPlan = (options: Options): Bursts.Plan => ({
+  ...plan(options),
+  warmUps: readStages.map((stage) => ({ ...stage, seconds: options.isQuick ? 1 : 3 })),
+  stages: readStages
 })
 
 const enterOurs: Bursts.Enter = ({ nodes }, body) =>
@@ -83,4 +94,17 @@ export const sql: Table = {
       measure: measureFile
     }
   ]
+}
+
+export const sqlReads: Table = {
+  name: "sql-reads",
+  title: "SQL queries",
+  conditions: (options) =>
+    "The same processes as for writes. Queries select by primary key from 1,000 rows, and are linearizable unless the row "
+    + "says otherwise. The mix has nine point queries for each update. PostgreSQL is reached over loopback TCP, and has "
+    + `one consistency level. ${Bursts.describe(readPlan(options))}`,
+  rounds: { full: 3, quick: 1 },
+  plan: readPlan,
+  goals: [],
+  contestants: sql.contestants.slice(0, 2)
 }

@@ -4,7 +4,7 @@
  */
 import type { DatabaseSync } from "node:sqlite"
 
-interface Instruction {
+export interface Instruction {
   readonly opcode: string
   readonly address: number
   /** The jump target, for the opcodes that jump. */
@@ -17,7 +17,7 @@ const scanEnds = new Set(["Next", "Prev", "SorterNext"])
 /** The opcodes that run code elsewhere, so that addresses do not show which loops are nested. */
 const calls = new Set(["Gosub", "Yield", "Program"])
 
-const bytecodeOf = (database: DatabaseSync, sql: string): ReadonlyArray<Instruction> =>
+export const bytecodeOf = (database: DatabaseSync, sql: string): ReadonlyArray<Instruction> =>
   database.prepare(`EXPLAIN ${sql}`).all().map(({ addr, opcode, p2 }) => ({
     opcode: String(opcode),
     address: Number(addr),

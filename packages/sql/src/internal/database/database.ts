@@ -43,6 +43,8 @@ export interface Applied {
   readonly sampled: Sampled | undefined
   /** Present if query plans may have changed. */
   readonly hasChangedSchema?: true
+  /** Present if queries may have become more expensive. See `inline/inlineReads.ts`. */
+  readonly hasChangedCosts?: true
 }
 
 /** Speculative replies. They are valid if the commands commit contiguously, directly after the command at `base`. */
@@ -187,7 +189,8 @@ export class Database {
     if (results.some((result) => "alreadyApplied" in result)) {
       return { results, tables: [...tables, ...allNames(this.#database)], sampled, hasChangedSchema: true }
     }
-    return { results, tables, sampled, ...entries.some(changesSchema) && { hasChangedSchema: true } }
+    const costs = this.#executor.takeCostChange() && { hasChangedCosts: true } as const
+    return { results, tables, sampled, ...costs, ...entries.some(changesSchema) && { hasChangedSchema: true } }
   }
 
   /** Runs a command and rolls it back. Returns the SQL strings that need no further trial. */

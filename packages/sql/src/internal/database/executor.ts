@@ -91,6 +91,9 @@ const skipped: Reply = {
   rejection: { errcode: 1, message: "an operator skipped this command because it did not finish; it changed nothing" }
 }
 
+/** A faster write cannot have stored a row that takes long to read. In milliseconds. */
+const slowWrite = 1
+
 export class Executor {
   /** Called before each entry is applied. */
   onEntry: ((index: number) => void) | undefined
@@ -108,6 +111,9 @@ export class Executor {
   /** The uncommitted work in the open SQLite transaction: an optimistic transaction, or speculative commands. */
   #loaded: OpenTransaction | undefined
   #speculated: { readonly commands: ReadonlyArray<EncodedCommand>; readonly replies: ReadonlyArray<Reply> } | undefined
+
+  /** Initially true, because an earlier process may have committed a batch without reporting it. */
+  #mayHaveChangedCosts = true
 
   /** Applies each kind of control command, inside a SQLite transaction. `index` is the command's log index. */
   readonly #controls: { readonly [Kind in ControlKind]: (command: ControlCommand<Kind>, index: number) => Reply } = {
@@ -209,7 +215,10 @@ export class Executor {
   }
 
   #run(request: Request, isAlone = false): Outcome {
+    const start = this.#now()
     const outcome = this.#connection.run(request, "log", isAlone)
+    const isSlowWrite = this.#now() - start >= slowWrite && this.#connection.kindOf(request.sql) !== "read"
+    this.#mayHaveChangedCosts ||= isSlowWrite || this.#connection.hasChangedPlans
     this.outcomes.afterStatement(request, outcome)
     return outcome
   }
@@ -280,6 +289,13 @@ export class Executor {
       this.#changed = before
       if (this.#speculated === undefined) this.rollBack()
     }
+  }
+
+  /** Whether a statement since the last call may have changed a query plan or stored a large row. */
+  takeCostChange(): boolean {
+    const mayHaveChanged = this.#mayHaveChangedCosts
+    this.#mayHaveChangedCosts = false
+    return mayHaveChanged
   }
 
   // ---- applying the log ----

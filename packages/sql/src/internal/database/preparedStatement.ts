@@ -14,7 +14,7 @@ const bindable = (params: ReadonlyArray<Value>): ReadonlyArray<Value> =>
   params.some(isEmptyBlob) ? params.map((value) => isEmptyBlob(value) ? emptyBlob : value) : params
 
 /** Node's types declare every row as a record, even after `setReturnArrays`. */
-const isArray = (row: Row): row is ReadonlyArray<Value> => Array.isArray(row)
+export const isArray = (row: Row): row is ReadonlyArray<Value> => Array.isArray(row)
 
 /** It must be discarded when the schema changes, because it keeps the column names. */
 export class PreparedStatement {

@@ -1,5 +1,6 @@
 /** Read-only connections, which serve queries and views concurrently with the write connection. */
 import type { DatabaseSync } from "node:sqlite"
+import * as Admission from "../inline/admission.ts"
 import type { Outcome, Request } from "../protocol/statement.ts"
 import type { Chunk } from "./rowChunks.ts"
 import { SqliteConnection } from "./sqliteConnection.ts"
@@ -38,6 +39,15 @@ export class ReadConnections {
 
   /** `generation` increases each time a restore replaces the database. */
   read(request: Request, generation: number): Outcome {
+    return this.#withCurrent(generation, (connection) => connection.run(request, "query"))
+  }
+
+  /** Decides whether a query may run on the node's event loop. */
+  judge(sql: string, known: Admission.Verdict["measured"], generation: number): Admission.Verdict {
+    return this.#withCurrent(generation, ({ database }) => Admission.judge(database, sql, known))
+  }
+
+  #withCurrent<A>(generation: number, use: (connection: SqliteConnection) => A): A {
     if (generation !== this.#generation) {
       this.#current?.database.close()
       this.#current = undefined
@@ -47,7 +57,7 @@ export class ReadConnections {
     const connection = this.#current
     try {
       connection.beginRead()
-      return connection.run(request, "query")
+      return use(connection)
     } finally {
       if (connection.database.isTransaction) connection.control("ROLLBACK")
     }

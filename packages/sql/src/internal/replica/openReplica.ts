@@ -10,6 +10,7 @@ import { DatabaseSync } from "node:sqlite"
 import { Database } from "../database/database.ts"
 import { MemoryStore } from "../database/memoryStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
+import * as InlineReads from "../inline/inlineReads.ts"
 import type { Request } from "../protocol/statement.ts"
 import { inThread } from "../workers/calls.ts"
 import * as ReaderPool from "../workers/readerPool.ts"
@@ -67,10 +68,11 @@ const openInFile = Effect.fnUntraced(
       timeout
     })
     yield* Effect.forkScoped(pipeline.run)
+    const inline = yield* InlineReads.open(file, writer, pool)
     // A query must see every command that the node considers applied.
     const readers = {
       flush: () => worker.flush(),
-      read: (request: Request) => Effect.andThen(pipeline.drained, pool.read(request)),
+      read: (request: Request) => Effect.andThen(pipeline.drained, inline.read(request)),
       view: Effect.andThen(pipeline.drained, pool.view)
     }
     return {
@@ -80,7 +82,10 @@ const openInFile = Effect.fnUntraced(
       stuck,
       isOverdue: Effect.withFiber((fiber) => Effect.succeed(writer.whyBlocked(fiber) !== undefined)),
       guard: (backend) => withTrials(backend, writer),
-      onReplaced: () => void pool.generation++
+      onReplaced: () => {
+        pool.generation++
+        inline.close()
+      }
     }
   }
 )

@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import type { Scope } from "effect/Scope"
 import type { View } from "../client/backend.ts"
 import type { Chunk } from "../database/rowChunks.ts"
+import { failed, type Verdict } from "../inline/admission.ts"
 import type { Outcome, Rejection, Request } from "../protocol/statement.ts"
 import { catchStopped, timeoutIn } from "./statementTimeout.ts"
 import type { CallResponse } from "./worker.ts"
@@ -100,6 +101,20 @@ class Pool {
           else this.#recall(query)
         })
       })
+    )
+
+  /** Runs `ReadConnections.judge` in a reader of its own, because it may scan a large table. */
+  readonly judge = (sql: string, known: Verdict["measured"]): Effect.Effect<Verdict> =>
+    Effect.acquireUseRelease(
+      Effect.sync(() => ({ view: ++this.#lastViewId, reader: this.#placeView(this.#lastViewId) })),
+      ({ reader: { worker } }) =>
+        Effect.callback<Verdict>((resume) => {
+          const respond = (response: CallResponse<Verdict>) =>
+            resume(Effect.succeed("value" in response ? response.value : failed))
+          const id = worker.send("judge", [sql, known, this.generation], respond, this.#options.timeout)
+          return Effect.sync(() => worker.abandon(id))
+        }),
+      ({ reader, view }) => Effect.sync(() => void reader.views.delete(view))
     )
 
   readonly view: Effect.Effect<View, never, Scope> = Effect.gen({ self: this }, function*() {

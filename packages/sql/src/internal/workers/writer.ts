@@ -37,8 +37,8 @@ const [maxProven, maxProvenLength] = [1000, 10_000] as const
 
 const isBatch = (value: unknown): value is Batch => typeof value === "object" && value !== null && "indexes" in value
 
-const hasChangedSchema = (applied: unknown): boolean =>
-  typeof applied === "object" && applied !== null && ("hasChangedSchema" satisfies keyof Applied) in applied
+const has = (applied: unknown, flag: keyof Applied): boolean =>
+  typeof applied === "object" && applied !== null && flag in applied
 
 export class Writer {
   readonly worker: WorkerClient
@@ -48,6 +48,8 @@ export class Writer {
   readonly proven = new Set<string>()
   /** The SQL strings of stuck entries. They are never proven again, or a caller's retry would get stuck too. */
   readonly #disproven = new Set<string>()
+  /** Called before anything else learns of a batch that may have made queries more expensive. */
+  onChangedCosts: (() => void) | undefined
   readonly #timeout: number
   /** The batch of each `apply` call in flight. */
   readonly #batches = new Map<number, Batch>()
@@ -92,6 +94,11 @@ export class Writer {
       enqueue: (name, args, resume) => this.#enqueue(name, args, resume),
       scheduleFlush: () => this.worker.scheduleFlush()
     }, timeout)
+  }
+
+  /** Whether the file has no change that the process has not reported. */
+  get isSettled(): boolean {
+    return this.#batches.size === 0 && !this.#isRestoring && this.worker.failure === undefined
   }
 
   /** Waits until the first process has opened the database or failed to. */
@@ -168,7 +175,8 @@ export class Writer {
     if (name === "beginRestore" || name === "finishRestore") {
       this.#isRestoring = this.#hasPartialSnapshot = name === "beginRestore" && result === true
     }
-    if (name === "finishRestore" || name === "apply" && hasChangedSchema(result)) this.proven.clear()
+    if (name === "finishRestore" || name === "apply" && has(result, "hasChangedSchema")) this.proven.clear()
+    if (name === "apply" && has(result, "hasChangedCosts")) this.onChangedCosts?.()
     if (name !== "trial" || !Array.isArray(result)) return
     for (const sql of result) {
       if (this.proven.size >= maxProven) this.proven.clear()

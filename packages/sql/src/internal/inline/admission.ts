@@ -1,0 +1,96 @@
+/**
+ * Decides whether a query may run on the node's event loop. `node:sqlite` cannot interrupt a statement, so the work
+ * from one result row to the next must be bounded: by the query's bytecode, and by the size of the rows that it visits.
+ * This runs in a reader process, because compiling a query and measuring a table can both be slow.
+ */
+import type { DatabaseSync } from "node:sqlite"
+import { bytecodeOf, type Instruction } from "../database/boundedPlan.ts"
+import { ownTable } from "../determinism/authorizer.ts"
+
+/** The largest row or index key that a query may visit. SQLite reads through a large value to reach later columns. */
+export const maxRowBytes: number = 32 * 1024
+
+/** The event loop compiles the schema after each change, and the query once. */
+const [maxSchemaBytes, maxInstructions, maxCursors] = [64 * 1024, 128, 8] as const
+
+const wordsOf = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/))
+
+/** The opcodes that do constant work and never jump. There are no functions, sorters or temporary tables. */
+const straight = wordsOf(`Add Affinity And BitAnd BitNot BitOr Blob Cast Column Copy DeferredSeek Divide Explain Halt
+  IdxRowid Int64 IntCopy Integer IsTrue Multiply Noop Not Null OpenRead Or Real RealAffinity Remainder ResultRow Rowid
+  SCopy ShiftLeft ShiftRight String8 Subtract Transaction Variable ZeroOrNull`)
+
+/** The opcodes that may jump to `target`, after at most one B-tree seek. */
+const jumps = wordsOf(`DecrJumpZero Eq Ge Goto Gt IdxGE IdxGT IdxLE IdxLT If IfEmpty IfNot Init IsNull Last Le Lt
+  MustBeInt Ne NotExists NotFound NotNull Rewind SeekGE SeekGT SeekLE SeekLT SeekRowid`)
+
+const isLoopEnd = ({ opcode }: Instruction): boolean => opcode === "Next" || opcode === "Prev"
+
+/** Whether there is at most one loop, and each of its iterations returns a row or leaves it. */
+const hasBoundedSteps = (bytecode: ReadonlyArray<Instruction>): boolean => {
+  const [loop, ...otherLoops] = bytecode.filter(isLoopEnd)
+  const body = loop === undefined ? [] : bytecode.slice(loop.target, loop.address)
+  const result = body.find(({ opcode }) => opcode === "ResultRow")
+  if (otherLoops.length > 0 || loop !== undefined && result === undefined) return false
+  const skipsResult = ({ address, target }: Instruction) =>
+    loop !== undefined && result !== undefined && address >= loop.target && address < result.address &&
+    target > result.address && target <= loop.address
+  // The last instruction jumps back to address 1, once. `MustBeInt` without a target raises an error.
+  return bytecode.slice(0, -1).every((instruction) => {
+    const { address, opcode, target } = instruction
+    if (instruction === loop || straight.has(opcode) || opcode === "MustBeInt" && target === 0) return true
+    return jumps.has(opcode) && target > address && !skipsResult(instruction)
+  })
+}
+
+/** The tables and indexes that the bytecode opens, or undefined if one is internal or its plan may vary. */
+const treesOf = (database: DatabaseSync, bytecode: ReadonlyArray<Instruction>): ReadonlyArray<string> | undefined => {
+  const byRootPage = database.prepare(`SELECT name, tbl_name AS owner,
+    (SELECT count(*) FROM pragma_index_list(tbl_name) WHERE partial) AS partial FROM sqlite_schema WHERE rootpage = ?`)
+  const trees = bytecode.filter(({ opcode }) => opcode === "OpenRead").map(({ target }) => byRootPage.get(target))
+  // With a partial index, SQLite plans the query again for each value of a parameter.
+  const mayVary = bytecode.some(isLoopEnd) && trees.some((tree) => tree?.["partial"] !== 0)
+  const isInternal = trees.some((tree) => tree === undefined || String(tree["owner"]).startsWith(ownTable))
+  return mayVary || isInternal || trees.length > maxCursors ? undefined : trees.map((tree) => String(tree?.["name"]))
+}
+
+/** Reads every page of a table or an index. */
+const measure = (database: DatabaseSync, tree: string): { readonly pages: number; readonly isSmall: boolean } => {
+  const row = database.prepare("SELECT pageno, mx_payload FROM dbstat WHERE name = ? AND aggregate = 1").get(tree)
+  return { pages: Number(row?.["pageno"] ?? 0), isSmall: Number(row?.["mx_payload"]) <= maxRowBytes }
+}
+
+export interface Verdict {
+  readonly isAdmitted: boolean
+  /** For each table and index that was measured, whether its rows are small. */
+  readonly measured: ReadonlyMap<string, boolean>
+  /** The number of pages that were read for it. */
+  readonly pages: number
+}
+
+const rejected: Verdict = { isAdmitted: false, measured: new Map(), pages: 0 }
+
+/** The verdict if the reader failed, for example because the scan timed out. It counts as a scan of 4 GiB. */
+export const failed: Verdict = { ...rejected, pages: 1_000_000 }
+
+/** `sql` must be a `SELECT`. `known` has earlier measurements that still hold. */
+export const judge = (database: DatabaseSync, sql: string, known: Verdict["measured"]): Verdict => {
+  const schemaBytes = database.prepare("SELECT total(length(sql)) AS bytes FROM sqlite_schema").get()?.["bytes"]
+  const views = database.prepare("SELECT lower(name) AS name FROM sqlite_schema WHERE type = 'view'").all()
+  // Nested views can take exponential time to compile, even if the bytecode is short.
+  const mayUseView = views.some(({ name }) => /["'`[\]]/.test(String(name)) || sql.toLowerCase().includes(String(name)))
+  if (Number(schemaBytes) > maxSchemaBytes || mayUseView) return rejected
+  const bytecode = bytecodeOf(database, sql)
+  const isBounded = bytecode.length <= maxInstructions && hasBoundedSteps(bytecode)
+  const trees = isBounded ? treesOf(database, bytecode) : undefined
+  if (trees === undefined) return rejected
+  const measured = new Map(known)
+  let pages = 0
+  for (const tree of trees) {
+    if (measured.has(tree)) continue
+    const found = measure(database, tree)
+    measured.set(tree, found.isSmall)
+    pages += found.pages
+  }
+  return { isAdmitted: trees.every((tree) => measured.get(tree)), measured, pages }
+}

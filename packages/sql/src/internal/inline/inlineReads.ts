@@ -1,0 +1,153 @@
+/**
+ * Runs frequent, cheap queries on the node's event loop, which saves the round trip to a reader process.
+ *
+ * A query is judged after it has succeeded in a reader several times (see `admission.ts`). All verdicts are void once
+ * the writer reports a statement that may have changed a plan or written a large row. Until it has responded to every
+ * batch, such a statement may have committed unreported, so queries go to a reader.
+ */
+import * as Monotonic from "effect-raft/shared/Monotonic"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import type { Scope } from "effect/Scope"
+import type { Readers } from "../client/localBackend.ts"
+import type { Outcome, Request, ResultSet } from "../protocol/statement.ts"
+import type { Writer } from "../workers/writer.ts"
+import type { Verdict } from "./admission.ts"
+import { InlineConnection, isSupported } from "./inlineConnection.ts"
+
+/** The limits of the tracked SQL strings: their number, and the length of each. */
+const [maxTracked, maxSqlLength] = [1000, 1000] as const
+
+/** The number of successful runs in a reader after which a query is judged. */
+const runsBeforeVerdict = 8
+
+/** How long inline queries may keep one turn of the event loop busy, in milliseconds, and one of them beyond that. */
+const [turnBudget, queryBudget] = [2, 1] as const
+
+/** The number of runs that go to a reader after an inline run has given up. */
+const runsAfterGivingUp = 32
+
+/** The pause after a verdict for each page that it read, in milliseconds: about twenty times the time to read one. */
+const pausePerPage = 0.1
+
+/** Common table expressions are left out, because nested ones can take exponential time to compile. */
+const isCandidate = (sql: string): boolean =>
+  sql.length <= maxSqlLength && /^\s*select\b/i.test(sql) && !/\bwith\b/i.test(sql)
+
+interface Tracked {
+  isAdmitted: boolean | undefined
+  /** The runs in a reader that must come before the next verdict or inline run. */
+  remaining: number
+}
+
+export interface Options {
+  readonly connection: Pick<InlineConnection, "close" | "forget" | "run">
+  readonly judge: (sql: string, known: Verdict["measured"]) => Effect.Effect<Verdict>
+  readonly fork: (effect: Effect.Effect<void>) => void
+  /** A monotonic time in milliseconds. */
+  readonly now: () => number
+}
+
+export class InlineReads {
+  readonly #options: Options
+  #tracked = new Map<string, Tracked>()
+  #measured = new Map<string, boolean>()
+  /** Infinite while a verdict is in progress. */
+  #nextVerdictAt = 0
+  #turnEnd: number | undefined
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  /** Returns undefined if a reader process must run the query. */
+  run(request: Request): ResultSet | undefined {
+    const tracked = this.#tracked.get(request.sql)
+    if (tracked?.isAdmitted !== true || tracked.remaining > 0) return undefined
+    const now = this.#options.now()
+    if (this.#turnEnd === undefined) {
+      this.#turnEnd = now + turnBudget
+      this.#options.fork(Effect.map(Effect.yieldNow, () => this.#turnEnd = undefined))
+    }
+    if (now > this.#turnEnd) return undefined
+    const resultSet = this.#options.connection.run(request, now + queryBudget)
+    if (resultSet === undefined) tracked.remaining = runsAfterGivingUp
+    return resultSet
+  }
+
+  /** Records a query that a reader process has run. */
+  observe({ sql }: Request, outcome: Outcome): void {
+    if ("rejection" in outcome) return
+    let tracked = this.#tracked.get(sql)
+    if (tracked === undefined) {
+      if (!isCandidate(sql)) return
+      if (this.#tracked.size >= maxTracked) this.#forgetQueries()
+      this.#tracked.set(sql, tracked = { isAdmitted: undefined, remaining: runsBeforeVerdict })
+    }
+    const isDue = --tracked.remaining <= 0 && tracked.isAdmitted === undefined
+    if (isDue && this.#options.now() >= this.#nextVerdictAt) this.#judge(sql, tracked)
+  }
+
+  /** Voids all verdicts and measurements. Those in progress are written to the discarded maps. */
+  invalidate(): void {
+    this.#measured = new Map()
+    this.#forgetQueries()
+  }
+
+  /** Call it when the file is replaced, and before the writer closes. */
+  close(): void {
+    this.invalidate()
+    this.#options.connection.close()
+  }
+
+  #forgetQueries(): void {
+    this.#tracked = new Map()
+    this.#options.connection.forget()
+  }
+
+  #judge(sql: string, tracked: Tracked): void {
+    const { fork, judge, now } = this.#options
+    const measured = this.#measured
+    this.#nextVerdictAt = Number.POSITIVE_INFINITY
+    fork(Effect.map(judge(sql, measured), (verdict) => {
+      tracked.isAdmitted = verdict.isAdmitted
+      for (const [tree, isSmall] of verdict.measured) measured.set(tree, isSmall)
+      this.#nextVerdictAt = now() + verdict.pages * pausePerPage
+    }))
+  }
+}
+
+/**
+ * Puts inline reads in front of a pool of readers. Close the scope before the writer's, so that it can delete the WAL.
+ */
+export const open = Effect.fnUntraced(function*(
+  file: string,
+  writer: Writer,
+  pool: Pick<Readers, "read"> & Pick<Options, "judge">
+): Effect.fn.Return<Pick<Readers, "read"> & Pick<InlineReads, "close">, never, Scope> {
+  if (!isSupported()) return { read: pool.read, close: () => {} }
+  // The budgets are real time, also under a test clock.
+  const clock = Clock.Clock.defaultValue()
+  const now = () => Monotonic.nowOf(clock)
+  const fork = yield* FiberSet.makeRuntime<never, void, never>()
+  const inline = new InlineReads({ connection: new InlineConnection(file, now), judge: pool.judge, fork, now })
+  writer.onChangedCosts = () => inline.invalidate()
+  let isOpen = true
+  yield* Effect.addFinalizer(() =>
+    Effect.sync(() => {
+      isOpen = false
+      inline.close()
+    })
+  )
+  const read: Readers["read"] = (request) =>
+    Effect.suspend(() => {
+      const resultSet = isOpen && writer.isSettled ? inline.run(request) : undefined
+      if (resultSet !== undefined) return Effect.succeed(resultSet)
+      return Effect.map(pool.read(request), (outcome) => {
+        if (isOpen) inline.observe(request, outcome)
+        return outcome
+      })
+    })
+  return { read, close: () => inline.close() }
+})
