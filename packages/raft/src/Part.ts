@@ -6,5 +6,35 @@
  *
  * @since 0.1.0
  */
+import type { Definition } from "./internal/parts/contract.ts"
+import * as PartNode from "./internal/parts/partNode.ts"
+import type { NodeLayer } from "./internal/service/serviceDefinition.ts"
+
 export type { Access, Connected, Definition, Disk, Log, Machine, Opened, Report } from "./internal/parts/contract.ts"
 export { PendingReply } from "./internal/primitives/pendingReply.ts"
+
+/**
+ * The layer constructor of a part. Pass it to `Replicated.node`, or call it to run the part alone.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface PartLayer<Self, Client = unknown> extends NodeLayer<Self> {
+  /** The definition that was passed to `make`, for tests. */
+  readonly definition: Definition<Self, Client>
+}
+
+/**
+ * Creates a part. It may be anywhere in the list of `Replicated.node`, and can be added in a rolling upgrade.
+ *
+ * ```ts
+ * const words = Part.make({ id: "app/Words", provides: Words, open: openWords("data/words.db") })
+ *
+ * const node = Replicated.node([words, Locks.layer], { id: "n1", bootstrap: { members } })
+ * ```
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const make = <Self, Client>(definition: Definition<Self, Client>): PartLayer<Self, Client> =>
+  Object.assign(PartNode.layerOf<Self>(definition), { definition })

@@ -19,7 +19,7 @@ import { reachable } from "../../engine/data/membership/Membership.ts"
 import type { RestoreSnapshot } from "../../engine/data/Output.ts"
 import * as Entries from "../../Entries.ts"
 import { Busy, Fatal } from "../../RaftError.ts"
-import { CommandFailed } from "../../StateMachine.ts"
+import { CommandFailed, type RepairControl } from "../../StateMachine.ts"
 import type { Storage, StorageError } from "../../Storage.ts"
 import * as Eager from "../primitives/eager.ts"
 import { SerialTasks } from "../primitives/serialTasks.ts"
@@ -27,9 +27,11 @@ import type { Applied, ApplyTarget } from "./applyTarget.ts"
 import type { EngineClock } from "./engineClock.ts"
 import type { Alarms } from "./health/alarms.ts"
 import { DivergenceCheck, type Options as Others } from "./health/divergenceCheck.ts"
+import { sole } from "./health/machineHashes.ts"
 import { membersOf } from "./health/stateHashes.ts"
 import { StateMachineLog } from "./health/stateMachineLog.ts"
 import type { LogCache } from "./logCache.ts"
+import type { PartSet } from "./partSet.ts"
 import { type Parts as RebuildParts, Rebuild } from "./repair/rebuild.ts"
 import * as Readiness from "./requests/readiness.ts"
 import type { Ready } from "./requests/reads.ts"
@@ -74,6 +76,8 @@ const divergedError = new Busy({
 const disputedWarning = "no majority has confirmed this node's state since it differed from another member's, so " +
   "its snapshot is withheld from voters and backups. To override this, stop the other member and clear the alarm"
 
+const noParts: ReadonlyArray<string> = []
+
 const toFatal = (cause: unknown) => new Fatal({ reason: "StateMachine", cause })
 
 export class Applier {
@@ -105,6 +109,8 @@ export class Applier {
   private readonly rebuild: Rebuild | undefined
   /** Set while a rebuild uses the state machine. The latch opens once the task in flight has finished. */
   private exclusive: Latch.Latch | undefined
+  /** A defect in the apply queue of a part, which stops the node. */
+  private defect: Effect.Effect<never> | undefined
   /** Open while the state machine is blocked and needs another version of the application. */
   readonly blocked = Latch.makeUnsafe()
   constructor(options: Options) {
@@ -123,14 +129,39 @@ export class Applier {
     const events = {
       onHashRequested: this.tasks.start,
       onDiverged: this.onDiverged,
-      repairs: this.rebuild !== undefined
+      repairs: this.rebuild !== undefined,
+      machines: machine.parts?.queues
     }
     this.divergenceCheck = new DivergenceCheck({ ...others, ...events, clock, alarms, lastAtStart, keep: machine.keep })
-    options.rebuild?.repair.attach?.({
-      rebuild: (reason) => this.onDiverged(reason, undefined),
-      awaitAgreement: Effect.suspend(() =>
-        this.isDiverged ? Effect.succeed(false) : this.divergenceCheck.awaitAgreement(this.lastApplied)
-      )
+    options.rebuild?.repair.attach?.(this.controlOf(sole))
+    this.listenToQueues()
+  }
+
+  private readonly controlOf = (machine: string): RepairControl => ({
+    rebuild: (reason) => this.onDiverged(reason, undefined, machine),
+    awaitAgreement: Effect.suspend(() =>
+      this.isDiverged ? Effect.succeed(false) : this.divergenceCheck.awaitAgreement(this.lastApplied, machine)
+    )
+  })
+
+  private listenToQueues(): void {
+    const { machine } = this.options
+    machine.parts?.queues?.listen({
+      controlOf: this.controlOf,
+      onFailed: (index, reply) => {
+        this.log.recordFailure(index, reply)
+        this.tasks.start()
+      },
+      onUnsupported: (index, detail) => {
+        // The other state machines have applied later entries, so no snapshot would be consistent.
+        machine.markDiverged()
+        this.block(`apply entry ${index}`, detail)
+        this.tasks.start()
+      },
+      onDefect: (defect) => {
+        this.defect = Effect.die(defect)
+        this.tasks.start()
+      }
     })
   }
 
@@ -194,6 +225,16 @@ export class Applier {
     return this.reported
   }
 
+  /** Undefined if the node has no parts. */
+  get parts(): PartSet | undefined {
+    return this.options.machine.parts
+  }
+
+  /** The parts whose backlog is older than an election timeout. Another member would serve them better as leader. */
+  get laggingParts(): ReadonlyArray<string> {
+    return this.parts?.queues?.lagging(this.options.electionTimeout) ?? noParts
+  }
+
   /** Why the last snapshot failed; undefined if it succeeded. */
   get snapshotFailure(): string | undefined {
     return this.options.snapshots.failure()
@@ -218,7 +259,8 @@ export class Applier {
       ? [`this node is still replaying its log, and has reached entry ${this.lastApplied}`]
       : []
     const disputed = this.snapshotTrust === "Disputed" ? [disputedWarning] : []
-    const warnings = [...starting, ...disputed, ...this.log.warnings]
+    const lagging = this.laggingParts.map((id) => `${id} has a backlog of commands to apply on this node`)
+    const warnings = [...starting, ...lagging, ...disputed, ...this.log.warnings]
     return failure === undefined ? warnings : [...warnings, `snapshots are failing, so the log is growing: ${failure}`]
   }
 
@@ -240,7 +282,7 @@ export class Applier {
 
   /** Returns the next task, or undefined when there is none. */
   private next(): Effect.Effect<void, Fatal | StorageError> | undefined {
-    const lines = this.log.flush()
+    const lines = this.log.flush() ?? this.defect
     if (lines !== undefined) return lines
     const hasReadyReads = this.pendingReads.some(this.isReady)
     const other = hasReadyReads && !this.hasServedReads ? undefined : this.nextOther()
@@ -348,13 +390,14 @@ export class Applier {
   }
 
   /** Handles divergence: from now on the state must not serve queries or be written to a snapshot. */
-  private readonly onDiverged = (reason: string, majority: ReadonlyArray<NodeId> | undefined): void => {
+  private readonly onDiverged = (reason: string, majority: ReadonlyArray<NodeId> | undefined, id: string): void => {
+    this.parts?.markDiverged(id)
     if (this.isDiverged) return
     this.isDiverged = true
     this.options.machine.markDiverged()
     this.block(`continue after entry ${this.lastApplied}`, reason)
     this.divergenceCheck.rejectWaiters()
-    this.rebuild?.start(majority)
+    if (this.parts?.queues?.canRepair(id) !== false) this.rebuild?.start(majority)
     this.tasks.start()
   }
 
@@ -386,6 +429,7 @@ export class Applier {
     this.blocked.closeUnsafe()
     if (this.isDiverged) this.divergenceCheck.forgetOwnHashes()
     this.isDiverged = false
+    this.parts?.restored()
     this.lastApplied = position.index
     this.log.restored()
     // Reported even if unchanged, because that wakes the loop.

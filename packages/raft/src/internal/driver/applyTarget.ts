@@ -8,6 +8,7 @@ import type { Index, LogPosition } from "../../engine/data/LogPosition.ts"
 import type { Entries } from "../../Entries.ts"
 import type { KeptState } from "../../StateMachine.ts"
 import type { PackedCommands } from "./packedCommands.ts"
+import type { PartSet } from "./partSet.ts"
 
 /** The result of applying entries. */
 export interface Applied {
@@ -27,6 +28,8 @@ export interface Taken {
   readonly bytes: Stream.Stream<Uint8Array>
   /** The size in bytes of a snapshot of the empty state. */
   readonly emptySize: number
+  /** Must run once the snapshot is written or abandoned, even if `bytes` was never read. */
+  readonly release?: Effect.Effect<void> | undefined
 }
 
 export interface ApplyTarget {
@@ -50,4 +53,6 @@ export interface ApplyTarget {
   readonly keep: (() => KeptState | undefined) | undefined
   /** Marks the state as diverged, so that it is never written to a snapshot. */
   readonly markDiverged: () => void
+  /** Undefined if the node has no parts. */
+  readonly parts?: PartSet | undefined
 }

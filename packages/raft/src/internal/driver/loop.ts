@@ -55,6 +55,10 @@ const gather = (state: State, now: number, stall: DiskStall, options: Options): 
   if (isStalled !== state.isStalled) inputs.push({ _tag: "DiskStalled", now, isStalled })
   const isBlocked = applier.blocked.isOpen()
   if (isBlocked !== (state.isBlocked === true)) inputs.push({ _tag: "Applied", now, index: applier.applied, isBlocked })
+  const isLagging = applier.laggingParts.length > 0
+  if (isLagging !== (state.isLagging === true)) {
+    inputs.push({ _tag: "Applied", now, index: applier.applied, isBlocked, isLagging })
+  }
   for (const input of commands.collect(now, state)) inputs.push(input)
   const { isAwaited } = routingOf(state)
   for (const input of reads.collect(now, isAwaited)) inputs.push(input)

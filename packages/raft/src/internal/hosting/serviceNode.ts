@@ -2,11 +2,13 @@
 import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
 import * as Layer from "effect/Layer"
+import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Raft from "../../Raft.ts"
 import { RaftConfig } from "../../RaftConfig.ts"
-import { Busy } from "../../RaftError.ts"
+import { Busy, type Fatal } from "../../RaftError.ts"
 import * as Text from "../../shared/Text.ts"
 import { StateMachine } from "../../StateMachine.ts"
 import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
@@ -38,7 +40,7 @@ import * as WatchStream from "../service/watch/watchStream.ts"
 import * as NodeAccess from "./nodeAccess.ts"
 
 /** Serves remote clients until the scope closes. */
-const serve = Effect.fnUntraced(function*(raft: object, services: ReadonlyArray<Described>) {
+export const serve = Effect.fnUntraced(function*(raft: object, services: ReadonlyArray<Described>) {
   const served = NodeAccess.access.find(raft)
   const feed = yield* ChangeNotifier.Current
   // A test double of a node has no remote clients.
@@ -82,11 +84,29 @@ const sourceOf = (
   return { feed, read: TypedClient.changeOf(part.described.id, codecs, (name) => tags.get(name)) }
 }
 
+/** On a node with parts, even the first service waits until all members run it. */
+export interface Gate {
+  readonly isOpen: () => boolean
+  /** Waits until the gate is open, for up to `requestTimeout`. */
+  readonly wait: Effect.Effect<void, Busy | Fatal>
+}
+
+const gated = Effect.fnUntraced(function*(propose: TypedClient.Propose, { isOpen, wait }: Gate) {
+  const run = yield* FiberSet.makeRuntime<never, void, never>()
+  const later: TypedClient.Propose = (command, applied) => Effect.andThen(wait, propose(command, applied))
+  const submit: TypedClient.Propose["submit"] = (command, resume, applied) =>
+    isOpen() && propose.submit !== undefined
+      ? propose.submit(command, resume, applied)
+      : void run(Effect.map(Effect.exit(later(command, applied)), resume))
+  return Object.assign(later, { submit })
+})
+
 /** Creates the local client of each service. */
 const clientsOf = Effect.fnUntraced(function*(
   parts: HostedServices,
   { codecs }: Machine.Options,
-  node: Raft.Options
+  node: Raft.Options,
+  gate?: Gate
 ) {
   const raft = yield* Raft.Raft
   const feed = yield* ChangeNotifier.Current
@@ -94,6 +114,7 @@ const clientsOf = Effect.fnUntraced(function*(
   const { requestTimeout } = yield* RaftConfig
   // A test double of a node does not report a command's log position.
   const { propose }: Pick<NodeAccess.NodeAccess, "propose"> = NodeAccess.access.find(raft) ?? raft
+  const proposeFirst = gate === undefined ? propose : yield* gated(propose, gate)
 
   const clientOf = (part: HostedService): object => {
     const { id } = part.described
@@ -110,7 +131,7 @@ const clientsOf = Effect.fnUntraced(function*(
     const callOf = CallSpans.ofService(id, "internal", CallSpans.attributesOf(node))
     const proposeLater = (command: string, applied?: CallSpans.Applied) =>
       Effect.andThen(isAgreed, propose(command, applied))
-    const access = { propose: prefix === "" ? propose : proposeLater, read: raft.read }
+    const access = { propose: prefix === "" ? proposeFirst : proposeLater, read: raft.read }
     const client = TypedClient.make(part.described, codecs, access, prefix, callOf)
     if (watchable === undefined) return client
     const source = sourceOf(watchable.feed, parts, part, codecs)
@@ -123,14 +144,14 @@ const clientsOf = Effect.fnUntraced(function*(
 })
 
 /** Describes the services for the client server. */
-const servicesOf = Effect.fnUntraced(function*(parts: HostedServices, { codecs }: Machine.Options) {
+const servicesOf = Effect.fnUntraced(function*(parts: HostedServices, { codecs }: Machine.Options, gate?: Gate) {
   const feed = yield* ChangeNotifier.Current
   return [parts.first, ...parts.others].map((part) => ({
     ...part.described,
     codecs,
     prefix: prefixOf(part, parts),
     ...(feed !== undefined && { changes: sourceOf(feed, parts, part, codecs) }),
-    isReady: () => part === parts.first || feed?.agreed.includes(serviceCapability(part.described.id, parts)) === true
+    isReady: () => part === parts.first ? gate?.isOpen() !== false : feed?.agreed.includes(serviceCapability(part.described.id, parts)) === true
   }))
 })
 
@@ -217,15 +238,53 @@ const partsOf = (layers: ReadonlyArray<NodeLayer<never>>): HostedServices => {
   return parts
 }
 
+/** The typed services of a node that also has parts. */
+export interface TypedServices {
+  readonly ids: ReadonlyArray<string>
+  readonly machine: Effect.Effect<StateMachine["Service"]>
+  /** Adds the services' commands to the node's peer metadata. */
+  readonly advertise: (attributes: Readonly<Record<string, string>>) => Readonly<Record<string, string>>
+  /** Creates the local clients, and the descriptions for `serve`. */
+  readonly connect: (gate: Gate) => Effect.Effect<
+    { readonly clients: ReadonlyMap<string, object>; readonly described: ReadonlyArray<Described> },
+    never,
+    Raft.Raft | Scope
+  >
+}
+
+export const typedServices = (layers: ReadonlyArray<NodeLayer<never>>, options: Raft.Options): TypedServices => {
+  const parts = partsOf(layers)
+  const machine = optionsOf(parts)
+  return {
+    ids: [parts.first, ...parts.others].map(({ described }) => described.id),
+    machine: machineOf(parts),
+    advertise: (attributes) => CommandCompatibility.withCommands(commandsIn(parts), attributes),
+    connect: (gate) =>
+      Effect.all({ clients: clientsOf(parts, machine, options, gate), described: servicesOf(parts, machine, gate) })
+  }
+}
+
+/** Creates the layer of a node that has parts. */
+export type Host = <Self>(
+  layers: ReadonlyArray<NodeLayer<never>>,
+  options: Raft.Options
+) => ReturnType<NodeLayer<Self>>
+
+/** Attached to the layer of each part, so that an application without parts does not load their code. */
+export const hosts = Attachment.make<Host>("Host")
+
 /** Creates the layer of a node that hosts several services. */
 export const together = <Self>(
   layers: ReadonlyArray<NodeLayer<never>>,
   options: Raft.Options
-): ReturnType<NodeLayer<Self>> => run(partsOf(layers), options)
+): ReturnType<NodeLayer<Self>> => {
+  const [host] = layers.flatMap((layer) => hosts.find(layer) ?? [])
+  return host === undefined ? run(partsOf(layers), options) : host<Self>(layers, options)
+}
 
-/** Describes the state machine and commands of a node that hosts these services. */
+/** Describes the state machine and commands of a node that hosts these services, without its parts. */
 export const describe = (layers: ReadonlyArray<NodeLayer<never>>): Description => {
-  const parts = partsOf(layers)
+  const parts = partsOf(layers.filter((layer) => hosts.find(layer) === undefined))
   const { codecs } = optionsOf(parts)
   return {
     machine: machineOf(parts),

@@ -7,6 +7,7 @@ import { Busy, MembershipError } from "../../RaftError.ts"
 import type { StuckEntries } from "../../StateMachine.ts"
 import type { Connection } from "../../Transport.ts"
 import type { Proposals } from "../commands/proposals.ts"
+import type { Applier } from "../driver/applier.ts"
 import type { AdminRequests, ChangeOptions } from "../driver/requests/adminRequests.ts"
 import type { EventHistory } from "../observability/history/eventHistory.ts"
 import type { NodeContext } from "./driverWiring.ts"
@@ -38,6 +39,7 @@ const describeChange = (change: Change): string => {
 }
 
 interface Parts {
+  readonly applier: Pick<Applier, "parts">
   readonly events: EventHistory
   readonly operations: AdminRequests
   readonly proposals: Pick<Proposals, "propose">
@@ -45,7 +47,7 @@ interface Parts {
 
 export const make = (
   { alarms, current, spans }: NodeContext,
-  { events, operations, proposals }: Parts,
+  { applier, events, operations, proposals }: Parts,
   connection: Connection,
   stuck: StuckEntries | undefined
 ) => {
@@ -94,6 +96,8 @@ export const make = (
     }),
     backedUp: ({ index, size }: BackupMade, by: string) =>
       Effect.sync(() => events.add("backup", `a backup up to entry ${index} was made, with ${size} bytes`, by)),
-    history: Effect.sync(() => events.all)
+    history: Effect.sync(() => events.all),
+    parts: applier.parts,
+    maxMessageBytes: connection.maxEntryBytes
   }
 }

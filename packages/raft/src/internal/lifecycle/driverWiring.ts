@@ -76,6 +76,15 @@ export interface NodeContext {
 /** A node reports itself to clients as partitioned once its state is this many election timeouts stale. */
 const partitionedAfter = 3
 
+/**
+ * How many entries a node with several state machines may apply while a snapshot is being written; see
+ * `SnapshotBackpressure`. A slow part delays the snapshot, and must not stall the others.
+ */
+const maxEntriesPastSnapshot = 1_000_000
+
+/** A snapshot is one position of the log, so it is postponed by this many milliseconds while a part's disk is ahead. */
+const aheadInterval = 100
+
 /** Creates the applier, which applies entries and takes and restores snapshots. */
 const applierOf = Effect.fnUntraced(
   function*(
@@ -87,18 +96,20 @@ const applierOf = Effect.fnUntraced(
   ) {
     const { repair } = yield* StateMachine
     const storage = yield* Storage
+    const { parts } = machine
+    const untilPartsReached = () => parts?.isAhead(applier.applied) === true ? Effect.sleep(aheadInterval) : undefined
     const snapshots = yield* SaveAndRestore.make({
       machine,
       storage,
-      snapshotEntries: config.snapshotEntries,
+      snapshotEntries: Math.max(config.snapshotEntries, parts?.queues === undefined ? 0 : maxEntriesPastSnapshot),
       isWithoutState: (snapshot) => SnapshotSending.isWithoutState(current.state, snapshot),
       ...listeners,
-      untilReplaceable: () => exporter.whileExporting(),
+      untilReplaceable: () => exporter.whileExporting() ?? untilPartsReached(),
       onTaken: inbox.snapshotTaken,
       onFailed: inbox.snapshotFailed,
       spans
     })
-    return new Applier({
+    const applier: Applier = new Applier({
       machine,
       snapshots,
       storage,
@@ -118,6 +129,7 @@ const applierOf = Effect.fnUntraced(
       onApplied: inbox.applied,
       rebuild: repair && { repair, notes: notes("rebuilds"), exporter, current, takeSnapshot }
     })
+    return applier
   }
 )
 

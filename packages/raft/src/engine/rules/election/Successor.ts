@@ -22,7 +22,7 @@ import * as Roles from "./Roles.ts"
 export const obstacleOf = (state: State): FollowerStatus.Obstacle | undefined => {
   if (state.isStalled) return "Work"
   if (state.isBlocked === true) return "Release"
-  return Roles.isRestoring(state) || isBehind(state) ? "Work" : undefined
+  return Roles.isRestoring(state) || state.isLagging === true || isBehind(state) ? "Work" : undefined
 }
 
 /** Applying more entries than this may take longer than an election. */

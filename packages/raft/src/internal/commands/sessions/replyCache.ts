@@ -3,8 +3,10 @@
  *
  * It is bounded per session and in total, and evicts from the least recently used session first.
  */
-import type * as Exit from "effect/Exit"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type { Index } from "../../../engine/data/LogPosition.ts"
+import { PendingReply } from "../../primitives/pendingReply.ts"
 import { weightOf } from "../../primitives/sizeEstimate.ts"
 import { ofReply } from "../commandResult.ts"
 
@@ -52,8 +54,30 @@ export class ReplyCache {
       this.bytes += weight
     })
     this.count += replies.length
+    replies.forEach((reply, i) => {
+      if (reply instanceof PendingReply) this.replaceLater(session, first + i, reply)
+    })
     const excess = cached.numbers.length - retainedPerSession
     if (excess >= evictionBatch) this.drop(session, cached, excess)
+    this.evict()
+  }
+
+  /** Replaces a placeholder with its reply, which only then has a size. The placeholder may retain a whole batch. */
+  private replaceLater(session: Index, number: number, placeholder: PendingReply): void {
+    Effect.runFork(placeholder.reply).addObserver((exit) => {
+      const cached = this.sessions.get(session)
+      const i = cached?.numbers.indexOf(number) ?? -1
+      if (cached === undefined || cached.replies[i] !== placeholder || Exit.isFailure(exit)) return
+      const weight = weightOf(exit.value)
+      this.bytes += weight - (cached.weights[i] ?? 0)
+      cached.replies[i] = exit.value
+      cached.weights[i] = weight
+      if (exit.value instanceof PendingReply) this.replaceLater(session, number, exit.value)
+      this.evict()
+    })
+  }
+
+  private evict(): void {
     while (this.count > maxReplies || this.bytes > maxBytes) {
       const [oldest] = this.sessions
       if (oldest === undefined) return

@@ -11,14 +11,16 @@ import { CommandUnsupported, type KeptState, type StateMachine } from "../../../
 import type { Applied, ApplyTarget, Taken } from "../../driver/applyTarget.ts"
 import type { EngineClock } from "../../driver/engineClock.ts"
 import { type ApplyPacked, applyPacked, PackedCommands } from "../../driver/packedCommands.ts"
+import { type PartSet, partSet, type Queues, snapshotRelease } from "../../driver/partSet.ts"
 import * as Eager from "../../primitives/eager.ts"
 import { type AppliedEntries, termIn } from "../changes/changeBuffer.ts"
 import type { ChangeNotifier } from "../changes/changeNotifier.ts"
+import * as TypedCommands from "../changes/typedCommands.ts"
 import type { CommandRouter } from "../forwarding/commandRouter.ts"
 import { NextDue } from "../time/nextDue.ts"
 import type { QueryTime } from "../time/queryTime.ts"
 import * as Deduplicate from "./deduplicate.ts"
-import type { SessionTable } from "./sessionTable.ts"
+import type { Saved, SessionTable } from "./sessionTable.ts"
 import * as SessionTableSnapshot from "./sessionTableSnapshot.ts"
 
 export interface Options {
@@ -41,10 +43,23 @@ interface AppliedBatch extends Applied, AppliedEntries, Deduplicate.AppliedComma
 
 const none = PackedCommands.of([])
 
+const withSessionTable = (state: KeptState, saved: Saved): KeptState => ({
+  // A queued capture has its form only once it is ready.
+  get form() {
+    return state.form
+  },
+  ready: state.ready,
+  *bytes() {
+    yield* SessionTableSnapshot.chunks(saved)
+    yield* state.bytes()
+  }
+})
+
 export class SessionStateMachine implements ApplyTarget {
   readonly nameOf: ApplyTarget["nameOf"]
   readonly timeInFunctions: ApplyTarget["timeInFunctions"]
   readonly keep: ApplyTarget["keep"]
+  readonly parts: PartSet | undefined
   private readonly options: Options
   private readonly nextChange: NextDue
   private readonly applyPacked: ApplyPacked
@@ -65,6 +80,9 @@ export class SessionStateMachine implements ApplyTarget {
     this.timeInFunctions = options.machine.timeInFunctions
     const { keep } = options.machine
     this.keep = keep && (() => this.captureState(keep))
+    const parts = partSet.find(options.machine)
+    const queues = parts?.queues
+    this.parts = parts && { ...parts, queues: queues && { ...queues, keep: () => this.captureStates(queues.keep) } }
   }
 
   apply(entries: Entries): Effect.Effect<Applied> {
@@ -105,7 +123,7 @@ export class SessionStateMachine implements ApplyTarget {
     this.newest = undefined
     this.applied = newest.last
     forwarding.applied(newest, { term: termIn(newest, newest.last), index: newest.last })
-    feed?.applied(newest, sessionTable.agreed)
+    feed?.applied(this.parts === undefined ? newest : TypedCommands.only(newest), sessionTable.agreed)
     const { due } = machine
     if (due === undefined) return
     const next = this.nextChange.after(sessionTable.now, newest.due !== undefined, () => due(sessionTable.agreed))
@@ -122,7 +140,8 @@ export class SessionStateMachine implements ApplyTarget {
       SessionTableSnapshot.take(this.options.machine, this.options.sessionTable),
       ({ head, state }) => ({
         bytes: head.length === 0 ? state : Stream.concat(Stream.succeed(head), state),
-        emptySize: head.length
+        emptySize: head.length,
+        release: snapshotRelease.find(state)
       })
     )
   }
@@ -152,18 +171,20 @@ export class SessionStateMachine implements ApplyTarget {
 
   /** Captures the state together with the session table, which determines how later commands are deduplicated. */
   private captureState(keep: () => KeptState | undefined): KeptState | undefined {
-    const { sessionTable } = this.options
-    const state = sessionTable.isAhead ? undefined : keep()
-    if (state === undefined) return undefined
-    const saved = sessionTable.save()
-    return {
-      form: state.form,
-      ready: state.ready,
-      *bytes() {
-        yield* SessionTableSnapshot.chunks(saved)
-        yield* state.bytes()
-      }
-    }
+    const state = this.isAhead ? undefined : keep()
+    return state && withSessionTable(state, this.options.sessionTable.save())
+  }
+
+  /** Captures each state machine as if it ran alone, so that its hash equals that of a member where it does. */
+  private captureStates(keep: Queues["keep"]): ReturnType<Queues["keep"]> {
+    if (this.isAhead) return []
+    const saved = this.options.sessionTable.save()
+    return keep().map(([id, state]) => [id, withSessionTable(state, saved)])
+  }
+
+  /** Whether the session table or a part's disk may contain entries that are not applied. */
+  private get isAhead(): boolean {
+    return this.options.sessionTable.isAhead || this.parts?.isAhead(this.applied) === true
   }
 
   /** If this version cannot apply the last command, truncates the batch before that command's entry. */

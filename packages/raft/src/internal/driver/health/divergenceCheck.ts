@@ -24,9 +24,11 @@ import type { KeptState } from "../../../StateMachine.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { EngineClock } from "../engineClock.ts"
 import * as JsonChannel from "../peers/jsonChannel.ts"
+import type { ComparedMachines } from "../partSet.ts"
 import type { Alarms } from "./alarms.ts"
+import { type Hashes, type MachineDivergence as Divergence, MachineHashes, sole } from "./machineHashes.ts"
 import type { OperatorStore } from "./operatorStore.ts"
-import { type Divergence, membersOf, StateHashes } from "./stateHashes.ts"
+import { membersOf } from "./stateHashes.ts"
 
 export interface Options {
   readonly id: NodeId
@@ -42,10 +44,12 @@ export interface Options {
   readonly lastAtStart: Index
   /** See `StateMachine`. */
   readonly keep: (() => KeptState | undefined) | undefined
+  /** Replaces `keep` on a node with several state machines. */
+  readonly machines?: ComparedMachines | undefined
   /** Called when this node's state hash is requested. `reached` must be called soon afterwards. */
   readonly onHashRequested: () => void
   /** Called when this node's state has diverged from the majority. */
-  readonly onDiverged: (message: string, majority: ReadonlyArray<NodeId>) => void
+  readonly onDiverged: (message: string, majority: ReadonlyArray<NodeId>, machine: string) => void
   /** Whether diverged members rebuild their state by themselves. */
   readonly repairs: boolean
 }
@@ -98,10 +102,14 @@ const never = Number.POSITIVE_INFINITY
 /**
  * Without `state`, requests the hash at index `after`. With it, reports the hash and its cost in milliseconds. With
  * `isUrgent`, requests that the leader starts a check immediately.
+ *
+ * A node with several state machines reports their hashes in `parts`. Its `state` is then only for members that still
+ * run one of them alone.
  */
 const Message = Schema.Struct({
   after: Schema.Natural,
   state: Schema.optionalKey(Schema.String),
+  parts: Schema.optionalKey(Schema.Array(Schema.Tuple([Schema.String, Schema.String]))),
   took: Schema.optionalKey(Schema.Natural),
   isUrgent: Schema.optionalKey(Schema.Boolean)
 })
@@ -109,9 +117,27 @@ const messages = JsonChannel.make<typeof Message.Type>(Message)
 
 interface HashReport {
   readonly after: Index
-  readonly state: string
+  readonly hashes: Hashes
   readonly took?: number
 }
+
+interface Captured {
+  readonly after: Index
+  readonly states: ReturnType<ComparedMachines["keep"]>
+  readonly worked: number
+}
+
+/** The only state machine of a node. */
+const soleMachine = (keep: NonNullable<Options["keep"]>, repairs: boolean): ComparedMachines => ({
+  ids: [sole],
+  inUse: () => [sole],
+  original: () => sole,
+  keep: () => {
+    const state = keep()
+    return state === undefined ? [] : [[sole, state]]
+  },
+  canRepair: () => repairs
+})
 
 const advice = "Run the same version on all nodes, and make sure that handlers are deterministic. " +
   "A node that still diverges after a restart needs an empty disk"
@@ -121,18 +147,21 @@ const repairAdvice = "A member that differs from the majority rebuilds its state
 /** A caller that waits until a quorum has this node's state at or after `index`. */
 interface Waiter {
   readonly index: Index
+  readonly machine: string
   readonly resume: (isAgreed: boolean) => void
 }
 
 export class DivergenceCheck {
   private readonly options: Options
   private readonly wakeup = Latch.makeUnsafe()
-  private readonly hashes = new StateHashes()
+  /** Undefined if this node has no state to compare. */
+  private readonly machines: ComparedMachines | undefined
+  private readonly hashes: MachineHashes
   /** The last entry that this node has applied. */
   private lastApplied: Index = 0
   /** The index at which this node must capture its state; 0 if no request is pending. */
   private captureAt: Index = 0
-  private captured: { readonly after: Index; readonly state: KeptState; readonly worked: number } | undefined
+  private captured: Captured | undefined
   /** The index that this node last requested as the leader, and when. */
   private lastRequest: { readonly after: Index; readonly at: number } = { after: 0, at: 0 }
   /** The time budget for checks is exhausted until this time. */
@@ -166,6 +195,8 @@ export class DivergenceCheck {
 
   constructor(options: Options) {
     this.options = options
+    this.machines = options.machines ?? (options.keep && soleMachine(options.keep, options.repairs))
+    this.hashes = new MachineHashes(this.machines?.ids ?? [sole])
     this.isUnconfirmed = options.record?.read("isUnconfirmed") === true
     options.notes.listen(this.receive)
   }
@@ -188,10 +219,9 @@ export class DivergenceCheck {
    * that comparison. The wait is limited, because a member may never report a hash.
    */
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
-    const { clock, id, keep, membership } = this.options
-    if (keep === undefined || peers.length === 0 || this.hashes.isConfirmed(index, id, peers, membership())) {
-      return false
-    }
+    const { clock, id, membership } = this.options
+    if (this.machines === undefined || peers.length === 0) return false
+    if (this.hashes.isConfirmed(this.machines.inUse(), index, id, peers, membership())) return false
     if (this.uncompared?.index !== index) {
       this.uncompared = { index, until: clock.now() + snapshotTimeout + 2 * (1 + sleepFactor) * this.slowest.took }
       this.isUrgent = true
@@ -202,7 +232,7 @@ export class DivergenceCheck {
 
   /** Must be called between batches of commands, with the last applied index. */
   reached(lastApplied: Index): void {
-    const { lastApplied: before, isIdle, options: { clock, keep, lastAtStart, leaderLastIndex }, captureAt } = this
+    const { lastApplied: before, isIdle, options: { clock, lastAtStart, leaderLastIndex }, captureAt } = this
     this.lastApplied = lastApplied
     if (lastApplied > before && (lastApplied === lastAtStart || isIdle && leaderLastIndex() !== undefined)) {
       this.wakeup.openUnsafe()
@@ -210,16 +240,16 @@ export class DivergenceCheck {
     if (captureAt === 0 || lastApplied < captureAt) return
     this.captureAt = 0
     const startedAt = clock.now()
-    const state = lastApplied === captureAt ? keep?.() : undefined
-    if (state === undefined) return
-    this.captured = { after: lastApplied, state, worked: Math.min(maxStepMillis, clock.now() - startedAt) }
+    const states = lastApplied === captureAt ? this.machines?.keep() ?? [] : []
+    if (states.length === 0) return
+    this.captured = { after: lastApplied, states, worked: Math.min(maxStepMillis, clock.now() - startedAt) }
     this.wakeup.openUnsafe()
   }
 
   /** See `RepairControl`. */
-  awaitAgreement(index: Index): Effect.Effect<boolean> {
+  awaitAgreement(index: Index, machine = sole): Effect.Effect<boolean> {
     return Effect.callback((resume) => {
-      const waiter: Waiter = { index, resume: (isAgreed) => resume(Effect.succeed(isAgreed)) }
+      const waiter: Waiter = { index, machine, resume: (isAgreed) => resume(Effect.succeed(isAgreed)) }
       this.waiters.add(waiter)
       this.nextUrgentAt = 0
       this.wakeup.openUnsafe()
@@ -246,7 +276,7 @@ export class DivergenceCheck {
     this.wakeup.closeUnsafe()
     const { captured } = this
     this.captured = undefined
-    if (captured !== undefined) return this.hashState(captured)
+    if (captured !== undefined) return this.hashStates(captured)
     const forWaiters = this.serveWaiters()
     const asLeader = this.requestAsLeader()
     this.isIdle = asLeader === never
@@ -280,8 +310,8 @@ export class DivergenceCheck {
   private serveWaiters(): number {
     if (this.waiters.size === 0) return never
     const { clock, id, membership } = this.options
-    const agreed = this.hashes.lastAgreement([id], membership())
-    for (const waiter of [...this.waiters].filter(({ index }) => index <= agreed)) {
+    const isAgreed = ({ index, machine }: Waiter) => index <= this.hashes.lastAgreement([machine], [id], membership())
+    for (const waiter of [...this.waiters].filter(isAgreed)) {
       this.waiters.delete(waiter)
       waiter.resume(true)
     }
@@ -296,8 +326,8 @@ export class DivergenceCheck {
 
   /** On the leader, requests all members' hashes if a check is due. Returns the milliseconds until the next check. */
   private requestAsLeader(): number {
-    const { clock, keep, leaderLastIndex, membership } = this.options
-    const after = keep === undefined ? undefined : leaderLastIndex()
+    const { clock, leaderLastIndex, membership } = this.options
+    const after = this.machines === undefined ? undefined : leaderLastIndex()
     if (after === undefined) return never
     const isNew = after > this.lastRequest.after
     if (!isNew && !this.isUrgent && this.hashes.isComplete(after, membership())) return never
@@ -321,8 +351,9 @@ export class DivergenceCheck {
    * responded. Returns the milliseconds until the next request.
    */
   private requestAfterStartup(): number {
-    const { clock, id, keep, lastAtStart: after, membership } = this.options
-    const isAtStartupIndex = keep !== undefined && after > 0 && this.lastApplied === after && this.members.includes(id)
+    const { clock, id, lastAtStart: after, membership } = this.options
+    const isAtStartupIndex = this.machines !== undefined && after > 0 && this.lastApplied === after &&
+      this.members.includes(id)
     if (!isAtStartupIndex || this.hashes.isComplete(after, membership())) return never
     const now = clock.now()
     this.nextRequestAt ??= now + this.startupBackoff.failed(now)
@@ -336,20 +367,31 @@ export class DivergenceCheck {
 
   /** Handles a request for this node's hash at index `after`. */
   private handleRequest(after: Index): void {
-    const state = this.hashes.get(after, this.options.id)
-    if (state !== undefined) this.recordHash(this.options.id, { after, state })
+    const hashes = this.hashes.get(after, this.options.id)
+    if (hashes !== undefined) this.recordHash(this.options.id, { after, hashes })
     else if (after >= this.lastApplied && (this.stop === never || after < this.captureAt)) {
       this.captureAt = after
       this.options.onHashRequested()
     }
   }
 
+  private hashStates({ after, states, worked }: Captured): Effect.Effect<void> {
+    const { generation, options: { id } } = this
+    return Effect.map(Effect.forEach(states, ([machine, state]) => this.hashState(machine, state)), (results) => {
+      const found = results.flatMap((each) => each ?? [])
+      if (generation !== this.generation || found.length === 0) return
+      const took = Math.ceil(found.reduce((sum, each) => sum + each.took, worked))
+      this.recordHash(id, { after, hashes: found.map(({ hash }) => hash), took })
+    })
+  }
+
   /** Hashes a state incrementally. A state that cannot be encoded is skipped; its snapshots report the error. */
-  private hashState({ after, state, worked }: NonNullable<DivergenceCheck["captured"]>): Effect.Effect<void> {
-    const { generation, options: { clock, id } } = this
-    const hash = Effect.gen({ self: this }, function*() {
-      if (state.ready !== undefined && Option.isNone(yield* Effect.timeoutOption(state.ready, responseTimeout))) return
-      let [sum, size, total, workMillis, startedAt] = [0, 0, worked, 0, clock.now()]
+  private hashState(machine: string, state: KeptState) {
+    const { clock } = this.options
+    const hash = Effect.gen(function*() {
+      const { ready } = state
+      if (ready !== undefined && Option.isNone(yield* Effect.timeoutOption(ready, responseTimeout))) return undefined
+      let [sum, size, total, workMillis, startedAt] = [0, 0, 0, 0, clock.now()]
       for (const chunk of state.bytes()) {
         sum = Checksum.crc32(chunk, sum)
         size += chunk.length
@@ -361,18 +403,19 @@ export class DivergenceCheck {
         } else yield* Effect.yieldNow
         startedAt = clock.now()
       }
-      if (generation !== this.generation) return
-      this.recordHash(id, { after, state: `${state.form} ${size} ${sum}`, took: Math.ceil(total + workMillis) })
+      return { hash: [machine, `${state.form} ${size} ${sum}`] as const, took: total + workMillis }
     })
-    return Effect.catchDefect(hash, () => Effect.void)
+    return Effect.catchDefect(hash, () => Effect.undefined)
   }
 
   /** Records a member's hash, and broadcasts it if it is this node's own. */
-  private recordHash(id: NodeId, report: HashReport): void {
+  private recordHash(id: NodeId, { hashes, ...report }: HashReport): void {
     const now = this.options.clock.now()
-    this.hashes.add(report.after, id, report.state, now)
+    this.hashes.add(report.after, id, hashes, now)
     this.chargeBudget(report.after, report.took ?? 0, now)
-    if (id === this.options.id) this.send(report)
+    if (id !== this.options.id) return
+    const state = hashes.find(([machine]) => machine === this.machines?.original())?.[1]
+    this.send({ ...report, ...(state !== undefined && { state }), ...(this.options.machines && { parts: hashes }) })
   }
 
   /** Charges a check to the time budget. Members hash concurrently, so only the slowest one is charged. */
@@ -397,10 +440,11 @@ export class DivergenceCheck {
     const read = isClient ? Option.none() : messages.read(bytes)
     // Ignore non-members, which could use an unbounded number of IDs.
     if (Option.isNone(read) || !this.members.includes(from)) return
-    const { after, isUrgent = false, state, took = 0 } = read.value
+    const { after, isUrgent = false, parts, state, took = 0 } = read.value
+    const original = state === undefined ? [] : [[this.machines?.original() ?? sole, state] as const]
     if (isUrgent) this.isUrgent = this.options.leaderLastIndex() !== undefined
-    else if (state === undefined) this.handleRequest(after)
-    else this.recordHash(from, { after, state, took })
+    else if (state === undefined && parts === undefined) this.handleRequest(after)
+    else this.recordHash(from, { after, hashes: (this.options.machines && parts) ?? original, took })
     this.wakeup.openUnsafe()
   }
 
@@ -412,10 +456,13 @@ export class DivergenceCheck {
 
   /** Records that a majority has this node's state. Comparisons are discarded, and later ones may lack a majority. */
   private settleDispute(): void {
-    const { id, membership } = this.options
-    if (this.isUnconfirmed && this.hashes.lastAgreement([id], membership()) >= Math.max(1, this.ownDivergedAt)) {
+    if (this.isUnconfirmed && this.lastAgreement([this.options.id]) >= Math.max(1, this.ownDivergedAt)) {
       this.setUnconfirmed(false)
     }
+  }
+
+  private lastAgreement(ids: ReadonlyArray<NodeId>): Index {
+    return this.hashes.lastAgreement(this.machines?.inUse() ?? [sole], ids, this.options.membership())
   }
 
   private setUnconfirmed(isUnconfirmed: boolean): void {
@@ -424,10 +471,11 @@ export class DivergenceCheck {
   }
 
   private report(divergence: Divergence): Effect.Effect<void> {
-    const { after, majority, members, message } = divergence
-    const { alarms, id, onDiverged, repairs } = this.options
+    const { after, machine, majority, members, message } = divergence
+    const { alarms, id, onDiverged } = this.options
+    const repairs = this.machines?.canRepair(machine) === true
     const line = `${message}. ${repairs && majority !== undefined ? repairAdvice : advice}`
-    if (majority !== undefined && members.includes(id)) onDiverged(line, majority)
+    if (majority !== undefined && members.includes(id)) onDiverged(line, majority, machine)
     else if (after <= this.resolvedAt) return Effect.void
     this.divergedAt = Math.max(this.divergedAt, after)
     const isOwn = members.includes(id)
@@ -448,7 +496,7 @@ export class DivergenceCheck {
     const raised = repairs ? alarms.all.filter(({ kind }) => kind === "state") : []
     return Effect.forEach(raised, ({ about }) => {
       const members = about.split(", ")
-      const after = this.hashes.lastAgreement(members, membership())
+      const after = this.lastAgreement(members)
       if (after <= this.divergedAt || Quorum.isMajority(membership(), members)) return Effect.void
       this.resolvedAt = after
       alarms.resolve("state", about)

@@ -7,6 +7,8 @@ import type { RequestError } from "./requestErrors.ts"
 /** A query that takes the normal read path, but completes without calling the state machine. */
 const probe = Symbol("nothing")
 
+export const isProbe = (query: unknown): boolean => query === probe
+
 /** Executes a query, which may be the probe. */
 export const execute = (
   machine: { readonly read: (query: unknown, applied: Index) => Effect.Effect<unknown> },

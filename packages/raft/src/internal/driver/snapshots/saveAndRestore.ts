@@ -95,8 +95,9 @@ export const make = Effect.fnUntraced(
       onFailed(index)
     })
 
-    const write = Effect.fnUntraced(function*(index: Index, { bytes, emptySize }: Taken) {
-      const taken = yield* backpressure.during(index, storage.takeSnapshot(index, backpressure.counting(bytes)))
+    const write = Effect.fnUntraced(function*(index: Index, { bytes, emptySize, release = Effect.void }: Taken) {
+      const written = backpressure.during(index, storage.takeSnapshot(index, backpressure.counting(bytes)))
+      const taken = yield* Effect.ensuring(written, release)
       backoff.succeeded()
       failure = undefined
       onTaken(index, taken)

@@ -199,6 +199,18 @@ const hostSeries = ({ activity, applier, clock, connection, handshake, status }:
   ]
 }
 
+/** The series of each part. A part that does not report its disk usage has 0. */
+const partSeries = (status: () => Status): ReadonlyArray<Series> =>
+  (status().parts ?? []).flatMap(({ id }, i) => {
+    const part = () => status().parts?.[i]
+    return [
+      gauge("part_applied_index", "Log index up to which a part has applied its commands", () => part()?.applied ?? 0),
+      gauge("part_queued_commands", "Commands in a part's apply queue", () => part()?.queued ?? 0),
+      gauge("part_queued_bytes", "Size of the commands in a part's apply queue", () => part()?.queuedBytes ?? 0),
+      gauge("part_disk_bytes", "Disk space used by a part's own files, in bytes", () => part()?.diskBytes ?? 0)
+    ].map((series) => ({ ...series, attributes: { part: id } }))
+  })
+
 /** A histogram is registered on its first value, because an empty one has no minimum or maximum. */
 const latencySeries = ({ commits, writes }: Counters): ReadonlyArray<readonly [Histogram, ReadonlyArray<Series>]> => [
   [commits, timer("commit", "Latency from append on the leader to commit, per batch of commands", commits)],
@@ -232,7 +244,8 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     }
   }
 
-  const removals = [...statusSeries(status), ...activitySeries(options), ...hostSeries(options)].map(register)
+  const removals = [...statusSeries(status), ...activitySeries(options), ...hostSeries(options), ...partSeries(status)]
+    .map(register)
   const times = latencySeries(options.activity)
   for (const [durations, series] of times) durations.onFirst(() => void removals.push(...series.map(register)))
   const lags = new Map<NodeId, () => void>()

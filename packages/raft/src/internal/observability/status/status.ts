@@ -6,6 +6,7 @@ import { isLeader, type State, type UnknownDisk } from "../../../engine/data/Sta
 import * as Describe from "../../../engine/Describe.ts"
 import type { Fatal } from "../../../RaftError.ts"
 import type { Alarm } from "../../driver/health/alarms.ts"
+import type { PartStatus } from "../../driver/partSet.ts"
 import type { HistoryEvent } from "../history/eventHistory.ts"
 import type { ProcessInfo } from "./processInfo.ts"
 
@@ -49,6 +50,8 @@ export interface Status extends ProcessInfo {
   readonly alarms?: ReadonlyArray<Alarm>
   /** The latest known lifecycle event of each other member, and the latest backup. Absent on older versions. */
   readonly events?: ReadonlyArray<HistoryEvent>
+  /** The backlog and the figures of each part, such as a SQL database. Absent on a node without parts. */
+  readonly parts?: ReadonlyArray<PartStatus>
 }
 
 /** During a membership change, this includes the members that are being removed. */

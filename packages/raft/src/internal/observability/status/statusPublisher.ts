@@ -77,6 +77,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
   const statusNow = (): Status.Status => ({
     ...Status.of(current.state, applier.applied, stopped, alarms.all),
     events: events.newest,
+    ...(applier.parts && { parts: applier.parts.status(applier.applied) }),
     ...report()
   })
   const published = yield* SubscriptionRef.make(statusNow())

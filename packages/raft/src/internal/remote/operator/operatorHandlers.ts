@@ -16,6 +16,7 @@ import type {
 import * as Text from "../../../shared/Text.ts"
 import type { Notes, Peer } from "../../../Transport.ts"
 import type { Alarm } from "../../driver/health/alarms.ts"
+import type { PartSet } from "../../driver/partSet.ts"
 import type { ChangeOptions } from "../../driver/requests/adminRequests.ts"
 import type { ChunkRequest, ExportedChunk } from "../../driver/snapshots/snapshotExport.ts"
 import type { BackupMade } from "../../lifecycle/adminActions.ts"
@@ -25,6 +26,7 @@ import type { Diagnostics } from "../../observability/status/diagnostics.ts"
 import type { Status } from "../../observability/status/status.ts"
 import * as Operations from "../protocol/operatorApi.ts"
 import * as RequestServer from "./operatorServer.ts"
+import * as PartRequests from "./partRequests.ts"
 
 type Changed = Effect.Effect<Index, NotLeader | MembershipError | Unknown | Fatal>
 
@@ -45,6 +47,9 @@ export interface NodeFunctions {
   readonly force: (plan: Operations.Forced, by: string) => Changed
   readonly skipEntry: (index: Index, by: string) => Effect.Effect<void, NotLeader | Busy | Unknown | Fatal>
   readonly clearAlarms: (kind: string | undefined, by: string) => Effect.Effect<ReadonlyArray<Alarm>>
+  readonly parts?: Pick<PartSet, "request"> | undefined
+  /** The transport's size limit for a response, if it has one. */
+  readonly maxMessageBytes?: number | undefined
 }
 
 const maxNameLength = 100
@@ -52,12 +57,20 @@ const maxNameLength = 100
 /** Sanitizes an operator's name for log output, where a line break would start a new log line. */
 const nameOf = (by = "an operator"): string => by.slice(0, maxNameLength).replaceAll(/\p{Cc}/gu, "\ufffd")
 
+const partHandlers = ({ maxMessageBytes = Number.POSITIVE_INFINITY, parts }: NodeFunctions) =>
+  Effect.map(PartRequests.make(parts, maxMessageBytes), ({ close, open, read }) => [
+    RequestServer.handle(Operations.openPartRequest, ({ by, part, request }) => open(part, request, nameOf(by))),
+    RequestServer.handle(Operations.readPartResponse, ({ id, number }) => read(id, number)),
+    RequestServer.handle(Operations.closePartRequest, ({ id }) => close(id))
+  ])
+
 /**
  * Serves operators until the scope closes. Without `allowsChanges` it rejects mutating requests. It then also rejects
  * snapshot downloads, because clients may only read what the queries expose.
  */
-export const serve = (notes: Notes, node: NodeFunctions, allowsChanges: boolean) =>
-  RequestServer.serve(notes, [
+export const serve = Effect.fnUntraced(function*(notes: Notes, node: NodeFunctions, allowsChanges: boolean) {
+  yield* RequestServer.serve(notes, [
+    ...yield* partHandlers(node),
     RequestServer.handle(Operations.status, () => node.status),
     RequestServer.handle(Operations.peers, () => node.peers),
     RequestServer.handle(Operations.explain, ({ index }) => node.explain(index)),
@@ -83,3 +96,4 @@ export const serve = (notes: Notes, node: NodeFunctions, allowsChanges: boolean)
     RequestServer.handle(Operations.skipEntry, ({ by, index }) => node.skipEntry(index, nameOf(by))),
     RequestServer.handle(Operations.clearAlarms, ({ by, kind }) => node.clearAlarms(kind, nameOf(by)))
   ], allowsChanges)
+})

@@ -5,7 +5,7 @@ import type { Change } from "../../../engine/data/membership/Membership.ts"
 import type { Explanation as Explained } from "../../../engine/Explain.ts"
 import type { Plan, Summary as Summarized } from "../../../engine/rules/membership/LastResort.ts"
 import { Membership } from "../../../MembershipCodec.ts"
-import { Busy, Fatal, MembershipError, NotLeader, TransferError, Unknown, Unreachable } from "../../../RaftError.ts"
+import { Busy, Fatal, MembershipError, NotLeader, PartError, TransferError, Unknown, Unreachable } from "../../../RaftError.ts"
 import type { Peer } from "../../../Transport.ts"
 import * as Alarms from "../../driver/health/alarms.ts"
 import type { ChunkRequest, ExportedChunk } from "../../driver/snapshots/snapshotExport.ts"
@@ -44,7 +44,15 @@ const Status: Schema.Codec<NodeStatus, unknown> = Schema.Struct({
   release: Schema.optionalKey(Schema.String),
   dataBytes: Schema.optionalKey(Schema.Natural),
   alarms: Schema.optionalKey(Schema.Array(Alarms.Json)),
-  events: Schema.optionalKey(Schema.Array(EventHistory.Json))
+  events: Schema.optionalKey(Schema.Array(EventHistory.Json)),
+  parts: Schema.optionalKey(Schema.Array(Schema.Struct({
+    id: Id,
+    applied: Schema.Natural,
+    queued: Schema.Natural,
+    queuedBytes: Schema.Natural,
+    diskBytes: Schema.optionalKey(Schema.Natural),
+    details: Schema.optionalKey(Schema.Json)
+  })))
 })
 
 const Peers: Schema.Codec<ReadonlyArray<Peer>, unknown> = Schema.Array(Schema.Struct({
@@ -220,6 +228,37 @@ export const readSnapshot = operation<ChunkRequest, ExportedChunk, Unreachable>(
     bytes: Schema.Uint8ArrayFromBase64
   }),
   Unreachable
+)
+
+const PartRequest = Schema.Struct({ part: Schema.String, request: Schema.Json, by })
+export type PartRequest = typeof PartRequest.Type
+
+const PartChunk = Schema.Struct({
+  bytes: Schema.Uint8ArrayFromBase64,
+  isLast: Schema.Boolean,
+  /** The error that follows the last bytes. */
+  error: Schema.optionalKey(Schema.String)
+})
+export type PartChunk = typeof PartChunk.Type
+
+/** Passes a request to a part, and returns the ID of its response. */
+export const openPartRequest = operation("openPartRequest", true, PartRequest, Schema.Natural, PartError)
+
+/** Reads the next chunk of a response, or the previous one again. Returns undefined if the response is closed. */
+export const readPartResponse = operation(
+  "readPartResponse",
+  false,
+  Schema.Struct({ id: Schema.Natural, number: Schema.Natural }),
+  Schema.UndefinedOr(PartChunk),
+  Schema.Never
+)
+
+export const closePartRequest = operation(
+  "closePartRequest",
+  false,
+  Schema.Struct({ id: Schema.Natural }),
+  Schema.Void,
+  Schema.Never
 )
 
 export const forceMembership = operation<Forced, number, typeof ChangeError.Type>(

@@ -1,0 +1,34 @@
+/** Separates the commands of typed services, which are JSON arrays, from those of parts. */
+import { PackedCommands } from "../../driver/packedCommands.ts"
+import type { AppliedEntries } from "./changeBuffer.ts"
+
+const bracket = 0x5b
+
+export const isTyped = (command: Uint8Array | string): boolean =>
+  typeof command === "string" ? command.startsWith("[") : command[0] === bracket
+
+export const isTypedAt = (commands: PackedCommands, i: number): boolean =>
+  commands.bytes[commands.startOf(i)] === bracket && commands.startOf(i) < commands.endOf(i)
+
+/** The offsets of the typed commands. */
+export const offsetsIn = (commands: PackedCommands): ReadonlyArray<number> => {
+  const offsets: Array<number> = []
+  for (let i = 0; i < commands.length; i++) if (isTypedAt(commands, i)) offsets.push(i)
+  return offsets
+}
+
+const none = PackedCommands.of([])
+
+/** Copies some commands to their own buffer, so that they do not retain the others. */
+export const pick = (commands: PackedCommands, offsets: ReadonlyArray<number>): PackedCommands =>
+  offsets.length === 0 ? none : PackedCommands.of(offsets.map((i) => commands.get(i)))
+
+/** Removes the commands of parts from a batch, so that they take no capacity in the change buffer. */
+export const only = (batch: AppliedEntries): AppliedEntries => {
+  const { due, first, last, runs } = batch
+  const offsets = offsetsIn(batch.commands)
+  if (offsets.length === batch.commands.length) return batch
+  const commands = pick(batch.commands, offsets)
+  const replies = offsets.map((i) => batch.replies[i])
+  return { first, last, runs, due, commands, replies, bytes: commands.bytes.length }
+}

@@ -1,0 +1,81 @@
+/**
+ * Collects the state hashes of each state machine on a node separately. A combined hash would discard a large database
+ * because a counter differs.
+ */
+import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
+import type { Membership } from "../../../engine/data/membership/Membership.ts"
+import { typedId } from "../../../shared/SnapshotSections.ts"
+import { type Divergence, StateHashes } from "./stateHashes.ts"
+
+/** The ID of a node's only state machine. */
+export const sole = ""
+
+/** A member's hashes at one index, by state machine. A state machine may lack one. */
+export type Hashes = ReadonlyArray<readonly [machine: string, state: string]>
+
+export interface MachineDivergence extends Divergence {
+  readonly machine: string
+}
+
+export class MachineHashes {
+  private readonly byMachine: ReadonlyMap<string, StateHashes>
+
+  constructor(machines: ReadonlyArray<string>) {
+    this.byMachine = new Map(machines.map((machine) => [machine, new StateHashes()]))
+  }
+
+  private get all(): ReadonlyArray<StateHashes> {
+    return [...this.byMachine.values()]
+  }
+
+  /** Ignores the hashes of state machines that this node does not run. */
+  add(after: Index, id: NodeId, hashes: Hashes, now: number): void {
+    for (const [machine, state] of hashes) this.byMachine.get(machine)?.add(after, id, state, now)
+  }
+
+  get(after: Index, id: NodeId): Hashes | undefined {
+    const found = [...this.byMachine].flatMap(([machine, hashes]) => {
+      const state = hashes.get(after, id)
+      return state === undefined ? [] : [[machine, state] as const]
+    })
+    return found.length === 0 ? undefined : found
+  }
+
+  forget(id: NodeId): void {
+    for (const hashes of this.all) hashes.forget(id)
+  }
+
+  /** The index since which `ids` have had the state of a majority in each of these state machines; 0 if none. */
+  lastAgreement(machines: ReadonlyArray<string>, ids: ReadonlyArray<NodeId>, membership: Membership): Index {
+    const indexes = machines.map((machine) => this.byMachine.get(machine)?.lastAgreement(ids, membership) ?? 0)
+    return indexes.length === 0 ? 0 : Math.min(...indexes)
+  }
+
+  /** See `StateHashes.isConfirmed`. It must hold for each of these state machines. */
+  isConfirmed(machines: ReadonlyArray<string>, ...comparison: Parameters<StateHashes["isConfirmed"]>): boolean {
+    return machines.every((machine) => this.byMachine.get(machine)?.isConfirmed(...comparison) === true)
+  }
+
+  hasQuorum(after: Index, membership: Membership): boolean {
+    return this.all.some((hashes) => hashes.hasQuorum(after, membership))
+  }
+
+  isComplete(after: Index, membership: Membership): boolean {
+    return this.all.some((hashes) => hashes.isComplete(after, membership))
+  }
+
+  nextDeadline(id: NodeId): number {
+    return Math.min(...this.all.map((hashes) => hashes.nextDeadline(id)))
+  }
+
+  /** The message of a divergence names the part. */
+  findDivergences(id: NodeId, membership: Membership, now: number): ReadonlyArray<MachineDivergence> {
+    return [...this.byMachine].flatMap(([machine, hashes]) =>
+      hashes.findDivergences(id, membership, now).map((found) => ({
+        ...found,
+        machine,
+        message: machine === sole || machine === typedId ? found.message : `in ${machine}, ${found.message}`
+      }))
+    )
+  }
+}

@@ -1,0 +1,75 @@
+/** What the driver needs from the parts of a node, in addition to the `StateMachine` that represents them. */
+import type * as Effect from "effect/Effect"
+import type * as Schema from "effect/Schema"
+import type * as Stream from "effect/Stream"
+import type { Index } from "../../engine/data/LogPosition.ts"
+import type { CommandFailed, KeptState, RepairControl } from "../../StateMachine.ts"
+import * as Attachment from "../primitives/attachment.ts"
+
+/** The status of one part of a node. */
+export interface PartStatus {
+  readonly id: string
+  /** The index up to which the part has applied its commands. It is below the node's `applied` during a backlog. */
+  readonly applied: Index
+  /** The number of commands in the part's apply queue, and their size. */
+  readonly queued: number
+  readonly queuedBytes: number
+  /** The size of the part's own files, if it reports them. */
+  readonly diskBytes?: number
+  /** The figures that the part reports for operators. */
+  readonly details?: Schema.Json
+}
+
+/** The applier's handlers for what happens in an apply queue after the applier has moved on. */
+export interface QueueEvents {
+  readonly onFailed: (index: Index, reply: CommandFailed) => void
+  readonly onUnsupported: (index: Index, detail: string) => void
+  readonly onDefect: (defect: unknown) => void
+  /** Returns the `RepairControl` of one state machine. */
+  readonly controlOf: (machine: string) => RepairControl
+}
+
+/** The state machines that the divergence check compares separately. */
+export interface ComparedMachines {
+  /** The IDs of all state machines. */
+  readonly ids: ReadonlyArray<string>
+  /** The IDs of those that have a state to compare. An alarm ends only when all of them agree. */
+  readonly inUse: () => ReadonlyArray<string>
+  /** The state machine that members of the previous version run alone, while there may be such members. */
+  readonly original: () => string | undefined
+  /** Captures their states after the last command that the applier has dispatched. */
+  readonly keep: () => ReadonlyArray<readonly [id: string, state: KeptState]>
+  /** Whether a state machine is rebuilt automatically after it has diverged. */
+  readonly canRepair: (id: string) => boolean
+}
+
+/** The apply queues of a node with several state machines. */
+export interface Queues extends ComparedMachines {
+  readonly listen: (events: QueueEvents) => void
+  /** The IDs of the parts whose oldest queued command has waited for at least `millis`. */
+  readonly lagging: (millis: number) => ReadonlyArray<string>
+}
+
+export interface PartSet {
+  /** Whether a part's disk may contain commands after `applied`. Snapshots and state hashes must wait for the log. */
+  readonly isAhead: (applied: Index) => boolean
+  /** Marks a state machine as diverged, so that the next restore replaces its state. */
+  readonly markDiverged: (id: string) => void
+  /** Called once a snapshot has replaced the state. */
+  readonly restored: () => void
+  readonly status: (applied: Index) => ReadonlyArray<PartStatus>
+  /** Passes an operator's request to a part. */
+  readonly request: (
+    id: string,
+    request: Schema.Json,
+    by: string
+  ) => Stream.Stream<Uint8Array, { readonly message: string }>
+  /** Undefined if the node runs one part alone. The applier then waits for it as for any state machine. */
+  readonly queues: Queues | undefined
+}
+
+/** Attached to the stream of a snapshot that holds resources before it is read; see `Taken.release`. */
+export const snapshotRelease = Attachment.make<Effect.Effect<void>>("snapshotRelease")
+
+/** Attached to the `StateMachine` of a node that has parts. */
+export const partSet = Attachment.make<PartSet>("PartSet")

@@ -1,0 +1,37 @@
+/**
+ * Checks that the state on a part's disk has the same history as the node's log.
+ *
+ * A part can be ahead of its log: a leader applies entries that only its followers have fsynced, and a disk can lose
+ * the end of its log. Usually the same entries arrive again, but after a disaster recovery others take their indexes.
+ */
+import * as Effect from "effect/Effect"
+import * as Log from "../../engine/data/Log.ts"
+import { epochOf, type LogPosition } from "../../engine/data/LogPosition.ts"
+import type { Raft } from "../../Raft.ts"
+
+/** The interval at which the log is checked for the part's last command, in milliseconds. */
+const pollInterval = 20
+
+/** Whether the log has the entry at `position`, or has compacted it. */
+export const isInLog = (log: Log.Log, position: LogPosition): boolean =>
+  position.index === 0 || Log.holds(log, position) ||
+  position.index < log.boundary.index && epochOf(position.term) === epochOf(log.boundary.term)
+
+/** Waits until the committed log shows whether it contains `position`. */
+export const isCommitted = Effect.fnUntraced(
+  function*(raft: Pick<Raft["Service"], "outcomeOf" | "summary">, position: LogPosition) {
+    /** An entry of a later term at a lower index. If it commits, `position` never will. */
+    let rival: LogPosition | undefined
+    while (true) {
+      const outcome = yield* raft.outcomeOf(position)
+      const { last } = yield* raft.summary
+      // A snapshot covers the index and replaces the state. Only a disaster recovery can have dropped the entry.
+      if (outcome === "Unknown") return epochOf(last.term) === epochOf(position.term)
+      if (outcome !== "InProgress") return outcome === "Committed"
+      const ofRival = rival && (yield* raft.outcomeOf(rival))
+      if (ofRival === "Committed") return false
+      if (ofRival !== "InProgress") rival = last.term > position.term && last.index < position.index ? last : undefined
+      yield* Effect.sleep(pollInterval)
+    }
+  }
+)

@@ -1,0 +1,178 @@
+/**
+ * One part on a node. It addresses the part's commands, and keeps the part's disk consistent with the log: it skips
+ * what the disk already contains, and replaces a state that has diverged. Callers must make one call at a time.
+ */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import * as Stream from "effect/Stream"
+import type { Index, LogPosition } from "../../engine/data/LogPosition.ts"
+import type { Raft } from "../../Raft.ts"
+import * as Text from "../../shared/Text.ts"
+import type { Command } from "../../StateMachine.ts"
+import type { StorageError } from "../../Storage.ts"
+import type { PartSet, PartStatus } from "../driver/partSet.ts"
+import * as CommandFormat from "./commandFormat.ts"
+import type { Connected, Definition, Log, Machine, Opened, Report } from "./contract.ts"
+import * as DiskHistory from "./diskHistory.ts"
+import { lostReply } from "./replies.ts"
+
+/** The maximum length of the JSON of `Report.details`, in characters. */
+const maxDetailsLength = 4096
+
+export class HostedPart {
+  readonly id: string
+  readonly machine: Machine
+  readonly recognizes: Definition<unknown, unknown>["recognizes"]
+  /** The index of the last command that the node has dispatched to this part; 0 if it has had none. */
+  last: Index = 0
+  /** Set once the part is connected. */
+  onRequest: Connected<unknown>["onRequest"]
+  readonly #prefix: Uint8Array
+  readonly #report: Opened<unknown>["report"]
+  /** The last command that was on the disk at startup, or after the last restore. */
+  #stored: Index = 0
+  /** Closed while the committed log has not shown whether it contains `#unconfirmed`. */
+  readonly #isConfirmed = Latch.makeUnsafe(true)
+  #unconfirmed: LogPosition | undefined
+  #trust: "Trusted" | "Diverged" | "Discarded" = "Trusted"
+
+  constructor({ id, recognizes }: Definition<unknown, unknown>, { machine, report }: Opened<unknown>) {
+    this.id = id
+    this.machine = machine
+    this.recognizes = recognizes
+    this.#prefix = recognizes === undefined ? CommandFormat.prefixOf(id) : new Uint8Array(0)
+    this.#report = report
+  }
+
+  /** Returns a command as the log stores it. */
+  encode(command: Uint8Array | string): Uint8Array {
+    return CommandFormat.withPrefix(this.#prefix, typeof command === "string" ? Text.encode(command) : command)
+  }
+
+  /** Returns the command in a log entry's payload. */
+  decode(payload: Uint8Array): Uint8Array {
+    return this.#prefix.length === 0 ? payload : payload.subarray(this.#prefix.length)
+  }
+
+  owns(payload: Uint8Array): boolean {
+    return this.recognizes?.(payload) ?? CommandFormat.startsWith(payload, this.#prefix)
+  }
+
+  /** Must be called first. */
+  readonly bind = Effect.fnUntraced({ self: this }, function*(log: Log): Effect.fn.Return<void, StorageError> {
+    const { disk } = this.machine
+    if (disk === undefined) return
+    yield* disk.bind(log)
+    const position = yield* disk.position
+    this.#stored = position.index
+    if (DiskHistory.isInLog(log.loaded.log, position)) return
+    this.#unconfirmed = position
+    this.#isConfirmed.closeUnsafe()
+  })
+
+  /** Must run once the node has started. Resets a state whose last command the log has lost. */
+  confirm(raft: Raft["Service"]): Effect.Effect<void> {
+    const position = this.#unconfirmed
+    if (position === undefined) return Effect.void
+    const reset = Effect.tapDefect(
+      this.#reset,
+      (defect) => Effect.logError(`the state of ${this.id} cannot be set aside: restart this node`, defect)
+    )
+    return Effect.logInfo(`${this.id} has applied entry ${position.index}, and waits until the log confirms it`).pipe(
+      Effect.andThen(DiskHistory.isCommitted(raft, position)),
+      Effect.flatMap((isCommitted) => isCommitted ? Effect.void : reset),
+      Effect.map(() => void this.#isConfirmed.openUnsafe())
+    )
+  }
+
+  /** Calls the state machine once the log has confirmed the history on the disk. */
+  call<A, E>(use: (machine: Machine) => Effect.Effect<A, E>): Effect.Effect<A, E> {
+    const run = Effect.suspend(() => use(this.machine))
+    return this.#isConfirmed.isOpen() ? run : this.#isConfirmed.whenOpen(run)
+  }
+
+  isAhead(applied: Index): boolean {
+    return this.#stored > applied || !this.#isConfirmed.isOpen()
+  }
+
+  /** Applies the commands that the disk does not contain yet. */
+  apply(commands: ReadonlyArray<Command>): Effect.Effect<ReadonlyArray<unknown>> {
+    return this.call((machine) => {
+      const known = commands.findIndex(({ position }) => position.index > this.#stored)
+      if (known === 0) return machine.apply(commands)
+      if (known < 0) return Effect.succeed(commands.map(() => lostReply))
+      return Effect.map(machine.apply(commands.slice(known)), (replies) => [
+        ...commands.slice(0, known).map(() => lostReply),
+        ...replies
+      ])
+    })
+  }
+
+  /**
+   * Restores a snapshot whose last command of this part is at index `last`, unless the disk contains that command. The
+   * snapshot's own index must not decide: commands of other services would make every restart copy the state.
+   */
+  restore<E>(bytes: Stream.Stream<Uint8Array, E>, last: Index | undefined): Effect.Effect<void, E> {
+    return this.call(Effect.fnUntraced({ self: this }, function*({ disk }) {
+      yield* this.discardIfDiverged
+      const isKept = disk !== undefined && last !== undefined && this.#trust === "Trusted" &&
+        (yield* disk.position).index >= last
+      if (!isKept) yield* this.machine.restore(bytes)
+      yield* this.#readPosition
+      this.last = last ?? Math.max(1, this.#stored)
+    }))
+  }
+
+  /** Handles a snapshot that has no section of this part, because the part had had no command. */
+  get restoreEmpty(): Effect.Effect<void> {
+    return Effect.suspend(() => this.#trust === "Trusted" ? Effect.void : this.call(() => this.#reset))
+  }
+
+  get isTrusted(): boolean {
+    return this.#trust === "Trusted"
+  }
+
+  markDiverged(): void {
+    if (this.#trust === "Trusted") this.#trust = "Diverged"
+  }
+
+  markRestored(): void {
+    this.#trust = "Trusted"
+  }
+
+  readonly discardIfDiverged: Effect.Effect<void> = Effect.suspend(() => {
+    if (this.#trust !== "Diverged") return Effect.void
+    this.#trust = "Discarded"
+    return this.machine.repair?.discard ?? Effect.void
+  })
+
+  readonly #readPosition: Effect.Effect<void> = Effect.suspend(() => {
+    const { disk } = this.machine
+    return disk === undefined ? Effect.void : Effect.map(disk.position, ({ index }) => void (this.#stored = index))
+  })
+
+  readonly #reset: Effect.Effect<void> = Effect.andThen(
+    Effect.suspend(() => this.machine.disk?.reset ?? Effect.void),
+    this.#readPosition
+  )
+
+  /** The part's own figures. Invalid ones are omitted, because the status must stay available. */
+  get report(): Pick<PartStatus, keyof Report> {
+    try {
+      const { details, diskBytes } = this.#report?.() ?? {}
+      return {
+        ...(diskBytes !== undefined && Number.isSafeInteger(diskBytes) && diskBytes >= 0 && { diskBytes }),
+        ...(details !== undefined && JSON.stringify(details).length <= maxDetailsLength && { details })
+      }
+    } catch {
+      return {}
+    }
+  }
+}
+
+/** Dispatches an operator's request to the part that it names. */
+export const requestTo = (parts: ReadonlyArray<HostedPart>): PartSet["request"] => (id, request, by) => {
+  const part = parts.find((each) => each.id === id)
+  if (part === undefined) return Stream.fail({ message: `this node does not run ${id}` })
+  return part.onRequest?.(request, by) ?? Stream.fail({ message: `${id} accepts no requests from operators` })
+}

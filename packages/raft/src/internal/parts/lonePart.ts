@@ -1,0 +1,71 @@
+/**
+ * The state machine of a node that runs one part and nothing else. No other service can be delayed, so the part needs
+ * no apply queue, and the node behaves as with any other state machine.
+ */
+import * as Effect from "effect/Effect"
+import * as SnapshotSections from "../../shared/SnapshotSections.ts"
+import { type Command, CommandUnsupported, type StateMachine } from "../../StateMachine.ts"
+import { partSet } from "../driver/partSet.ts"
+import { type HostedPart, requestTo } from "./hostedPart.ts"
+import * as PartSnapshots from "./partSnapshots.ts"
+import * as Routing from "./routing.ts"
+
+type Machine = StateMachine["Service"]
+
+/** Applies commands that have the part's prefix, up to the first one that has not. */
+const applyPrefixed = (part: HostedPart, commands: ReadonlyArray<Command>): Effect.Effect<ReadonlyArray<unknown>> => {
+  const end = commands.findIndex(({ payload }) => !part.owns(payload))
+  const own = commands.slice(0, end < 0 ? commands.length : end)
+  const foreign = commands[end]
+  const applied = own.length === 0
+    ? Effect.succeed([])
+    : part.apply(own.map((command) => ({ ...command, payload: part.decode(command.payload) })))
+  part.last = own.at(-1)?.position.index ?? part.last
+  if (foreign === undefined) return applied
+  return Effect.map(
+    applied,
+    (replies) =>
+      replies.at(-1) instanceof CommandUnsupported ? replies : [...replies, Routing.unsupported(foreign.payload)]
+  )
+}
+
+export const make = (part: HostedPart): Machine => {
+  const { id, machine } = part
+  const { agree, repair } = machine
+  const snapshot = Effect.suspend(() => {
+    const open = new PartSnapshots.OpenSnapshot()
+    return Effect.map(open.take(part), (bytes) =>
+      open.releasedWith(
+        part.recognizes === undefined ? SnapshotSections.write([{ id, last: part.last, bytes }]) : bytes
+      ))
+  })
+  const target: PartSnapshots.Target = {
+    id,
+    reads: () => part.recognizes !== undefined,
+    restore: (bytes, last) => part.restore(bytes, last),
+    restoreEmpty: part.restoreEmpty
+  }
+  const unprefixed: Machine = {
+    ...machine,
+    apply: (commands) => part.apply(commands),
+    read: (query, applied, now) => part.call(({ read }) => read(query, applied, now)),
+    snapshot,
+    restore: (bytes) => PartSnapshots.restore([target], bytes),
+    agree: agree && ((agreed) => part.call(() => agree(agreed))),
+    repair: repair && { ...repair, discard: part.call(() => part.discardIfDiverged) }
+  }
+  const whole: Machine = part.recognizes !== undefined ? unprefixed : {
+    ...unprefixed,
+    apply: (commands) => Effect.suspend(() => applyPrefixed(part, commands)),
+    checkFor: Routing.checkFor({ parts: [part], typed: undefined, pending: () => undefined, isSettled: () => true }),
+    stuck: Routing.stuckOf([part])
+  }
+  return partSet.attach(whole, {
+    isAhead: (applied) => part.isAhead(applied),
+    markDiverged: () => part.markDiverged(),
+    restored: () => part.markRestored(),
+    status: (applied) => [{ id, applied, queued: 0, queuedBytes: 0, ...part.report }],
+    request: requestTo([part]),
+    queues: undefined
+  })
+}

@@ -1,0 +1,185 @@
+/** Presents the typed services and the parts of a node as one `StateMachine`. They share the log, and no state. */
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as SnapshotSections from "../../shared/SnapshotSections.ts"
+import type { KeptState, Repair, StateMachine } from "../../StateMachine.ts"
+import { type ApplyPacked, applyPacked, PackedCommands } from "../driver/packedCommands.ts"
+import { partSet, type Queues } from "../driver/partSet.ts"
+import * as Eager from "../primitives/eager.ts"
+import type { ApplyQueue } from "./applyQueue.ts"
+import { requestTo } from "./hostedPart.ts"
+import * as PartSnapshots from "./partSnapshots.ts"
+import type { ReplayLimit } from "./replayLimit.ts"
+import type { Router } from "./router.ts"
+import * as Routing from "./routing.ts"
+
+type Machine = StateMachine["Service"]
+
+const { typedId } = SnapshotSections
+
+export interface Options {
+  readonly typed: Machine | undefined
+  /** In the order of their sections in a snapshot. */
+  readonly queues: ReadonlyArray<ApplyQueue>
+  readonly router: Router
+  readonly replayLimit: ReplayLimit
+}
+
+/** A query for a part. Without `query`, it only waits for the commands in the part's queue. */
+export class PartQuery {
+  readonly queue: ApplyQueue
+  readonly query: { readonly value: unknown } | undefined
+
+  constructor(queue: ApplyQueue, query?: PartQuery["query"]) {
+    this.queue = queue
+    this.query = query
+  }
+}
+
+/** Why the commands of a state machine are rejected during a rolling upgrade. */
+export const pendingReason = (id: string): string =>
+  `${id === typedId ? "the typed services are" : `${id} is`} unavailable until all members run the same services`
+
+const applyOf = ({ router, typed }: Options): Machine["apply"] => {
+  const applyIn = (context: Context.Context<never>): ApplyPacked => {
+    const applyTyped: ApplyPacked | undefined = typed &&
+      (applyPacked.find(typed.apply)?.(context) ?? ((commands) => typed.apply(commands.toArray())))
+    return (commands) => router.apply(commands, applyTyped)
+  }
+  const apply: Machine["apply"] = (commands) =>
+    Effect.contextWith((context: Context.Context<never>) => applyIn(context)(PackedCommands.of(commands)))
+  return applyPacked.attach(apply, applyIn)
+}
+
+const readOf = ({ typed }: Options): Machine["read"] => {
+  const readTyped = typed && (Eager.read.find(typed.read) ?? typed.read)
+  const read: Machine["read"] = (asked, applied, now) => {
+    if (!(asked instanceof PartQuery)) return readTyped?.(asked, applied, now) ?? Effect.void
+    const { query, queue } = asked
+    return Effect.succeed(
+      queue.read((index) => query === undefined ? Effect.void : queue.part.machine.read(query.value, index, now), applied)
+    )
+  }
+  return Eager.read.attach((query, applied, now) => Effect.suspend(() => read(query, applied, now)), read)
+}
+
+/** The applier does not wait for the parts: each takes its snapshot when its queue reaches this position. */
+const snapshotOf = ({ queues, replayLimit, router, typed }: Options): Machine["snapshot"] =>
+  Effect.gen(function*() {
+    const ofTyped = typed !== undefined && router.isCommon(typedId)
+      ? [{ id: typedId, last: 0, bytes: yield* typed.snapshot }]
+      : []
+    const open = new PartSnapshots.OpenSnapshot()
+    const sections = [...ofTyped, ...queues.filter(({ part }) => part.last > 0).map((queue) => open.enqueue(queue))]
+    const single = sections.find(({ id }) =>
+      id === router.original && (id === typedId || router.queueOf(id)?.part.recognizes !== undefined)
+    )
+    replayLimit.reset()
+    return open.releasedWith(single?.bytes ?? SnapshotSections.write(sections))
+  })
+
+const restoreOf = ({ queues, replayLimit, router, typed }: Options): Machine["restore"] => {
+  const targets: Array<PartSnapshots.Target> = queues.map(({ part }) => ({
+    id: part.id,
+    reads: (head) => part.recognizes?.(head) === true,
+    restore: (bytes, last) => part.restore(bytes, last),
+    restoreEmpty: part.restoreEmpty
+  }))
+  if (typed !== undefined) {
+    targets.push({
+      id: typedId,
+      reads: () => true,
+      restore: (bytes) => Effect.map(typed.restore(bytes), () => void (router.isTypedUsed = true)),
+      restoreEmpty: Effect.void
+    })
+  }
+  return (snapshot) =>
+    Effect.scoped(Effect.gen(function*() {
+      for (const queue of queues) yield* queue.acquire
+      yield* PartSnapshots.restore(targets, snapshot)
+      for (const queue of queues) queue.resume()
+      replayLimit.reset()
+    }))
+}
+
+/** Only the parts that have diverged are discarded. The others keep their disks. */
+const repairOf = ({ queues }: Options): Repair | undefined =>
+  queues.every(({ part }) => part.machine.repair === undefined) ? undefined : {
+    discard: Effect.forEach(queues, (queue) =>
+      Effect.suspend(() =>
+        queue.part.isTrusted
+          ? Effect.void
+          : Effect.scoped(Effect.andThen(queue.acquire, queue.part.call(() => queue.part.discardIfDiverged)))
+      ), { discard: true }),
+    onRebuilt: () => {
+      for (const { part } of queues) part.machine.repair?.onRebuilt?.()
+    }
+  }
+
+const queuesOf = ({ queues, router, typed }: Options): Queues => {
+  const keptAs = (id: string, state: KeptState | undefined) => state === undefined ? [] : [[id, state] as const]
+  const machineOf = (id: string) => id === typedId ? typed : router.queueOf(id)?.part.machine
+  return {
+    ids: router.ids,
+    inUse: () => router.ids.filter((id) => router.isUsed(id) && machineOf(id)?.keep !== undefined),
+    original: () => router.original,
+    keep: () => [...keptAs(typedId, typed?.keep?.()), ...queues.flatMap((each) => keptAs(each.part.id, each.keep()))],
+    canRepair: (id) => machineOf(id)?.repair !== undefined,
+    listen: (events) => {
+      for (const queue of queues) {
+        queue.events = events
+        queue.part.machine.repair?.attach?.(events.controlOf(queue.part.id))
+      }
+    },
+    lagging: (millis) => queues.filter(({ delay }) => delay >= millis).map(({ part }) => part.id)
+  }
+}
+
+export const make = (options: Options): Machine => {
+  const { queues, router, typed } = options
+  const parts = queues.map(({ part }) => part)
+  const wake = typed?.wake
+  const machine: Machine = {
+    apply: applyOf(options),
+    read: readOf(options),
+    snapshot: snapshotOf(options),
+    restore: restoreOf(options),
+    abilities: [
+      ...new Set([typed, ...parts.map((part) => part.machine)].flatMap((each) => each?.abilities ?? [])),
+      ...router.capabilities
+    ],
+    agree: (agreed) =>
+      Effect.suspend(() => {
+        router.agree(agreed)
+        for (const queue of queues) {
+          const { agree } = queue.part.machine
+          if (agree !== undefined) queue.change(queue.part.call(() => agree(agreed)))
+        }
+        return typed?.agree?.(agreed) ?? Effect.void
+      }),
+    due: typed?.due,
+    wake: wake && ((now, agreed) => {
+      router.isTypedUsed = true
+      return wake(now, agreed)
+    }),
+    checkFor: Routing.checkFor({
+      typed,
+      parts,
+      pending: (id) => router.isCommon(id) ? undefined : pendingReason(id),
+      isSettled: () => router.isSettled
+    }),
+    repair: repairOf(options),
+    stuck: Routing.stuckOf(parts),
+    nameOf: (work) => work instanceof PartQuery ? work.queue.part.id : typed?.nameOf?.(work)
+  }
+  return partSet.attach(machine, {
+    isAhead: (applied) => parts.some((part) => part.isAhead(applied)),
+    markDiverged: (id) => router.queueOf(id)?.part.markDiverged(),
+    restored: () => {
+      for (const part of parts) part.markRestored()
+    },
+    status: (applied) => queues.map((queue) => queue.status(applied)),
+    request: requestTo(parts),
+    queues: queuesOf(options)
+  })
+}

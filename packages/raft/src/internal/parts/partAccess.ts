@@ -1,0 +1,74 @@
+/** Proposals and queries on a node with parts: they wait for the rolling upgrade and for the apply queues. */
+import * as Effect from "effect/Effect"
+import type { Raft } from "../../Raft.ts"
+import { Busy, type Fatal } from "../../RaftError.ts"
+import * as Text from "../../shared/Text.ts"
+import type { ChangeNotifier } from "../commands/changes/changeNotifier.ts"
+import * as Readiness from "../driver/requests/readiness.ts"
+import type { Gate } from "../hosting/serviceNode.ts"
+import type { ApplyQueue } from "./applyQueue.ts"
+import type { Access } from "./contract.ts"
+import type { HostedPart } from "./hostedPart.ts"
+import { PartQuery, pendingReason } from "./mixedMachine.ts"
+import { awaitReply, awaitResult } from "./replies.ts"
+import type { Router } from "./router.ts"
+
+export interface Options {
+  readonly raft: Raft["Service"]
+  readonly feed: ChangeNotifier
+  /** Undefined if the node runs one part alone. */
+  readonly router: Router | undefined
+  readonly requestTimeout: number
+}
+
+/** The retry delay suggested to callers, in milliseconds. */
+const retryAfter = 1000
+
+/** Lets the commands of a state machine wait until all members run it. */
+export const gateOf = ({ feed, requestTimeout, router }: Options, id: string): Gate => {
+  const isOpen = () => router?.isCommon(id) !== false
+  const opened: Effect.Effect<void, Fatal> = Effect.suspend(() =>
+    isOpen() ? Effect.void : feed.stopped ?? Effect.andThen(feed.changed(feed.version), opened)
+  )
+  const orElse = () => Effect.fail(new Busy({ kind: "ServicePending", retryAfter, reason: pendingReason(id) }))
+  return { isOpen, wait: Effect.timeoutOrElse(opened, { duration: requestTimeout, orElse }) }
+}
+
+/** Proposes a command in its log format. `queue` is that of its part, if it has one. */
+const propose = ({ raft, requestTimeout }: Options, command: Uint8Array | string, queue: ApplyQueue | undefined) => {
+  if (queue?.isFull !== true) {
+    return Effect.flatMap(raft.propose(command), (reply) => awaitReply(reply, requestTimeout))
+  }
+  const reason = `the apply queue of ${queue.part.id} is full on this node`
+  return Effect.fail(new Busy({ kind: "Overloaded", retryAfter, reason }))
+}
+
+const read = ({ raft, requestTimeout }: Options, query: PartQuery, options: Parameters<Access["read"]>[1]) =>
+  Effect.flatMap(raft.read(query, options), (result) => awaitResult(result, requestTimeout))
+
+export const accessOf = (options: Options, part: HostedPart): Access => {
+  const gate = gateOf(options, part.id)
+  const queue = options.router?.queueOf(part.id)
+  const send = (command: Uint8Array | string) => propose(options, part.encode(command), queue)
+  return {
+    propose: (command) =>
+      Effect.suspend(() => gate.isOpen() ? send(command) : Effect.andThen(gate.wait, () => send(command))),
+    read: queue === undefined
+      ? options.raft.read
+      : (value, readOptions) => read(options, new PartQuery(queue, { value }), readOptions)
+  }
+}
+
+/** The node's `Raft` service for the application. It returns no placeholders, and is ready once the parts are. */
+export const exposed = (options: Options, queues: ReadonlyArray<ApplyQueue>): Raft["Service"] => {
+  const { raft } = options
+  const fullQueueOf = (command: Uint8Array | string) =>
+    queues.find(({ isFull, part }) => isFull && part.owns(typeof command === "string" ? Text.encode(command) : command))
+  const caughtUp = Effect.forEach(queues, (queue) => read(options, new PartQuery(queue), { consistency: "stale" }))
+  return {
+    ...raft,
+    propose: (command) => Effect.suspend(() => propose(options, command, fullQueueOf(command))),
+    read: (query, readOptions) =>
+      Readiness.isProbe(query) ? Effect.andThen(raft.read(query, readOptions), caughtUp) : raft.read(query, readOptions)
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * Combines the snapshots of a node's state machines, and distributes a snapshot among them.
+ *
+ * While one state machine is the only one in use, and has run alone before, the snapshot is its own. Members of the
+ * previous version can then install it, and a node can be rolled back.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type { Index } from "../../engine/data/LogPosition.ts"
+import * as SnapshotSections from "../../shared/SnapshotSections.ts"
+import { SnapshotUnavailable, SnapshotUnsupported } from "../../StateMachine.ts"
+import { snapshotRelease } from "../driver/partSet.ts"
+import type { ApplyQueue } from "./applyQueue.ts"
+import type { HostedPart } from "./hostedPart.ts"
+
+/** A state machine that a snapshot can restore. */
+export interface Target {
+  readonly id: string
+  /** Whether it can read a snapshot without sections that starts with these bytes. */
+  readonly reads: (head: Uint8Array) => boolean
+  /** `last` is undefined for a snapshot without sections. */
+  readonly restore: <E>(bytes: Stream.Stream<Uint8Array, E>, last: Index | undefined) => Effect.Effect<void, E>
+  /** Runs if the snapshot has no state of this state machine. */
+  readonly restoreEmpty: Effect.Effect<void>
+}
+
+const unsupported = (what: string) =>
+  Effect.die(
+    new SnapshotUnsupported({
+      detail: `it contains the state of ${what}, which this node does not run. Start the node with a version that does`
+    })
+  )
+
+const unavailable = (reason: string) => Effect.die(new SnapshotUnavailable({ reason }))
+
+/** Restores each state machine. The first target that `reads` a snapshot without sections receives it. */
+export const restore = Effect.fnUntraced(
+  function*<E>(targets: ReadonlyArray<Target>, snapshot: Stream.Stream<Uint8Array, E>) {
+    const opened = yield* SnapshotSections.open(snapshot)
+    const sections = opened._tag === "Sections" ? opened.sections : [{
+      id: targets.find(({ reads }) => reads(opened.head))?.id ?? "another service",
+      last: undefined,
+      bytes: opened.bytes
+    }]
+    const unknown = sections.find(({ id }) => !targets.some((target) => target.id === id))
+    if (unknown !== undefined) {
+      return yield* unsupported(unknown.id === SnapshotSections.typedId ? "typed services" : unknown.id)
+    }
+    for (const { bytes, id, last } of sections) {
+      yield* targets.find((target) => target.id === id)?.restore(bytes, last) ?? Effect.void
+    }
+    for (const target of targets) if (!sections.some(({ id }) => id === target.id)) yield* target.restoreEmpty
+  },
+  Effect.scoped
+)
+
+/**
+ * The resources of one snapshot of a node, such as a database's read transaction. Each part's stream is opened as soon
+ * as it exists, so that its finalizers run even if the snapshot is abandoned before its section.
+ */
+export class OpenSnapshot {
+  readonly #scope = Scope.makeUnsafe()
+
+  /** Takes the snapshot of a part. */
+  take(part: HostedPart): Effect.Effect<Stream.Stream<Uint8Array>> {
+    const pull = part.call(({ snapshot }) =>
+      this.#scope.state._tag === "Closed"
+        ? unavailable("the snapshot was abandoned")
+        : Scope.provide(Effect.flatMap(snapshot, Stream.toPull), this.#scope)
+    )
+    return Effect.map(pull, (opened) => Stream.fromPull(Effect.succeed(opened)))
+  }
+
+  /** Queues the snapshot of a part, without waiting for it. */
+  enqueue(queue: ApplyQueue): SnapshotSections.Section {
+    const { id, last } = queue.part
+    const taken = queue.run(this.take(queue.part))
+    return { id, last, bytes: Stream.unwrap(Effect.catch(taken, ({ reason = "" }) => unavailable(reason))) }
+  }
+
+  /** Lets the node release the resources once it has written these bytes, or has failed to. */
+  releasedWith(bytes: Stream.Stream<Uint8Array>): Stream.Stream<Uint8Array> {
+    return snapshotRelease.attach(bytes, Scope.close(this.#scope, Exit.void))
+  }
+}

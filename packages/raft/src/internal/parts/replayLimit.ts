@@ -1,0 +1,41 @@
+/**
+ * Bounds the commands that a node applies again after a restart.
+ *
+ * The engine takes the next snapshot when the log is as large as the previous one. Alongside a database of 1 GB, that
+ * is 20 million typed commands, which a restart replays while the database skips its own. So the node also requests a
+ * snapshot after a fixed number of commands whose state is only in memory.
+ */
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type { Fatal, Unknown } from "../../RaftError.ts"
+
+/** The limit, as a multiple of `snapshotEntries`. Each snapshot copies the database, so it is not lower. */
+export const factor = 20
+
+export class ReplayLimit {
+  readonly #limit: number
+  readonly #isReached = Latch.makeUnsafe()
+  #count = 0
+
+  constructor(snapshotEntries: number) {
+    this.#limit = factor * (snapshotEntries || Number.POSITIVE_INFINITY)
+  }
+
+  readonly add = (count: number): void => {
+    this.#count += count
+    if (this.#count >= this.#limit) this.#isReached.openUnsafe()
+  }
+
+  /** Must be called when a snapshot is taken or restored. */
+  reset(): void {
+    this.#count = 0
+    this.#isReached.closeUnsafe()
+  }
+
+  /** Requests a snapshot whenever the limit is reached, until the node stops. */
+  run(snapshot: Effect.Effect<unknown, Fatal | Unknown>): Effect.Effect<void> {
+    const request = Effect.andThen(this.#isReached.await, Effect.andThen(Effect.sync(() => this.reset()), snapshot))
+    // The engine keeps a request that has timed out.
+    return Effect.ignore(Effect.forever(Effect.catchTag(request, "Unknown", () => Effect.void)))
+  }
+}

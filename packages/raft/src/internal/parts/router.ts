@@ -1,0 +1,160 @@
+/**
+ * The router dispatches committed commands to the state machines of a node: that of the typed services, which applies
+ * them synchronously, and the apply queue of each part.
+ *
+ * It also tracks which state machines all members run. A member of the previous version skips the commands of a state
+ * machine that it lacks, and would diverge. So these commands wait until the cluster has enabled the capability
+ * `runs <id>`, unless the log or the snapshot already has commands of that state machine.
+ */
+import * as Effect from "effect/Effect"
+import { typedId } from "../../shared/SnapshotSections.ts"
+import { type Command, CommandFailed, CommandUnsupported } from "../../StateMachine.ts"
+import * as TypedCommands from "../commands/changes/typedCommands.ts"
+import type { ApplyPacked, PackedCommands } from "../driver/packedCommands.ts"
+import * as Eager from "../primitives/eager.ts"
+import type { ApplyQueue } from "./applyQueue.ts"
+import * as CommandFormat from "./commandFormat.ts"
+import * as Routing from "./routing.ts"
+
+export interface Options {
+  readonly hasTyped: boolean
+  readonly queues: ReadonlyArray<ApplyQueue>
+  /** Called with the number of dispatched commands that a restart would apply again. */
+  readonly onVolatile: (count: number) => void
+}
+
+/** The state machine of a command, or the reply if it has none. */
+type Owner = ApplyQueue | "typed" | CommandFailed | CommandUnsupported
+
+/** One part's commands in a batch, and their offsets in it. */
+interface Share {
+  readonly offsets: Array<number>
+  readonly commands: Array<Command>
+}
+
+const capabilityOf = (id: string): string => `runs ${id}`
+
+const foreign = new CommandFailed({
+  command: "from another application",
+  defect: new Error("the command belongs to no service of this node")
+})
+
+export class Router {
+  /** The IDs of all state machines. */
+  readonly ids: ReadonlyArray<string>
+  /** Whether the typed services have had a command or a timed change. */
+  isTypedUsed = false
+  readonly #options: Options
+  /** The state machines whose capability the cluster has enabled. */
+  #enabled: ReadonlyArray<string> = []
+
+  constructor(options: Options) {
+    this.#options = options
+    this.ids = [...options.hasTyped ? [typedId] : [], ...options.queues.map(({ part }) => part.id)]
+  }
+
+  get capabilities(): ReadonlyArray<string> {
+    return this.ids.map(capabilityOf)
+  }
+
+  agree(agreed: ReadonlyArray<string>): void {
+    this.#enabled = this.ids.filter((id) => agreed.includes(capabilityOf(id)))
+  }
+
+  /** Whether the cluster has enabled all state machines. */
+  get isSettled(): boolean {
+    return this.#enabled.length === this.ids.length
+  }
+
+  /** Whether all members run a state machine. */
+  isCommon(id: string): boolean {
+    return this.isSettled || this.#enabled.includes(id) || this.isUsed(id)
+  }
+
+  isUsed(id: string): boolean {
+    return id === typedId ? this.isTypedUsed : (this.queueOf(id)?.part.last ?? 0) > 0
+  }
+
+  /** The state machine that the cluster ran alone, until it has enabled another. */
+  get original(): string | undefined {
+    const [first, ...others] = this.ids.filter((id) => this.isCommon(id))
+    return others.length === 0 ? first : undefined
+  }
+
+  queueOf(id: string): ApplyQueue | undefined {
+    return this.#options.queues.find(({ part }) => part.id === id)
+  }
+
+  /** Returns one reply or placeholder for each command, up to the first one that this version does not support. */
+  apply(commands: PackedCommands, applyTyped: ApplyPacked | undefined): Effect.Effect<ReadonlyArray<unknown>> {
+    let typed = 0
+    while (typed < commands.length && TypedCommands.isTypedAt(commands, typed)) typed++
+    // Faster: such a batch needs no object per command.
+    if (typed === commands.length && applyTyped !== undefined) return this.#applyTyped(commands, applyTyped)
+    const owners = this.#ownersOf(commands)
+    const offsets = owners.flatMap((owner, i) => owner === "typed" ? [i] : [])
+    const ofTyped = offsets.length === 0 || applyTyped === undefined
+      ? Effect.succeed([])
+      : this.#applyTyped(TypedCommands.pick(commands, offsets), applyTyped)
+    return Eager.flatMap(ofTyped, (typedReplies) => {
+      const replies = this.#dispatch(commands, owners, typedReplies)
+      const waits = this.#options.queues.flatMap(({ backpressure }) => backpressure ?? [])
+      return waits.length === 0 ? Effect.succeed(replies) : Effect.as(Effect.all(waits), replies)
+    })
+  }
+
+  #applyTyped(commands: PackedCommands, applyTyped: ApplyPacked): Effect.Effect<ReadonlyArray<unknown>> {
+    this.isTypedUsed = true
+    this.#options.onVolatile(commands.length)
+    return applyTyped(commands)
+  }
+
+  /** Returns the owner of each command. Ends at a command of an unknown part. */
+  #ownersOf(commands: PackedCommands): ReadonlyArray<Owner> {
+    const { hasTyped, queues } = this.#options
+    const owners: Array<Owner> = []
+    for (let i = 0; i < commands.length; i++) {
+      const payload = commands.bytes.subarray(commands.startOf(i), commands.endOf(i))
+      const isTyped = TypedCommands.isTyped(payload)
+      const owner = isTyped && hasTyped ? "typed" : queues.find(({ part }) => part.owns(payload))
+      if (owner === undefined && (isTyped || CommandFormat.idIn(payload) !== undefined)) {
+        return [...owners, Routing.unsupported(payload)]
+      }
+      // A part that ran alone received such bytes, so it still does.
+      const isUsed = (queue: ApplyQueue) => queue.part.last > 0 || owners.includes(queue)
+      owners.push(owner ?? queues.find((queue) => queue.part.recognizes !== undefined && isUsed(queue)) ?? foreign)
+    }
+    return owners
+  }
+
+  /** Passes the parts their commands, and merges all replies in log order. */
+  #dispatch(
+    commands: PackedCommands,
+    owners: ReadonlyArray<Owner>,
+    typedReplies: ReadonlyArray<unknown>
+  ): ReadonlyArray<unknown> {
+    const replies: Array<unknown> = []
+    const shares = new Map<ApplyQueue, Share>()
+    let typed = 0
+    for (const [i, owner] of owners.entries()) {
+      if (owner === "typed" || "_tag" in owner) {
+        replies.push(owner === "typed" ? typedReplies[typed++] : owner)
+        if (replies[i] instanceof CommandUnsupported) break
+        continue
+      }
+      const share = shares.get(owner) ?? { offsets: [], commands: [] }
+      const { now, payload, position } = commands.get(i)
+      shares.set(owner, share)
+      share.offsets.push(i)
+      share.commands.push({ position, payload: owner.part.decode(payload), now })
+      owner.part.last = position.index
+      replies.push(undefined)
+    }
+    for (const [queue, share] of shares) {
+      if (queue.part.machine.disk === undefined) this.#options.onVolatile(share.commands.length)
+      const own = queue.apply(share.commands)
+      share.offsets.forEach((offset, i) => replies[offset] = own[i])
+    }
+    return replies
+  }
+}

@@ -1,0 +1,131 @@
+/** A cluster gains a part, or typed services, in a rolling upgrade. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Fiber, Layer } from "effect"
+import * as Part from "effect-raft/Part"
+import * as Raft from "effect-raft/Raft"
+import * as Replicated from "effect-raft/Replicated"
+import * as Text from "effect-raft/shared/Text"
+import { StateMachine } from "effect-raft/StateMachine"
+import { TestClock } from "effect/testing"
+import { member, result, seeded } from "../TestNodes.ts"
+import * as FakePart from "./FakePart.ts"
+import * as MixedCluster from "./MixedCluster.ts"
+
+const { Counter, errorOf, eventually, run } = MixedCluster
+
+const typedOnly: MixedCluster.NodeOf = (_, options) => MixedCluster.counter()(options)
+
+/** The part's state machine on a plain node, as an application ran it before there were parts. */
+const plain: MixedCluster.NodeOf = (disk, options) => {
+  disk.clear()
+  return Layer.provide(Raft.layer({ ...options, forwards: true }), Layer.succeed(StateMachine, FakePart.machineOf(disk)))
+}
+
+const upgraded = MixedCluster.mixed({ isUnprefixed: true })
+
+const config = { requestTimeout: 2000, entriesKept: 1 }
+
+it.effect("a part's commands wait until all members run it, also those of Raft.propose", () =>
+  seeded(Effect.gen(function*() {
+    const { alarms, all, awaitLeader, get, restart } = yield* MixedCluster.make({ node: typedOnly, config })
+    yield* run(get("n1").counter.Add({ amount: 1 }))
+    for (const id of ["n1", "n2"]) yield* Effect.andThen(restart(id, upgraded), awaitLeader)
+    const { counter, raft, words } = get("n1")
+    assert.strictEqual(yield* run(counter.Add({ amount: 1 })), 2)
+    assert.deepInclude(yield* errorOf(words.propose("early")), { _tag: "Busy", kind: "ServicePending" })
+    assert.include((yield* errorOf(raft.propose("#early"))).message, "test/Words is unavailable until all members")
+    const waiting = yield* Effect.forkChild(words.propose("a"))
+    yield* restart("n3", upgraded)
+    assert.strictEqual(yield* run(Fiber.join(waiting)), 1)
+    get("n1").disk.delay = 10
+    assert.strictEqual(yield* run(raft.propose("#b")), 2)
+    for (const node of all()) assert.deepStrictEqual(yield* run(node.words.read(undefined)), ["a", "b"])
+    yield* TestClock.adjust(2000)
+    assert.deepStrictEqual(yield* alarms, [])
+  })))
+
+it.effect("typed commands wait until all members run them, on members and remote clients", () =>
+  seeded(Effect.gen(function*() {
+    const { awaitLeader, get, restart, transport } = yield* MixedCluster.make({ node: plain, config })
+    yield* run(get("n1").raft.propose("#a"))
+    for (const id of ["n1", "n2"]) yield* Effect.andThen(restart(id, upgraded), awaitLeader)
+    const { counter, raft, words } = get("n1")
+    const client = Replicated.client([Counter], { members: [member("n1")], requestTimeout: 1000 })
+    const remotely = Effect.provide(Counter.use(({ Add }) => Add({ amount: 1 })), Layer.provide(client, transport))
+    assert.strictEqual(yield* run(words.propose("b")), 2)
+    assert.deepInclude(yield* errorOf(counter.Add({ amount: 1 })), { _tag: "Busy", kind: "ServicePending" })
+    assert.strictEqual((yield* errorOf(raft.propose(`["Add",{"amount":1}]`)))._tag, "Busy")
+    assert.notStrictEqual((yield* result(remotely))._tag, "Success")
+    assert.deepStrictEqual(get("n3").disk.content.items, ["a", "b"])
+    yield* Effect.andThen(restart("n3", upgraded), awaitLeader)
+    assert.deepStrictEqual(yield* run(Effect.all([counter.Add({ amount: 1 }), remotely])), [1, 2])
+  })))
+
+it.effect.each(["typed services", "a part"])("old members that run %s install snapshots of upgraded ones", (kind) =>
+  seeded(Effect.gen(function*() {
+    const node = kind === "a part" ? plain : typedOnly
+    const { awaitLeader, get, restart, start, stop } = yield* MixedCluster.make({ node, config })
+    const write = Effect.suspend(() => run(get("n1").raft.propose(kind === "a part" ? "#a" : `["Add",{"amount":1}]`)))
+    yield* write
+    yield* run(get("n1").raft.snapshot)
+    for (const id of ["n1", "n2"]) yield* Effect.andThen(restart(id, upgraded), awaitLeader)
+    yield* Effect.andThen(stop("n3"), awaitLeader)
+    yield* Effect.all([write, write, write, TestClock.adjust(2000)])
+    for (const id of ["n1", "n2"]) yield* run(get(id).raft.snapshot)
+    // One member catches up, and another is rolled back.
+    for (const old of [yield* start("n3"), yield* restart("n2")]) {
+      if (kind === "a part") assert.deepStrictEqual(yield* run(old.raft.read(undefined)), ["a", "a", "a", "a"])
+      else assert.strictEqual(yield* run(old.counter.Total()), 4)
+    }
+  })))
+
+it.effect.each([false, true])("after the upgrade, a node without the part is blocked (snapshot: %s)", (hasSnapshot) =>
+  seeded(Effect.gen(function*() {
+    const { followers: [follower], leader, restart } = yield* MixedCluster.make()
+    yield* run(Effect.all([leader.counter.Add({ amount: 1 }), follower!.words.propose("a")]))
+    if (hasSnapshot) yield* run(follower!.raft.snapshot)
+    const { raft } = yield* restart(follower!.id, typedOnly)
+    yield* eventually(Effect.map(raft.explain(), ({ reasons }) => reasons.join().includes("stopped applying entries")))
+    assert.isUndefined((yield* raft.status).stopped)
+  })))
+
+it.effect("a part receives its capabilities in log order, and runs its own admission check", () =>
+  seeded(Effect.gen(function*() {
+    const checkFor: Part.Machine["checkFor"] = (_, agreed = []) => ({
+      isUniform: agreed.includes("words-2"),
+      obstacle: (command) =>
+        typeof command !== "string" && Text.decode(command) === "#two" && !agreed.includes("words-2")
+          ? { reason: "it needs words-2" }
+          : undefined
+    })
+    const { leader, restart } = yield* MixedCluster.make({ ids: ["n1"], node: MixedCluster.mixed({ checkFor }) })
+    yield* run(leader.words.propose("a"))
+    assert.include((yield* errorOf(leader.words.propose("two"))).message, "it needs words-2")
+    leader.disk.clear()
+    leader.disk.delay = 500
+    const { disk, words } = yield* restart("n1", MixedCluster.mixed({ checkFor, abilities: ["words-2"] }))
+    yield* TestClock.adjust(2000)
+    assert.strictEqual(yield* run(words.propose("two")), 2)
+    assert.strictEqual(disk.agreements.find(([agreed]) => agreed.includes("words-2"))?.[1], 1)
+  })))
+
+it.effect("bytes of no service are rejected before they enter the log", () =>
+  seeded(Effect.gen(function*() {
+    const { leader: { counter, raft } } = yield* MixedCluster.make({ ids: ["n1"] })
+    yield* run(counter.Add({ amount: 1 }))
+    const { last } = yield* raft.status
+    for (const command of ["", "text", Uint8Array.of(0xff, 0x50, 1, 0x78)]) {
+      assert.include(String(yield* result(raft.propose(command))), "belongs to no service")
+    }
+    assert.strictEqual((yield* raft.status).last, last)
+  })))
+
+it("a node rejects services that cannot share it", () => {
+  const disk = new FakePart.FakeDisk()
+  const words = FakePart.make(FakePart.Words, disk, { isUnprefixed: true })
+  const names = FakePart.make(FakePart.Names, disk, { isUnprefixed: true })
+  assert.throws(() => Replicated.node([words, words], { id: "n1" }), "test/Words is listed twice")
+  assert.throws(() => Replicated.node([words, names], { id: "n1" }), "only one of test/Words, test/Names")
+  assert.throws(() => Part.make({ ...words.definition, id: "é".repeat(128) }), "1 to 255 bytes, but has 256")
+  assert.hasAllKeys(Replicated.describe([words, MixedCluster.counter()]).payloads, ["Add"])
+})
