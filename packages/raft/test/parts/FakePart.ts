@@ -142,7 +142,10 @@ export const make = <Self>(provides: Context.Key<Self, Part.Access>, disk: FakeD
       if (options.isVolatile === true) disk.clear()
       return {
         machine: machineOf(disk, options),
-        report: () => ({ diskBytes: disk.content.items.join("").length, details: { items: disk.content.items.length } }),
+        report: () => ({
+          diskBytes: disk.content.items.join("").length,
+          details: { items: disk.content.items.length }
+        }),
         connect: (access: Part.Access) => {
           const propose: Part.Access["propose"] = (text) => access.propose(`${mark}${String(text)}`)
           return Effect.succeed({ client: { ...access, propose }, onRequest: options.onRequest })

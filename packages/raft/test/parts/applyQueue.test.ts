@@ -75,16 +75,19 @@ it.effect("a backlog shows in the status, the metrics, the explanation and the r
     assert.deepInclude((yield* raft.status).parts![0], { applied, queued: 0, queuedBytes: 0 })
   })))
 
-it.effect.each([0, 1])("a leader that shuts down avoids follower %i if its part has a backlog", (slow) =>
-  seeded(Effect.gen(function*() {
-    const { awaitLeader, followers, leader, stop } = yield* MixedCluster.make({ config: { shutdownTimeout: 2000 } })
-    followers[slow]!.disk.delay = 10_000
-    yield* run(leader.words.propose("a"))
-    yield* TestClock.adjust(2000)
-    yield* stop(leader.id)
-    assert.strictEqual((yield* awaitLeader).id, followers[1 - slow]!.id)
-    for (const { id } of followers) yield* stop(id)
-  })))
+it.effect.each([0, 1])(
+  "a leader that shuts down avoids follower %i if its part has a backlog",
+  (slow) =>
+    seeded(Effect.gen(function*() {
+      const { awaitLeader, followers, leader, stop } = yield* MixedCluster.make({ config: { shutdownTimeout: 2000 } })
+      followers[slow]!.disk.delay = 10_000
+      yield* run(leader.words.propose("a"))
+      yield* TestClock.adjust(2000)
+      yield* stop(leader.id)
+      assert.strictEqual((yield* awaitLeader).id, followers[1 - slow]!.id)
+      for (const { id } of followers) yield* stop(id)
+    }))
+)
 
 it.effect("a full queue rejects the part's commands, and at four times the limit the node waits", () =>
   seeded(Effect.gen(function*() {
@@ -106,14 +109,17 @@ it.effect("a full queue rejects the part's commands, and at four times the limit
     assert.strictEqual(yield* run(words.propose("a")), 1)
   })))
 
-it.effect.each([0, 10])("a failed command raises one alarm and fails only its caller (delay %i)", (delay) =>
-  seeded(Effect.gen(function*() {
-    const { alarms, leader: { disk, words } } = yield* MixedCluster.make({ ids: ["n1"] })
-    disk.delay = delay
-    assert.include(String(yield* result(words.propose("throw"))), "it threw")
-    assert.strictEqual(yield* run(words.propose("a")), 1)
-    assert.lengthOf(yield* alarms, 1)
-  })))
+it.effect.each([0, 10])(
+  "a failed command raises one alarm and fails only its caller (delay %i)",
+  (delay) =>
+    seeded(Effect.gen(function*() {
+      const { alarms, leader: { disk, words } } = yield* MixedCluster.make({ ids: ["n1"] })
+      disk.delay = delay
+      assert.include(String(yield* result(words.propose("throw"))), "it threw")
+      assert.strictEqual(yield* run(words.propose("a")), 1)
+      assert.lengthOf(yield* alarms, 1)
+    }))
+)
 
 it.effect.each([0, 10])("a defect in a part stops the node (delay %i)", (delay) =>
   seeded(Effect.gen(function*() {
@@ -123,23 +129,28 @@ it.effect.each([0, 10])("a defect in a part stops the node (delay %i)", (delay) 
     assert.strictEqual((yield* run(raft.stopped)).reason, "StateMachine")
   })))
 
-it.effect.each([0, 10])("an unsupported command blocks the node until its upgrade (delay %i)", (delay) =>
-  seeded(Effect.gen(function*() {
-    const config = { snapshotEntries: 2 }
-    const { followers: [old, other], leader, restart } = yield* MixedCluster.make({ config })
-    leader.disk.isUpgraded = other!.disk.isUpgraded = true
-    old!.disk.delay = delay
-    yield* run(Effect.all([leader.words.propose("a"), leader.words.propose("new")]))
-    yield* run(Effect.replicateEffect(Effect.andThen(leader.counter.Add({ amount: 1 }), leader.words.propose("b")), 3))
-    yield* TestClock.adjust(1000)
-    assert.include((yield* old!.raft.explain()).reasons.join(), "upgrade the part")
-    assert.deepInclude(yield* errorOf(old!.words.read(undefined, { consistency: "stale" })), { kind: "Blocked" })
-    assert.deepStrictEqual(old!.disk.content.items, ["a"])
-    old!.disk.isUpgraded = true
-    const { counter, words } = yield* restart(old!.id)
-    assert.deepStrictEqual(yield* run(words.read(undefined)), ["a", "new", "b", "b", "b"])
-    assert.strictEqual(yield* run(counter.Total()), 3)
-  })))
+it.effect.each([0, 10])(
+  "an unsupported command blocks the node until its upgrade (delay %i)",
+  (delay) =>
+    seeded(Effect.gen(function*() {
+      const config = { snapshotEntries: 2 }
+      const { followers: [old, other], leader, restart } = yield* MixedCluster.make({ config })
+      leader.disk.isUpgraded = other!.disk.isUpgraded = true
+      old!.disk.delay = delay
+      yield* run(Effect.all([leader.words.propose("a"), leader.words.propose("new")]))
+      yield* run(
+        Effect.replicateEffect(Effect.andThen(leader.counter.Add({ amount: 1 }), leader.words.propose("b")), 3)
+      )
+      yield* TestClock.adjust(1000)
+      assert.include((yield* old!.raft.explain()).reasons.join(), "upgrade the part")
+      assert.deepInclude(yield* errorOf(old!.words.read(undefined, { consistency: "stale" })), { kind: "Blocked" })
+      assert.deepStrictEqual(old!.disk.content.items, ["a"])
+      old!.disk.isUpgraded = true
+      const { counter, words } = yield* restart(old!.id)
+      assert.deepStrictEqual(yield* run(words.read(undefined)), ["a", "new", "b", "b", "b"])
+      assert.strictEqual(yield* run(counter.Total()), 3)
+    }))
+)
 
 it.effect("an operator skips a stuck entry of a part, while the typed services keep running", () =>
   seeded(Effect.gen(function*() {

@@ -9,35 +9,41 @@ import * as MixedCluster from "./MixedCluster.ts"
 
 const { errorOf, eventually, run } = MixedCluster
 
-it.effect.each([0, 20])("only the part that has diverged is discarded and rebuilt (delay %i)", (delay) =>
-  seeded(Effect.gen(function*() {
-    const names = new Map(["n1", "n2", "n3"].map((id) => [id, new FakePart.FakeDisk()]))
-    const node: MixedCluster.NodeOf = (disk, options) =>
-      Replicated.node([
-        MixedCluster.counter(),
-        FakePart.make(FakePart.Names, names.get(options.id)!),
-        FakePart.make(FakePart.Words, disk)
-      ], options)
-    const { alarms, all, followers: [follower], leader } = yield* MixedCluster.make({ node })
-    const { counter, disk, id, words } = follower!
-    for (const each of all()) each.disk.delay = delay
-    yield* run(Context.getUnsafe(leader.services, FakePart.Names).propose("x"))
-    yield* run(Effect.all([leader.counter.Add({ amount: 1 }), words.propose("a")]))
-    disk.content.items[0] = "wrong"
-    yield* run(leader.words.propose("b"))
-    yield* eventually(Effect.sync(() => disk.restores === 1))
-    assert.include((yield* alarms).join(), `in test/Words, the state of ${id} has diverged`)
-    yield* run(leader.counter.Add({ amount: 1 }))
-    yield* eventually(Effect.map(alarms, ({ length }) => length === 0))
-    assert.deepStrictEqual(yield* run(Effect.all([counter.Total(), words.read(undefined)])), [2, ["a", "b"]])
-    assert.deepStrictEqual([disk.discards, names.get(id)!.discards, names.get(id)!.restores], [1, 0, 0])
-  })))
+it.effect.each([0, 20])(
+  "only the part that has diverged is discarded and rebuilt (delay %i)",
+  (delay) =>
+    seeded(Effect.gen(function*() {
+      const names = new Map(["n1", "n2", "n3"].map((id) => [id, new FakePart.FakeDisk()]))
+      const node: MixedCluster.NodeOf = (disk, options) =>
+        Replicated.node([
+          MixedCluster.counter(),
+          FakePart.make(FakePart.Names, names.get(options.id)!),
+          FakePart.make(FakePart.Words, disk)
+        ], options)
+      const { alarms, all, followers: [follower], leader } = yield* MixedCluster.make({ node })
+      const { counter, disk, id, words } = follower!
+      for (const each of all()) each.disk.delay = delay
+      yield* run(Context.getUnsafe(leader.services, FakePart.Names).propose("x"))
+      yield* run(Effect.all([leader.counter.Add({ amount: 1 }), words.propose("a")]))
+      disk.content.items[0] = "wrong"
+      yield* run(leader.words.propose("b"))
+      yield* eventually(Effect.sync(() => disk.restores === 1))
+      assert.include((yield* alarms).join(), `in test/Words, the state of ${id} has diverged`)
+      yield* run(leader.counter.Add({ amount: 1 }))
+      yield* eventually(Effect.map(alarms, ({ length }) => length === 0))
+      assert.deepStrictEqual(yield* run(Effect.all([counter.Total(), words.read(undefined)])), [2, ["a", "b"]])
+      assert.deepStrictEqual([disk.discards, names.get(id)!.discards, names.get(id)!.restores], [1, 0, 0])
+    }))
+)
 
 it.effect("a typed service that diverges blocks its node, and discards no part", () =>
   seeded(Effect.gen(function*() {
     const steps: Record<string, number> = {}
     const node: MixedCluster.NodeOf = (disk, options) =>
-      Replicated.node([MixedCluster.counter(() => steps[options.id] ?? 1), FakePart.make(FakePart.Words, disk)], options)
+      Replicated.node(
+        [MixedCluster.counter(() => steps[options.id] ?? 1), FakePart.make(FakePart.Words, disk)],
+        options
+      )
     const { alarms, followers: [follower], leader } = yield* MixedCluster.make({ node })
     steps[follower!.id] = 2
     yield* run(Effect.all([leader.words.propose("a"), leader.counter.Add({ amount: 1 })]))

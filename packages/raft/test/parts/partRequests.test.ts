@@ -40,7 +40,11 @@ it.effect("an error follows the bytes before it, and leaves the node running", (
       return Stream.concat(Stream.make(Text.encode("some")), Stream.fail({ message: "no such table" }))
     })
     const described = (part: string, json: string) =>
-      run(textOf(Stream.catch(request(part, json), ({ _tag, message }) => Stream.make(Text.encode(`${_tag}: ${message}`)))))
+      run(
+        textOf(
+          Stream.catch(request(part, json), ({ _tag, message }) => Stream.make(Text.encode(`${_tag}: ${message}`)))
+        )
+      )
     assert.strictEqual(yield* described("test/Words", "fail"), "somePartError: no such table")
     assert.include(yield* described("test/Words", "throw"), "it threw")
     assert.strictEqual(yield* described("other", ""), "PartError: this node does not run other")

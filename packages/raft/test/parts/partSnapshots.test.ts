@@ -14,52 +14,63 @@ const { eventually, run } = MixedCluster
 const alone = (part: FakePart.Options): MixedCluster.NodeOf => (disk, options) =>
   FakePart.make(FakePart.Words, disk, part)(options)
 
-const layouts = { "alongside a typed service": MixedCluster.mixed(), "alone": alone({}) }
+const layouts = { "alongside a typed service": MixedCluster.mixed(), alone: alone({}) }
 const names = ["alongside a typed service", "alone"] as const
 
-it.effect.each(names)("a restart neither restores nor reapplies what the disk of a part has (%s)", (name) =>
-  seeded(Effect.gen(function*() {
-    const { leader, restart } = yield* MixedCluster.make({ ids: ["n1"], node: layouts[name] })
-    yield* run(leader.words.propose("a"))
-    // The snapshot's index is then above the part's last command.
-    if (name !== "alone") yield* run(leader.counter.Add({ amount: 1 }))
-    yield* run(leader.raft.snapshot)
-    const second = yield* restart("n1")
-    assert.strictEqual(yield* run(second.words.propose("b")), 2)
-    const third = yield* restart("n1")
-    assert.deepStrictEqual(yield* run(third.words.read(undefined)), ["a", "b"])
-    assert.deepStrictEqual([third.disk.restores, third.disk.batches], [0, [1, 1]])
-    if (name !== "alone") assert.strictEqual(yield* run(third.counter.Total()), 1)
-  })))
+it.effect.each(names)(
+  "a restart neither restores nor reapplies what the disk of a part has (%s)",
+  (name) =>
+    seeded(Effect.gen(function*() {
+      const { leader, restart } = yield* MixedCluster.make({ ids: ["n1"], node: layouts[name] })
+      yield* run(leader.words.propose("a"))
+      // The snapshot's index is then above the part's last command.
+      if (name !== "alone") yield* run(leader.counter.Add({ amount: 1 }))
+      yield* run(leader.raft.snapshot)
+      const second = yield* restart("n1")
+      assert.strictEqual(yield* run(second.words.propose("b")), 2)
+      const third = yield* restart("n1")
+      assert.deepStrictEqual(yield* run(third.words.read(undefined)), ["a", "b"])
+      assert.deepStrictEqual([third.disk.restores, third.disk.batches], [0, [1, 1]])
+      if (name !== "alone") assert.strictEqual(yield* run(third.counter.Total()), 1)
+    }))
+)
 
-it.effect.each(names)("a part whose disk was lost is rebuilt from the snapshot and the log (%s)", (name) =>
-  seeded(Effect.gen(function*() {
-    const { leader, start, stop } = yield* MixedCluster.make({ ids: ["n1"], node: layouts[name] })
-    yield* run(Effect.all([leader.words.propose("a"), leader.raft.snapshot, leader.words.propose("b")]))
-    yield* stop("n1")
-    leader.disk.clear()
-    assert.deepStrictEqual(yield* run((yield* start("n1")).words.read(undefined)), ["a", "b"])
-  })))
+it.effect.each(names)(
+  "a part whose disk was lost is rebuilt from the snapshot and the log (%s)",
+  (name) =>
+    seeded(Effect.gen(function*() {
+      const { leader, start, stop } = yield* MixedCluster.make({ ids: ["n1"], node: layouts[name] })
+      yield* run(Effect.all([leader.words.propose("a"), leader.raft.snapshot, leader.words.propose("b")]))
+      yield* stop("n1")
+      leader.disk.clear()
+      assert.deepStrictEqual(yield* run((yield* start("n1")).words.read(undefined)), ["a", "b"])
+    }))
+)
 
-it.effect.each(names)("a part whose last command the log has lost is reset (%s)", (name) =>
-  seeded(Effect.gen(function*() {
-    const { leader, start, stop } = yield* MixedCluster.make({ ids: ["n1"], node: layouts[name] })
-    yield* run(leader.words.propose("a"))
-    yield* stop("n1")
-    const { content } = leader.disk
-    content.items.push("lost")
-    content.position = { ...content.position, index: content.position.index + 3 }
-    const { disk, words } = yield* start("n1")
-    assert.strictEqual(yield* run(words.propose("b")), 2)
-    assert.deepStrictEqual([disk.resets, disk.content.items], [1, ["a", "b"]])
-  })))
+it.effect.each(names)(
+  "a part whose last command the log has lost is reset (%s)",
+  (name) =>
+    seeded(Effect.gen(function*() {
+      const { leader, start, stop } = yield* MixedCluster.make({ ids: ["n1"], node: layouts[name] })
+      yield* run(leader.words.propose("a"))
+      yield* stop("n1")
+      const { content } = leader.disk
+      content.items.push("lost")
+      content.position = { ...content.position, index: content.position.index + 3 }
+      const { disk, words } = yield* start("n1")
+      assert.strictEqual(yield* run(words.propose("b")), 2)
+      assert.deepStrictEqual([disk.resets, disk.content.items], [1, ["a", "b"]])
+    }))
+)
 
 it.effect("a lagging member installs one snapshot with the state of every service", () =>
   seeded(Effect.gen(function*() {
     const { followers: [follower], leader, start, stop } = yield* MixedCluster.make({ config: { entriesKept: 1 } })
     yield* run(leader.words.propose("a"))
     yield* stop(follower!.id)
-    yield* run(Effect.all([leader.words.propose("b"), leader.counter.Add({ amount: 2 }), leader.counter.Add({ amount: 3 })]))
+    yield* run(
+      Effect.all([leader.words.propose("b"), leader.counter.Add({ amount: 2 }), leader.counter.Add({ amount: 3 })])
+    )
     yield* TestClock.adjust(2000)
     yield* run(leader.raft.snapshot)
     const { counter, disk, words } = yield* start(follower!.id)
@@ -113,25 +124,28 @@ it.effect("alongside a large part, a restart replays at most 20 times snapshotEn
     yield* eventually(Effect.map(raft.status, ({ snapshot }) => snapshot === large + 100))
   })))
 
-it.effect.each([0, 1])("a snapshot that fails after %i chunks releases the snapshots of the parts", (chunks) =>
-  seeded(Effect.gen(function*() {
-    let failures = 1
-    const full = new StorageError({ reason: new Failed({ operation: "write", path: "disk", cause: "full" }) })
-    const { leader: { disk, raft, words } } = yield* MixedCluster.make({
-      ids: ["n1"],
-      storage: (storage) => ({
-        ...storage,
-        takeSnapshot: (index, bytes) =>
-          failures-- > 0
-            ? Effect.andThen(Stream.runDrain(Stream.take(bytes, chunks)), Effect.fail(full))
-            : storage.takeSnapshot(index, bytes)
+it.effect.each([0, 1])(
+  "a snapshot that fails after %i chunks releases the snapshots of the parts",
+  (chunks) =>
+    seeded(Effect.gen(function*() {
+      let failures = 1
+      const full = new StorageError({ reason: new Failed({ operation: "write", path: "disk", cause: "full" }) })
+      const { leader: { disk, raft, words } } = yield* MixedCluster.make({
+        ids: ["n1"],
+        storage: (storage) => ({
+          ...storage,
+          takeSnapshot: (index, bytes) =>
+            failures-- > 0
+              ? Effect.andThen(Stream.runDrain(Stream.take(bytes, chunks)), Effect.fail(full))
+              : storage.takeSnapshot(index, bytes)
+        })
       })
-    })
-    yield* run(words.propose("a"))
-    yield* Effect.forkChild(Effect.exit(raft.snapshot))
-    yield* TestClock.adjust(100)
-    assert.deepStrictEqual([failures, disk.openSnapshots], [0, 0])
-  })))
+      yield* run(words.propose("a"))
+      yield* Effect.forkChild(Effect.exit(raft.snapshot))
+      yield* TestClock.adjust(100)
+      assert.deepStrictEqual([failures, disk.openSnapshots], [0, 0])
+    }))
+)
 
 const chunksOf = (...texts: ReadonlyArray<string>) => Stream.fromIterable(texts.map(Text.encode))
 const textOf = <E>(bytes: Stream.Stream<Uint8Array, E>) => Stream.mkString(Stream.decodeText(bytes))
@@ -157,14 +171,17 @@ const readAll = (bytes: Uint8Array, chunkBytes: number, skipped = "") =>
         : Effect.map(textOf(bytes), (text) => `${id} ${last} ${text}`))
   }))
 
-it.effect.each([1, 3, 1000])("sections round-trip in chunks of %i bytes, also if one is read in part", (chunkBytes) =>
-  Effect.gen(function*() {
-    assert.deepStrictEqual(yield* readAll(yield* written, chunkBytes), ["a 0 onetwo", "b 7 ", "c 9 three"])
-    assert.deepStrictEqual(yield* readAll(yield* written, chunkBytes, "a"), ["a", "b 7 ", "c 9 three"])
-    for (const text of ["", "[1]", "a snapshot without sections"]) {
-      assert.deepStrictEqual(yield* readAll(Text.encode(text), chunkBytes), [text])
-    }
-  }))
+it.effect.each([1, 3, 1000])(
+  "sections round-trip in chunks of %i bytes, also if one is read in part",
+  (chunkBytes) =>
+    Effect.gen(function*() {
+      assert.deepStrictEqual(yield* readAll(yield* written, chunkBytes), ["a 0 onetwo", "b 7 ", "c 9 three"])
+      assert.deepStrictEqual(yield* readAll(yield* written, chunkBytes, "a"), ["a", "b 7 ", "c 9 three"])
+      for (const text of ["", "[1]", "a snapshot without sections"]) {
+        assert.deepStrictEqual(yield* readAll(Text.encode(text), chunkBytes), [text])
+      }
+    })
+)
 
 it.effect("a truncated snapshot, or one of a newer version, is rejected", () =>
   Effect.gen(function*() {

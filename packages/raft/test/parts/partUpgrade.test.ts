@@ -18,7 +18,10 @@ const typedOnly: MixedCluster.NodeOf = (_, options) => MixedCluster.counter()(op
 /** The part's state machine on a plain node, as an application ran it before there were parts. */
 const plain: MixedCluster.NodeOf = (disk, options) => {
   disk.clear()
-  return Layer.provide(Raft.layer({ ...options, forwards: true }), Layer.succeed(StateMachine, FakePart.machineOf(disk)))
+  return Layer.provide(
+    Raft.layer({ ...options, forwards: true }),
+    Layer.succeed(StateMachine, FakePart.machineOf(disk))
+  )
 }
 
 const upgraded = MixedCluster.mixed({ isUnprefixed: true })
@@ -61,33 +64,41 @@ it.effect("typed commands wait until all members run them, on members and remote
     assert.deepStrictEqual(yield* run(Effect.all([counter.Add({ amount: 1 }), remotely])), [1, 2])
   })))
 
-it.effect.each(["typed services", "a part"])("old members that run %s install snapshots of upgraded ones", (kind) =>
-  seeded(Effect.gen(function*() {
-    const node = kind === "a part" ? plain : typedOnly
-    const { awaitLeader, get, restart, start, stop } = yield* MixedCluster.make({ node, config })
-    const write = Effect.suspend(() => run(get("n1").raft.propose(kind === "a part" ? "#a" : `["Add",{"amount":1}]`)))
-    yield* write
-    yield* run(get("n1").raft.snapshot)
-    for (const id of ["n1", "n2"]) yield* Effect.andThen(restart(id, upgraded), awaitLeader)
-    yield* Effect.andThen(stop("n3"), awaitLeader)
-    yield* Effect.all([write, write, write, TestClock.adjust(2000)])
-    for (const id of ["n1", "n2"]) yield* run(get(id).raft.snapshot)
-    // One member catches up, and another is rolled back.
-    for (const old of [yield* start("n3"), yield* restart("n2")]) {
-      if (kind === "a part") assert.deepStrictEqual(yield* run(old.raft.read(undefined)), ["a", "a", "a", "a"])
-      else assert.strictEqual(yield* run(old.counter.Total()), 4)
-    }
-  })))
+it.effect.each(["typed services", "a part"])(
+  "old members that run %s install snapshots of upgraded ones",
+  (kind) =>
+    seeded(Effect.gen(function*() {
+      const node = kind === "a part" ? plain : typedOnly
+      const { awaitLeader, get, restart, start, stop } = yield* MixedCluster.make({ node, config })
+      const write = Effect.suspend(() => run(get("n1").raft.propose(kind === "a part" ? "#a" : `["Add",{"amount":1}]`)))
+      yield* write
+      yield* run(get("n1").raft.snapshot)
+      for (const id of ["n1", "n2"]) yield* Effect.andThen(restart(id, upgraded), awaitLeader)
+      yield* Effect.andThen(stop("n3"), awaitLeader)
+      yield* Effect.all([write, write, write, TestClock.adjust(2000)])
+      for (const id of ["n1", "n2"]) yield* run(get(id).raft.snapshot)
+      // One member catches up, and another is rolled back.
+      for (const old of [yield* start("n3"), yield* restart("n2")]) {
+        if (kind === "a part") assert.deepStrictEqual(yield* run(old.raft.read(undefined)), ["a", "a", "a", "a"])
+        else assert.strictEqual(yield* run(old.counter.Total()), 4)
+      }
+    }))
+)
 
-it.effect.each([false, true])("after the upgrade, a node without the part is blocked (snapshot: %s)", (hasSnapshot) =>
-  seeded(Effect.gen(function*() {
-    const { followers: [follower], leader, restart } = yield* MixedCluster.make()
-    yield* run(Effect.all([leader.counter.Add({ amount: 1 }), follower!.words.propose("a")]))
-    if (hasSnapshot) yield* run(follower!.raft.snapshot)
-    const { raft } = yield* restart(follower!.id, typedOnly)
-    yield* eventually(Effect.map(raft.explain(), ({ reasons }) => reasons.join().includes("stopped applying entries")))
-    assert.isUndefined((yield* raft.status).stopped)
-  })))
+it.effect.each([false, true])(
+  "after the upgrade, a node without the part is blocked (snapshot: %s)",
+  (hasSnapshot) =>
+    seeded(Effect.gen(function*() {
+      const { followers: [follower], leader, restart } = yield* MixedCluster.make()
+      yield* run(Effect.all([leader.counter.Add({ amount: 1 }), follower!.words.propose("a")]))
+      if (hasSnapshot) yield* run(follower!.raft.snapshot)
+      const { raft } = yield* restart(follower!.id, typedOnly)
+      yield* eventually(
+        Effect.map(raft.explain(), ({ reasons }) => reasons.join().includes("stopped applying entries"))
+      )
+      assert.isUndefined((yield* raft.status).stopped)
+    }))
+)
 
 it.effect("a part receives its capabilities in log order, and runs its own admission check", () =>
   seeded(Effect.gen(function*() {

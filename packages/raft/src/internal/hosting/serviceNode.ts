@@ -151,7 +151,10 @@ const servicesOf = Effect.fnUntraced(function*(parts: HostedServices, { codecs }
     codecs,
     prefix: prefixOf(part, parts),
     ...(feed !== undefined && { changes: sourceOf(feed, parts, part, codecs) }),
-    isReady: () => part === parts.first ? gate?.isOpen() !== false : feed?.agreed.includes(serviceCapability(part.described.id, parts)) === true
+    isReady: () =>
+      part === parts.first
+        ? gate?.isOpen() !== false
+        : feed?.agreed.includes(serviceCapability(part.described.id, parts)) === true
   }))
 })
 

@@ -57,7 +57,10 @@ const readOf = ({ typed }: Options): Machine["read"] => {
     if (!(asked instanceof PartQuery)) return readTyped?.(asked, applied, now) ?? Effect.void
     const { query, queue } = asked
     return Effect.succeed(
-      queue.read((index) => query === undefined ? Effect.void : queue.part.machine.read(query.value, index, now), applied)
+      queue.read(
+        (index) => query === undefined ? Effect.void : queue.part.machine.read(query.value, index, now),
+        applied
+      )
     )
   }
   return Eager.read.attach((query, applied, now) => Effect.suspend(() => read(query, applied, now)), read)

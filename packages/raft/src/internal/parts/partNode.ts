@@ -77,7 +77,8 @@ const start = Effect.fnUntraced(function*(
   const annotated = Effect.annotateLogs({ cluster: options.cluster ?? "raft", node: options.id })
   const opened = yield* Effect.forEach(
     all,
-    (definition) => Effect.map(definition.open, (each) => ({ ...each, definition, part: new HostedPart(definition, each) }))
+    (definition) =>
+      Effect.map(definition.open, (each) => ({ ...each, definition, part: new HostedPart(definition, each) }))
   )
   const parts = opened.map(({ part }) => part)
   const { machine, queues, replayLimit, router } = yield* annotated(machineOf(typed && (yield* typed.machine), parts))

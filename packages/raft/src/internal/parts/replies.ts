@@ -36,7 +36,10 @@ const lost = (position: LogPosition | undefined) =>
 
 const late = ({ part, position }: QueuedReply) =>
   Effect.fail(
-    new Unknown({ position, reason: `the command is committed and will take effect, but ${part} has not applied it yet` })
+    new Unknown({
+      position,
+      reason: `the command is committed and will take effect, but ${part} has not applied it yet`
+    })
   )
 
 /** Returns a command's reply, after waiting up to `timeout` milliseconds if the command is queued. */

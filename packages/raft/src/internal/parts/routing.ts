@@ -34,30 +34,37 @@ export interface CheckOptions {
 const foreign: Obstacle = { reason: "the command belongs to no service of this node", isFinal: true }
 
 /** Combines the admission checks of the state machines, and rejects commands that some member would not apply. */
-export const checkFor = ({ isSettled, parts, pending, typed }: CheckOptions): Machine["checkFor"] =>
-(others, agreed) => {
-  const ofTyped = typed?.checkFor?.(others, agreed)
-  const ofParts = parts.map((part) => ({ part, check: part.machine.checkFor?.(others, agreed) }))
-  const isUniform = ofTyped?.isUniform !== false && ofParts.every(({ check }) => check?.isUniform !== false)
-  const obstacleOf = (id: string, check: CommandCheck | undefined, command: Uint8Array | string, isKnown?: boolean) => {
-    const reason = pending(id)
-    if (reason !== undefined) return { reason }
-    return isKnown === true && check?.isUniform === true ? undefined : check?.obstacle(command, isKnown)
-  }
-  return {
-    get isUniform() {
-      return isUniform && isSettled()
-    },
-    obstacle: (command, isKnown) => {
-      if (typed !== undefined && TypedCommands.isTyped(command)) {
-        return obstacleOf(SnapshotSections.typedId, ofTyped, command, isKnown)
+export const checkFor =
+  ({ isSettled, parts, pending, typed }: CheckOptions): Machine["checkFor"] => (others, agreed) => {
+    const ofTyped = typed?.checkFor?.(others, agreed)
+    const ofParts = parts.map((part) => ({ part, check: part.machine.checkFor?.(others, agreed) }))
+    const isUniform = ofTyped?.isUniform !== false && ofParts.every(({ check }) => check?.isUniform !== false)
+    const obstacleOf = (
+      id: string,
+      check: CommandCheck | undefined,
+      command: Uint8Array | string,
+      isKnown?: boolean
+    ) => {
+      const reason = pending(id)
+      if (reason !== undefined) return { reason }
+      return isKnown === true && check?.isUniform === true ? undefined : check?.obstacle(command, isKnown)
+    }
+    return {
+      get isUniform() {
+        return isUniform && isSettled()
+      },
+      obstacle: (command, isKnown) => {
+        if (typed !== undefined && TypedCommands.isTyped(command)) {
+          return obstacleOf(SnapshotSections.typedId, ofTyped, command, isKnown)
+        }
+        const payload = typeof command === "string" ? Text.encode(command) : command
+        const owner = ofParts.find(({ part }) => part.owns(payload))
+        return owner === undefined
+          ? foreign
+          : obstacleOf(owner.part.id, owner.check, owner.part.decode(payload), isKnown)
       }
-      const payload = typeof command === "string" ? Text.encode(command) : command
-      const owner = ofParts.find(({ part }) => part.owns(payload))
-      return owner === undefined ? foreign : obstacleOf(owner.part.id, owner.check, owner.part.decode(payload), isKnown)
     }
   }
-}
 
 /** Combines the parts' `StuckEntries`. The oldest stuck entry has priority, and then the oldest slow one. */
 export const stuckOf = (all: ReadonlyArray<HostedPart>): StuckEntries | undefined => {

@@ -5,7 +5,16 @@ import type { Change } from "../../../engine/data/membership/Membership.ts"
 import type { Explanation as Explained } from "../../../engine/Explain.ts"
 import type { Plan, Summary as Summarized } from "../../../engine/rules/membership/LastResort.ts"
 import { Membership } from "../../../MembershipCodec.ts"
-import { Busy, Fatal, MembershipError, NotLeader, PartError, TransferError, Unknown, Unreachable } from "../../../RaftError.ts"
+import {
+  Busy,
+  Fatal,
+  MembershipError,
+  NotLeader,
+  PartError,
+  TransferError,
+  Unknown,
+  Unreachable
+} from "../../../RaftError.ts"
 import type { Peer } from "../../../Transport.ts"
 import * as Alarms from "../../driver/health/alarms.ts"
 import type { ChunkRequest, ExportedChunk } from "../../driver/snapshots/snapshotExport.ts"
