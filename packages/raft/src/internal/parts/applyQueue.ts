@@ -85,10 +85,10 @@ export class ApplyQueue {
   }
 
   /** Waits until the applier may dispatch more commands. Undefined if it may do so now. */
-  get backpressure(): Effect.Effect<void> | undefined {
+  backpressure(): Effect.Effect<void> | undefined {
     if (!this.#exceeds(overflowFactor)) return undefined
     this.#progress.closeUnsafe()
-    return Effect.andThen(this.#progress.await, () => this.backpressure ?? Effect.void)
+    return Effect.andThen(this.#progress.await, () => this.backpressure() ?? Effect.void)
   }
 
   /** How long the oldest unfinished command has been queued, in milliseconds. */

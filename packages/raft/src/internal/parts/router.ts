@@ -98,7 +98,7 @@ export class Router {
       : this.#applyTyped(TypedCommands.pick(commands, offsets), applyTyped)
     return Eager.flatMap(ofTyped, (typedReplies) => {
       const replies = this.#dispatch(commands, owners, typedReplies)
-      const waits = this.#options.queues.flatMap(({ backpressure }) => backpressure ?? [])
+      const waits = this.#options.queues.flatMap((queue) => queue.backpressure() ?? [])
       return waits.length === 0 ? Effect.succeed(replies) : Effect.as(Effect.all(waits), replies)
     })
   }
