@@ -1,6 +1,6 @@
 /** An entry that passes its trial and never ends in the log: the alarm, shutdown, and skipping the entry. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Layer, Schedule } from "effect"
+import { Context, Effect, Layer, Schedule } from "effect"
 import { MemoryNetwork, Operator, type Raft } from "effect-raft"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
@@ -115,3 +115,33 @@ it.live("the writes of a remote client fail while an entry is stuck", () =>
     })
     assert.notInclude(yield* Effect.timeout(writes, "20 seconds"), "no error")
   }).pipe(Effect.scoped), 60_000)
+
+it.live(
+  "a stuck member that gets a snapshot instead of the skip command advises a restart, which helps",
+  () =>
+    Effect.gen(function*() {
+      const ids = ["n1", "n2", "n3"]
+      const nodes = yield* cluster(ids, { statementTimeout: "1 second" }, { entriesKept: 1 })
+      const all = yield* Effect.forEach(ids, nodes.start, { concurrency: 3 })
+      yield* all[0]!.sql`CREATE TABLE t (n)`
+      const { index } = yield* poison(all, `INSERT INTO t ${endlessIf("1")}`)
+      const { leader } = yield* all[0]!.raft.status
+      const away = all.find(({ id }) => id !== leader)!
+      const others = all.filter((node) => node !== away)
+      const operator = yield* connect(nodes)
+      const network = Context.get(yield* Layer.build(nodes.network), MemoryNetwork.MemoryNetwork)
+      yield* network.isolate(away.id)
+      yield* operator.node(leader!).skipEntry!(index)
+      for (const node of others) {
+        yield* until(stuckAlarms(node), ({ length }) => length === 0)
+        yield* node.sql`INSERT INTO t VALUES (1)`
+      }
+      for (const { raft } of others) yield* raft.snapshot
+      yield* network.heal
+      yield* until(stuckAlarms(away), ([alarm]) => alarm?.message.includes("restart this node") === true)
+      yield* away.stop
+      const { sql } = yield* nodes.start(away.id)
+      assert.lengthOf(yield* Effect.retry(sql`SELECT n FROM t`, Schedule.spaced(200)), 2)
+    }).pipe(Effect.scoped),
+  90_000
+)

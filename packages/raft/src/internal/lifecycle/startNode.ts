@@ -159,7 +159,16 @@ const watchStuck = (
   { alarms, current, tail }: NodeContext,
   storage: Storage["Service"],
   stuck: StuckEntries | undefined
-) => StuckEntry.run({ stuck, alarms, storage, tail, commit: () => current.state.commit, commandsIn: Deduplicate.peek })
+) =>
+  StuckEntry.run({
+    stuck,
+    alarms,
+    storage,
+    tail,
+    commit: () => current.state.commit,
+    snapshot: () => current.state.snapshot.index,
+    commandsIn: Deduplicate.peek
+  })
 
 export const make = Effect.fnUntraced(function*(options: Options) {
   const config = yield* RaftConfig

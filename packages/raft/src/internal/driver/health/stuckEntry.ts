@@ -18,6 +18,8 @@ export interface Options {
   readonly storage: Pick<Storage["Service"], "read">
   readonly tail: Pick<LogCache, "read" | "start">
   readonly commit: () => Index
+  /** The last index that the node's snapshot covers. */
+  readonly snapshot: () => Index
   /** Returns the commands in these entries, including duplicates. */
   readonly commandsIn: (entries: Entries.Entries) => ReadonlyArray<Uint8Array>
 }
@@ -28,27 +30,38 @@ const pollInterval = 250
 /** The maximum bytes of entries read in one call. */
 const maxReadBytes = 1024 * 1024
 
+/** The number of characters of a description that leave space for the advice in an alarm. */
+const maxLength = 320
+
 const subjectOf = ({ position }: SlowEntry): string => `entry ${position.index}`
 
+/** A snapshot from the leader replaces the log, and any skip command in it. Its restore waits for the stuck entry. */
+const restartAdvice = "restart this node, which then restores a later snapshot"
+
 /** The alarm lasts only while the entry is stuck, because a slow entry may still finish. */
-const updateAlarm = (alarms: Options["alarms"], entry: SlowEntry | undefined): Effect.Effect<void> => {
+const updateAlarm = (alarms: Options["alarms"], entry: SlowEntry | undefined, snapshot: Index): Effect.Effect<void> => {
   const subject = entry?.isStuck === true ? subjectOf(entry) : undefined
-  for (const { about, kind } of alarms.all) if (kind === "stuck" && about !== subject) alarms.resolve("stuck", about)
+  const isReplaced = entry !== undefined && entry.position.index <= snapshot
+  for (const { about, kind, message } of alarms.all) {
+    const isOutdated = about !== subject || isReplaced && !message.endsWith(restartAdvice)
+    if (kind === "stuck" && isOutdated) alarms.resolve("stuck", about)
+  }
   if (entry === undefined || subject === undefined || alarms.has("stuck", subject)) return Effect.void
-  const message = `${subject} is stuck, and no later entry can be applied: ${entry.description}. `
-    + `If it will not finish, run \`effect-raft skip ${entry.position.index}\``
+  const message = `${subject} is stuck, and no later entry can be applied: ${entry.description.slice(0, maxLength)}. `
+    + `If it will not finish, ${isReplaced ? restartAdvice : `run \`effect-raft skip ${entry.position.index}\``}`
   alarms.raise("stuck", subject, message)
   return Effect.logError(message)
 }
 
-export const run = Effect.fnUntraced(function*({ alarms, commandsIn, commit, storage, stuck, tail }: Options) {
+export const run = Effect.fnUntraced(function*(options: Options) {
+  const { alarms, commandsIn, commit, snapshot, storage, stuck, tail } = options
   if (stuck === undefined) return yield* Effect.never
   /** The slow entry, and the next index to look at. */
   let [slow, next] = [0, 0]
   while (true) {
     yield* Effect.sleep(pollInterval)
     const entry = stuck.current()
-    yield* updateAlarm(alarms, entry)
+    yield* updateAlarm(alarms, entry, snapshot())
     if (entry === undefined) continue
     if (entry.position.index !== slow) [slow, next] = [entry.position.index, entry.position.index + 1]
     while (next <= commit() && stuck.current()?.position.index === slow) {
