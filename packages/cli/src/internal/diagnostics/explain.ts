@@ -12,10 +12,17 @@ import * as HelpText from "../flags/helpText.ts"
 import * as CatchUp from "../membership/catchUp.ts"
 import * as Output from "../terminal/output.ts"
 
+/** A member that lags by at most this many entries, and responded within this many milliseconds, is keeping up. */
+const normalLag = { entries: 1000, millis: 250 }
+
+/** Whether the member lacks only entries that are in flight, as every member of a busy cluster does. */
+const isKeepingUp = ({ behind, heardAgo, mode }: Engine.Explain.MemberView): boolean =>
+  mode === "replicate" && behind <= normalLag.entries && heardAgo <= normalLag.millis
+
 /** Describes a member's replication lag, which is unknown until the member first responds to the leader. */
 const describeLag = (member: Engine.Explain.MemberView, last: Engine.LogPosition.Index): ReadonlyArray<string> => {
   if (!CatchUp.isKnown(member)) return [`  ${member.id} has not yet reported its log position to this leader`]
-  return member.behind === 0
+  return member.behind === 0 || isKeepingUp(member)
     ? []
     : [`  ${member.id} is missing ${member.behind} of ${last} entries. Last response: ${member.heardAgo} ms ago`]
 }
