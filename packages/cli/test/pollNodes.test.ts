@@ -207,7 +207,16 @@ it.effect("a backup fails if it could miss an acknowledged command", () =>
 it("explain omits a member that lacks only entries in flight", () => {
   const log = { snapshot: 0, first: 1, commit: 5000, last: 5008 }
   const view = (id: string, behind: number) =>
-    ({ id, isVoter: true, match: log.last - behind, behind, mode: "replicate", heardAgo: 20, refused: undefined, snapshot: undefined }) as const
+    ({
+      id,
+      isVoter: true,
+      match: log.last - behind,
+      behind,
+      mode: "replicate",
+      heardAgo: 20,
+      refused: undefined,
+      snapshot: undefined
+    }) as const
   const members = [view("n2", 8), view("n3", 4000)]
   assert.deepStrictEqual(Explain.print("n1", { state: "", log, reasons: [], members }).split("\n"), [
     "n1 reports:",

@@ -17,6 +17,7 @@ import { dirname, resolve } from "node:path"
 import { crc32 } from "node:zlib"
 import { NotAStorage } from "./Inspection.ts"
 import * as BackupFormat from "./internal/backup/backupFormat.ts"
+import * as Divergence from "./internal/backup/divergence.ts"
 import { Disk } from "./internal/disk/disk.ts"
 import { failed, writeAll } from "./internal/disk/file.ts"
 import * as Inspect from "./internal/inspection/inspect.ts"
@@ -28,7 +29,7 @@ import * as Inspect from "./internal/inspection/inspect.ts"
  * - `TooOld`: the node's snapshot ends before the index `atLeast`.
  * - `NoState`: the node is a witness, which has no state.
  * - `Exists`: the target file already exists.
- * - `Damaged`: the file is corrupt or is not a backup.
+ * - `Damaged`: the file is corrupt or is not a backup, or the node's state may have diverged; see `allowsDiverged`.
  *
  * @category errors
  * @since 0.1.0
@@ -64,6 +65,8 @@ export interface Options {
   readonly file: string
   /** A log index that the backup must include, such as the result of `Raft.snapshot`. Default: 0. */
   readonly atLeast?: number | undefined
+  /** Backs up the node even if a divergence alarm names it and no majority has its state. Default: `false`. */
+  readonly allowsDiverged?: boolean | undefined
 }
 
 /**
@@ -109,21 +112,25 @@ export interface Reading<E = StorageError> extends Made {
  * @category constructors
  * @since 0.1.0
  */
-export const read = Effect.fnUntraced(function*({ atLeast = 0, directory }: Pick<Options, "atLeast" | "directory">) {
-  const path = resolve(directory)
-  const { owner, recovered: { log, snapshot }, startupErrors, snapshots } = yield* Inspect.inspect(path)
-  if (owner === undefined || snapshots === undefined) {
-    return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
+export const read = Effect.fnUntraced(
+  function*({ allowsDiverged = false, atLeast = 0, directory }: Omit<Options, "file">) {
+    const path = resolve(directory)
+    const { alarms, owner, recovered: { log, snapshot }, startupErrors, snapshots } = yield* Inspect.inspect(path)
+    if (owner === undefined || snapshots === undefined) {
+      return yield* startupErrors.at(-1) ?? new NotAStorage({ path, detail: "cannot determine which node owns it" })
+    }
+    if (snapshot === undefined) return yield* backupError("NoSnapshot", path, "the node has not taken a snapshot yet")
+    const alarm = allowsDiverged ? undefined : Divergence.alarmAbout(owner.node, alarms, log)
+    if (alarm !== undefined) return yield* backupError("Damaged", path, `its snapshot may be wrong, because ${alarm}`)
+    if (snapshot.index < atLeast) {
+      const detail = `its latest snapshot ends at entry ${snapshot.index}, but the backup must include entry ${atLeast}`
+      return yield* backupError("TooOld", path, detail)
+    }
+    const { bytes, description } = yield* withHeader(path, owner, snapshot, snapshotBytes(snapshots, snapshot))
+    const backup: Reading = { description, entriesBehind: Math.max(0, log.last - snapshot.index), bytes }
+    return backup
   }
-  if (snapshot === undefined) return yield* backupError("NoSnapshot", path, "the node has not taken a snapshot yet")
-  if (snapshot.index < atLeast) {
-    const detail = `its latest snapshot ends at entry ${snapshot.index}, but the backup must include entry ${atLeast}`
-    return yield* backupError("TooOld", path, detail)
-  }
-  const { bytes, description } = yield* withHeader(path, owner, snapshot, snapshotBytes(snapshots, snapshot))
-  const backup: Reading = { description, entriesBehind: Math.max(0, log.last - snapshot.index), bytes }
-  return backup
-})
+)
 
 type Owner = Pick<Identity, "cluster" | "node">
 

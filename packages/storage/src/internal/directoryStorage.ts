@@ -27,7 +27,7 @@ const ageOfSnapshot = (
 const alarmFile = "alarms.json"
 
 /** An unreadable file yields an empty string, because the node can run without its stored alarms. */
-const readAlarms = (directory: string) =>
+export const readAlarms = (directory: string) =>
   Effect.orElseSucceed(
     Effect.map(SmallFile.read(join(directory, alarmFile)), (bytes) => bytes?.toString("utf8")),
     () => ""

@@ -46,20 +46,27 @@ export const parameters = {
     ),
     Flag.optional
   ),
+  allowsDiverged: Flag.Boolean("allow-diverged").pipe(
+    Flag.withDescription("Back up a data directory even if its node's state has diverged"),
+    Flag.withDefault(false)
+  ),
   ...Connect.flags
 }
 
 export const command = Command.make(
   "backup",
   parameters,
-  ({ ask, directory, file, from, keep, ...connection }) => {
+  ({ allowsDiverged, ask, directory, file, from, keep, ...connection }) => {
     const options = { ask, from, connection }
     const kept = Option.getOrUndefined(keep)
+    if (Option.isNone(file) && allowsDiverged) return usageError("--allow-diverged requires a data directory")
     if (Option.isNone(file)) return fromCluster(options, { pattern: directory, keep: kept })
     const network = [from, ...Object.values(connection)].some(Option.isSome)
     const conflict =
       `Omit either ${directory} (to back up over the network) or --from, --nodes, --cluster and --settings`
-    return network ? usageError(conflict) : fromDirectory(directory, ask, { pattern: file.value, keep: kept })
+    return network
+      ? usageError(conflict)
+      : fromDirectory(directory, ask, { pattern: file.value, keep: kept }, allowsDiverged)
   }
 ).pipe(
   Command.withShortDescription("Back up a running cluster or a node's data directory"),
@@ -116,10 +123,11 @@ const fromCluster = Effect.fnUntraced(
 export const fromDirectory = Effect.fnUntraced(function*(
   directory: string,
   ask: Option.Option<string>,
-  target: BackupTarget.Target
+  target: BackupTarget.Target,
+  allowsDiverged?: boolean
 ) {
   const atLeast = Option.isNone(ask) ? undefined : yield* requestSnapshot(ask.value)
-  yield* BackupTarget.write(Effect.mapError(Backup.read({ directory, atLeast }), withHint), target)
+  yield* BackupTarget.write(Effect.mapError(Backup.read({ directory, atLeast, allowsDiverged }), withHint), target)
 })
 
 const hints: { readonly [Reason in Backup.BackupError["reason"]]?: string } = {
@@ -127,6 +135,7 @@ const hints: { readonly [Reason in Backup.BackupError["reason"]]?: string } = {
     "Take one with `effect-raft snapshot ID`. A restarted node has no commit index until there is a leader. After "
     + "permanent quorum loss, run `effect-raft last-resort` first",
   TooOld: "Check that --ask points to the node that owns this directory",
+  Damaged: "Back up another node, or pass --allow-diverged if this is the state to keep",
   NoState: "The node is a witness. Back up another node"
 }
 

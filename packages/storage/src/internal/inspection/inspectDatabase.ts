@@ -75,6 +75,7 @@ const contentsOf = Effect.fnUntraced(function*(database: View, collect: ReturnTy
   }
   return {
     owner,
+    alarms: rows && MetadataRows.alarmsIn(rows),
     files: [fileOf(database.path, version, log)],
     recovered,
     lost,

@@ -3,6 +3,7 @@ import * as Recovery from "effect-raft/Recovery"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { basename } from "node:path"
+import { readAlarms } from "../directoryStorage.ts"
 import { Disk } from "../disk/disk.ts"
 import { blockSize } from "../snapshots/snapshotFile.ts"
 import * as SnapshotNames from "../snapshots/snapshotNames.ts"
@@ -68,6 +69,7 @@ const read = Effect.fnUntraced(function*(directory: string) {
   return {
     ...emptyResult,
     owner,
+    alarms: yield* readAlarms(directory),
     files,
     recovered,
     lost,

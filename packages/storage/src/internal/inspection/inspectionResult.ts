@@ -38,6 +38,8 @@ export interface OlderSnapshot extends RetainedSnapshot {
 export interface InspectionResult {
   /** The node that owns the storage. Undefined if unknown. */
   readonly owner: Identity | undefined
+  /** The string that the node last passed to `keepAlarms`. */
+  readonly alarms?: string | undefined
   readonly files: ReadonlyArray<LogFile>
   /** The state with which a node would start. */
   readonly recovered: State.Recovered

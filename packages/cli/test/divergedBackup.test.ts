@@ -1,0 +1,65 @@
+import * as FileStorage from "@effect-raft/storage/FileStorage"
+import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
+import { assert, it } from "@effect/vitest"
+import { Context, Effect, Layer, Logger, Schedule, Schema } from "effect"
+import { MemoryNetwork, Raft, Replicated } from "effect-raft"
+import { TestConsole } from "effect/testing"
+import { existsSync, mkdirSync } from "node:fs"
+import { join } from "node:path"
+import { effectRaft, temporary } from "./Directory.ts"
+
+class Sum extends Replicated.Service<Sum>()("test/Sum", {
+  state: Schema.Int,
+  commands: { Add: Replicated.command({}) },
+  queries: {}
+}) {}
+
+const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
+
+const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.retry(effect, Schedule.spaced(20))
+
+/** Runs three nodes until each has a snapshot and the alarm that n2 has diverged. n2 uses the given storage. */
+const diverge = Effect.fnUntraced(
+  function*(root: string, kind: string) {
+    const nodes = yield* Effect.forEach(members, ({ id }) => {
+      const directory = join(root, id)
+      mkdirSync(directory)
+      const storage = id === "n2" && kind === "sqlite"
+        ? SqliteStorage.layer({ file: join(directory, "node.db") })
+        : FileStorage.layer({ directory })
+      const node = Sum.toLayer(0, { Add: (sum) => [sum + (id === "n2" && sum > 0 ? 2 : 1), undefined] })
+      const layer = Layer.provide(node({ id, bootstrap: { members } }), [storage, MemoryNetwork.layerTransport])
+      return Layer.build(Layer.fresh(layer))
+    })
+    const [first = assert.fail("no node")] = nodes
+    const add = Effect.retry(Context.get(first, Sum).Add(), { while: ({ _tag }) => _tag === "NotLeader" })
+    const rafts = nodes.map(Context.get(Raft.Raft))
+    yield* add
+    for (const raft of rafts) yield* eventually(raft.snapshot)
+    yield* add
+    for (const raft of rafts) {
+      yield* eventually(
+        Effect.filterOrFail(raft.status, ({ alarms = [] }) => alarms.some(({ about }) => about === "n2"))
+      )
+    }
+  },
+  Effect.scoped,
+  Effect.provide([MemoryNetwork.layer(), Logger.layer([])])
+)
+
+it.live.each(["files", "sqlite"])(
+  "the directory of a diverged node is backed up only on request: %s",
+  (kind) =>
+    Effect.gen(function*() {
+      const root = yield* temporary
+      yield* diverge(root, kind)
+      const [directory, file] = [join(root, "n2"), join(root, "n2.backup")]
+
+      const { code, err } = yield* effectRaft("backup", directory, file)
+      assert.deepStrictEqual([code, existsSync(file)], [2, false])
+      assert.match(err, /the state of n2 has diverged from n1, n3.*--allow-diverged/s)
+      assert.strictEqual((yield* effectRaft("backup", directory, file, "--allow-diverged")).code, 0)
+      assert.strictEqual((yield* effectRaft("backup", join(root, "n1"), join(root, "n1.backup"))).code, 0)
+    }).pipe(Effect.provide(TestConsole.layer)),
+  30_000
+)

@@ -1,0 +1,21 @@
+/** Reads from a node's stored alarms whether its snapshot may contain a diverged state. */
+import { Log, Membership } from "effect-raft/engine"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+
+const decode = Schema.decodeUnknownOption(Schema.fromJsonString(Schema.Struct({
+  alarms: Schema.Array(Schema.Struct({ kind: Schema.String, about: Schema.String, message: Schema.String })),
+  /** False once a majority has confirmed the node's state. Older versions do not store it. */
+  isUnconfirmed: Schema.optionalKey(Schema.Boolean)
+})))
+
+/**
+ * Returns the message of an unsettled divergence alarm about `node`. A running node rejects a remote backup under the
+ * same condition. The only member with a state cannot differ from a majority.
+ */
+export const alarmAbout = (node: string, stored: string | undefined, log: Log.Log): string | undefined => {
+  const record = Option.getOrUndefined(decode(stored))
+  const isAlone = Membership.reachable(Log.membership(log)).every(({ id, isWitness }) => id === node || isWitness)
+  if (record === undefined || record.isUnconfirmed === false || isAlone) return undefined
+  return record.alarms.find(({ about, kind }) => kind === "state" && about.split(", ").includes(node))?.message
+}
