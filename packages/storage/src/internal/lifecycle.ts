@@ -141,6 +141,7 @@ export const make: (
     keepAlarms: (text) => withSession((current) => current.keepAlarms(text)),
     size,
     snapshots: () => session?.snapshots() ?? [],
-    watch: (warn) => DiskMonitor.run({ file: () => session?.file(), size }, warn)
+    watch: (warn, stateBytes = () => 0) =>
+      DiskMonitor.run({ file: () => session?.file(), size: () => size() + stateBytes() }, warn)
   })
 })

@@ -27,6 +27,7 @@ import { EngineClock } from "../driver/engineClock.ts"
 import { Alarms } from "../driver/health/alarms.ts"
 import * as DiskAlarms from "../driver/health/diskAlarms.ts"
 import { OperatorStore } from "../driver/health/operatorStore.ts"
+import * as StateFiles from "../driver/health/stateFiles.ts"
 import * as StuckEntry from "../driver/health/stuckEntry.ts"
 import { Inbox } from "../driver/inbox.ts"
 import { LogCache } from "../driver/logCache.ts"
@@ -88,7 +89,7 @@ const recover = Effect.fnUntraced(function*({ bootstrap, cluster, id }: Options,
     // Persist the alarm now, because the repair may erase all other evidence.
     yield* record.flush
   }
-  const watchDisk = DiskAlarms.run({ id, storage, alarms })
+  const watchDisk = DiskAlarms.run({ id, storage, alarms, stateBytes: (yield* StateMachine).files?.size })
   return { started, alarms, record, watchDisk, snapshotAt: now - Math.max(0, recovered.snapshotAge ?? 0) }
 })
 
@@ -209,7 +210,15 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     yield* parts.events.end(reason)
     yield* Scope.close(networkScope, Exit.void)
   })
-  const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk, watchStuck(context, yield* Storage, stuck)]
+  const tasks = [
+    loop,
+    writer.run,
+    applier.run,
+    kept.record.run,
+    watchDisk,
+    yield* StateFiles.make(context),
+    watchStuck(context, yield* Storage, stuck)
+  ]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
   // These finalizers run in reverse order, before the fibers above are interrupted.
   yield* Effect.addFinalizer(() => shutDownGracefully({ clock, commands, current, reads, operations, shutdownTimeout }))

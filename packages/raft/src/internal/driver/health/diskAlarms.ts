@@ -23,10 +23,11 @@ export interface Options {
   readonly id: string
   readonly storage: Pick<Storage["Service"], "watch">
   readonly alarms: Pick<Alarms, "has" | "raise">
+  readonly stateBytes?: (() => number) | undefined
 }
 
 /** Monitors the storage. Fails when the storage has lost its files. */
-export const run = ({ alarms, id, storage }: Options): Effect.Effect<never, StorageError> => {
+export const run = ({ alarms, id, stateBytes, storage }: Options): Effect.Effect<never, StorageError> => {
   if (storage.watch === undefined) return Effect.never
   const warn = (message: string) =>
     Effect.suspend(() => {
@@ -36,5 +37,8 @@ export const run = ({ alarms, id, storage }: Options): Effect.Effect<never, Stor
       alarms.raise("room", id, warning)
       return Effect.logWarning(warning)
     })
-  return Effect.tapError(storage.watch(warn), ({ message }) => Effect.sync(() => alarms.raise("disk", id, message)))
+  return Effect.tapError(
+    storage.watch(warn, stateBytes),
+    ({ message }) => Effect.sync(() => alarms.raise("disk", id, message))
+  )
 }

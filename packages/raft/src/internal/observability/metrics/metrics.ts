@@ -191,7 +191,11 @@ const hostSeries = ({ activity, applier, clock, connection, handshake, status }:
       () => applier.snapshotFailure !== undefined
     ),
     ...(dataBytes === undefined ? [] : [
-      gauge("data_bytes", "Disk space used by the log and the snapshots, in bytes", () => status().dataBytes ?? 0)
+      gauge(
+        "data_bytes",
+        "Disk space used by the log, the snapshots and any database, in bytes",
+        () => status().dataBytes ?? 0
+      )
     ]),
     ...(certificateRemaining === undefined ? [] : [
       seconds("certificate_remaining", "Seconds until this node's certificate expires", certificateRemaining)

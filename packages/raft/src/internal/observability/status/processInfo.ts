@@ -27,8 +27,13 @@ const reportOf = (size: () => number): ProcessInfo => {
 }
 
 /** Caches the size, because measuring it takes system calls and some applications read the status per request. */
-export const make = ({ size }: Pick<Storage["Service"], "size">, now: () => number): () => ProcessInfo => {
-  if (size === undefined) return () => ({ release })
+export const make = (
+  storage: Pick<Storage["Service"], "size">,
+  now: () => number,
+  stateBytes?: () => number
+): () => ProcessInfo => {
+  if (storage.size === undefined && stateBytes === undefined) return () => ({ release })
+  const size = () => (storage.size?.() ?? 0) + (stateBytes?.() ?? 0)
   let [report, measuredAt] = [reportOf(size), now()]
   return () => {
     if (now() - measuredAt >= maxAge) [report, measuredAt] = [reportOf(size), now()]

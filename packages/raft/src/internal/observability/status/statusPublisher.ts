@@ -7,6 +7,7 @@ import { type Member, reachable } from "../../../engine/data/membership/Membersh
 import type { State } from "../../../engine/data/State.ts"
 import * as Describe from "../../../engine/Describe.ts"
 import type { Fatal } from "../../../RaftError.ts"
+import { StateMachine } from "../../../StateMachine.ts"
 import { Storage } from "../../../Storage.ts"
 import type { EventHistory } from "../history/eventHistory.ts"
 import type { LeaderHistory } from "../history/leaderHistory.ts"
@@ -72,7 +73,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     queryTime,
     spans
   } = options
-  const report = ProcessInfo.make(yield* Storage, () => clock.now())
+  const report = ProcessInfo.make(yield* Storage, () => clock.now(), (yield* StateMachine).files?.size)
   let stopped: Fatal | undefined
   const statusNow = (): Status.Status => ({
     ...Status.of(current.state, applier.applied, stopped, alarms.all),
