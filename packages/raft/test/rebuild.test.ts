@@ -17,12 +17,18 @@ const start = Effect.fnUntraced(function*(options: TestNodes.Options = {}) {
   const sums: Record<string, number> = {}
   const controls: Record<string, StateMachine.RepairControl> = {}
   const rebuilds: Array<{ readonly id: string; readonly at: number }> = []
+  /** Called within `apply`, after the sum has changed. */
+  const onApply: Record<string, () => void> = {}
   const clock = yield* Clock.Clock
   const machine = (id: string): StateMachine.StateMachine["Service"] => {
     sums[id] = 0
     return {
       ...StateMachine.make({
-        apply: () => sums[id]! += steps[id] ?? 1,
+        apply: () => {
+          sums[id]! += steps[id] ?? 1
+          onApply[id]?.()
+          return sums[id]
+        },
         read: () => sums[id],
         snapshot: () => Text.encode(`${padding}${sums[id]}`),
         restore: (bytes) => void (sums[id] = Number(Text.decode(bytes))),
@@ -47,7 +53,7 @@ const start = Effect.fnUntraced(function*(options: TestNodes.Options = {}) {
     (all) => all.flatMap(({ alarms = [] }) => alarms.map(({ about }) => about))
   )
   const rebuilt = until(Effect.sync(() => Option.fromNullishOr(rebuilds[0])))
-  return { nodes, leader: leader.id, follower, steps, sums, controls, rebuilds, add, alarms, rebuilt }
+  return { nodes, leader: leader.id, follower, steps, sums, controls, onApply, rebuilds, add, alarms, rebuilt }
 })
 
 it.effect.each(["leader", "follower"] as const)(
@@ -139,6 +145,17 @@ it.effect("awaitAgreement succeeds with true for the majority, and with false fo
     const ids = nodes.running().map(({ id }) => id)
     const all = Effect.forEach(ids, (id) => controls[id]!.awaitAgreement, { concurrency: "unbounded" })
     assert.deepStrictEqual(yield* elapse(all, 300), Exit.succeed(ids.map((id) => id !== follower)))
+  })))
+
+it.effect("awaitAgreement covers the batch that is being applied", () =>
+  seeded(Effect.gen(function*() {
+    const { add, controls, follower, onApply, steps } = yield* start()
+    yield* Effect.andThen(add, TestClock.adjust(3000))
+    const results: Array<boolean> = []
+    steps[follower] = 2
+    onApply[follower] = () => Effect.runFork(Effect.map(controls[follower]!.awaitAgreement, (is) => results.push(is)))
+    yield* Effect.andThen(add, TestClock.adjust(3000))
+    assert.deepStrictEqual(results, [false])
   })))
 
 it.effect("without a majority for one state, nothing is rebuilt or agreed, and the alarm stays", () =>

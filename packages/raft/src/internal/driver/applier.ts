@@ -87,6 +87,8 @@ export class Applier {
   /** The last index that may be applied, and the last index that has been applied. */
   private applyLimit: Index = 0
   private lastApplied: Index = 0
+  /** The last index passed to the state machine, which may reveal its result before `lastApplied` follows. */
+  private lastStarted: Index = 0
   /** The last index reported to the engine. After a rebuild it follows `applyLimit` until it reaches `lastApplied`. */
   private reported: Index = 0
   private persisted: WriteId = 0
@@ -140,7 +142,7 @@ export class Applier {
   private readonly controlOf = (machine: string): RepairControl => ({
     rebuild: (reason) => this.onDiverged(reason, undefined, machine),
     awaitAgreement: Effect.suspend(() =>
-      this.isDiverged ? Effect.succeed(false) : this.divergenceCheck.awaitAgreement(this.lastApplied, machine)
+      this.isDiverged ? Effect.succeed(false) : this.divergenceCheck.awaitAgreement(Math.max(this.lastApplied, this.lastStarted), machine)
     )
   })
 
@@ -338,6 +340,7 @@ export class Applier {
   private apply(entries: Entries.Entries): Effect.Effect<void> {
     const waiting = this.options.snapshots.throttle(this.lastApplied, entries.bytes.length)
     if (waiting !== undefined) return waiting
+    this.lastStarted = Entries.last(entries)
     return Eager.flatMap(this.options.machine.apply(entries), (applied) => {
       const hasWorked = applied.commands.length > 0
       const elapsed = hasWorked ? this.log.measure(applied.startedAt, () => applied.commands.toArray()) : 0
