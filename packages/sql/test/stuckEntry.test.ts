@@ -4,7 +4,10 @@ import { Context, Effect, Layer, Schedule } from "effect"
 import { MemoryNetwork, Operator, type Raft } from "effect-raft"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
+import { Database } from "../src/internal/database/database.ts"
+import { MemoryStore } from "../src/internal/database/memoryStore.ts"
 import { encodeV2 } from "../src/internal/protocol/commandCodec.ts"
+import { pack } from "../src/internal/protocol/packedCommands.ts"
 import { request } from "./OneDatabase.ts"
 import { clientOf, serve } from "./route.ts"
 import { cluster, crashing, endlessIf, reasonOf } from "./runaway.ts"
@@ -145,3 +148,12 @@ it.live(
     }).pipe(Effect.scoped),
   90_000
 )
+
+it("a format upgrade counts as part of its own entry", () => {
+  const versions: Array<number> = []
+  const database: Database = new Database(new MemoryStore(), {
+    onEntry: () => void versions.push(database.format().version)
+  })
+  database.apply({ terms: [1], indexes: [1], times: [0], ...pack([encodeV2({ kind: "upgrade" })]) })
+  assert.strictEqual(versions[0], 1)
+})

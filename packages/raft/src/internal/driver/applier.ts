@@ -142,7 +142,9 @@ export class Applier {
   private readonly controlOf = (machine: string): RepairControl => ({
     rebuild: (reason) => this.onDiverged(reason, undefined, machine),
     awaitAgreement: Effect.suspend(() =>
-      this.isDiverged ? Effect.succeed(false) : this.divergenceCheck.awaitAgreement(Math.max(this.lastApplied, this.lastStarted), machine)
+      this.isDiverged
+        ? Effect.succeed(false)
+        : this.divergenceCheck.awaitAgreement(Math.max(this.lastApplied, this.lastStarted), machine)
     )
   })
 

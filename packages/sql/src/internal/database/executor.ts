@@ -381,6 +381,7 @@ export class Executor {
   /** Applies an entry in its own SQLite transaction. */
   #applyAlone(entry: Entry): Reply {
     if (this.#upgrades(entry)) {
+      this.onEntry?.(entry.index)
       // Open transactions have version 1 results, so they must be validated.
       this.#changed = entry.index
       const rejected = this.#connection.upgrade()
@@ -420,12 +421,12 @@ export class Executor {
   }
 
   #applyEntry({ command, index, now, term }: Entry): Reply {
+    this.onEntry?.(index)
     const second = secondOf(now)
     if (second > this.appliedIndex.sampled.second) {
       this.appliedIndex.sampled = { second, hash: this.#sample.take(second) }
       this.outcomes.addSample(this.appliedIndex.sampled.hash)
     }
-    this.onEntry?.(index)
     // This also makes last_insert_rowid() and changes() deterministic.
     this.appliedIndex.move({ term, index })
     return this.#executeAt(index, command)
