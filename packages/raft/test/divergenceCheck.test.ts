@@ -74,6 +74,25 @@ describe("a state that has diverged from the majority", () => {
       yield* awaitReason(nodes, "n2", diverged)
     })))
 
+  it.effect("is detected within three seconds although the previous comparison still lacks a member", () =>
+    seeded(Effect.gen(function*() {
+      const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1, n4: 1, n5: 1 }
+      const nodes = yield* TypedNodes.make((id) =>
+        Sum.toLayer(0, {
+          Add: (sum, { amount }) => [sum + (factors[id] ?? 1) * amount, undefined],
+          Total: (sum) => sum
+        }), { ids: Object.keys(factors) })
+      const leader = yield* nodes.awaitLeader
+      const [down = "", faulty = ""] = Object.keys(factors).filter((id) => id !== leader.id)
+      yield* nodes.stop(down)
+      yield* TypedNodes.propose(nodes, add)
+      yield* TestClock.adjust(3000)
+      factors[faulty] = 2
+      yield* TypedNodes.propose(nodes, add)
+      yield* TestClock.adjust(3000)
+      assert.deepStrictEqual(yield* alarms(nodes), [faulty, faulty, faulty, faulty])
+    })))
+
   it.effect("makes its node lose leadership", () =>
     seeded(Effect.gen(function*() {
       const factors: Record<string, number> = { n1: 1, n2: 1, n3: 1 }

@@ -169,7 +169,7 @@ export class DivergenceCheck {
   /** The slowest member's hashing time in the latest check, in milliseconds. */
   private slowest = { after: 0, took: 0 }
   private interval = minInterval
-  /** Whether no leader check is scheduled. A leader then waits for a new entry. */
+  /** Whether no check of a new entry is scheduled. A new entry then wakes the leader, even if a repeat is scheduled. */
   private isIdle = true
   /** When this node next requests the hashes at `lastAtStart`; undefined until it has applied that entry. */
   private nextRequestAt: number | undefined
@@ -279,7 +279,7 @@ export class DivergenceCheck {
     if (captured !== undefined) return this.hashStates(captured)
     const forWaiters = this.serveWaiters()
     const asLeader = this.requestAsLeader()
-    this.isIdle = asLeader === never
+    this.isIdle = asLeader === never || this.options.leaderLastIndex() === this.lastRequest.after
     const delay = Math.min(forWaiters, asLeader, this.requestAfterStartup())
     return this.renewAlarm().pipe(
       Effect.andThen(() => this.reportDivergences()),
