@@ -77,6 +77,11 @@ export const broken: Readonly<Record<string, Variant>> = {
       ? { ...envelope, message: { ...envelope.message, commit: 0 } }
       : envelope
   ),
+  "followers ignore their lease promise": altering((envelope) =>
+    envelope.message._tag === "AppendEntries"
+      ? { ...envelope, message: { ...envelope.message, waivesLease: true } }
+      : envelope
+  ),
   "the leader commits without a quorum": { transport: optimistic },
   "leases ignore the wall clock": { onClock: (clock) => void (clock.isWallTruthful = false) },
   "clock drift exceeds its bound": { onClock: (clock) => void (clock.exaggeration = 40) },
@@ -106,8 +111,9 @@ export const targetedFaults: Readonly<Record<string, ReadonlyArray<string>>> = {
   // Force an election just as n3 restarts without the entries that were committed while it was down.
   "the codec corrupts the last log position in vote requests": [1500, 3500, 5500].flatMap((at) => [
     `at ${at} kill n3 0 for 900`,
-    `at ${at + 880} kill leader 0 for 800`
+    `at ${at + 880} partition leader 0 for 800`
   ]),
+  "followers ignore their lease promise": [1500, 3500, 5500].map((at) => `at ${at} partition leader 1 for 900`),
   "leases ignore the wall clock": [
     "at 1500 suspend leader 0 for 1200",
     "at 3500 suspend leader 0 for 1300",
@@ -129,8 +135,10 @@ export const targetedFaults: Readonly<Record<string, ReadonlyArray<string>>> = {
 export const knownSeeds: Readonly<Record<string, number>> = {
   "fsync is skipped": 4,
   "snapshots are not fsynced": 5,
-  "leases ignore the wall clock": 3,
-  "clock drift exceeds its bound": 2,
+  "the codec corrupts the last log position in vote requests": 2,
+  "followers ignore their lease promise": 2,
+  "leases ignore the wall clock": 5,
+  "clock drift exceeds its bound": 1,
   "Unknown is reported as NotLeader": 6,
   "commands are retried after Unknown": 6
 }

@@ -73,7 +73,8 @@ const onNetwork = (machines: Machines, fault: Plan.Fault, on: ReadonlyArray<stri
     return during(fault, apply, network.change({ loss: 0, duplication: 0, reorder: 0, delay: [0, 5] }))
   }
   const links = linksOf({ ...fault, on }, machines.ids)
-  return during(fault, machines.cut(links), machines.heal(links))
+  const reject = Effect.forEach(amount === 1 ? links : [], ([from, to]) => network.cut(from, to, { isRejected: true }))
+  return during(fault, Effect.andThen(machines.cut(links), reject), machines.heal(links))
 }
 
 /** Enables a disk fault for its duration. */

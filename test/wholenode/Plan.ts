@@ -14,12 +14,12 @@ import { SeededRandom } from "./SeededRandom.ts"
 
 /** The fault kinds, each with its maximum amount. */
 export const kinds = {
-  /** Partitions the targets from the other nodes. */
-  partition: 0,
+  /** Partitions the targets from the other nodes. If the amount is 1, each side is falsely reported down. */
+  partition: 1,
   /** Drops messages from the first node to the second. */
   cut: 0,
-  /** Partitions two nodes from each other. All other nodes still reach both. */
-  sever: 0,
+  /** Partitions two nodes from each other. All other nodes still reach both. The amount is as above. */
+  sever: 1,
   /** Drops, duplicates, delays and reorders messages. The amount is the intensity in percent. */
   flaky: 100,
   /** Flips a bit in this percentage of messages. */
@@ -197,7 +197,8 @@ export const draw = (seed: number): Plan => {
     const kind = random.pick(chosen[0] ?? "crash", ...chosen.slice(1))
     if ((kind === "flip" || kind === "misdirect") && damages-- <= 0) continue
     const on = targets(kind, initialMembers(settings), spares(settings), random)
-    faults.push({ at, kind, on, amount: random.between(0, kinds[kind]), duration: duration(kind, random) })
+    const amount = kind === "partition" || kind === "sever" ? at % 2 : random.between(0, kinds[kind])
+    faults.push({ at, kind, on, amount, duration: duration(kind, random) })
   }
   return { settings, faults }
 }

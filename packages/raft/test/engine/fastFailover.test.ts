@@ -24,7 +24,7 @@ describe("after the leader is reported down", () => {
   it("a follower with a shorter log costs one slot", () => {
     const behind = ["cut n1→n2", "propose n1", "settle", "crash n1"]
 
-    assert.deepStrictEqual(play("n1 n2 n3", ...behind, ...reports("n2", "n3"), "run 15"), ["n3@2"])
+    assert.deepStrictEqual(play("n1 n2 n3", ...behind, ...reports("n2", "n3"), "run 5"), ["n3@2"])
   })
 
   it("the follower with the highest priority wins, even if its first pre-vote overtakes the hint", () => {

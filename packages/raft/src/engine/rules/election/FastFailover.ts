@@ -17,7 +17,7 @@ import type { Follower, State } from "../../data/State.ts"
 import * as Roles from "./Roles.ts"
 import * as Successor from "./Successor.ts"
 
-const slotsPerHeartbeat = 5
+const slotsPerHeartbeat = 15
 
 const slotLength = ({ settings }: State): number => settings.heartbeatInterval / slotsPerHeartbeat
 
