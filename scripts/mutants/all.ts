@@ -7,6 +7,7 @@ import { identity } from "./identity.ts"
 import { memberships } from "./memberships.ts"
 import { locate, type Mutant } from "./Mutant.ts"
 import { outcomes } from "./outcomes.ts"
+import { parts } from "./parts.ts"
 import { reads } from "./reads.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
@@ -25,6 +26,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...durability,
   ...releases,
   ...states,
+  ...parts,
   ...stores,
   ...sql
 ])

@@ -2,7 +2,8 @@
  * A small part for tests: a list of strings on a fake disk, which outlives its node.
  *
  * A command appends itself and returns the length of the list. Some commands do more: `slow N` takes N milliseconds,
- * `throw` fails, `crash` dies, `hang` waits until it is skipped, and `new` needs a disk with `isUpgraded`.
+ * `throw` fails, `crash` dies, `interrupt` interrupts itself,
+ * `hang` waits until it is skipped, and `new` needs a disk with `isUpgraded`.
  */
 import { Context, Deferred, Effect, Stream } from "effect"
 import type { LogPosition } from "effect-raft/engine"
@@ -56,6 +57,7 @@ const applierOf = (disk: FakeDisk): Pick<Part.Machine, "apply" | "stuck"> => {
     const text = Text.decode(payload).replace(mark, "")
     const [word, argument] = text.split(" ")
     if (word === "crash") return yield* Effect.die(new Error("the disk is on fire"))
+    if (word === "interrupt") return yield* Effect.interrupt
     if (word === "new" && !disk.isUpgraded) return new CommandUnsupported({ detail: "upgrade the part" })
     if (word === "slow") yield* Effect.sleep(Number(argument))
     if (word === "hang") {

@@ -133,6 +133,16 @@ const applierOf = Effect.fnUntraced(
   }
 )
 
+/** Creates the check whether this node may serve a stale read with a given `maxAge`; see `Reads`. */
+const stalenessCheck = ({ clock, current }: NodeContext, applier: Applier) => (maxAge: number) => {
+  const { id, leader, log } = current.state
+  const isStale = maxAge < Number.POSITIVE_INFINITY
+    && Engine.age({ ...current.state, now: clock.now(), applied: applier.applied }) > maxAge
+  if (!isWitness(Log.membershipOf(log, id), id) && !isStale) return undefined
+  // A leader cannot redirect the caller, so it confirms its leadership with a quorum and then serves the read.
+  return leader === id ? "confirm" : new NotLeader({ leader })
+}
+
 export const assemble = Effect.fnUntraced(
   function*(context: NodeContext, handshake: PeerHandshake, connection: Connection) {
     const { activity, clock, current, forwards, inbox, tail } = context
@@ -171,14 +181,7 @@ export const assemble = Effect.fnUntraced(
     let isBackingOff = false
     const listeners = { onChunk: countChunk, onBackoff: (now: boolean) => void (isBackingOff = now) }
     const applier: Applier = yield* applierOf(fitted, commandParts.machine, notes, listeners, snapshots)
-    const checkStaleness = (maxAge: number) => {
-      const { id, leader } = current.state
-      const isStale = maxAge < Number.POSITIVE_INFINITY
-        && Engine.age({ ...current.state, now: clock.now(), applied: applier.applied }) > maxAge
-      if (!isAWitness(id) && !isStale) return undefined
-      // A leader cannot redirect the caller, so it confirms its leadership with a quorum and then serves the read.
-      return leader === id ? "confirm" : new NotLeader({ leader })
-    }
+    const checkStaleness = stalenessCheck(context, applier)
     const reads = new Reads(config, inbox.wake, applier, checkStaleness)
     // Sending a snapshot to a member counts as progress, because a new snapshot must wait for it.
     const progress = () => snapshotChunks + SnapshotSending.movedAt(current.state)

@@ -109,7 +109,7 @@ export class ApplyQueue {
     return this.#enqueue(call)
   }
 
-  /** Like `run`, for a call that changes the state and that nobody awaits. A defect stops the node. */
+  /** Like `run`, for a call that changes the state and has no caller. A defect stops the node. */
   change(call: Effect.Effect<void>): void {
     void this.run(this.#fatalOnDefect(call))
   }
@@ -245,8 +245,9 @@ export class ApplyQueue {
     return commands.map((_, i) => i < replies.length ? replies[i] : lostReply)
   }
 
+  /** A call that interrupts itself counts too: its commands may be applied in part. */
   #fatalOnDefect<A>(call: Effect.Effect<A>): Effect.Effect<A> {
-    return Effect.tapCauseIf(call, Cause.hasDies, (cause) =>
+    return Effect.tapCause(call, (cause) =>
       Effect.sync(() => {
         this.#stop(`${this.part.id} has failed`)
         this.events?.onDefect(Cause.squash(cause))

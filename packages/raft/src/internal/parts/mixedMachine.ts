@@ -3,11 +3,12 @@ import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
 import type { KeptState, Repair, StateMachine } from "../../StateMachine.ts"
+import { isCommand } from "../driver/health/stateMachineLog.ts"
 import { type ApplyPacked, applyPacked, PackedCommands } from "../driver/packedCommands.ts"
 import { partSet, type Queues } from "../driver/partSet.ts"
 import * as Eager from "../primitives/eager.ts"
 import type { ApplyQueue } from "./applyQueue.ts"
-import { requestTo } from "./hostedPart.ts"
+import { type HostedPart, requestTo } from "./hostedPart.ts"
 import * as PartSnapshots from "./partSnapshots.ts"
 import type { ReplayLimit } from "./replayLimit.ts"
 import type { Router } from "./router.ts"
@@ -138,6 +139,14 @@ const queuesOf = ({ queues, router, typed }: Options): Queues => {
   }
 }
 
+const nameOf = ({ queues, typed }: Options): Machine["nameOf"] => (work) => {
+  const nameIn = ({ id, machine }: HostedPart, own: unknown) => machine.nameOf?.(own) ?? id
+  if (work instanceof PartQuery) return nameIn(work.queue.part, work.query?.value)
+  if (!isCommand(work)) return typed?.nameOf?.(work)
+  const part = queues.find((queue) => queue.part.owns(work.payload))?.part
+  return part === undefined ? typed?.nameOf?.(work) : nameIn(part, { ...work, payload: part.decode(work.payload) })
+}
+
 export const make = (options: Options): Machine => {
   const { queues, router, typed } = options
   const parts = queues.map(({ part }) => part)
@@ -173,7 +182,7 @@ export const make = (options: Options): Machine => {
     }),
     repair: repairOf(options),
     stuck: Routing.stuckOf(parts),
-    nameOf: (work) => work instanceof PartQuery ? work.queue.part.id : typed?.nameOf?.(work)
+    nameOf: nameOf(options)
   }
   return partSet.attach(machine, {
     isAhead: (applied) => parts.some((part) => part.isAhead(applied)),

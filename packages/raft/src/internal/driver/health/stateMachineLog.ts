@@ -112,5 +112,5 @@ export class StateMachineLog {
   }
 }
 
-const isCommand = (work: unknown): work is Command =>
+export const isCommand = (work: unknown): work is Command =>
   Predicate.hasProperty(work, "position") && Predicate.hasProperty(work, "payload")

@@ -1,0 +1,63 @@
+/** Mutants of nodes with parts. */
+import type { Row } from "./Mutant.ts"
+
+const testOf = (name: string): string => `packages/raft/test/parts/${name}.test.ts`
+
+export const parts: ReadonlyArray<Row> = [
+  {
+    name: "part-is-used-before-all-members-run-it",
+    file: "raft/router.ts",
+    find: "return this.isSettled || this.#enabled.includes(id) || this.isUsed(id)",
+    replace: "return this.ids.includes(id)",
+    removes: "delays the commands of a new state machine until all members run it",
+    test: testOf("partUpgrade")
+  },
+  {
+    name: "restart-restores-every-part",
+    file: "raft/hostedPart.ts",
+    find: "(yield* disk.position).index >= last",
+    replace: "(yield* disk.position).index > last",
+    removes: "skips the snapshot section of a part whose disk has its last command",
+    test: testOf("partSnapshots")
+  },
+  {
+    name: "snapshot-while-a-part-is-ahead",
+    file: "raft/driverWiring.ts",
+    find: "parts?.isAhead(applier.applied) === true",
+    replace: "parts?.isAhead(Number.POSITIVE_INFINITY) === true",
+    removes: "takes no snapshot while the disk of a part is ahead of the replay",
+    test: testOf("partSnapshots")
+  },
+  {
+    name: "abandoned-snapshot-is-not-released",
+    file: "raft/saveAndRestore.ts",
+    find: "Effect.ensuring(written, release)",
+    replace: "Effect.tap(written, release)",
+    removes: "releases the snapshots of the parts when a snapshot fails",
+    test: testOf("partSnapshots")
+  },
+  {
+    name: "keepalive-ends-a-section",
+    file: "raft/SnapshotSections.ts",
+    find: "chunk.length === 0 ? chunk : framed(chunk)",
+    replace: "framed(chunk)",
+    removes: "continues a snapshot section after an empty chunk",
+    test: testOf("partSnapshots")
+  },
+  {
+    name: "divergence-discards-every-part",
+    file: "raft/mixedMachine.ts",
+    find: "router.queueOf(id)?.part.markDiverged()",
+    replace: "parts.forEach((part) => id !== \"\" && part.markDiverged())",
+    removes: "discards only the part that has diverged",
+    test: testOf("partDivergence")
+  },
+  {
+    name: "part-with-a-backlog-becomes-leader",
+    file: "raft/Successor.ts",
+    find: "state.isLagging === true || ",
+    replace: "",
+    removes: "avoids a member whose part has a backlog as the next leader",
+    test: testOf("applyQueue")
+  }
+]
