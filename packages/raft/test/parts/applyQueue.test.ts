@@ -121,13 +121,16 @@ it.effect.each([0, 10])(
     }))
 )
 
-it.effect.each([[0, "crash"], [10, "crash"], [10, "interrupt"]] as const)("a part that fails stops the node (%j)", ([delay, command]) =>
-  seeded(Effect.gen(function*() {
-    const { leader: { disk, raft, words } } = yield* MixedCluster.make({ ids: ["n1"] })
-    disk.delay = delay
-    assert.include(["Unknown", "Fatal"], (yield* errorOf(words.propose(command)))._tag)
-    assert.strictEqual((yield* run(raft.stopped)).reason, "StateMachine")
-  })))
+it.effect.each([[0, "crash"], [10, "crash"], [10, "interrupt"]] as const)(
+  "a part that fails stops the node (%j)",
+  ([delay, command]) =>
+    seeded(Effect.gen(function*() {
+      const { leader: { disk, raft, words } } = yield* MixedCluster.make({ ids: ["n1"] })
+      disk.delay = delay
+      assert.include(["Unknown", "Fatal"], (yield* errorOf(words.propose(command)))._tag)
+      assert.strictEqual((yield* run(raft.stopped)).reason, "StateMachine")
+    }))
+)
 
 it.effect.each([0, 10])(
   "an unsupported command blocks the node until its upgrade (delay %i)",

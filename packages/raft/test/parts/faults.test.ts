@@ -48,19 +48,22 @@ const simulate = (seed: number, kinds: ReadonlyArray<Nemesis.Fault>) => {
     const names = FakePart.make(FakePart.Names, new FakePart.FakeDisk(), { isVolatile: true })
     return Layer.provideMerge(counts, Replicated.node([FakePart.make(FakePart.Words, disk), counter(), names], options))
   }
-  const report = TestCluster.run({
-    service: Counts,
-    layer: Object.assign(node, { machine: counter().machine }),
-    model: {
-      initial: { counter: 0, words: 0, names: 0 },
-      apply: (state, { isWrite, machine }: Action) => {
-        const count = state[machine] + Number(isWrite)
-        return [{ ...state, [machine]: count }, count]
-      }
+  const report = TestCluster.run(
+    {
+      service: Counts,
+      layer: Object.assign(node, { machine: counter().machine }),
+      model: {
+        initial: { counter: 0, words: 0, names: 0 },
+        apply: (state, { isWrite, machine }: Action) => {
+          const count = state[machine] + Number(isWrite)
+          return [{ ...state, [machine]: count }, count]
+        }
+      },
+      action: Effect.all({ machine: Random.choice(machines), isWrite: Random.nextBoolean }),
+      perform: (perform, action) => perform(action)
     },
-    action: Effect.all({ machine: Random.choice(machines), isWrite: Random.nextBoolean }),
-    perform: (perform, action) => perform(action)
-  }, { seed, kinds, faults: 12 })
+    { seed, kinds, faults: 12 }
+  )
   return { report, disks: [...disks.values()].map(({ disk }) => disk) }
 }
 
