@@ -20,7 +20,8 @@ export const abandoned = "it contains commands that the log has lost"
 
 const moveAway = "move the file away together with its -wal file, and the node creates its database from its log"
 
-const importRows = "Then write the rows that you need through the SqlClient, so that all members get them"
+const importRows = "To start a cluster with the rows of a SQLite database, run `effect-raft sql import`. A cluster " +
+  "that is already in use needs them written through the SqlClient, so that all members get them"
 
 /** Whether the log consists of a restored backup and has not been used since. */
 const isRestoredBackup = ({ hardState, log, snapshot }: OwnLog): boolean =>

@@ -9,6 +9,7 @@ import { DatabaseSync } from "node:sqlite"
 import { Database } from "../database/database.ts"
 import { busyTimeout, FileStore } from "../database/fileStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
+import { TransferTasks } from "../transfer/tasks.ts"
 import { callByName } from "./callByName.ts"
 import * as Frames from "./frames.ts"
 import { Watchdog } from "./watchdog.ts"
@@ -16,6 +17,8 @@ import { Watchdog } from "./watchdog.ts"
 export interface Role {
   readonly file: string
   readonly writes: boolean
+  /** Whether the worker runs the tasks of an import or export, instead of hosting a database. */
+  readonly transfers?: boolean
   /** The log indexes that an operator has skipped. */
   readonly skipped?: ReadonlyArray<number>
   /** The applied index that the previous writer process has reported. */
@@ -77,17 +80,17 @@ const failureOf = (id: number, error: unknown): CallResponse<never> => ({
 })
 
 class Server {
-  readonly #target: Database | ReadConnections
+  readonly #target: Database | ReadConnections | TransferTasks
   /** After a node-local error in `apply`, such as a full disk, only `close` works, so that no command is skipped. */
   #broken: unknown
   #suspect: number | undefined
 
-  constructor({ applied = 0, file, skipped = [], writes }: Role) {
+  constructor({ applied = 0, file, skipped = [], transfers = false, writes }: Role) {
     const onEntry = (entry: number) => {
       watchdog.setEntry(entry)
       if (this.#suspect !== undefined) send([{ started: this.#suspect, entry }])
     }
-    this.#target = writes
+    this.#target = transfers ? new TransferTasks() : writes
       ? new Database(new FileStore(file), { onEntry, skipped, now: () => Number(process.hrtime.bigint()) / 1e6 })
       : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }))
     if (this.#target instanceof Database) this.#target.assertApplied(applied)

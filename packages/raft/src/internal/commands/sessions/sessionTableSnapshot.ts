@@ -64,7 +64,7 @@ const none = new Uint8Array(0)
 type Machine = StateMachine["Service"]
 
 /** Splits a chunked snapshot into the session table and the state that follows it. */
-class SnapshotSplitter {
+export class SnapshotSplitter {
   sessionTable: Saved | undefined
   private isHeaderDone = false
   /** The bytes buffered until the session table is complete. */

@@ -1,0 +1,68 @@
+/** Formats logged writes. SQL and parameters are user-supplied, so nothing in them may act on a terminal. */
+import type { Write } from "@effect-raft/sql/PointInTime"
+
+type Statement = Write["statements"][number]
+type Value = Statement["params"][number]
+
+/** Control characters, line separators, and the characters that reorder bidirectional text. */
+const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu
+
+const escaped = (text: string): string =>
+  text.replaceAll(unsafe, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`)
+
+/** The characters shown of a statement and of a value, and the values and statements shown of an entry. */
+const limits = { sql: 300, value: 40, values: 10, statements: 10 }
+
+const shortened = (text: string, length: number): string =>
+  text.length > length ? `${text.slice(0, length).toWellFormed()}…` : text
+
+const literalOf = (value: Value): string => {
+  if (typeof value === "string") return `'${shortened(value, limits.value).replaceAll("'", "''")}'`
+  if (!(value instanceof Uint8Array)) return value === null ? "NULL" : String(value)
+  return `x'${shortened(Buffer.from(value.subarray(0, limits.value)).toString("hex"), limits.value)}'`
+}
+
+const oneLine = (text: string): string => text.replaceAll(/[ \t\r\n]+/g, " ")
+
+const printStatement = ({ params, sql }: Statement): string => {
+  const values = [...params.slice(0, limits.values).map(literalOf), ...params.length > limits.values ? ["…"] : []]
+  return escaped(shortened(oneLine(sql).trim(), limits.sql) + (params.length === 0 ? "" : `  -- ${values.join(", ")}`))
+}
+
+/** Returns whether a statement or one of its parameters contains `search`, in any letter case and with any spacing. */
+export const matcher = (search: string): (statement: Statement) => boolean => {
+  const wanted = oneLine(search).toLowerCase()
+  const contains = (value: Value) =>
+    value !== null && !(value instanceof Uint8Array) && oneLine(String(value)).toLowerCase().includes(wanted)
+  return ({ params, sql }) => contains(sql) || params.some(contains)
+}
+
+/** The time in UTC with milliseconds, in the format that `--before` accepts. */
+export const timeOf = (millis: number): string => new Date(millis).toJSON() ?? "unknown"
+
+const indexWidth = 9
+
+export const heading = `${"entry".padStart(indexWidth)}  ${"time".padEnd(timeOf(0).length)}  statements`
+
+/** One line per statement. Of a long transaction, it shows the statements that match. */
+export const print = ({ index, statements, time }: Write, matches: (statement: Statement) => boolean): string => {
+  const shown = (statements.length > limits.statements ? statements.filter(matches) : statements)
+    .slice(0, limits.statements)
+  const rest = shown.length < statements.length ? [`and ${statements.length - shown.length} more`] : []
+  const start = `${String(index).padStart(indexWidth)}  ${timeOf(time)}  `
+  return start + [...shown.map(printStatement), ...rest].join(`\n${" ".repeat(start.length)}`)
+}
+
+const jsonValueOf = (value: Value) => {
+  if (value instanceof Uint8Array) return { blob: Buffer.from(value).toString("base64") }
+  if (typeof value === "bigint") return { integer: String(value) }
+  return typeof value === "number" && !Number.isFinite(value) ? { real: String(value) } : value
+}
+
+/** One line of JSON, with nothing shortened. */
+export const toJson = ({ index, statements, time }: Write): string =>
+  escaped(JSON.stringify({
+    index,
+    time: timeOf(time),
+    statements: statements.map(({ params, sql }) => ({ sql, params: params.map(jsonValueOf) }))
+  }))

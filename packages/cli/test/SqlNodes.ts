@@ -1,0 +1,63 @@
+/** SQL nodes on the real disk, and `effect-raft` connected to them. */
+import * as Sql from "@effect-raft/sql"
+import { FileStorage } from "@effect-raft/storage"
+import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
+import { assert } from "@effect/vitest"
+import { Context, Effect, Exit, Layer, Logger, Scope } from "effect"
+import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
+import { Transport } from "effect-raft/Transport"
+import { SqlClient } from "effect/sql"
+import { TestConsole } from "effect/testing"
+import { join } from "node:path"
+import * as Connect from "../src/internal/connection/connect.ts"
+import { effectRaft, temporary } from "./Directory.ts"
+
+export interface Options {
+  readonly config?: Partial<RaftConfig.Options>
+  readonly snapshotsKept?: number
+  readonly storage?: "file" | "sqlite"
+}
+
+export const make = Effect.gen(function*() {
+  const root = yield* temporary
+  const path = (...names: ReadonlyArray<string>) => join(root, ...names)
+  const network = yield* Layer.build(MemoryNetwork.layer())
+  const transport = Layer.succeed(Transport, { join: Context.get(network, MemoryNetwork.MemoryNetwork).join })
+
+  /** Starts n1 of a cluster, in the directory `cluster/n1`. */
+  const start = Effect.fnUntraced(function*(cluster: string, { config, snapshotsKept, storage }: Options = {}) {
+    const directory = path(cluster, "n1")
+    const bootstrap = { members: [{ id: "n1", address: "n1:1" }] }
+    const node = Sql.layer({ id: "n1", cluster, bootstrap, file: path(`${cluster}.replica`) }).pipe(Layer.provide([
+      storage === "sqlite"
+        ? SqliteStorage.layer({ file: join(directory, "node.db") })
+        : FileStorage.layer({ directory, snapshotsKept }),
+      transport,
+      RaftConfig.layer({ requestTimeout: 60_000, ...config })
+    ]))
+    const scope = yield* Scope.fork(yield* Effect.scope)
+    const services = yield* Layer.buildWithScope(Layer.fresh(node), scope).pipe(Effect.provide(Logger.layer([])))
+    const [sql, raft] = [Context.get(services, SqlClient.SqlClient), Context.get(services, Raft.Raft)]
+    const flags = ["--nodes", "n1=n1:1", "--cluster", cluster]
+    return { sql, raft, directory, flags, stop: Scope.close(scope, Exit.void) }
+  })
+
+  const run = (...args: ReadonlyArray<string>) =>
+    effectRaft(...args).pipe(Effect.provideService(Connect.Network, transport), Effect.provide(TestConsole.layer))
+
+  /** Runs a command that must succeed, and returns its output. */
+  const succeed = (...args: ReadonlyArray<string>) =>
+    Effect.map(run(...args), ({ code, err, out }) => {
+      assert.strictEqual(code, 0, err)
+      return out
+    })
+
+  /** Runs a command that must be rejected with this message. */
+  const reject = (message: RegExp, ...args: ReadonlyArray<string>) =>
+    Effect.map(run(...args), ({ code, err }) => {
+      assert.match(err, message)
+      assert.strictEqual(code, 2, err)
+    })
+
+  return { root, path, start, run, succeed, reject }
+})

@@ -1,0 +1,86 @@
+/** `effect-raft sql log` and `effect-raft sql recover`. */
+import { assert, describe, it } from "@effect/vitest"
+import { Clock, Effect, Option } from "effect"
+import { contentOf } from "../../sql/test/plainFiles.ts"
+import * as Points from "../src/internal/sql/point.ts"
+import * as WriteText from "../src/internal/sql/writeText.ts"
+import * as SqlNodes from "./SqlNodes.ts"
+
+const namesIn = (file: string) => contentOf(file).rows["accounts"].map(([, name]: ReadonlyArray<unknown>) => name)
+
+it.live("the database before a mistake is recovered by entry and by time, after a later snapshot", () =>
+  Effect.gen(function*() {
+    const { path, reject, start, succeed } = yield* SqlNodes.make
+    const { directory, raft, sql } = yield* start("app", { snapshotsKept: 2, config: { entriesKept: 5 } })
+    yield* sql`CREATE TABLE accounts (name)`
+    for (const _ of Array(8)) yield* sql`UPDATE accounts SET name = 1`
+    yield* sql`INSERT INTO accounts VALUES ('in the snapshot')`
+    const base = yield* raft.snapshot
+    const [drawn] = yield* sql<{ name: string }>`INSERT INTO accounts VALUES (hex(randomblob(8))) RETURNING name`
+    const sentAt = yield* Clock.currentTimeMillis
+    yield* Effect.repeat(Effect.delay(Clock.currentTimeMillis, 1), { until: (now) => now > sentAt })
+    yield* sql.withTransaction(Effect.andThen(sql`SELECT 1`, sql`DELETE\n  FROM accounts WHERE name <> ${"kept"}`))
+    yield* sql`INSERT INTO accounts VALUES ('afterwards')`
+    yield* raft.snapshot
+
+    const found = JSON.parse(yield* succeed("sql", "log", directory, "--search", "delete from ACCOUNTS", "--json"))
+    assert.deepStrictEqual(found.statements, [{ sql: "DELETE\n  FROM accounts WHERE name <> ?", params: ["kept"] }])
+    const listed = yield* succeed("sql", "log", directory, "--until", found.time, "--since", `${base}`, "--limit", "2")
+    assert.match(listed, /statements\n.*randomblob.*\n.*DELETE FROM accounts WHERE name <> \?  -- 'kept'\nThe log/)
+    assert.include(listed, `reaches back to before entry ${base + 1}.`)
+
+    for (const [name, before] of [["entry.db", `${found.index}`], ["time.db", found.time]]) {
+      const output = yield* succeed("sql", "recover", directory, path(name), "--before", before)
+      assert.include(output, `before entry ${found.index} `)
+      assert.deepStrictEqual(namesIn(path(name)), ["in the snapshot", drawn?.name])
+    }
+    const recover = ["sql", "recover", directory, path("other.db"), "--before"]
+    yield* reject(/no snapshot .* is older than entry/, ...recover, `${base}`)
+    yield* reject(/the log, which starts at entry \d+, is newer/, ...recover, "2001-01-01T00:00Z")
+    yield* reject(/the log ends at entry/, ...recover, "1000")
+  }))
+
+it.live("a backup replaces the snapshot that a SqliteStorage no longer has, if the log continues it", () =>
+  Effect.gen(function*() {
+    const { path, reject, start, succeed } = yield* SqlNodes.make
+    const { directory, flags, raft, sql, stop } = yield* start("app", { storage: "sqlite", config: { entriesKept: 3 } })
+    yield* sql`CREATE TABLE accounts (name)`
+    yield* succeed("backup", path("old.backup"), ...flags)
+    for (const _ of Array(4)) yield* sql`UPDATE accounts SET name = 1`
+    yield* succeed("backup", path("new.backup"), ...flags)
+    yield* sql`INSERT INTO accounts VALUES ('in the log')`
+    yield* sql`DELETE FROM accounts`
+    const mistake = yield* raft.snapshot
+    yield* stop
+
+    const recover = ["sql", "recover", directory, path("before.db"), "--before", `${mistake}`]
+    yield* reject(/start from an older backup/, ...recover)
+    yield* reject(/the log does not continue the backup/, ...recover, "--backup", path("old.backup"))
+    yield* succeed(...recover, "--backup", path("new.backup"))
+    assert.deepStrictEqual(namesIn(path("before.db")), ["in the log"])
+  }))
+
+describe("a listed write", () => {
+  const text = "a\u001b[2J\u009b\u007f\u202e\r\n      1  2026  DROP TABLE b"
+  const write = { index: 7, time: 0, statements: [{ sql: `SELECT '${text}'`, params: [text, 2n ** 62n, Uint8Array.of(1)] }] }
+
+  it("is one line without control characters, as text and as JSON", () => {
+    for (const line of [WriteText.print(write, () => true), WriteText.toJson(write)]) assert.match(line, /^[ -~]+$/)
+    const { params } = JSON.parse(WriteText.toJson(write)).statements[0]
+    assert.deepStrictEqual(params, [text, { integer: "4611686018427387904" }, { blob: "AQ==" }])
+  })
+
+  it("shows the matching statement of a long transaction", () => {
+    const statements = Array.from({ length: 100 }, (_, n) => ({ sql: "DELETE FROM t WHERE n = ?", params: [n] }))
+    assert.match(WriteText.print({ ...write, statements }, WriteText.matcher("77")), /-- 77\n +and 99 more$/)
+  })
+})
+
+it("a point in time needs a zone and an existing date", () => {
+  const time = Date.UTC(2026, 2, 1, 7, 30)
+  const texts = ["12", "2026-03-01 07:30:00Z", "2026-03-01T08:30+01:00", "2026-03-01T07:30", "2026-02-30T07:30Z", "-1"]
+  assert.deepStrictEqual(
+    texts.map((text) => Option.getOrNull(Points.parse(text))),
+    [{ index: 12 }, { time }, { time }, null, null, null]
+  )
+})

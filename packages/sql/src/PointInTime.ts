@@ -1,0 +1,80 @@
+/**
+ * Point-in-time recovery: lists the writes in a node's log, and rebuilds the database as it was before one of them.
+ *
+ * It only reads the node's data directory, and the node may be running. Use a node that has caught up, because the last
+ * entries of a partitioned node may never have been committed.
+ *
+ * @since 0.1.0
+ */
+import type { Backup } from "@effect-raft/storage/Backup"
+import type { RetainedLog } from "@effect-raft/storage/RetainedLog"
+import type { StorageError } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { exportFile } from "./internal/transfer/exportFile.ts"
+import { assertHasCommands, type Write, writesIn } from "./internal/transfer/loggedWrites.ts"
+import * as RecoveryBase from "./internal/transfer/recoveryBase.ts"
+import { replayLog } from "./internal/transfer/replayLog.ts"
+import type { SqlFileError } from "./internal/transfer/sqlFileError.ts"
+import * as Workspace from "./internal/transfer/workspace.ts"
+import type { Created, Target } from "./SqlFile.ts"
+
+export type { Write } from "./internal/transfer/loggedWrites.ts"
+export type { Point } from "./internal/transfer/recoveryBase.ts"
+
+/**
+ * Streams the writes in a log from `RetainedLog.open` of `@effect-raft/storage`, oldest first.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const writes = (retained: RetainedLog): Stream.Stream<Write, SqlFileError | StorageError> =>
+  Stream.unwrap(Effect.as(assertHasCommands(retained), writesIn(retained)))
+
+/**
+ * Options for `recover`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Options extends Target {
+  /** The first point that the database excludes. */
+  readonly before: RecoveryBase.Point
+  /** A backup to start from instead of the node's snapshots. The log must reach back to its last entry. */
+  readonly backup?: Backup | undefined
+}
+
+/**
+ * The result of `recover`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Recovered extends Created {
+  /** The first entry that the database excludes. */
+  readonly before: number
+  /** The last entry of the snapshot from which the replay started; 0 if it started with an empty database. */
+  readonly base: number
+}
+
+/**
+ * Writes the database as it was before an entry or a time, as a plain SQLite file. Fails with the reason `OutOfRange`
+ * if no snapshot is old enough.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const recover = Effect.fnUntraced(function*(retained: RetainedLog, options: Options) {
+  yield* assertHasCommands(retained)
+  const workspace = yield* Workspace.make(options.file, options.onProgress)
+  const { backup } = options
+  const bases = backup === undefined ? retained.snapshots : [yield* RecoveryBase.fromBackup(retained, backup)]
+  const before = yield* workspace.step("reading the log", RecoveryBase.indexOf(retained, bases, options.before))
+  const file = workspace.path("replica")
+  const { base, replay } = yield* RecoveryBase.restoreBase(workspace, retained, bases, before, file)
+  const skipped = yield* replayLog(workspace, { retained, replay, base, last: before - 1, file })
+  const { size, warnings } = yield* exportFile(workspace, file)
+  const notApplied = skipped.map((index) => `entry ${index} was not applied, because an operator skipped it`)
+  const recovered: Recovered = { size, warnings: [...notApplied, ...warnings], before, base }
+  return recovered
+}, Effect.scoped)

@@ -1,0 +1,74 @@
+/**
+ * Import and export of plain SQLite files. Neither changes its source or replaces a file, and memory use does not
+ * depend on the size of the database. Each needs free space for two copies of the database next to its target.
+ *
+ * @since 0.1.0
+ */
+import * as LogReplay from "effect-raft/shared/LogReplay"
+import * as Effect from "effect/Effect"
+import type * as Stream from "effect/Stream"
+import { exportFile } from "./internal/transfer/exportFile.ts"
+import * as Import from "./internal/transfer/importFile.ts"
+import { extract } from "./internal/transfer/snapshotDatabase.ts"
+import { SqlFileError } from "./internal/transfer/sqlFileError.ts"
+import * as Workspace from "./internal/transfer/workspace.ts"
+
+export { SqlFileError } from "./internal/transfer/sqlFileError.ts"
+export type { Progress } from "./internal/transfer/workspace.ts"
+
+/**
+ * The file that an operation creates.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Target {
+  /** Its path, which must not exist. The file appears only when it is complete, checked and durable. */
+  readonly file: string
+  /** Called at each step, and several times per second while a step writes a file. */
+  readonly onProgress?: ((progress: Workspace.Progress) => void) | undefined
+}
+
+/**
+ * The result of creating a file.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Created {
+  /** Its size in bytes. */
+  readonly size: number
+  /** Findings that did not prevent the operation, such as rows that violate a foreign key. */
+  readonly warnings: ReadonlyArray<string>
+}
+
+/**
+ * Converts the SQLite file at `source` to a backup, from which `Restoration` of `@effect-raft/storage` creates a
+ * cluster. The backup has the transactions that were committed when the copy started, including those in a WAL. Fails
+ * with the reason `Schema` if a definition cannot be replicated.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const importFile = (source: string, { file, onProgress }: Target): Effect.Effect<Created, SqlFileError> =>
+  Effect.scoped(Effect.flatMap(Workspace.make(file, onProgress), (workspace) => Import.importFile(workspace, source)))
+
+/**
+ * Writes the database in a snapshot as a plain SQLite file, without internal tables. `snapshot` is the `bytes` of
+ * `Backup.open` or of an operator's `readSnapshot`, from any version. It is read only if the target can be created.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const exportSnapshot = <E>(
+  snapshot: Stream.Stream<Uint8Array, E>,
+  { file, onProgress }: Target
+): Effect.Effect<Created, SqlFileError | E> =>
+  Effect.scoped(Effect.gen(function*() {
+    const workspace = yield* Workspace.make(file, onProgress)
+    const replica = workspace.path("replica")
+    if ((yield* extract(workspace, LogReplay.make(), snapshot, replica)) === undefined) {
+      return yield* new SqlFileError({ reason: "Source", detail: "the cluster's state contains no SQL database" })
+    }
+    return yield* exportFile(workspace, replica)
+  }))

@@ -1,0 +1,31 @@
+/**
+ * The header of a snapshot: 24 bytes that precede the database file. It holds `RAFTSQL`, the format version, and the
+ * term and index of the last applied command. The version is that of the database, so older members can restore a
+ * snapshot until the database is upgraded.
+ */
+import type { Position } from "../database/appliedIndex.ts"
+import type { FormatVersion } from "./statement.ts"
+
+const magic = new TextEncoder().encode("RAFTSQL")
+
+export const headBytes = 24
+
+export const headOf = ({ index, term }: Position, version: FormatVersion): Uint8Array => {
+  const head = new Uint8Array(headBytes)
+  head.set(magic)
+  head[magic.length] = version
+  const view = new DataView(head.buffer)
+  view.setFloat64(8, term)
+  view.setFloat64(16, index)
+  return head
+}
+
+/** Whether the bytes are a header of any format version. */
+export const isHead = (head: Uint8Array): boolean =>
+  head.length === headBytes && magic.every((byte, offset) => head[offset] === byte)
+
+/** Returns the index in a snapshot header, or undefined if the format is unsupported. */
+export const indexIn = (head: Uint8Array): number | undefined => {
+  if (!isHead(head) || head[magic.length] !== 1 && head[magic.length] !== 2) return undefined
+  return new DataView(head.buffer, head.byteOffset).getFloat64(16)
+}

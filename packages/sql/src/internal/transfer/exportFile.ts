@@ -1,0 +1,16 @@
+/** Converts a replica in a workspace to a plain SQLite file, and publishes it. */
+import * as Effect from "effect/Effect"
+import { rmSync } from "node:fs"
+import { startTasks } from "./taskProcess.ts"
+import type { Workspace } from "./workspace.ts"
+
+export const exportFile = Effect.fnUntraced(function*({ path, publish, step }: Workspace, replica: string) {
+  const plain = path("plain")
+  const run = yield* startTasks(plain)
+  const omitted = yield* step("rebuilding indexes", run("makePlain", replica))
+  // Free pages would keep the content of the internal tables and of deleted rows.
+  yield* step("writing the database", run("compact", replica, plain), plain)
+  rmSync(replica)
+  const stale = yield* step("checking the database", run("checkPlain", plain))
+  return { size: yield* publish(plain), warnings: [...omitted, ...stale] }
+})

@@ -1,0 +1,43 @@
+/** Adds and removes the tables that make a database a member's replica. */
+import type { DatabaseSync } from "node:sqlite"
+import { AppliedIndex, type Position } from "../database/appliedIndex.ts"
+import { foldCase, quote } from "../database/catalog.ts"
+import { SqliteConnection } from "../database/sqliteConnection.ts"
+import { ownTable } from "../determinism/authorizer.ts"
+import { Rejection } from "./rejection.ts"
+
+export const isInternal = (name: string): boolean => foldCase(name).startsWith(ownTable)
+
+/** Whether a member wrote the database. */
+export const isReplica = (database: DatabaseSync): boolean => {
+  const columns = database.prepare(`PRAGMA table_info(${ownTable})`).all().map(({ name }) => name)
+  return ["term", "position", "log"].every((name) => columns.includes(name))
+}
+
+/** The internal tables of all format versions. An application's own table could be renamed to a reserved name. */
+const tables = ["", "_commits", "_replies", "_horizons"].map((suffix) => ownTable + suffix)
+
+export const removeInternalTables = (database: DatabaseSync): void => {
+  if (!isReplica(database)) return
+  for (const table of tables) database.exec(`DROP TABLE IF EXISTS ${quote(table)}`)
+}
+
+/** Makes the database a replica at format version 2. The connection then has the members' SQL functions. */
+export const addInternalTables = (database: DatabaseSync, position: Position): void => {
+  const connection = new SqliteConnection(database)
+  const appliedIndex = new AppliedIndex(connection)
+  const rejected = connection.upgrade()
+  if (rejected !== undefined) {
+    throw new Rejection("Schema", `an index cannot be rebuilt with the members' functions: ${rejected.rejection.message}`)
+  }
+  appliedIndex.move(position)
+}
+
+/**
+ * Lists the internal table first, as in a database that a member created. Otherwise `files/inspectFile.ts` would take
+ * the imported rows for rows that are in no snapshot. The connection must not be defensive.
+ */
+export const markAsReplicated = (database: DatabaseSync): void =>
+  database.exec(`PRAGMA writable_schema = ON;
+    UPDATE sqlite_schema SET rowid = (SELECT min(rowid) - 1 FROM sqlite_schema) WHERE name = '${ownTable}';
+    PRAGMA writable_schema = RESET`)

@@ -1,0 +1,77 @@
+/** Finds the SQL writes in a node's retained log. */
+import type { RetainedLog } from "@effect-raft/storage/RetainedLog"
+import { Log, Membership } from "effect-raft/engine"
+import * as Entries from "effect-raft/Entries"
+import * as LogReplay from "effect-raft/shared/LogReplay"
+import type { Command } from "effect-raft/StateMachine"
+import type { StorageError } from "effect-raft/Storage"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { kindOf } from "../parsing/statementKind.ts"
+import { decode } from "../protocol/commandCodec.ts"
+import type { LogCommand, Value } from "../protocol/statement.ts"
+import { failed, SqlFileError } from "./sqlFileError.ts"
+
+/**
+ * A log entry with SQL statements: one statement, a batch or a transaction. The log does not store outcomes, so the
+ * entry may have failed or conflicted.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Write {
+  readonly index: number
+  /** When its last statement was sent, by the sender's clock, in milliseconds since the epoch. */
+  readonly time: number
+  /** Its statements, without the reads. */
+  readonly statements: ReadonlyArray<{ readonly sql: string; readonly params: ReadonlyArray<Value> }>
+}
+
+/** Returns undefined for the command of another service, and for one of a newer version. */
+export const sqlCommandOf = ({ payload }: Command): LogCommand | undefined => {
+  try {
+    return decode(payload)
+  } catch {
+    return undefined
+  }
+}
+
+const writesOf = (command: Command): ReadonlyArray<Write> => {
+  const decoded = sqlCommandOf(command)
+  const steps = decoded !== undefined && "steps" in decoded ? decoded.steps : []
+  const statements = steps.filter(({ sql }) => kindOf(sql) !== "read").map(({ params, sql }) => ({ sql, params }))
+  const time = steps.reduce((latest, { at }) => Math.max(latest, at), 0)
+  return statements.length === 0 ? [] : [{ index: command.position.index, time, statements }]
+}
+
+export const assertHasCommands = ({ log, owner }: RetainedLog): Effect.Effect<void, SqlFileError> =>
+  Membership.isWitness(Log.membershipOf(log, owner.node), owner.node)
+    ? new SqlFileError({ reason: "Source", detail: `${owner.node} is a witness, which stores no commands` })
+    : Effect.void
+
+/** Streams the deduplicated commands of the entries `from` to `to`, in batches. `replay` must have reached `from`. */
+export const commandsBetween = (
+  retained: RetainedLog,
+  replay: LogReplay.LogReplay,
+  from: number,
+  to: number
+): Stream.Stream<ReadonlyArray<Command>, StorageError | SqlFileError> =>
+  Stream.mapEffect(
+    retained.entries(from, to),
+    (entries) => Effect.try({ try: () => replay.commands(entries), catch: failed })
+  )
+
+/** Streams all writes in the log. Those before the oldest snapshot have no session table, and may have duplicates. */
+export const writesIn = (retained: RetainedLog): Stream.Stream<Write, StorageError | SqlFileError> =>
+  Stream.unwrap(Effect.gen(function*() {
+    const { log: { boundary, last }, snapshots: [oldest] } = retained
+    const replay = LogReplay.make()
+    const base = boundary.index === 0 ? undefined : oldest
+    if (base !== undefined) yield* Effect.catchDefect(Stream.runHead(replay.state(base.bytes)), failed)
+    const start = boundary.index === 0 ? 0 : Math.min(last, base?.index ?? last)
+    const earlier = Stream.map(retained.entries(boundary.index + 1, start), Entries.commandsIn)
+    return Stream.concat(earlier, commandsBetween(retained, replay, start + 1, last)).pipe(
+      Stream.map((commands) => commands.flatMap(writesOf)),
+      Stream.flattenIterable
+    )
+  }))

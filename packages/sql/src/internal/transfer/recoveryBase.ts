@@ -1,0 +1,91 @@
+/** Chooses the entry before which a point-in-time recovery stops, and the snapshot from which it starts. */
+import type { Backup } from "@effect-raft/storage/Backup"
+import type { RetainedLog, Snapshot } from "@effect-raft/storage/RetainedLog"
+import { Log } from "effect-raft/engine"
+import * as LogReplay from "effect-raft/shared/LogReplay"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import { rmSync } from "node:fs"
+import { writesIn } from "./loggedWrites.ts"
+import { extract } from "./snapshotDatabase.ts"
+import { SqlFileError } from "./sqlFileError.ts"
+import type { Workspace } from "./workspace.ts"
+
+/**
+ * A point in the log: an entry, or a time in milliseconds since the epoch. A time stands for the first write that was
+ * sent at or after it.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type Point = { readonly index: number } | { readonly time: number }
+
+const outOfRange = (detail: string) => new SqlFileError({ reason: "OutOfRange", detail })
+
+const tryOthers = "Try another node, or start from an older backup that the log still reaches"
+
+/** Returns a backup as a snapshot, if the log continues it. */
+export const fromBackup = (
+  { log, owner }: RetainedLog,
+  { bytes, description: { cluster, index, madeAt, term } }: Backup
+): Effect.Effect<Snapshot, SqlFileError> => {
+  if (cluster !== owner.cluster) {
+    const detail = `the backup is of cluster ${cluster}, but the log is of cluster ${owner.cluster}`
+    return new SqlFileError({ reason: "Source", detail })
+  }
+  if (Log.holds(log, { index, term })) return Effect.succeed({ index, takenAt: Date.parse(madeAt), bytes })
+  return outOfRange(
+    `the log does not continue the backup, which ends at entry ${index} in term ${term}. `
+      + `The log has the entries ${log.boundary.index + 1} to ${log.last}`
+  )
+}
+
+/** The first write at or after `time`. Unless something proves that no compacted write is that late, it fails. */
+const indexAt = Effect.fnUntraced(function*(retained: RetainedLog, bases: ReadonlyArray<Snapshot>, time: number) {
+  const { boundary, last } = retained.log
+  let isReached = boundary.index === 0 || bases.some(({ takenAt = Number.POSITIVE_INFINITY }) => takenAt <= time)
+  const found = yield* Stream.runHead(Stream.dropWhile(writesIn(retained), (write) => {
+    isReached ||= write.time < time
+    return write.time < time
+  }))
+  if (!isReached) return yield* outOfRange(`the log, which starts at entry ${boundary.index + 1}, is newer. ${tryOthers}`)
+  return Option.match(found, { onNone: () => last + 1, onSome: ({ index }) => index })
+})
+
+/** The first entry that the recovered database excludes. */
+export const indexOf = Effect.fnUntraced(function*(
+  retained: RetainedLog,
+  bases: ReadonlyArray<Snapshot>,
+  point: Point
+) {
+  const { corruption, log: { last } } = retained
+  const index = "index" in point ? point.index : yield* indexAt(retained, bases, point.time)
+  if (!Number.isSafeInteger(index) || index < 1) return yield* outOfRange(`${index} is not the index of an entry`)
+  if (corruption !== undefined && index > ("index" in point ? last + 1 : last)) {
+    return yield* new SqlFileError({ reason: "Corrupt", detail: `${corruption}. Use another node` })
+  }
+  return index <= last + 1 ? index : yield* outOfRange(`the log ends at entry ${last}`)
+})
+
+/** Writes the database of the newest snapshot before `index` to `file`. Without one, the replay starts with no file. */
+export const restoreBase = Effect.fnUntraced(function*(
+  workspace: Workspace,
+  { log }: RetainedLog,
+  bases: ReadonlyArray<Snapshot>,
+  index: number,
+  file: string
+) {
+  for (const base of bases.filter((each) => each.index < index).toSorted((one, other) => other.index - one.index)) {
+    const replay = LogReplay.make()
+    const applied = yield* extract(workspace, replay, base.bytes, file)
+    // A snapshot is ahead of its index if the node took it while it replayed its log after a restart.
+    if ((applied ?? 0) < index) return { replay, base: base.index }
+    rmSync(file)
+  }
+  if (log.boundary.index === 0) return { replay: LogReplay.make(), base: 0 }
+  const indexes = bases.map((each) => each.index).join(", ") || "none"
+  return yield* outOfRange(
+    `no snapshot that the log continues is older than entry ${index} (last entries of the snapshots: ${indexes}). ${tryOthers}`
+  )
+})

@@ -1,0 +1,72 @@
+/** Applies a node's log to a temporary database, with the code that members use. */
+import type { RetainedLog } from "@effect-raft/storage/RetainedLog"
+import * as Entries from "effect-raft/Entries"
+import type { LogReplay } from "effect-raft/shared/LogReplay"
+import type { Command } from "effect-raft/StateMachine"
+import * as Arr from "effect/Array"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import type { Batch, Database } from "../database/database.ts"
+import { pack } from "../protocol/packedCommands.ts"
+import { commandsBetween, sqlCommandOf } from "./loggedWrites.ts"
+import * as TaskProcess from "./taskProcess.ts"
+import { newerVersion, SqlFileError } from "./sqlFileError.ts"
+import type { Workspace } from "./workspace.ts"
+
+interface Options {
+  readonly retained: RetainedLog
+  readonly replay: LogReplay
+  /** The last entry that `file` contains, and the last one to apply. */
+  readonly base: number
+  readonly last: number
+  readonly file: string
+}
+
+/** The entries that an operator has skipped. The skip command follows its entry, possibly after `last`. */
+const skippedIn = ({ base, last, retained }: Options) =>
+  retained.entries(base + 1, retained.log.last).pipe(
+    Stream.map((entries) =>
+      Entries.commandsIn(entries).map(sqlCommandOf).flatMap((command) =>
+        command !== undefined && "kind" in command && command.kind === "skip" ? [command.index] : []
+      )
+    ),
+    Stream.flattenIterable,
+    Stream.filter((index) => index > base && index <= last),
+    Stream.runCollect
+  )
+
+const batchOf = (commands: ReadonlyArray<Command>): Batch => ({
+  terms: commands.map(({ position }) => position.term),
+  indexes: commands.map(({ position }) => position.index),
+  times: commands.map(({ now = 0 }) => now),
+  ...pack(commands.map(({ payload }) => payload))
+})
+
+/** Bounds the results that the process returns for one call. */
+const maxBatch = 256
+
+/** Returns the entries that it has skipped. The database ignores the commands of other services. */
+export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, options: Options) {
+  const { base, file, last, replay, retained } = options
+  const skipped = [...new Set(yield* skippedIn(options))]
+  const reportEntry = (index: number) => index > 0 && report({ step: `applying entry ${index} of ${last}` })
+  const call = yield* TaskProcess.start<Database>({ file, writes: true, skipped }, reportEntry)
+  const apply = Effect.fnUntraced(function*(commands: ReadonlyArray<Command>) {
+    const batch = batchOf(commands)
+    reportEntry(batch.indexes[0] ?? 0)
+    const { results } = yield* call("apply", batch)
+    if (results.some((result) => "unsupported" in result)) {
+      return yield* newerVersion(`entry ${batch.indexes[results.length - 1]}`)
+    }
+  })
+  yield* commandsBetween(retained, replay, base + 1, last).pipe(
+    Stream.map((commands) => Arr.chunksOf(commands, maxBatch)),
+    Stream.flattenIterable,
+    Stream.runForEach(apply)
+  )
+  if ((yield* call("format")).isEmpty) {
+    return yield* new SqlFileError({ reason: "Source", detail: `the log has no SQL before entry ${last + 1}` })
+  }
+  yield* call("close")
+  return skipped
+}, Effect.scoped)

@@ -1,0 +1,100 @@
+/** Checks that the schema of an imported database works on the members, and behaves the same on all of them. */
+import { DatabaseSync } from "node:sqlite"
+import { quote } from "../database/catalog.ts"
+import { ownTable, tableDenial } from "../determinism/authorizer.ts"
+import { tokensOf, unquoted } from "../parsing/scanner.ts"
+import { schemaDenial } from "../semantics/unsupportedSchema.ts"
+import { isInternal, isReplica } from "./internalTables.ts"
+import { isCausedByContent, listOf, messageOf, Rejection } from "./rejection.ts"
+
+interface Definition {
+  readonly type: string
+  readonly name: string
+  readonly sql: string
+  readonly isVirtual: boolean
+}
+
+/** Shadow tables belong to the module of their virtual table. */
+const ownDefinitions = `SELECT type, name, rootpage, sql FROM sqlite_schema WHERE sql NOT NULL
+  AND NOT (type = 'table' AND name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow'))`
+
+const definitionsIn = (database: DatabaseSync): ReadonlyArray<Definition> => {
+  const hasInternalTables = isReplica(database)
+  return database.prepare(ownDefinitions).all()
+    .map(({ name, rootpage, sql, type }) => ({
+      type: String(type),
+      name: String(name),
+      sql: String(sql),
+      isVirtual: type === "table" && rootpage === 0
+    }))
+    .filter(({ name }) => !name.startsWith("sqlite_") && !(hasInternalTables && isInternal(name)))
+}
+
+/** The rules that members apply to a new definition. */
+const denialOf = ({ isVirtual, name, sql }: Definition): string | undefined => {
+  if (isInternal(name)) return `names that start with ${ownTable} are reserved`
+  const tokens = isVirtual ? tokensOf(sql) : []
+  const moduleName = unquoted(tokens[tokens.findIndex(({ word }) => word === "using") + 1])
+  return tableDenial(moduleName) ?? schemaDenial(sql)
+}
+
+/** Compiling these also compiles the table's defaults, checks, indexes, triggers and foreign keys. */
+const writesTo = (database: DatabaseSync, table: string): ReadonlyArray<string> => {
+  const assignments = database.prepare("SELECT name FROM pragma_table_xinfo(?) WHERE hidden = 0").all(table)
+    .map(({ name }) => `${quote(String(name))} = ${quote(String(name))}`)
+  const name = quote(table)
+  return [`INSERT INTO ${name} DEFAULT VALUES`, `UPDATE ${name} SET ${assignments.join()}`, `DELETE FROM ${name}`]
+}
+
+/** Finds what only the original application has, such as its own functions, collations and extensions. */
+const compileErrorOf = (database: DatabaseSync, { isVirtual, name, type }: Definition): string | undefined => {
+  if (type !== "table" && type !== "view") return undefined
+  try {
+    const writes = type === "table" && !isVirtual ? writesTo(database, name) : []
+    for (const sql of [`SELECT * FROM ${quote(name)}`, ...writes]) database.prepare(sql)
+    return undefined
+  } catch (error) {
+    if (!isCausedByContent(error)) throw error
+    return messageOf(error)
+  }
+}
+
+/** Finds what SQLite accepts only in an existing file, such as a string in double quotes. A copy would fail on it. */
+const creationErrorsOf = (definitions: ReadonlyArray<Definition>): ReadonlyMap<Definition, string> => {
+  const errors = new Map<Definition, string>()
+  const empty = new DatabaseSync(":memory:")
+  for (const definition of definitions) {
+    if (definition.isVirtual || definition.type !== "table" && definition.type !== "index") continue
+    try {
+      empty.prepare(definition.sql).run()
+    } catch (error) {
+      // The table of an index has its own error.
+      if (!messageOf(error).startsWith("no such table")) errors.set(definition, messageOf(error))
+    }
+  }
+  empty.close()
+  return errors
+}
+
+/**
+ * Throws a `Rejection` that lists the unsupported definitions. Returns warnings about views, because a broken view
+ * fails only the queries that use it. The connection must enforce foreign keys, as members do.
+ */
+export const checkSchema = (database: DatabaseSync): ReadonlyArray<string> => {
+  const definitions = definitionsIn(database)
+  if (definitions.length === 0) throw new Rejection("Source", "the database has no tables")
+  const creationErrors = creationErrorsOf(definitions)
+  const problems: Array<string> = []
+  const warnings: Array<string> = []
+  for (const definition of definitions) {
+    const subject = `${definition.type} ${definition.name}`
+    const denial = denialOf(definition) ?? creationErrors.get(definition)
+    const error = denial === undefined ? compileErrorOf(database, definition) : undefined
+    if (denial !== undefined) problems.push(`${subject}: ${denial}`)
+    else if (error !== undefined && definition.type === "view") warnings.push(`queries on ${subject} fail: ${error}`)
+    else if (error !== undefined) problems.push(`${subject}, or an index, trigger or foreign key of it: ${error}`)
+  }
+  if (problems.length === 0) return warnings
+  const advice = "the schema cannot be replicated. Change or drop these in a copy of the file, and import the copy"
+  throw new Rejection("Schema", `${advice}:${listOf(problems)}`)
+}

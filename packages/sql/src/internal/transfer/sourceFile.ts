@@ -1,0 +1,87 @@
+/** Reads another application's SQLite file without changing it, and without creating files next to it. */
+import { closeSync, existsSync, openSync, readSync, realpathSync, statSync } from "node:fs"
+import { DatabaseSync } from "node:sqlite"
+import { pathToFileURL } from "node:url"
+import { errcodeOf, messageOf, Rejection } from "./rejection.ts"
+
+const magic = "SQLite format 3\0"
+
+/** The offset of the header byte that is 2 in WAL mode. */
+const journalModeOffset = 19
+
+/** How long to wait for the application's write lock, in milliseconds. */
+const timeout = 10_000
+
+const headerOf = (file: string): Buffer => {
+  if (!statSync(file).isFile()) throw new Error("it is not a regular file")
+  const descriptor = openSync(file, "r")
+  try {
+    const header = Buffer.alloc(journalModeOffset + 1)
+    return header.subarray(0, readSync(descriptor, header))
+  } finally {
+    closeSync(descriptor)
+  }
+}
+
+const examine = (path: string): { readonly file: string; readonly isWal: boolean } => {
+  try {
+    // The WAL is next to the real file, not next to a symbolic link to it.
+    const file = realpathSync(path)
+    const header = headerOf(file)
+    if (header.length === 0) throw new Error("it is empty")
+    if (header.toString("latin1", 0, magic.length) !== magic) {
+      throw new Error("it is not a SQLite database. Decrypt an encrypted one, or load a SQL dump with sqlite3, first")
+    }
+    return { file, isWal: header[journalModeOffset] === 2 || existsSync(`${file}-wal`) }
+  } catch (error) {
+    throw new Rejection("Source", `cannot read ${path}: ${existsSync(path) ? messageOf(error) : "it does not exist"}`)
+  }
+}
+
+/** Changes with every write to the database. */
+const fingerprintOf = (file: string): string =>
+  [file, `${file}-wal`].map((each) => statSync(each, { bigint: true, throwIfNoEntry: false }))
+    .map((stats) => `${stats?.size} ${stats?.mtimeNs}`).join()
+
+/**
+ * The URL parameter that keeps a read-only connection from creating or rewriting the WAL index, and whether the
+ * connection still takes locks. Without a WAL index no other connection shares the database, so none is needed.
+ */
+const accessTo = (file: string, isWal: boolean): { readonly parameter: string; readonly isLocked: boolean } => {
+  if (!isWal) return { parameter: "", isLocked: true }
+  if (!existsSync(`${file}-wal`)) return { parameter: "immutable=1", isLocked: false }
+  if (existsSync(`${file}-shm`)) return { parameter: "readonly_shm=1", isLocked: true }
+  return { parameter: process.platform === "win32" ? "vfs=win32-none" : "vfs=unix-none", isLocked: false }
+}
+
+const explanations: ReadonlyMap<number, string> = new Map([
+  [5, "another process holds its write lock. Stop that process and try again"],
+  [776, "its -journal file holds an unfinished transaction. Query it once with sqlite3, which rolls that back"]
+])
+
+/** Runs `read` on the database at `path`, including the transactions in its WAL. The application may be running. */
+export const withSource = <A>(path: string, read: (database: DatabaseSync) => A): A => {
+  const { file, isWal } = examine(path)
+  const before = fingerprintOf(file)
+  const { isLocked, parameter } = accessTo(file, isWal)
+  const assertUnchanged = () => {
+    if (isLocked || fingerprintOf(file) === before) return
+    throw new Rejection("Source", `another process wrote to ${path} while it was read. Stop that process and try again`)
+  }
+  const url = pathToFileURL(file)
+  url.search = parameter
+  const database = new DatabaseSync(url, { readOnly: true, timeout })
+  try {
+    // In exclusive mode, SQLite keeps the WAL index in private memory.
+    if (!isLocked) database.exec("PRAGMA locking_mode = EXCLUSIVE")
+    const result = read(database)
+    assertUnchanged()
+    return result
+  } catch (error) {
+    assertUnchanged()
+    const explanation = explanations.get(errcodeOf(error))
+    throw explanation === undefined ? error : new Rejection("Source", `cannot read ${path}: ${explanation}`)
+  } finally {
+    database.close()
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * The SQLite work of imports and exports. It runs in a worker process, so that it can be cancelled and its progress
+ * reported. Each task opens and closes its own connection, and changes only temporary files.
+ */
+import { DatabaseSync } from "node:sqlite"
+import type { Position } from "../database/appliedIndex.ts"
+import { quote } from "../database/catalog.ts"
+import { addInternalTables, markAsReplicated, removeInternalTables } from "./internalTables.ts"
+import { errcodeOf, isCausedByContent, listOf, maxListed, messageOf, type Reason, Rejection } from "./rejection.ts"
+import { checkSchema } from "./schemaCheck.ts"
+import { withSource } from "./sourceFile.ts"
+
+export type TaskResult =
+  | { readonly warnings: ReadonlyArray<string> }
+  | { readonly reason: Reason; readonly detail: string }
+
+const attempt = (task: () => ReadonlyArray<string>): TaskResult => {
+  try {
+    return { warnings: task() }
+  } catch (error) {
+    const detail = messageOf(error)
+    if (error instanceof Rejection) return { reason: error.reason, detail }
+    // `SQLITE_CORRUPT` and `SQLITE_NOTADB`.
+    if ([11, 26].includes(errcodeOf(error) & 0xff)) return { reason: "Corrupt", detail: `the database is corrupt: ${detail}` }
+    return { reason: isCausedByContent(error) ? "Schema" : "Failed", detail }
+  }
+}
+
+/** Opens a temporary file. It needs no fsync, because a failure discards it. */
+const using = <A>(file: string, work: (database: DatabaseSync) => A): A => {
+  const database = new DatabaseSync(file, { defensive: false })
+  try {
+    database.exec("PRAGMA synchronous = OFF; PRAGMA journal_mode = DELETE")
+    return work(database)
+  } finally {
+    database.close()
+  }
+}
+
+/** Copies one point in time, without free pages. Unlike a plain `VACUUM`, this keeps all row IDs. */
+const compactInto = (database: DatabaseSync, target: string): void => void database.prepare("VACUUM INTO ?").run(target)
+
+/** The indexes whose entries depend on SQL functions: partial ones, and those on expressions or virtual columns. */
+const computedIndexes = `
+  SELECT list.name, (SELECT sql FROM sqlite_schema WHERE type = 'index' AND name = list.name) AS sql
+  FROM sqlite_schema AS owner, pragma_index_list(owner.name) AS list
+  WHERE owner.type = 'table' AND owner.rootpage > 0 AND (list.partial
+    OR EXISTS (SELECT 1 FROM pragma_index_xinfo(list.name) WHERE cid = -2)
+    OR EXISTS (SELECT 1 FROM pragma_table_xinfo(owner.name) WHERE hidden = 2))`
+
+/**
+ * Rebuilds the computed indexes with the connection's functions, because members replace SQLite's date and math
+ * functions. Returns the indexes that the rows do not allow. `sql` is undefined for the index of a constraint.
+ */
+const reindex = (database: DatabaseSync) =>
+  database.prepare(computedIndexes).all().flatMap(({ name, sql }) => {
+    try {
+      database.exec(`REINDEX main.${quote(String(name))}`)
+      return []
+    } catch (error) {
+      if (!isCausedByContent(error)) throw error
+      return [{ name: String(name), sql: sql === null ? undefined : String(sql), cause: messageOf(error) }]
+    }
+  })
+
+const cannotRebuild = ({ cause, name }: { readonly cause: string; readonly name: string }): Rejection =>
+  new Rejection("Schema", `the index ${name} cannot be rebuilt: ${cause}`)
+
+/** Rows that violate a `CHECK` are the application's concern, and are not corruption. */
+const problemsIn = (database: DatabaseSync, check: "integrity_check" | "quick_check"): ReadonlyArray<string> => {
+  database.exec("PRAGMA ignore_check_constraints = ON")
+  const messages = database.prepare(`PRAGMA ${check}(${maxListed})`).all().map((row) => String(row[check]))
+  database.exec("PRAGMA ignore_check_constraints = OFF")
+  return messages.flatMap((each) => each.split("\n")).filter((line) => line !== "ok" && !line.startsWith("***"))
+}
+
+const isFullText = (problem: string): boolean => /inverted index|^fts5: /.test(problem)
+
+const assertIntact = (problems: ReadonlyArray<string>): void => {
+  if (problems.length > 0) throw new Rejection("Corrupt", `the database is corrupt:${listOf(problems)}`)
+}
+
+/** A copy can silently lose the rows of a corrupt page, and then be intact. So the original's pages are checked. */
+const assertPagesIntact = (database: DatabaseSync): void =>
+  assertIntact(problemsIn(database, "quick_check").filter((problem) => !isFullText(problem)))
+
+const foreignKeyWarnings = (database: DatabaseSync): ReadonlyArray<string> =>
+  database.prepare(`SELECT "table" AS child, parent, count(*) AS n FROM pragma_foreign_key_check GROUP BY 1, 2`).all()
+    .map(({ child, n, parent }) =>
+      `rows of ${child} that refer to missing rows of ${parent}: ${n}. Members enforce foreign keys for later writes`
+    )
+
+export class TransferTasks {
+  /** Copies an application's database. Its schema is checked first, so that a large file is rejected quickly. */
+  copySource(source: string, target: string): TaskResult {
+    return attempt(() =>
+      withSource(source, (database) => {
+        checkSchema(database)
+        assertPagesIntact(database)
+        compactInto(database, target)
+        return []
+      })
+    )
+  }
+
+  /** Checks the copy of an application's database, whose schema may have changed since `copySource` checked it. */
+  checkCopy(file: string): TaskResult {
+    return attempt(() =>
+      using(file, (database) => {
+        const warnings = checkSchema(database)
+        // The application's SQLite may have computed other index entries than this one does.
+        const [broken] = reindex(database)
+        if (broken !== undefined) throw cannotRebuild(broken)
+        assertIntact(problemsIn(database, "integrity_check"))
+        return [...warnings, ...foreignKeyWarnings(database)]
+      })
+    )
+  }
+
+  /** Turns a plain database into a replica that has applied `position`. */
+  makeReplica(file: string, position: Position): TaskResult {
+    return attempt(() => {
+      using(file, (database) => {
+        removeInternalTables(database)
+        addInternalTables(database, position)
+        const [broken] = reindex(database)
+        if (broken !== undefined) throw cannotRebuild(broken)
+      })
+      using(file, markAsReplicated)
+      return []
+    })
+  }
+
+  /** Turns a replica into a plain database. Format version 1 allowed rows that SQLite cannot index. */
+  makePlain(file: string): TaskResult {
+    return attempt(() =>
+      using(file, (database) => {
+        assertPagesIntact(database)
+        removeInternalTables(database)
+        return reindex(database).map((broken) => {
+          if (broken.sql === undefined) throw cannotRebuild(broken)
+          database.exec(`DROP INDEX ${quote(broken.name)}`)
+          return `${cannotRebuild(broken).message}. The file omits it: ${broken.sql}`
+        })
+      })
+    )
+  }
+
+  compact(file: string, target: string): TaskResult {
+    return attempt(() => {
+      using(file, (database) => compactInto(database, target))
+      return []
+    })
+  }
+
+  /** A full-text index that does not match its rows is only a warning, because an application can cause that. */
+  checkPlain(file: string): TaskResult {
+    return attempt(() => {
+      const problems = using(file, (database) => problemsIn(database, "integrity_check"))
+      assertIntact(problems.filter((problem) => !isFullText(problem)))
+      return problems
+    })
+  }
+}

@@ -1,0 +1,103 @@
+/** The temporary directory in which a transfer builds its target file, and the progress of that work. */
+import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { existsSync, lstatSync, mkdtempSync, rmSync, statSync } from "node:fs"
+import { chmod, link, open, rename } from "node:fs/promises"
+import { dirname, join, resolve } from "node:path"
+import { sizeOfFile } from "../files/inspectFile.ts"
+import { messageOf } from "./rejection.ts"
+import { failed, SqlFileError } from "./sqlFileError.ts"
+
+/**
+ * The current step of an import, export or point-in-time recovery.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Progress {
+  /** What the step does, such as `copying the database`. */
+  readonly step: string
+  /** The bytes that the step has processed. Absent if SQLite does not report that. */
+  readonly bytes?: number
+}
+
+export interface Workspace {
+  /** The path of a temporary file. */
+  readonly path: (name: string) => string
+  readonly report: (progress: Progress) => void
+  /** Runs a step. If it writes the file `growing`, the size of that file is its progress. */
+  readonly step: <A, E, R>(step: string, work: Effect.Effect<A, E, R>, growing?: string) => Effect.Effect<A, E, R>
+  /** Gives a temporary file the target's name, once it is durable. Returns its size. */
+  readonly publish: (file: string) => Effect.Effect<number, SqlFileError>
+}
+
+/** The interval at which a growing file is measured. */
+const pollInterval = "250 millis"
+
+/** Owner-only permissions, because the files contain application data. */
+const fileMode = 0o600
+
+const exists = (path: string) => new SqlFileError({ reason: "Target", detail: `${path} already exists` })
+
+/** SQLite would apply a leftover journal to the new file. */
+const takenName = (target: string): string | undefined =>
+  ["", "-wal", "-journal"].map((suffix) => target + suffix).find((path) => lstatSync(path, { throwIfNoEntry: false }))
+
+const io = <A>(run: () => Promise<A>): Effect.Effect<A, SqlFileError> => Effect.tryPromise({ try: run, catch: failed })
+
+const opened = (path: string, flags: string) =>
+  Effect.acquireRelease(io(() => open(path, flags, fileMode)), (file) => Effect.ignore(io(() => file.close())))
+
+const sync = (path: string, flags: string) =>
+  Effect.scoped(Effect.flatMap(opened(path, flags), (file) => io(() => file.sync())))
+
+/** Writes a stream to a new temporary file. */
+export const writeFile = <E>(path: string, bytes: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E | SqlFileError> =>
+  Effect.scoped(
+    Effect.flatMap(opened(path, "wx"), (file) => Stream.runForEach(bytes, (chunk) => io(() => file.appendFile(chunk))))
+  )
+
+const publish = Effect.fnUntraced(function*(file: string, target: string) {
+  yield* io(() => chmod(file, fileMode))
+  yield* sync(file, "r+")
+  // Unlike a rename, a link never replaces a file. Some file systems have no links.
+  const isLinked = yield* Effect.isSuccess(io(() => link(file, target)))
+  if (!isLinked) yield* takenName(target) === undefined ? io(() => rename(file, target)) : exists(target)
+  // Windows cannot open directories.
+  if (process.platform !== "win32") yield* sync(dirname(target), "r")
+  return statSync(target).size
+})
+
+const createFor = (target: string): Effect.Effect<string, SqlFileError> =>
+  Effect.suspend(() => {
+    try {
+      const taken = takenName(target)
+      return taken === undefined ? Effect.succeed(mkdtempSync(`${target}.partial-`)) : Effect.fail(exists(taken))
+    } catch (error) {
+      const cause = existsSync(dirname(target)) ? messageOf(error) : "its directory does not exist"
+      return Effect.fail(new SqlFileError({ reason: "Target", detail: `cannot create ${target}: ${cause}` }))
+    }
+  })
+
+/** Creates the directory next to `path`, which must not exist. It is deleted when the scope closes. */
+export const make = Effect.fnUntraced(function*(
+  path: string,
+  report: (progress: Progress) => void = () => {}
+): Effect.fn.Return<Workspace, SqlFileError, Scope> {
+  const target = resolve(path)
+  const directory = yield* Effect.acquireRelease(
+    createFor(target),
+    (directory) => Effect.sync(() => rmSync(directory, { recursive: true, force: true }))
+  )
+  return {
+    path: (name) => join(directory, name),
+    report,
+    step: (step, work, growing) => {
+      if (growing === undefined) return Effect.andThen(Effect.sync(() => report({ step })), work)
+      const measure = Effect.sync(() => report({ step, bytes: sizeOfFile(growing) }))
+      return Effect.raceFirst(Effect.forever(Effect.andThen(measure, Effect.sleep(pollInterval))), work)
+    },
+    publish: (file) => Effect.uninterruptible(publish(file, target))
+  }
+})

@@ -1,0 +1,191 @@
+/** The SQLite work of imports and exports, in this process. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
+import * as fs from "node:fs"
+import { join } from "node:path"
+import { DatabaseSync } from "node:sqlite"
+import { SqliteConnection } from "../src/internal/database/sqliteConnection.ts"
+import { inspectFile } from "../src/internal/files/inspectFile.ts"
+import { withSource } from "../src/internal/transfer/sourceFile.ts"
+import { type TaskResult, TransferTasks } from "../src/internal/transfer/tasks.ts"
+import { application, contentOf, exec } from "./plainFiles.ts"
+import { temporaryDirectory } from "./temporaryDirectory.ts"
+
+const tasks = new TransferTasks()
+const position = { term: 1, index: 1 }
+
+const inOrder = (...steps: ReadonlyArray<() => TaskResult>): TaskResult =>
+  steps.reduce<TaskResult>((before, step) => {
+    if (!("warnings" in before)) return before
+    const result = step()
+    return "warnings" in result ? { warnings: [...before.warnings, ...result.warnings] } : result
+  }, { warnings: [] })
+
+const files = Effect.map(Effect.all([temporaryDirectory, temporaryDirectory]), ([home, work]) => {
+  const [source, replica, plain] = [join(home, "app #1?.db"), join(work, "replica"), join(work, "plain")]
+  return {
+    source,
+    replica,
+    plain,
+    sourceFiles: () => fs.readdirSync(home).map((name) => [name, fs.readFileSync(join(home, name)).toString("base64")]),
+    imported: (from = source) =>
+      inOrder(
+        () => tasks.copySource(from, replica),
+        () => tasks.checkCopy(replica),
+        () => tasks.makeReplica(replica, position)
+      ),
+    exported: () =>
+      inOrder(() => tasks.makePlain(replica), () => tasks.compact(replica, plain), () => tasks.checkPlain(plain))
+  }
+})
+
+const detailOf = (result: TaskResult): string => "detail" in result ? `${result.reason}: ${result.detail}` : "accepted"
+
+describe("an import and an export", () => {
+  it.effect.each([
+    "",
+    "PRAGMA journal_mode = WAL",
+    "PRAGMA page_size = 512",
+    "PRAGMA page_size = 65536",
+    "PRAGMA encoding = 'UTF-16le'",
+    "PRAGMA encoding = 'UTF-16be'",
+    "PRAGMA auto_vacuum = FULL",
+    "PRAGMA auto_vacuum = INCREMENTAL",
+    "CREATE TABLE legacy (kind DEFAULT \"none\"); CREATE VIRTUAL TABLE old USING fts4(text)"
+  ])("keep everything, and leave the source unchanged: %s", (settings) =>
+    Effect.map(files, ({ exported, imported, plain, replica, source, sourceFiles }) => {
+      exec(source, `${settings}; ${application}`)
+      const before = sourceFiles()
+      assert.deepStrictEqual(imported(), { warnings: [] })
+      assert.deepStrictEqual(sourceFiles(), before)
+      const found = { kind: "replica", log: null, position, isAdopted: false, isCorrupt: false } as const
+      assert.deepInclude(inspectFile(replica), found)
+      {
+        using database = new DatabaseSync(replica)
+        const member = new SqliteConnection(database)
+        assert.strictEqual(member.version, 2)
+        assert.deepEqual(member.rowsOf("PRAGMA integrity_check"), [{ integrity_check: "ok" }])
+      }
+      assert.deepStrictEqual(exported(), { warnings: [] })
+      assert.deepStrictEqual(contentOf(plain), contentOf(source))
+    }))
+
+  it.effect.each([["open"], ["crashed", "-wal", "-shm"], ["copied", "-wal"], ["linked"]] as const)(
+    "include the transactions in the WAL of an application's %s database",
+    ([state, ...suffixes]) =>
+      Effect.map(files, ({ exported, imported, plain, source, sourceFiles }) => {
+        const live = suffixes.length === 0 ? source : `${plain}.live`
+        using database = new DatabaseSync(live)
+        database.exec(`PRAGMA journal_mode = WAL; ${application}`)
+        const expected = contentOf(live)
+        database.exec("BEGIN; DELETE FROM audit")
+        if (live !== source) { for (const suffix of ["", ...suffixes]) fs.copyFileSync(live + suffix, source + suffix) }
+        if (state === "linked") fs.symlinkSync(source, `${plain}.link`)
+        // Connections of one process share their WAL index.
+        const unshared = () => sourceFiles().filter(([name]) => live !== source || !name?.endsWith("-shm"))
+        const before = unshared()
+        assert.deepStrictEqual(imported(state === "linked" ? `${plain}.link` : source), { warnings: [] })
+        assert.deepStrictEqual(unshared(), before)
+        exported()
+        assert.deepStrictEqual(contentOf(plain), expected)
+      })
+  )
+
+  it.effect("accept a member's own file", () =>
+    Effect.map(files, ({ exported, imported, plain, replica, source }) => {
+      exec(source, application)
+      imported()
+      fs.renameSync(replica, `${replica}.orphaned`)
+      assert.deepStrictEqual(imported(`${replica}.orphaned`), { warnings: [] })
+      exported()
+      assert.deepStrictEqual(contentOf(plain), contentOf(source))
+    }))
+})
+
+describe("an import", () => {
+  it.effect.each<[string, string]>([
+    ["CREATE VIRTUAL TABLE s USING fts5(a, content = t)", "table s: an FTS5 table with the content option"],
+    ["CREATE TABLE u (at DEFAULT (datetime('now', 'localtime')))", "table u: datetime: the localtime and utc"],
+    ["CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT total_changes(); END", "trigger g: total_changes()"],
+    ["CREATE TABLE Effect_Raft_jobs (a)", "table Effect_Raft_jobs: names that start with effect_raft"],
+    ["CREATE TABLE effect_raft (a)", "table effect_raft: names that start with effect_raft"],
+    ["CREATE VIRTUAL TABLE pages USING dbstat", "table pages: the table dbstat is different on each node"],
+    ["CREATE INDEX i ON t (custom(a))", "index i: no such function: custom"],
+    ["CREATE TABLE u (a CHECK (a <> \"text\"))", "table u: no such column: \"text\""],
+    ["CREATE TABLE u (a DEFAULT (custom(1)))", "unknown function: custom()"],
+    ["CREATE TABLE u (a CHECK (custom(a)))", "custom"],
+    ["CREATE TRIGGER g AFTER UPDATE OF a ON t BEGIN SELECT custom(1); END", "table t, or an index, trigger"],
+    ["CREATE TRIGGER g AFTER DELETE ON t BEGIN SELECT \"text\"; END", "no such column"],
+    ["CREATE TABLE u (a REFERENCES t (a))", "foreign key mismatch"],
+    ["CREATE TABLE u (a COLLATE RTRIM); UPDATE sqlite_schema SET sql = replace(sql, 'RTRIM', 'ICU')", "table u: no such collation sequence: ICU"],
+    ["INSERT INTO sqlite_schema VALUES ('table', 'v', 'v', 0, 'CREATE VIRTUAL TABLE v USING vec0(a)')", "module: vec0"]
+  ])("rejects a schema that members cannot run: %s", ([sql, message]) =>
+    Effect.map(files, ({ imported, source }) => {
+      exec(source, `PRAGMA writable_schema = ON; CREATE TABLE t (a); ${sql}`, (database) => {
+        database.enableDefensive(false)
+        database.exec("PRAGMA writable_schema = ON")
+        database.function("custom", { deterministic: true }, (value) => value)
+      })
+      const detail = detailOf(imported())
+      assert.match(detail, /^Schema: /)
+      assert.include(detail, message)
+    }))
+
+  it.effect("warns about a broken view and about rows that violate a foreign key", () =>
+    Effect.map(files, ({ imported, source }) => {
+      exec(source, `${application}; INSERT INTO tags VALUES (999, 0); CREATE VIEW stale AS SELECT * FROM dropped`)
+      assert.deepStrictEqual(imported(), {
+        warnings: [
+          "queries on view stale fail: no such table: main.dropped",
+          "rows of tags that refer to missing rows of accounts: 1. Members enforce foreign keys for later writes"
+        ]
+      })
+    }))
+
+  const overwrite = (file: string, offset: number, bytes: Uint8Array) =>
+    fs.writeFileSync(file, fs.readFileSync(file).fill(bytes, offset, offset + bytes.length))
+
+  it.effect.each<[string, (file: string) => void]>([
+    ["Source: .* does not exist", (file) => fs.rmSync(file)],
+    ["Source: .* is empty", (file) => fs.truncateSync(file)],
+    ["Source: .* not a SQLite database", (file) => fs.writeFileSync(file, "CREATE TABLE t (a);")],
+    ["Source: the database has no tables", (file) => exec(file, "DROP TABLE t")],
+    ["Corrupt: ", (file) => fs.truncateSync(file, 3 * 4096)],
+    // A leaf page that claims to have one row: a copy would be intact, and lack the other rows.
+    ["Corrupt: ", (file) => overwrite(file, 3 * 4096 + 3, Uint8Array.of(0, 1))],
+    ["Source: .* unfinished transaction", (file) => {
+      fs.renameSync(file, `${file}.live`)
+      using database = new DatabaseSync(`${file}.live`)
+      database.exec("PRAGMA cache_size = 1; BEGIN; UPDATE t SET a = zeroblob(1000)")
+      for (const suffix of ["", "-journal"]) fs.copyFileSync(`${file}.live${suffix}`, file + suffix)
+    }]
+  ])("rejects a file with the message %s", ([message, change]) =>
+    Effect.map(files, ({ imported, source, sourceFiles }) => {
+      exec(source, "CREATE TABLE t AS WITH n(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM n LIMIT 3000) SELECT a FROM n")
+      change(source)
+      const before = sourceFiles()
+      assert.match(detailOf(imported()), new RegExp(`^${message}`))
+      assert.deepStrictEqual(sourceFiles(), before)
+    }))
+
+  it.effect("fails if an application writes to a WAL database that it had closed", () =>
+    Effect.map(files, ({ source }) => {
+      exec(source, "PRAGMA journal_mode = WAL; CREATE TABLE t (a)")
+      const write = () => exec(source, "INSERT INTO t VALUES (zeroblob(10000))")
+      assert.throws(() => withSource(source, write), /another process wrote to/)
+    }))
+})
+
+it.effect("an export fails for a corrupt page, and omits an index that SQLite cannot build", () =>
+  Effect.map(files, ({ exported, plain, replica }) => {
+    exec(
+      replica,
+      "CREATE TABLE t (at); CREATE INDEX by_day ON t (date(at)); INSERT INTO t VALUES ('now')",
+      (database) => database.function("date", { deterministic: true }, (_) => "today")
+    )
+    const intact = fs.readFileSync(replica)
+    assert.match(JSON.stringify(exported()), /warnings.*by_day cannot be rebuilt.*omits it: CREATE INDEX by_day/)
+    assert.deepStrictEqual(contentOf(plain).rows, { t: [[1n, "now"]] })
+    fs.writeFileSync(replica, intact.fill(0xff, 4096, 4100))
+    assert.match(detailOf(exported()), /^Corrupt: /)
+  }))
