@@ -22,6 +22,7 @@ it.live("the database before a mistake is recovered by entry and by time, after 
     yield* sql.withTransaction(Effect.andThen(sql`SELECT 1`, sql`DELETE\n  FROM accounts WHERE name <> ${"kept"}`))
     yield* sql`INSERT INTO accounts VALUES ('afterwards')`
     yield* raft.snapshot
+    assert.strictEqual((yield* raft.status).recoverableFrom?.index, base)
 
     const found = JSON.parse(yield* succeed("sql", "log", directory, "--search", "delete from ACCOUNTS", "--json"))
     assert.deepStrictEqual(found.statements, [{ sql: "DELETE\n  FROM accounts WHERE name <> ?", params: ["kept"] }])
@@ -62,7 +63,11 @@ it.live("a backup replaces the snapshot that a SqliteStorage no longer has, if t
 
 describe("a listed write", () => {
   const text = "a\u001b[2J\u009b\u007f\u202e\r\n      1  2026  DROP TABLE b"
-  const write = { index: 7, time: 0, statements: [{ sql: `SELECT '${text}'`, params: [text, 2n ** 62n, Uint8Array.of(1)] }] }
+  const write = {
+    index: 7,
+    time: 0,
+    statements: [{ sql: `SELECT '${text}'`, params: [text, 2n ** 62n, Uint8Array.of(1)] }]
+  }
 
   it("is one line without control characters, as text and as JSON", () => {
     for (const line of [WriteText.print(write, () => true), WriteText.toJson(write)]) assert.match(line, /^[ -~]+$/)

@@ -2,7 +2,10 @@
 import { DatabaseSync } from "node:sqlite"
 
 export const exec = (file: string, sql: string, prepare: (database: DatabaseSync) => void = () => {}): void => {
-  using database = new DatabaseSync(file, { enableForeignKeyConstraints: false, enableDoubleQuotedStringLiterals: true })
+  using database = new DatabaseSync(file, {
+    enableForeignKeyConstraints: false,
+    enableDoubleQuotedStringLiterals: true
+  })
   prepare(database)
   database.exec(sql)
 }

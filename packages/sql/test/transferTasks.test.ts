@@ -52,23 +52,26 @@ describe("an import and an export", () => {
     "PRAGMA auto_vacuum = FULL",
     "PRAGMA auto_vacuum = INCREMENTAL",
     "CREATE TABLE legacy (kind DEFAULT \"none\"); CREATE VIRTUAL TABLE old USING fts4(text)"
-  ])("keep everything, and leave the source unchanged: %s", (settings) =>
-    Effect.map(files, ({ exported, imported, plain, replica, source, sourceFiles }) => {
-      exec(source, `${settings}; ${application}`)
-      const before = sourceFiles()
-      assert.deepStrictEqual(imported(), { warnings: [] })
-      assert.deepStrictEqual(sourceFiles(), before)
-      const found = { kind: "replica", log: null, position, isAdopted: false, isCorrupt: false } as const
-      assert.deepInclude(inspectFile(replica), found)
-      {
-        using database = new DatabaseSync(replica)
-        const member = new SqliteConnection(database)
-        assert.strictEqual(member.version, 2)
-        assert.deepEqual(member.rowsOf("PRAGMA integrity_check"), [{ integrity_check: "ok" }])
-      }
-      assert.deepStrictEqual(exported(), { warnings: [] })
-      assert.deepStrictEqual(contentOf(plain), contentOf(source))
-    }))
+  ])(
+    "keep everything, and leave the source unchanged: %s",
+    (settings) =>
+      Effect.map(files, ({ exported, imported, plain, replica, source, sourceFiles }) => {
+        exec(source, `${settings}; ${application}`)
+        const before = sourceFiles()
+        assert.deepStrictEqual(imported(), { warnings: [] })
+        assert.deepStrictEqual(sourceFiles(), before)
+        const found = { kind: "replica", log: null, position, isAdopted: false, isCorrupt: false } as const
+        assert.deepInclude(inspectFile(replica), found)
+        {
+          using database = new DatabaseSync(replica)
+          const member = new SqliteConnection(database)
+          assert.strictEqual(member.version, 2)
+          assert.deepEqual(member.rowsOf("PRAGMA integrity_check"), [{ integrity_check: "ok" }])
+        }
+        assert.deepStrictEqual(exported(), { warnings: [] })
+        assert.deepStrictEqual(contentOf(plain), contentOf(source))
+      })
+  )
 
   it.effect.each([["open"], ["crashed", "-wal", "-shm"], ["copied", "-wal"], ["linked"]] as const)(
     "include the transactions in the WAL of an application's %s database",
@@ -117,7 +120,10 @@ describe("an import", () => {
     ["CREATE TRIGGER g AFTER UPDATE OF a ON t BEGIN SELECT custom(1); END", "table t, or an index, trigger"],
     ["CREATE TRIGGER g AFTER DELETE ON t BEGIN SELECT \"text\"; END", "no such column"],
     ["CREATE TABLE u (a REFERENCES t (a))", "foreign key mismatch"],
-    ["CREATE TABLE u (a COLLATE RTRIM); UPDATE sqlite_schema SET sql = replace(sql, 'RTRIM', 'ICU')", "table u: no such collation sequence: ICU"],
+    [
+      "CREATE TABLE u (a COLLATE RTRIM); UPDATE sqlite_schema SET sql = replace(sql, 'RTRIM', 'ICU')",
+      "table u: no such collation sequence: ICU"
+    ],
     ["INSERT INTO sqlite_schema VALUES ('table', 'v', 'v', 0, 'CREATE VIRTUAL TABLE v USING vec0(a)')", "module: vec0"]
   ])("rejects a schema that members cannot run: %s", ([sql, message]) =>
     Effect.map(files, ({ imported, source }) => {
@@ -159,14 +165,20 @@ describe("an import", () => {
       database.exec("PRAGMA cache_size = 1; BEGIN; UPDATE t SET a = zeroblob(1000)")
       for (const suffix of ["", "-journal"]) fs.copyFileSync(`${file}.live${suffix}`, file + suffix)
     }]
-  ])("rejects a file with the message %s", ([message, change]) =>
-    Effect.map(files, ({ imported, source, sourceFiles }) => {
-      exec(source, "CREATE TABLE t AS WITH n(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM n LIMIT 3000) SELECT a FROM n")
-      change(source)
-      const before = sourceFiles()
-      assert.match(detailOf(imported()), new RegExp(`^${message}`))
-      assert.deepStrictEqual(sourceFiles(), before)
-    }))
+  ])(
+    "rejects a file with the message %s",
+    ([message, change]) =>
+      Effect.map(files, ({ imported, source, sourceFiles }) => {
+        exec(
+          source,
+          "CREATE TABLE t AS WITH n(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM n LIMIT 3000) SELECT a FROM n"
+        )
+        change(source)
+        const before = sourceFiles()
+        assert.match(detailOf(imported()), new RegExp(`^${message}`))
+        assert.deepStrictEqual(sourceFiles(), before)
+      })
+  )
 
   it.effect("fails if an application writes to a WAL database that it had closed", () =>
     Effect.map(files, ({ source }) => {

@@ -5,6 +5,7 @@ import * as PollNodes from "../connection/pollNodes.ts"
 import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as CatchUp from "../membership/catchUp.ts"
+import * as RecoveryReach from "../sql/recoveryReach.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Table from "../terminal/table.ts"
 import * as AlarmTable from "./alarmTable.ts"
@@ -27,6 +28,8 @@ export interface MemberReport {
   readonly release: string | null
   /** The application version, from the node's `version` attribute. */
   readonly version: string | null
+  /** The snapshot from which `effect-raft sql recover` can start. Absent unless the node runs a SQL database. */
+  readonly recoverableFrom?: NonNullable<RaftStatus["recoverableFrom"]>
   /** Warnings and other unusual conditions. */
   readonly notes: ReadonlyArray<string>
 }
@@ -137,6 +140,7 @@ export const make = (
       dataBytes,
       release,
       version,
+      ...RecoveryReach.of(poll.responses.get(id)),
       notes
     }
   }),
@@ -189,7 +193,8 @@ export const print = (report: StatusReport): string => {
   const { absentLeader, alarms, cluster, commit, leader, members, reasons, term, unreachable } = report
   if (leader !== null) {
     const headline = `Cluster ${cluster}: leader ${leader}, term ${term}, commit index ${commit}.`
-    return [headline, ...tableOf(members), ...backupLine(report), ...alarmsOf(alarms)].join("\n")
+    return [headline, ...tableOf(members), ...RecoveryReach.print(members), ...backupLine(report), ...alarmsOf(alarms)]
+      .join("\n")
   }
   const present = Object.entries(reasons)
   if (present.length === 0) {

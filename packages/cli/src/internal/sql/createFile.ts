@@ -1,5 +1,5 @@
 /** Runs an operation of `@effect-raft/sql` that creates a file, and prints its progress and its warnings. */
-import type { Created, Progress as Step, Target, SqlFileError } from "@effect-raft/sql/SqlFile"
+import type { Created, Progress as Step, SqlFileError, Target } from "@effect-raft/sql/SqlFile"
 import * as Effect from "effect/Effect"
 import { Failure, type OfBackup } from "../terminal/failure.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"

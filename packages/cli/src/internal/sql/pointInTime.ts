@@ -138,9 +138,13 @@ export const recoverCommand = Command.make(
       + `file. It changes neither the node nor the cluster. ${HelpText.exitCodes}`
   ),
   Command.withExamples([
-    { command: "effect-raft sql recover /var/lib/app/raft before.db --before 48213", description: "Stop before an entry" },
     {
-      command: "effect-raft sql recover /var/lib/app/raft before.db --before 2026-03-01T07:30:00Z --backup monday.backup",
+      command: "effect-raft sql recover /var/lib/app/raft before.db --before 48213",
+      description: "Stop before an entry"
+    },
+    {
+      command:
+        "effect-raft sql recover /var/lib/app/raft before.db --before 2026-03-01T07:30:00Z --backup monday.backup",
       description: "Stop before a time, starting from a backup"
     }
   ])

@@ -88,7 +88,8 @@ export const exportCommand = Command.make(
       return yield* Connect.using(connection, (cluster) => exportFrom(read(cluster), file), Connect.unlimited)
     }
     if ([from, ...Object.values(connection)].some(Option.isSome)) {
-      const message = "Omit either --backup (to export the running cluster) or --from, --nodes, --cluster and --settings"
+      const message =
+        "Omit either --backup (to export the running cluster) or --from, --nodes, --cluster and --settings"
       return yield* new Failure({ code: 2, sentence: message })
     }
     const opened = Effect.map(Backup.open(backup.value), ({ bytes, description }) => ({ description, state: bytes }))

@@ -7,8 +7,8 @@ import { createReadStream } from "node:fs"
 import { resolve } from "node:path"
 import { crc32 } from "node:zlib"
 import { headOf } from "../protocol/snapshotHeader.ts"
-import { startTasks } from "./taskProcess.ts"
 import { failed } from "./sqlFileError.ts"
+import { startTasks } from "./taskProcess.ts"
 import type { Workspace } from "./workspace.ts"
 
 /** The imported rows count as the effect of the first log entry. */

@@ -28,7 +28,10 @@ export const addInternalTables = (database: DatabaseSync, position: Position): v
   const appliedIndex = new AppliedIndex(connection)
   const rejected = connection.upgrade()
   if (rejected !== undefined) {
-    throw new Rejection("Schema", `an index cannot be rebuilt with the members' functions: ${rejected.rejection.message}`)
+    throw new Rejection(
+      "Schema",
+      `an index cannot be rebuilt with the members' functions: ${rejected.rejection.message}`
+    )
   }
   appliedIndex.move(position)
 }

@@ -49,7 +49,9 @@ const indexAt = Effect.fnUntraced(function*(retained: RetainedLog, bases: Readon
     isReached ||= write.time < time
     return write.time < time
   }))
-  if (!isReached) return yield* outOfRange(`the log, which starts at entry ${boundary.index + 1}, is newer. ${tryOthers}`)
+  if (!isReached) {
+    return yield* outOfRange(`the log, which starts at entry ${boundary.index + 1}, is newer. ${tryOthers}`)
+  }
   return Option.match(found, { onNone: () => last + 1, onSome: ({ index }) => index })
 })
 

@@ -9,8 +9,8 @@ import * as Stream from "effect/Stream"
 import type { Batch, Database } from "../database/database.ts"
 import { pack } from "../protocol/packedCommands.ts"
 import { commandsBetween, sqlCommandOf } from "./loggedWrites.ts"
-import * as TaskProcess from "./taskProcess.ts"
 import { newerVersion, SqlFileError } from "./sqlFileError.ts"
+import * as TaskProcess from "./taskProcess.ts"
 import type { Workspace } from "./workspace.ts"
 
 interface Options {

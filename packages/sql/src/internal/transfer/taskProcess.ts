@@ -5,8 +5,8 @@ import type { Scope } from "effect/Scope"
 import type { NameIn } from "../workers/calls.ts"
 import type { Role } from "../workers/worker.ts"
 import * as WorkerProcess from "../workers/workerProcess.ts"
-import type { TransferTasks } from "./tasks.ts"
 import { failed, SqlFileError } from "./sqlFileError.ts"
+import type { TransferTasks } from "./tasks.ts"
 
 type Method<A, Name extends keyof A> = Extract<A[Name], (...args: never) => unknown>
 
@@ -26,7 +26,10 @@ export const start = Effect.fnUntraced(function*<A>(
   const events: WorkerProcess.Events = {
     onMessage: (message) => {
       if (!("id" in message) || message.id !== lastId) return
-      Deferred.doneUnsafe(response, "value" in message ? Effect.succeed(message.value) : Effect.fail(failed(message.thrown)))
+      Deferred.doneUnsafe(
+        response,
+        "value" in message ? Effect.succeed(message.value) : Effect.fail(failed(message.thrown))
+      )
     },
     onProgress: ({ entry }) => onEntry(entry),
     onExit: (cause) => void Deferred.doneUnsafe(exited, Effect.succeed(cause))

@@ -21,7 +21,9 @@ const attempt = (task: () => ReadonlyArray<string>): TaskResult => {
     const detail = messageOf(error)
     if (error instanceof Rejection) return { reason: error.reason, detail }
     // `SQLITE_CORRUPT` and `SQLITE_NOTADB`.
-    if ([11, 26].includes(errcodeOf(error) & 0xff)) return { reason: "Corrupt", detail: `the database is corrupt: ${detail}` }
+    if ([11, 26].includes(errcodeOf(error) & 0xff)) {
+      return { reason: "Corrupt", detail: `the database is corrupt: ${detail}` }
+    }
     return { reason: isCausedByContent(error) ? "Schema" : "Failed", detail }
   }
 }

@@ -53,7 +53,10 @@ const sync = (path: string, flags: string) =>
   Effect.scoped(Effect.flatMap(opened(path, flags), (file) => io(() => file.sync())))
 
 /** Writes a stream to a new temporary file. */
-export const writeFile = <E>(path: string, bytes: Stream.Stream<Uint8Array, E>): Effect.Effect<void, E | SqlFileError> =>
+export const writeFile = <E>(
+  path: string,
+  bytes: Stream.Stream<Uint8Array, E>
+): Effect.Effect<void, E | SqlFileError> =>
   Effect.scoped(
     Effect.flatMap(opened(path, "wx"), (file) => Stream.runForEach(bytes, (chunk) => io(() => file.appendFile(chunk))))
   )

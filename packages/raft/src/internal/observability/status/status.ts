@@ -5,6 +5,7 @@ import { isVoter, type Member, type Membership, reachable } from "../../../engin
 import { isLeader, type State, type UnknownDisk } from "../../../engine/data/State.ts"
 import * as Describe from "../../../engine/Describe.ts"
 import type { Fatal } from "../../../RaftError.ts"
+import type { RetainedSnapshot } from "../../../Storage.ts"
 import type { Alarm } from "../../driver/health/alarms.ts"
 import type { PartStatus } from "../../driver/partSet.ts"
 import type { HistoryEvent } from "../history/eventHistory.ts"
@@ -32,6 +33,11 @@ export interface Status extends ProcessInfo {
   readonly first: Index
   /** The last index that the newest snapshot covers; 0 if there is no snapshot. */
   readonly snapshot: Index
+  /**
+   * The oldest snapshot that the log continues, from which point-in-time recovery can start. Its index is 0 while the
+   * log has all entries. Absent if the storage does not list its snapshots, and on older versions.
+   */
+  readonly recoverableFrom?: RetainedSnapshot
   readonly members: ReadonlyArray<MemberStatus>
   /**
    * The index of the last membership change; 0 for the initial members. If that entry has been compacted, this is the

@@ -16,6 +16,7 @@ import type { NodeSpans } from "../tracing/nodeSpans.ts"
 import * as LocalHealth from "../warnings/localHealth.ts"
 import { UnreachableMembers } from "../warnings/unreachableMembers.ts"
 import * as ProcessInfo from "./processInfo.ts"
+import * as RecoveryStart from "./recoveryStart.ts"
 import * as Status from "./status.ts"
 
 export interface StatusPublisher {
@@ -73,12 +74,14 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     queryTime,
     spans
   } = options
-  const report = ProcessInfo.make(yield* Storage, () => clock.now(), (yield* StateMachine).files?.size)
+  const storage = yield* Storage
+  const report = ProcessInfo.make(storage, () => clock.now(), (yield* StateMachine).files?.size)
   let stopped: Fatal | undefined
   const statusNow = (): Status.Status => ({
     ...Status.of(current.state, applier.applied, stopped, alarms.all),
     events: events.newest,
     ...(applier.parts && { parts: applier.parts.status(applier.applied) }),
+    ...RecoveryStart.of(storage, current.state),
     ...report()
   })
   const published = yield* SubscriptionRef.make(statusNow())

@@ -52,6 +52,9 @@ const Status: Schema.Codec<NodeStatus, unknown> = Schema.Struct({
   damage: Schema.optionalKey(Schema.String),
   release: Schema.optionalKey(Schema.String),
   dataBytes: Schema.optionalKey(Schema.Natural),
+  recoverableFrom: Schema.optionalKey(
+    Schema.Struct({ index: Schema.Natural, takenAt: Schema.optional(Schema.Finite) })
+  ),
   alarms: Schema.optionalKey(Schema.Array(Alarms.Json)),
   events: Schema.optionalKey(Schema.Array(EventHistory.Json)),
   parts: Schema.optionalKey(Schema.Array(Schema.Struct({

@@ -1,0 +1,27 @@
+/** The part of `effect-raft status` that shows how far back point-in-time recovery reaches on each SQL node. */
+import type { RaftStatus } from "effect-raft/Raft"
+import * as FormatUnits from "../terminal/formatUnits.ts"
+import * as Table from "../terminal/table.ts"
+
+/** The part ID of `@effect-raft/sql`, which the CLI cannot import statically. It is stored, so it never changes. */
+const sqlPart = "effect-raft/Sql"
+
+type Reach = Pick<RaftStatus, "recoverableFrom">
+
+export const of = (status: Pick<RaftStatus, "id" | "members" | "parts" | "recoverableFrom"> | undefined): Reach => {
+  const { id, members = [], parts = [], recoverableFrom } = status ?? {}
+  const isWitness = members.some((member) => member.id === id && member.isWitness === true)
+  return recoverableFrom === undefined || isWitness || !parts.some((part) => part.id === sqlPart)
+    ? {}
+    : { recoverableFrom }
+}
+
+const describe = ({ index, takenAt }: NonNullable<Reach["recoverableFrom"]>): string => {
+  if (index === 0) return "the first entry"
+  return takenAt === undefined ? `after entry ${index}` : `${FormatUnits.time(takenAt)}, after entry ${index}`
+}
+
+export const print = (members: ReadonlyArray<Reach & { readonly id: string }>): ReadonlyArray<string> => {
+  const rows = members.flatMap(({ id, recoverableFrom }) => recoverableFrom ? [[id, describe(recoverableFrom)]] : [])
+  return rows.length === 0 ? [] : ["", "Point-in-time recovery reaches back to:", ...Table.print(rows)]
+}

@@ -1,0 +1,14 @@
+/** The oldest state from which a node's retained log can be replayed, for point-in-time recovery. */
+import type { State } from "../../../engine/data/State.ts"
+import type { RetainedSnapshot, Storage } from "../../../Storage.ts"
+
+/** Index 0 is the empty state before the first entry. Absent if the storage does not list its snapshots. */
+export const of = (
+  { snapshots }: Pick<Storage["Service"], "snapshots">,
+  { log: { boundary }, snapshot }: State
+): { readonly recoverableFrom?: RetainedSnapshot } => {
+  if (snapshots === undefined) return {}
+  if (boundary.index === 0) return { recoverableFrom: { index: 0 } }
+  // The storage lists a new snapshot only once the write that makes it current is durable.
+  return { recoverableFrom: snapshots().find(({ index }) => index >= boundary.index) ?? { index: snapshot.index } }
+}
