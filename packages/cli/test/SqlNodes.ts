@@ -13,6 +13,7 @@ import * as Connect from "../src/internal/connection/connect.ts"
 import { effectRaft, temporary } from "./Directory.ts"
 
 export interface Options {
+  readonly layer?: typeof Sql.layer
   readonly config?: Partial<RaftConfig.Options>
   readonly snapshotsKept?: number
   readonly storage?: "file" | "sqlite"
@@ -25,10 +26,11 @@ export const make = Effect.gen(function*() {
   const transport = Layer.succeed(Transport, { join: Context.get(network, MemoryNetwork.MemoryNetwork).join })
 
   /** Starts n1 of a cluster, in the directory `cluster/n1`. */
-  const start = Effect.fnUntraced(function*(cluster: string, { config, snapshotsKept, storage }: Options = {}) {
+  const start = Effect.fnUntraced(function*(cluster: string, options: Options = {}) {
+    const { config, layer = Sql.layer, snapshotsKept, storage } = options
     const directory = path(cluster, "n1")
     const bootstrap = { members: [{ id: "n1", address: "n1:1" }] }
-    const node = Sql.layer({ id: "n1", cluster, bootstrap, file: path(`${cluster}.replica`) }).pipe(Layer.provide([
+    const node = layer({ id: "n1", cluster, bootstrap, file: path(`${cluster}.replica`) }).pipe(Layer.provide([
       storage === "sqlite"
         ? SqliteStorage.layer({ file: join(directory, "node.db") })
         : FileStorage.layer({ directory, snapshotsKept }),

@@ -193,7 +193,7 @@ it.effect("an export fails for a corrupt page, and omits an index that SQLite ca
     exec(
       replica,
       "CREATE TABLE t (at); CREATE INDEX by_day ON t (date(at)); INSERT INTO t VALUES ('now')",
-      (database) => database.function("date", { deterministic: true }, (_) => "today")
+      (database) => database.function("date", { deterministic: true, varargs: true }, () => "today")
     )
     const intact = fs.readFileSync(replica)
     assert.match(JSON.stringify(exported()), /warnings.*by_day cannot be rebuilt.*omits it: CREATE INDEX by_day/)
