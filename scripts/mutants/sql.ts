@@ -268,8 +268,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "repeated-commit-did-not-happen",
     file: "sql/failover.ts",
-    find: "[\"Failed\", \"NeedsAll\"].includes(result.head._tag) : !result.isCertain",
-    replace: "false : !result.isCertain",
+    find: "[\"Failed\", \"NeedsAll\"].includes(result.head._tag) : !wasNotSent(result)",
+    replace: "false : !wasNotSent(result)",
     removes: "keeps a commit in doubt when a member fails its repeat",
     test: "packages/sql/test/remoteTransactions.test.ts"
   },

@@ -10,15 +10,18 @@ export const forward = async (url: string, body: Uint8Array<ArrayBuffer>): Promi
   return new Uint8Array(await response.arrayBuffer())
 }
 
-/** `respond` returns the response body, or undefined to close the connection. Returns the proxy's URL. */
+/** `respond` returns the response body, an error status, or undefined to close the connection. Returns the proxy's URL. */
 export const proxy = Effect.fnUntraced(
-  function*(respond: (body: Uint8Array<ArrayBuffer>, tag: RequestHead["_tag"]) => Promise<Uint8Array | undefined>) {
+  function*(
+    respond: (body: Uint8Array<ArrayBuffer>, tag: RequestHead["_tag"]) => Promise<Uint8Array | number | undefined>
+  ) {
     const server = createServer(async (request, response) => {
       const chunks: Array<Buffer> = []
       for await (const chunk of request) chunks.push(chunk)
       const body = Buffer.concat(chunks)
       const bytes = await respond(body, requestCodec.decode(body).head._tag).catch(() => undefined)
       if (bytes === undefined) response.destroy()
+      else if (typeof bytes === "number") response.writeHead(bytes).end()
       else response.end(bytes)
     })
     yield* Effect.acquireRelease(

@@ -40,6 +40,20 @@ it.live.each([new NotLeader({ leader: undefined }), new Busy({ retryAfter: 10 })
     }).pipe(Effect.scoped)
 )
 
+it.live.each([400, 404])(
+  "a commit is in doubt if a proxy's repeat reaches a server that responds with %i",
+  (status) =>
+    Effect.gen(function*() {
+      const { rows, url } = yield* setup
+      const lossy = yield* proxy((body, tag) =>
+        forward(url, body).then((bytes) => tag === "CommitOnce" ? status : bytes)
+      )
+      const sql = yield* clientOf({ urls: [lossy], requestTimeout: "2 seconds" })
+      const { reason } = yield* Effect.flip(sql`INSERT INTO t VALUES (1)`)
+      assert.deepStrictEqual([reason._tag, yield* rows], ["ConnectionError", [1]])
+    }).pipe(Effect.scoped)
+)
+
 it.live("a commit is in doubt if a proxy's repeat misses the cache and the full request is rejected", () =>
   Effect.gen(function*() {
     const { rows, url } = yield* setup

@@ -1,6 +1,7 @@
 /** Sends a remote client's requests over HTTP, with retries and failover between members. */
 import { NotLeader, Unknown, Unreachable } from "effect-raft/RaftError"
 import type { HttpClientOptions } from "effect-raft/Replicated"
+import * as Backoff from "effect-raft/shared/Backoff"
 import * as HttpFailure from "effect-raft/shared/HttpFailure"
 import * as Millis from "effect-raft/shared/Millis"
 import * as Monotonic from "effect-raft/shared/Monotonic"
@@ -38,11 +39,11 @@ export interface Failover {
 
 /** A request that got no valid response. */
 interface SendFailure extends HttpFailure.HttpFailure {
-  readonly isDenied?: boolean
+  readonly status?: number
 }
 
 /** The initial and maximum backoff, in milliseconds. No retry starts with less than the initial backoff remaining. */
-const backoff = { first: 20, max: 500 }
+const backoff: Backoff.Limits = { first: 20, longest: 500 }
 
 const defaultTimeout = 5000
 
@@ -76,7 +77,7 @@ const post = (
         }
         await response.body?.cancel()
         const { redirected, status } = response
-        return { ...HttpFailure.ofStatus(status, redirected), isDenied: HttpFailure.isDenial(status) }
+        return { ...HttpFailure.ofStatus(status, redirected), status }
       },
       catch: HttpFailure.ofError
     }),
@@ -142,17 +143,23 @@ const attemptWith = (headers: NonNullable<HttpClientOptions["headers"]>) =>
     return { result: bytes instanceof Uint8Array ? read(member, bytes) : bytes, wasAlive }
   })
 
-const isDenied = (result: object): boolean => "isDenied" in result && result.isDenied === true
+const isDenied = (result: object): boolean =>
+  "status" in result && typeof result.status === "number" && HttpFailure.isDenial(result.status)
+
+/** The statuses of a server that lacks the route or has another version. A proxy's retry can get them from it. */
+const ofOtherServers: ReadonlyArray<number | undefined> = [400, 404, 405, 415, 421]
 
 /** The requests that end after `requestTimeout` plus any `StatementTimeout`, even while the member is working. */
 const queries: ReadonlySet<RequestHead["_tag"]> = new Set(["Read", "ReadKept", "NextPiece"])
+
+const wasNotSent = ({ isCertain, status }: SendFailure): boolean => isCertain && !ofOtherServers.includes(status)
 
 /**
  * Whether a repeatable commit may have been applied. A member's `NotLeader`, `Busy` or cache miss is no proof of the
  * opposite, because a proxy may have sent the request before.
  */
 const leavesDoubt = (result: MemberResponse | SendFailure): boolean =>
-  "head" in result ? ["Failed", "NeedsAll"].includes(result.head._tag) : !result.isCertain
+  "head" in result ? ["Failed", "NeedsAll"].includes(result.head._tag) : !wasNotSent(result)
 
 const timeoutOf = (duration: Duration.Input): number => {
   const millis = Millis.of(duration)
@@ -197,7 +204,7 @@ export const make = (options: HttpClientOptions<Duration.Input>): Failover => {
         end = (yield* Monotonic.now) + requestTimeout
         canExtend = false
       }
-      const delay = Math.min(backoff.max, backoff.first * 2 ** Math.floor(failures / urls.length))
+      const delay = Backoff.after(backoff, Math.floor(failures / urls.length))
       const wait = Math.max(minDelay, delay * (0.5 + (yield* Random.next)))
       if (denials >= urls.length || (yield* Monotonic.now) + wait + backoff.first > end) return response
       yield* Effect.sleep(wait)
