@@ -24,7 +24,7 @@ it.live("a transaction that has read the commit table conflicts with the record 
     const remote = yield* clientOf({ urls: [yield* serve(member)], retries: 0, requestTimeout: 30_000 })
     const [hasRead, mayCommit] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
     const steps = [remote`INSERT INTO t SELECT count(*) FROM t RETURNING n`, hasRead.open, mayCommit.await]
-    const loser = yield* Effect.forkChild(Effect.flip(remote.withTransaction(Effect.all(steps))))
+    const loser = yield* Effect.forkChild(Effect.exit(remote.withTransaction(Effect.all(steps))))
     yield* Effect.andThen(hasRead.await, member`INSERT INTO t VALUES (1)`)
     const { reason } = yield* Effect.flip(member.withTransaction(Effect.gen(function*() {
       yield* member`SELECT count(*) FROM effect_raft_commits`
