@@ -9,7 +9,13 @@ import { Context, Deferred, Effect, Stream } from "effect"
 import type { LogPosition } from "effect-raft/engine"
 import * as Part from "effect-raft/Part"
 import * as Text from "effect-raft/shared/Text"
-import { type Command, CommandFailed, CommandUnsupported, type SlowEntry } from "effect-raft/StateMachine"
+import {
+  type Command,
+  CommandFailed,
+  CommandUnsupported,
+  type RepairControl,
+  type SlowEntry
+} from "effect-raft/StateMachine"
 
 export class Words extends Context.Service<Words, Part.Access>()("test/Words") {}
 export class Names extends Context.Service<Names, Part.Access>()("test/Names") {}
@@ -31,6 +37,7 @@ export class FakeDisk {
   readonly batches: Array<number> = []
   /** The capabilities, with the number of items at the time. */
   readonly agreements: Array<readonly [ReadonlyArray<string>, number]> = []
+  control: RepairControl | undefined
   restores = 0
   resets = 0
   discards = 0
@@ -45,7 +52,7 @@ export class FakeDisk {
 /** The first byte of the commands and snapshots of an unprefixed part. */
 const mark = "#"
 
-export interface Options extends Partial<Pick<Part.Machine, "abilities" | "checkFor">> {
+export interface Options extends Partial<Pick<Part.Machine, "abilities" | "checkFor" | "files">> {
   readonly isUnprefixed?: boolean
   readonly isVolatile?: boolean
   readonly onRequest?: Part.Connected<unknown>["onRequest"]
@@ -103,10 +110,11 @@ const diskOf = (disk: FakeDisk): Part.Disk => ({
   })
 })
 
-export const machineOf = (disk: FakeDisk, { abilities, checkFor, isVolatile }: Options = {}): Part.Machine => ({
+export const machineOf = (disk: FakeDisk, { abilities, checkFor, files, isVolatile }: Options = {}): Part.Machine => ({
   ...applierOf(disk),
   abilities,
   checkFor,
+  files,
   disk: isVolatile === true ? undefined : diskOf(disk),
   agree: (agreed) => Effect.sync(() => void disk.agreements.push([agreed, disk.content.items.length])),
   read: () => Effect.sync(() => [...disk.content.items]),
@@ -128,6 +136,7 @@ export const machineOf = (disk: FakeDisk, { abilities, checkFor, isVolatile }: O
     return { form: "list", bytes: () => [bytes] }
   },
   repair: {
+    attach: (control) => void (disk.control = control),
     discard: Effect.sync(() => {
       disk.discards++
       disk.isDiscarded = true

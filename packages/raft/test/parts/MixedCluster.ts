@@ -71,7 +71,7 @@ export const make = Effect.fnUntraced(function*(options: Options = {}) {
   const get = (id: string) => nodes.get(id)!.handle
   const all = () => [...nodes.keys()].sort().map(get)
 
-  const start = Effect.fnUntraced(function*(id: string, node = options.node ?? mixed()) {
+  const start = Effect.fnUntraced(function*(id: string, node: NodeOf = options.node ?? mixed()) {
     const { log, part } = disks.get(id)!
     const scope = yield* Scope.fork(outer)
     const layer = node(part, { id, bootstrap: { members: ids.map(member) } }).pipe(

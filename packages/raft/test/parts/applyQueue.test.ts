@@ -33,7 +33,7 @@ it.effect("typed services and other parts continue during a slow command, and la
       counter.Total(),
       Context.getUnsafe(services, FakePart.Names).propose("x")
     ])
-    assert.deepStrictEqual(yield* elapse(others, 200), Exit.succeed([2, 2, 1]))
+    assert.deepStrictEqual<unknown>(yield* elapse(others, 200), Exit.succeed([2, 2, 1]))
     assert.isUndefined(read.pollUnsafe())
     assert.deepStrictEqual(yield* run(Effect.all([Fiber.join(slow), Fiber.join(later)])), [2, [3, 4]])
     assert.include(String(yield* Fiber.join(read)), "slow 2000")
@@ -177,4 +177,18 @@ it.effect("the commands of a part take no capacity in the change feed", () =>
     const changes = Stream.runCollect(Stream.take(Replicated.changes(Counter), 2))
     const seen = yield* run(Effect.provideService(changes, Counter, counter))
     assert.deepStrictEqual(seen.map((change) => change._tag === "Applied" && change.reply), [1, 3])
+  })))
+
+it.effect("the files of a part count in the node's disk usage, and can raise alarms", () =>
+  seeded(Effect.gen(function*() {
+    const node = MixedCluster.mixed({
+      files: {
+        paths: ["/data/words"],
+        size: () => 1e12,
+        watch: ({ raise }) => Effect.andThen(raise("room", "/data/words", "it is almost full"), Effect.never)
+      }
+    })
+    const { alarms, leader } = yield* MixedCluster.make({ ids: ["n1"], node })
+    assert.isAtLeast((yield* leader.raft.status).dataBytes ?? 0, 1e12)
+    assert.deepStrictEqual(yield* alarms, ["n1: it is almost full"])
   })))

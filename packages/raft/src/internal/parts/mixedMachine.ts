@@ -2,7 +2,7 @@
 import type * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as SnapshotSections from "../../shared/SnapshotSections.ts"
-import type { KeptState, Repair, StateMachine } from "../../StateMachine.ts"
+import type { KeptState, Repair, StateFiles, StateMachine } from "../../StateMachine.ts"
 import { isCommand } from "../driver/health/stateMachineLog.ts"
 import { type ApplyPacked, applyPacked, PackedCommands } from "../driver/packedCommands.ts"
 import { partSet, type Queues } from "../driver/partSet.ts"
@@ -120,6 +120,15 @@ const repairOf = ({ queues }: Options): Repair | undefined =>
     }
   }
 
+const filesOf = ({ queues }: Options): StateFiles | undefined => {
+  const all = queues.flatMap(({ part }) => part.machine.files ?? [])
+  return all.length === 0 ? undefined : {
+    paths: all.flatMap(({ paths }) => paths),
+    size: () => all.reduce((sum, { size }) => sum + size(), 0),
+    watch: (control) => Effect.raceAllFirst(all.map(({ watch }) => watch(control)))
+  }
+}
+
 const queuesOf = ({ queues, router, typed }: Options): Queues => {
   const keptAs = (id: string, state: KeptState | undefined) => state === undefined ? [] : [[id, state] as const]
   const machineOf = (id: string) => id === typedId ? typed : router.queueOf(id)?.part.machine
@@ -181,6 +190,7 @@ export const make = (options: Options): Machine => {
       isSettled: () => router.isSettled
     }),
     repair: repairOf(options),
+    files: filesOf(options),
     stuck: Routing.stuckOf(parts),
     nameOf: nameOf(options)
   }
