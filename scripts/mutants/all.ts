@@ -12,6 +12,7 @@ import { reads } from "./reads.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
 import { sql } from "./sql.ts"
+import { sqlFiles } from "./sqlFiles.ts"
 import { states } from "./states.ts"
 import { stores } from "./stores.ts"
 
@@ -28,5 +29,6 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...states,
   ...parts,
   ...stores,
-  ...sql
+  ...sql,
+  ...sqlFiles
 ])

@@ -1,7 +1,12 @@
 /** `effect-raft sql log` and `effect-raft sql recover`. */
+import { FileStorage } from "@effect-raft/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Option } from "effect"
+import * as Entries from "effect-raft/Entries"
+import { Storage } from "effect-raft/Storage"
+import { encodeV2 } from "../../sql/src/internal/protocol/commandCodec.ts"
 import { contentOf } from "../../sql/test/plainFiles.ts"
+import { endless } from "../../sql/test/runaway.ts"
 import * as Points from "../src/internal/sql/point.ts"
 import * as WriteText from "../src/internal/sql/writeText.ts"
 import * as SqlNodes from "./SqlNodes.ts"
@@ -89,3 +94,26 @@ it("a point in time needs a zone and an existing date", () => {
     [{ index: 12 }, { time }, { time }, null, null, null]
   )
 })
+
+it.live("a recovery does not run an entry that an operator has skipped, even if the skip command is later", () =>
+  Effect.gen(function*() {
+    const { path, run } = yield* SqlNodes.make
+    const step = { params: [], form: "rows", bigints: false, at: 0, seed: "" } as const
+    const command = (sql: string) => encodeV2({ base: 0, ignoresForeignKeys: false, steps: [{ ...step, sql }] })
+    const entries = Entries.commands(1, 1, [
+      command("CREATE TABLE accounts (name)"),
+      command(`INSERT INTO accounts ${endless}`),
+      command("INSERT INTO accounts VALUES ('next')"),
+      command("DELETE FROM accounts"),
+      encodeV2({ kind: "skip", term: 1, index: 2 })
+    ])
+    yield* Storage.use((storage) =>
+      Effect.andThen(
+        storage.open({ cluster: "app", node: "n1", incarnation: 1 }),
+        storage.write([{ hardState: undefined, truncateAfter: undefined, entries, boundary: undefined }])
+      )
+    ).pipe(Effect.provide(FileStorage.layer({ directory: path("n1") })))
+    const { err } = yield* run("sql", "recover", path("n1"), path("before.db"), "--before", "4")
+    assert.include(err, "entry 2 was not applied, because an operator skipped it")
+    assert.deepStrictEqual(namesIn(path("before.db")), ["next"])
+  }))

@@ -1,0 +1,37 @@
+/** Mutants of SQL import, export and point-in-time recovery. */
+import type { Row } from "./Mutant.ts"
+
+export const sqlFiles: ReadonlyArray<Row> = [
+  {
+    name: "import-ignores-the-wal",
+    file: "sql/sourceFile.ts",
+    find: "if (!existsSync(`${file}-wal`)) return {",
+    replace: "if (isWal) return {",
+    removes: "imports the transactions in a source's WAL",
+    test: "packages/sql/test/transferTasks.test.ts"
+  },
+  {
+    name: "export-keeps-members-index-entries",
+    file: "sql/tasks.ts",
+    find: "database.exec(`REINDEX main.${quote(String(name))}`)",
+    replace: "",
+    removes: "rebuilds an exported index with SQLite's own functions",
+    test: "test/upgrade/sqlExport.test.ts"
+  },
+  {
+    name: "export-replaces-a-file",
+    file: "sql/workspace.ts",
+    find: "link(file, target)",
+    replace: "rename(file, target)",
+    removes: "keeps a file that appears at the target during an import or export",
+    test: "packages/cli/test/sqlTransfer.test.ts"
+  },
+  {
+    name: "recovery-includes-the-mistake",
+    file: "sql/PointInTime.ts",
+    find: "last: before - 1",
+    replace: "last: before",
+    removes: "stops a point-in-time recovery before the given entry",
+    test: "packages/cli/test/sqlRecovery.test.ts"
+  }
+]
