@@ -59,12 +59,18 @@ const logAll = <A>(all: ReadonlyArray<A> | undefined, log: (each: A) => Effect.E
 const logHealthChange = ({ isResolved, message }: LocalHealth.HealthChange) =>
   isResolved ? Effect.logInfo(message) : Effect.logWarning(message)
 
+/** Returns a function that reads the fields of the status that depend on the storage. */
+const storageReport = Effect.fnUntraced(function*({ clock, current }: Options) {
+  const storage = yield* Storage
+  const processInfo = ProcessInfo.make(storage, () => clock.now(), (yield* StateMachine).files?.size)
+  return () => ({ ...processInfo(), ...RecoveryStart.of(storage, current.state) })
+})
+
 export const make = Effect.fnUntraced(function*(options: Options) {
   const {
     activity,
     alarms,
     applier,
-    clock,
     connection,
     current,
     fallbacks,
@@ -74,14 +80,12 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     queryTime,
     spans
   } = options
-  const storage = yield* Storage
-  const report = ProcessInfo.make(storage, () => clock.now(), (yield* StateMachine).files?.size)
+  const report = yield* storageReport(options)
   let stopped: Fatal | undefined
   const statusNow = (): Status.Status => ({
     ...Status.of(current.state, applier.applied, stopped, alarms.all),
     events: events.newest,
     ...(applier.parts && { parts: applier.parts.status(applier.applied) }),
-    ...RecoveryStart.of(storage, current.state),
     ...report()
   })
   const published = yield* SubscriptionRef.make(statusNow())
