@@ -11,7 +11,7 @@ import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
-import { type Sampled, secondOf } from "./appliedIndex.ts"
+import { type Position, type Sampled, secondOf } from "./appliedIndex.ts"
 import { allNames } from "./catalog.ts"
 import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
 import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
@@ -109,6 +109,11 @@ export class Database {
   bindToDisk(log: number): boolean {
     this.#executor.appliedIndex.log = log
     return this.#executor.appliedIndex.index > 0
+  }
+
+  /** The position of the last applied command. */
+  position(): Position {
+    return this.#executor.appliedIndex.now
   }
 
   /** The format version of the database, and whether it has applied no command. */

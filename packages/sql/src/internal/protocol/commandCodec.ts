@@ -104,6 +104,9 @@ export const writeStep = (writer: Writer, { at, bigints, form, params, resultDig
 /** The format version of a supported command. */
 export const versionOf = (bytes: Uint8Array): FormatVersion => bytes[1] === 2 ? 2 : 1
 
+/** Whether the bytes start like a command of any version. */
+export const hasMagic = (bytes: Uint8Array): boolean => bytes[0] === magic
+
 /** Whether the header is that of a command that this version supports. */
 export const isSupported = (bytes: Uint8Array): boolean => {
   if (bytes[0] !== magic || (bytes[2] ?? 255) > ignoresKeys) return false

@@ -14,7 +14,7 @@ import { createReadStream } from "node:fs"
 import { type Position, type Sampled, secondOf } from "../database/appliedIndex.ts"
 import type { Applied, Batch, Result } from "../database/database.ts"
 import type { Copy } from "../database/store.ts"
-import { isSupported } from "../protocol/commandCodec.ts"
+import { hasMagic, isSupported } from "../protocol/commandCodec.ts"
 import { pack } from "../protocol/packedCommands.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
 import { Pending } from "../workers/applyPipeline.ts"
@@ -39,9 +39,14 @@ const headOf = ({ index, term }: Position, version: FormatVersion): Uint8Array =
   return head
 }
 
+const isSnapshot = (bytes: Uint8Array): boolean => magic.every((byte, offset) => bytes[offset] === byte)
+
+/** Whether the bytes start a command or a snapshot of a database. */
+export const recognizes = (bytes: Uint8Array): boolean => hasMagic(bytes) || isSnapshot(bytes)
+
 /** Returns the index in a snapshot header, or undefined if the format is unsupported. */
 const indexIn = (head: Uint8Array): number | undefined => {
-  const isOurs = head.length === headBytes && magic.every((byte, offset) => head[offset] === byte)
+  const isOurs = head.length === headBytes && isSnapshot(head)
   if (!isOurs || head[magic.length] !== 1 && head[magic.length] !== 2) return undefined
   return new DataView(head.buffer, head.byteOffset).getFloat64(16)
 }

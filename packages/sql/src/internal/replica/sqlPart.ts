@@ -1,0 +1,78 @@
+/** The database as a part of a node: its state machine, its client, and its handler for remote clients. */
+import type * as Part from "effect-raft/Part"
+import { Raft } from "effect-raft/Raft"
+import { RaftConfig } from "effect-raft/RaftConfig"
+import * as Clock from "effect/Clock"
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import { Reactivity } from "effect/reactivity"
+import { SqlClient } from "effect/sql"
+import * as LocalBackend from "../client/localBackend.ts"
+import * as Client from "../client/sqlClient.ts"
+import * as SqliteVersions from "../determinism/sqliteVersions.ts"
+import * as MixedVersions from "../divergence/mixedVersions.ts"
+import { SelfRepair } from "../divergence/selfRepair.ts"
+import * as Deduplication from "../remote/deduplication.ts"
+import * as Route from "../remote/route.ts"
+import * as Reservations from "../transactions/reservations.ts"
+import * as Timeout from "../workers/statementTimeout.ts"
+import * as FormatUpgrade from "./formatUpgrade.ts"
+import { LogBinding } from "./logBinding.ts"
+import * as Replica from "./openReplica.ts"
+import { SlowApply } from "./slowApply.ts"
+import * as Machine from "./stateMachine.ts"
+
+export const id = "effect-raft/Sql"
+
+interface Options extends Client.Options, Reservations.Options {
+  readonly file: string
+  readonly statementTimeout?: Duration.Input | undefined
+}
+
+/** The instance that `Reactivity.layer` provides to the rest of the application, which so observes changed tables. */
+const sharedReactivity = Effect.gen(function*() {
+  const memoMap = Option.getOrElse(yield* Effect.serviceOption(Layer.CurrentMemoMap), Layer.makeMemoMapUnsafe)
+  const services = yield* Layer.buildWithMemoMap(Reactivity.layer, memoMap, yield* Effect.scope)
+  return Context.get(services, Reactivity.Reactivity)
+})
+
+const open = Effect.fnUntraced(function*(options: Options) {
+  const replica = yield* Replica.open(options.file, yield* Timeout.fromOption(options.statementTimeout))
+  const { call, readers } = replica
+  const reactivity = yield* sharedReactivity
+  const reservations = yield* Reservations.make(options)
+  const slowApply = new SlowApply(yield* Clock.Clock)
+  const database = Machine.make(replica, (tables) => reactivity.invalidateUnsafe(tables))
+  const disk = new LogBinding(options.file, replica)
+  const repair = new SelfRepair(call)
+  const machine: Part.Machine = { ...repair.extend(reservations.intercept(slowApply.observe(database))), disk }
+
+  const connect = Effect.fnUntraced(function*(access: Part.Access) {
+    const raft = { ...yield* Raft, ...access }
+    yield* Effect.forkScoped(repair.run(raft, disk.hadContent))
+    const format = yield* FormatUpgrade.make(raft, call)
+    const config = yield* RaftConfig
+    const propose = slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue)
+    const mixed = { raft, format, awaitAgreement: repair.awaitAgreement, timeout: config.requestTimeout }
+    const unchecked = LocalBackend.make({ ...raft, propose }, call, readers, config, format)
+    const local = MixedVersions.checkWrites(unchecked, mixed)
+    yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose }, call))
+    const backend = reservations.wrap(replica.guard?.(local) ?? local, raft, format, yield* Effect.scope)
+    const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
+    const member = MixedVersions.checkRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
+    Route.members.set(client, member)
+    return { client }
+  })
+  return { machine, connect }
+})
+
+export const definitionOf = (options: Options): Part.Definition<SqlClient.SqlClient, SqlClient.SqlClient> => ({
+  id,
+  provides: SqlClient.SqlClient,
+  attributes: { ...FormatUpgrade.attributes, [SqliteVersions.attribute]: SqliteVersions.version },
+  recognizes: Machine.recognizes,
+  open: open(options)
+})
