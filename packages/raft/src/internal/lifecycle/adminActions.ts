@@ -1,11 +1,12 @@
 /** Administrative actions on a node. The history records each change and who requested it. */
 import * as Effect from "effect/Effect"
-import type { Index, NodeId } from "../../engine/data/LogPosition.ts"
+import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
 import type { Change } from "../../engine/data/membership/Membership.ts"
 import type { Plan } from "../../engine/rules/membership/LastResort.ts"
-import { Busy, MembershipError } from "../../RaftError.ts"
+import { Busy, MembershipError, Unknown } from "../../RaftError.ts"
 import type { StuckEntries } from "../../StateMachine.ts"
 import type { Connection } from "../../Transport.ts"
+import type { CommandRouter } from "../commands/forwarding/commandRouter.ts"
 import type { Proposals } from "../commands/proposals.ts"
 import type { Applier } from "../driver/applier.ts"
 import type { AdminRequests, ChangeOptions } from "../driver/requests/adminRequests.ts"
@@ -38,16 +39,26 @@ const describeChange = (change: Change): string => {
   }
 }
 
+/** The interval at which a stuck entry is checked after its skip command, in milliseconds. */
+const pollInterval = 50
+
+const untilSkipped = (stuck: StuckEntries, { index }: LogPosition, timeout: number): Effect.Effect<void, Unknown> =>
+  Effect.timeoutOrElse(
+    Effect.repeat(Effect.sleep(pollInterval), { while: () => stuck.current()?.position.index === index }),
+    { duration: timeout, orElse: () => Effect.fail(new Unknown({ position: undefined })) }
+  )
+
 interface Parts {
   readonly applier: Pick<Applier, "parts">
+  readonly commands: Pick<CommandRouter, "appendNow">
   readonly events: EventHistory
   readonly operations: AdminRequests
   readonly proposals: Pick<Proposals, "propose">
 }
 
 export const make = (
-  { alarms, current, spans }: NodeContext,
-  { applier, events, operations, proposals }: Parts,
+  { alarms, config, current, spans }: NodeContext,
+  { applier, commands, events, operations, proposals }: Parts,
   connection: Connection,
   stuck: StuckEntries | undefined
 ) => {
@@ -92,7 +103,10 @@ export const make = (
         return yield* new Busy({ retryAfter: 1000, reason: `${current.state.id} is not stuck at entry ${index}` })
       }
       yield* record(`skipping entry ${index} was requested: ${entry.description}`, by)
-      yield* proposals.propose(stuck.skipCommand(entry.position))
+      const command = stuck.skipCommand(entry.position)
+      if (current.state.role._tag !== "Leader") return yield* Effect.asVoid(proposals.propose(command))
+      commands.appendNow(command)
+      yield* untilSkipped(stuck, entry.position, config.requestTimeout)
     }),
     backedUp: ({ index, size }: BackupMade, by: string) =>
       Effect.sync(() => events.add("backup", `a backup up to entry ${index} was made, with ${size} bytes`, by)),

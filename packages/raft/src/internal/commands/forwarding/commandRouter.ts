@@ -28,7 +28,7 @@ import type { Index, LogPosition, NodeId, Term } from "../../../engine/data/LogP
 import { isWitness, type Membership } from "../../../engine/data/membership/Membership.ts"
 import { type Handle, isLeader, type State } from "../../../engine/data/State.ts"
 import * as Engine from "../../../engine/Engine.ts"
-import type { Entries } from "../../../Entries.ts"
+import * as Entries from "../../../Entries.ts"
 import type { Notes } from "../../../Transport.ts"
 import type { CommandSource, Decision } from "../../driver/commandSource.ts"
 import { type CommandRouting, type Route, routingOf } from "../../driver/requests/leaderRouting.ts"
@@ -98,6 +98,8 @@ export class CommandRouter implements CommandSource {
   private lastHandle: Handle = 0
   /** The last batch of local callers' commands that was proposed to the engine. */
   private own: (Rows & { readonly handle: Handle }) | undefined
+  /** The last command of `appendNow`. */
+  private urgent: (Rows & { readonly handle: Handle; isProposed: boolean }) | undefined
 
   constructor(options: Options) {
     const { clock, generateKey, sessionTable, limits, notes } = options
@@ -181,6 +183,16 @@ export class CommandRouter implements CommandSource {
       : undefined
   }
 
+  /**
+   * Appends a command if this node is the leader, without a session, a time or a reply. Other commands wait until the
+   * leader has applied the first entry of its term, which a stuck entry prevents.
+   */
+  appendNow(command: Uint8Array): void {
+    const { bytes, ends } = Entries.commands(0, 0, [command])
+    this.urgent = { bytes, ends, handle: ++this.lastHandle, isProposed: false }
+    this.options.wake()
+  }
+
   /** Whether `collect` may have work to do. */
   private hasWork(state: State): boolean {
     return this.options.proposals.isWaiting || this.receiver.hasArrivals || (isLeader(state) && this.clients.hasWork)
@@ -188,6 +200,11 @@ export class CommandRouter implements CommandSource {
   }
 
   collect(now: number, state: State): ReadonlyArray<Input> {
+    if (this.urgent?.isProposed === false) {
+      this.urgent.isProposed = true
+      this.options.wake()
+      return [{ _tag: "Propose", now, batch: this.urgent.handle, count: 1, bytes: this.urgent.bytes.length }]
+    }
     // Half of all iterations only process a completed disk write.
     if (!this.hasWork(state)) return none
     const time = this.stamp(now, state)
@@ -222,13 +239,15 @@ export class CommandRouter implements CommandSource {
     return [{ _tag: "Propose", now, batch: handle, count: ends.length, bytes: bytes.length }]
   }
 
-  entries(batch: Handle, first: Index, term: Term): Entries {
-    const { bytes, ends } = this.receiver.entries(batch) ?? this.own ?? noRows
+  entries(batch: Handle, first: Index, term: Term): Entries.Entries {
+    const { bytes, ends } = this.receiver.entries(batch) ?? (batch === this.urgent?.handle ? this.urgent : this.own)
+      ?? noRows
     return { first, runs: [{ start: first, term }], bytes, ends }
   }
 
   decided(decision: Decision, now: number, state: State): void {
     const { receiver, options: { proposals } } = this
+    if (decision.batch === this.urgent?.handle) return
     const isOwn = decision.batch === this.own?.handle
     if (decision._tag === "Accepted") return isOwn ? proposals.accepted(decision) : receiver.accepted()
     return isOwn ? proposals.rejected(decision, this.destination(now, state)) : receiver.rejected()
