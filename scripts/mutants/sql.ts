@@ -77,8 +77,8 @@ export const sql: ReadonlyArray<Row> = [
   {
     name: "abandoned-history-is-kept",
     file: "sql/logBinding.ts",
-    find: "if (!(yield* isCommitted(raft, position))) {",
-    replace: "if (position.index < 0 && !(yield* isCommitted(raft, position))) {",
+    find: "yield* this.#setAside(\"orphaned\", abandoned)",
+    replace: "yield* Effect.logDebug(abandoned)",
     removes: "sets aside a database whose last commands a disaster recovery has dropped",
     test: "packages/sql/test/ownership.test.ts"
   },
