@@ -1,6 +1,6 @@
 /** Administrative actions on a node. The history records each change and who requested it. */
 import * as Effect from "effect/Effect"
-import type { Index, LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
+import type { Index, NodeId } from "../../engine/data/LogPosition.ts"
 import type { Change } from "../../engine/data/membership/Membership.ts"
 import type { Plan } from "../../engine/rules/membership/LastResort.ts"
 import { Busy, MembershipError, Unknown } from "../../RaftError.ts"
@@ -39,14 +39,17 @@ const describeChange = (change: Change): string => {
   }
 }
 
-/** The interval at which a stuck entry is checked after its skip command, in milliseconds. */
-const pollInterval = 50
+/** The intervals at which a stuck entry is checked, and at which its skip command is appended, in milliseconds. */
+const [pollInterval, appendInterval] = [50, 1000] as const
 
-const untilSkipped = (stuck: StuckEntries, { index }: LogPosition, timeout: number): Effect.Effect<void, Unknown> =>
-  Effect.timeoutOrElse(
-    Effect.repeat(Effect.sleep(pollInterval), { while: () => stuck.current()?.position.index === index }),
-    { duration: timeout, orElse: () => Effect.fail(new Unknown({ position: undefined })) }
-  )
+/** Repeats `append` until the entry is no longer slow, because a leader drops commands during a transfer. */
+const skipAsLeader = Effect.fnUntraced(function*(append: () => boolean, isSlow: () => boolean, timeout: number) {
+  for (let waited = 0; isSlow(); waited += pollInterval) {
+    const isLeader = waited % appendInterval !== 0 || append()
+    if (!isLeader || waited >= timeout) return yield* new Unknown({ position: undefined })
+    yield* Effect.sleep(pollInterval)
+  }
+})
 
 interface Parts {
   readonly applier: Pick<Applier, "parts">
@@ -104,9 +107,13 @@ export const make = (
       }
       yield* record(`skipping entry ${index} was requested: ${entry.description}`, by)
       const command = stuck.skipCommand(entry.position)
-      if (current.state.role._tag !== "Leader") return yield* Effect.asVoid(proposals.propose(command))
-      commands.appendNow(command)
-      yield* untilSkipped(stuck, entry.position, config.requestTimeout)
+      const isLeader = () => current.state.role._tag === "Leader"
+      if (!isLeader()) return yield* Effect.asVoid(proposals.propose(command))
+      const append = () => {
+        commands.appendNow(command)
+        return isLeader()
+      }
+      yield* skipAsLeader(append, () => stuck.current()?.position.index === index, config.requestTimeout)
     }),
     backedUp: ({ index, size }: BackupMade, by: string) =>
       Effect.sync(() => events.add("backup", `a backup up to entry ${index} was made, with ${size} bytes`, by)),
