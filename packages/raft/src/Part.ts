@@ -6,12 +6,17 @@
  *
  * @since 0.1.0
  */
+import * as Context from "effect/Context"
 import type { Definition } from "./internal/parts/contract.ts"
 import * as PartNode from "./internal/parts/partNode.ts"
+import * as PartClient from "./internal/remote/client/partClient.ts"
+import * as RemoteClient from "./internal/remote/client/remoteClient.ts"
+import type { Remote } from "./internal/remote/protocol/partContract.ts"
 import type { NodeLayer } from "./internal/service/serviceDefinition.ts"
 
 export type { Access, Connected, Definition, Disk, Log, Machine, Opened, Report } from "./internal/parts/contract.ts"
 export { PendingReply } from "./internal/primitives/pendingReply.ts"
+export type { Remote, RequestOptions, Response, Served } from "./internal/remote/protocol/partContract.ts"
 
 /**
  * The layer constructor of a part. Pass it to `Replicated.node`, or call it to run the part alone.
@@ -38,3 +43,21 @@ export interface PartLayer<Self, Client = unknown> extends NodeLayer<Self> {
  */
 export const make = <Self, Client>(definition: Definition<Self, Client>): PartLayer<Self, Client> =>
   Object.assign(PartNode.layerOf<Self>(definition), { definition })
+
+/**
+ * Creates the key of a part's remote client, for the list of `Replicated.client`. The part must return `served`.
+ *
+ * ```ts
+ * const Remote = Part.remote<"app/Words/Remote">("app/Words")
+ *
+ * const client = Replicated.client([Remote, Locks.Locks], { members })
+ * ```
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const remote = <Self>(id: string): Context.Service<Self, Remote> =>
+  RemoteClient.parts.attach(
+    Context.Service<Self, Remote>(`${id}/Remote`),
+    (failover, requestTimeout) => PartClient.make(id, failover, requestTimeout)
+  )

@@ -64,6 +64,8 @@ export interface Subject<Self, Service, State, Action, Result> {
   readonly service: Context.Key<Self, Service>
   /** The node layer of the service, as in production. */
   readonly layer: NodeLayer<Self>
+  /** Creates the remote clients (`outside`). Default: `Replicated.client` with `service`. */
+  readonly client?: Release<Self>["client"]
   /**
    * Older versions of the nodes, oldest first. All nodes start on the first one. `Nemesis.upgrade` moves them between
    * versions, and after the faults all are upgraded to `layer`.
@@ -203,7 +205,7 @@ const drive = <Self, Service, State, Action, Result>(
   Effect.gen(function*() {
     const { clients = 3, config = {}, faults = 10, ground, kinds = Nemesis.all, outside = 0 } = options
     const cluster = new SimulatedCluster({
-      releases: [...subject.releases ?? [], { layer: subject.layer }],
+      releases: [...subject.releases ?? [], { layer: subject.layer, ...subject.client && { client: subject.client } }],
       key: subject.service,
       ids,
       traits: options.members ?? {},

@@ -18,6 +18,7 @@ import * as Deadlines from "../primitives/deadlines.ts"
 import { withGuardedLoggers } from "../primitives/safeLoggers.ts"
 import * as RequestFraming from "../remote/protocol/requestFraming.ts"
 import { RequestServer } from "../remote/server/clientServer.ts"
+import type { ServedParts } from "../remote/server/partCalls.ts"
 import { copyOf } from "../service/determinism/resultCopy.ts"
 import { Rejection } from "../service/determinism/stateRule.ts"
 import * as TypedClient from "../service/localClient.ts"
@@ -40,7 +41,7 @@ import * as WatchStream from "../service/watch/watchStream.ts"
 import * as NodeAccess from "./nodeAccess.ts"
 
 /** Serves remote clients until the scope closes. */
-export const serve = Effect.fnUntraced(function*(raft: object, services: ReadonlyArray<Described>) {
+export const serve = Effect.fnUntraced(function*(raft: object, services: ReadonlyArray<Described>, parts?: ServedParts) {
   const served = NodeAccess.access.find(raft)
   const feed = yield* ChangeNotifier.Current
   // A test double of a node has no remote clients.
@@ -55,7 +56,7 @@ export const serve = Effect.fnUntraced(function*(raft: object, services: Readonl
   }
   const server = new RequestServer(host, services)
   NodeAccess.server.attach(raft, server)
-  const context = { maxBytes: served.maxNoteBytes, isClosing: () => false }
+  const context = { maxBytes: served.maxNoteBytes, isClosing: () => false, ...parts && { parts } }
   yield* RequestFraming.serve(served.notes, (text) => server.answer(text, context))
 })
 

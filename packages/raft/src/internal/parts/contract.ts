@@ -8,6 +8,7 @@ import type { LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
 import type { Raft } from "../../Raft.ts"
 import type { StateMachine } from "../../StateMachine.ts"
 import type { Loaded, StorageError } from "../../Storage.ts"
+import type { Served } from "../remote/protocol/partContract.ts"
 
 /**
  * The state machine of a part: a `StateMachine` without timed changes, which may keep its state on its own disk.
@@ -97,6 +98,8 @@ export interface Report {
 export interface Connected<Client> {
   /** The implementation of the service that the part provides. */
   readonly client: Client
+  /** The operations for remote clients. Without it, only the node's own process can use the part. */
+  readonly served?: Served | undefined
   /**
    * Handles `requestPart` of an `Operator`, whose name is `by`. It runs once per request, outside the apply queue, and
    * the stream is consumed at the operator's pace. The operator receives the `message` of an error. A node with

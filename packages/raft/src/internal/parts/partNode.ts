@@ -14,6 +14,7 @@ import { Storage } from "../../Storage.ts"
 import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
 import * as ServiceNode from "../hosting/serviceNode.ts"
 import * as Attachment from "../primitives/attachment.ts"
+import type { ServedPart } from "../remote/server/partCalls.ts"
 import type { NodeLayer } from "../service/serviceDefinition.ts"
 import { ApplyQueue } from "./applyQueue.ts"
 import { maxIdBytes } from "./commandFormat.ts"
@@ -24,6 +25,7 @@ import * as MixedMachine from "./mixedMachine.ts"
 import * as PartAccess from "./partAccess.ts"
 import { ReplayLimit } from "./replayLimit.ts"
 import { Router } from "./router.ts"
+import * as Serving from "./servedPart.ts"
 
 type AnyDefinition = Definition<unknown, unknown>
 
@@ -101,12 +103,14 @@ const start = Effect.fnUntraced(function*(
   const connected = typed && (yield* typed.connect(PartAccess.gateOf(host, typedId)).pipe(withRaft, withFeed))
   const services = new Map<string, unknown>([[Raft.Raft.key, raft], ...connected?.clients ?? []])
   const described = [...connected?.described ?? []]
+  const servedParts = new Map<string, ServedPart>()
   for (const { connect, definition, part } of opened) {
-    const { client, onRequest } = yield* withRaft(connect(PartAccess.accessOf(host, part)))
+    const { client, onRequest, served } = yield* withRaft(connect(PartAccess.accessOf(host, part)))
     services.set(definition.provides.key, client)
     part.onRequest = onRequest
+    if (served !== undefined) servedParts.set(part.id, yield* Serving.make(host, part, served))
   }
-  yield* withFeed(ServiceNode.serve(raft, described))
+  yield* withFeed(ServiceNode.serve(raft, described, servedParts))
   return services
 })
 

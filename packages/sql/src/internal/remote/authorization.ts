@@ -28,7 +28,8 @@ export const mayReserve = (allowed: Allowed | undefined): boolean =>
 export const rejectionOf = (
   allowed: Allowed,
   head: RequestHead,
-  steps: ReadonlyArray<Pick<Step, "sql">>
+  steps: ReadonlyArray<Pick<Step, "sql">>,
+  judge = "the route"
 ): Rejection | undefined => {
   const ignoresKeys = "ignoresForeignKeys" in head && head.ignoresForeignKeys
   const isAllowed = ({ sql }: Pick<Step, "sql">): boolean => {
@@ -38,5 +39,5 @@ export const rejectionOf = (
     return typeof allowed === "function" ? allowed({ kind, sql }) === true : allowed.includes(kind)
   }
   const rejected = [...ignoresKeys ? [withoutKeys] : [], ...steps].find((step) => !isAllowed(step))
-  return rejected && { errcode: forbidden, message: `the route does not allow: ${rejected.sql.trim().slice(0, 300)}` }
+  return rejected && { errcode: forbidden, message: `${judge} does not allow: ${rejected.sql.trim().slice(0, 300)}` }
 }

@@ -8,6 +8,7 @@
  */
 import * as RaftError from "effect-raft/RaftError"
 import * as Schema from "effect/Schema"
+import { tooLarge } from "../client/errors.ts"
 import { readStep, writeStep } from "../protocol/commandCodec.ts"
 import { readResultSet, writeResultSet } from "../protocol/replyCodec.ts"
 import type { ResultSet, Step } from "../protocol/statement.ts"
@@ -88,7 +89,7 @@ export const keepaliveHeader = "effect-raft-keepalive"
 export const maxRequestBytes: number = 16 * 1024 * 1024
 
 /** The maximum response size. The outcome of a command is exempt. */
-export const maxResponseBytes: number = 64 * 1024 * 1024
+const maxResponseBytes: number = 64 * 1024 * 1024
 
 /** Builds the codec for messages with the given head schema and item encoding. */
 const makeCodec = <Head, Item>(
@@ -120,6 +121,19 @@ const makeCodec = <Head, Item>(
 
 export const requestCodec = makeCodec<RequestHead, Step>(RequestHead, writeStep, readStep)
 export const responseCodec = makeCodec<ResponseHead, ResultSet>(ResponseHead, writeResultSet, readResultSet)
+
+/** Encodes the response to `request`, or a rejection if it is too large. */
+export const encodeReply = (
+  request: RequestHead,
+  reply: { readonly head: ResponseHead; readonly items: ReadonlyArray<ResultSet> }
+): Uint8Array => {
+  const written = responseCodec.encode(reply.head, reply.items)
+  const isCommit = request._tag === "Commit" || request._tag === "CommitOnce"
+  if (written.length <= maxResponseBytes || isCommit) return written
+  const reason = `the result exceeds ${maxResponseBytes} bytes: use sql.stream or LIMIT`
+  // A statement of a transaction has run, and the client does not record it. It resends all earlier statements.
+  return responseCodec.encode({ _tag: "Done", refusal: tooLarge(reason).rejection }, [])
+}
 
 /** The request header that overrides the member's `statementTimeout`, in milliseconds. Older members ignore it. */
 export const timeoutHeader = "effect-raft-statement-timeout"

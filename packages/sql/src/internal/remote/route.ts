@@ -5,15 +5,14 @@ import * as Effect from "effect/Effect"
 import { HttpIncomingMessage, HttpRouter, HttpServerRequest, HttpServerResponse } from "effect/http"
 import * as Layer from "effect/Layer"
 import { SqlClient } from "effect/sql"
-import { tooLarge } from "../client/errors.ts"
 import { type Limit, StatementTimeout, TimeoutLimit, toMillis } from "../workers/statementTimeout.ts"
 import { type Allowed, mayReserve, rejectionOf } from "./authorization.ts"
 import type { Member } from "./deduplication.ts"
 import { withKeepalives } from "./keepalive.ts"
 import {
+  encodeReply,
   keepaliveHeader,
   maxRequestBytes,
-  maxResponseBytes,
   requestCodec,
   responseCodec,
   timeoutHeader
@@ -77,14 +76,7 @@ const handleRequest = Effect.fnUntraced(function*(member: Member, { handle }: Se
   const timeout = Number(request.headers[timeoutHeader])
   const handled = handle(message.head, message.items, mayReserve(allowed))
   const limited = timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled
-  const response = Effect.map(limited, (reply) => {
-    const written = responseCodec.encode(reply.head, reply.items)
-    const isCommit = message.head._tag === "Commit" || message.head._tag === "CommitOnce"
-    if (written.length <= maxResponseBytes || isCommit) return written
-    const reason = `the result exceeds ${maxResponseBytes} bytes: use sql.stream or LIMIT`
-    // A statement of a transaction has run, and the client does not record it. It resends all earlier statements.
-    return responseCodec.encode({ _tag: "Done", refusal: tooLarge(reason).rejection }, [])
-  })
+  const response = Effect.map(limited, (reply) => encodeReply(message.head, reply))
   return yield* withKeepalives(response, Number(request.headers[keepaliveHeader]), member.hasLeader)
 })
 

@@ -15,6 +15,8 @@ import * as Client from "../client/sqlClient.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as MixedVersions from "../divergence/mixedVersions.ts"
 import { SelfRepair } from "../divergence/selfRepair.ts"
+import type { Allowed } from "../remote/authorization.ts"
+import * as ClientConnection from "../remote/clientConnection.ts"
 import * as Deduplication from "../remote/deduplication.ts"
 import * as Route from "../remote/route.ts"
 import * as Reservations from "../transactions/reservations.ts"
@@ -30,6 +32,8 @@ export const id = "effect-raft/Sql"
 interface Options extends Client.Options, Reservations.Options {
   readonly file: string
   readonly statementTimeout?: Duration.Input | undefined
+  readonly allows?: Allowed | undefined
+  readonly maxStatementTimeout?: Duration.Input | undefined
 }
 
 /** The instance that `Reactivity.layer` provides to the rest of the application, which so observes changed tables. */
@@ -64,7 +68,9 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = MixedVersions.checkRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)
-    return { client }
+    const { allows, maxStatementTimeout: max } = options
+    const limit = max === undefined ? "statementTimeout" : Timeout.toMillis(max, "maxStatementTimeout")
+    return { client, served: allows && { handle: yield* ClientConnection.serve(member, allows, limit) } }
   })
   return { machine, connect }
 })

@@ -81,12 +81,14 @@ export interface Options {
   readonly attempts?: RetryPolicy
   /** Members to avoid, as long as another is available. */
   readonly excluded?: ReadonlySet<string> | undefined
+  /** The only member to use. */
+  readonly only?: string | undefined
   /** Probes the leader that was last unreachable. A failed probe changes nothing. */
   readonly isProbe?: boolean
   /** See `Attempt`. */
   readonly maySend?: () => boolean
   /** Called just before the request is sent. From then on it may arrive. */
-  readonly onSend?: () => void
+  readonly onSend?: (member: string) => void
   /**
    * Called before the backoff with the overall outcome of the request's commands. Per-command outcomes in the response
    * are more specific.
@@ -215,13 +217,13 @@ class Members implements Failover {
 
   readonly request: Failover["request"] = (request, timeout, options = {}) =>
     Effect.suspend(() => {
-      const { attempts = new RetryPolicy(), isProbe, maySend, onEnd = () => {}, onSend = () => {} } = options
-      const member = this.choose(attempts, options)
+      const { attempts = new RetryPolicy(), isProbe, maySend, onEnd = () => {}, only, onSend } = options
+      const member = only ?? this.choose(attempts, options)
       if (member === undefined) {
         onEnd("DidNotHappen")
         return this.fail(member, failureOf("the cluster", "Unlisted", "no member is known", true), timeout, attempts)
       }
-      const sent = this.attempt(member, request, timeout, attempts, { maySend, onSend })
+      const sent = this.attempt(member, request, timeout, attempts, { maySend, onSend: () => onSend?.(member) })
       return Effect.flatMap(sent, (text): Effect.Effect<MemberResponse | Failure> => {
         const result = typeof text === "string" ? read(member, request, text) : text
         // Queries change nothing, even if they were also delivered elsewhere.

@@ -1,7 +1,9 @@
 /** Builds the typed client of a service for use from outside the cluster. */
 import * as Effect from "effect/Effect"
+import type { Scope } from "effect/Scope"
 import * as Millis from "../../../shared/Millis.ts"
 import * as CallSpans from "../../observability/tracing/callSpans.ts"
+import * as Attachment from "../../primitives/attachment.ts"
 import type { Described } from "../../service/registry.ts"
 import * as ClientStreams from "../../service/watch/clientStreams.ts"
 import type { Watched } from "../../service/watch/watchStream.ts"
@@ -16,6 +18,11 @@ import * as Streams from "./streams.ts"
 
 type Options = Watched["options"]
 type Operate = (payload?: unknown, options?: Options) => Effect.Effect<unknown, unknown>
+
+type Connect = (failover: Failover.Failover, requestTimeout: number) => Effect.Effect<unknown, never, Scope>
+
+/** Attached to each key of `Part.remote`, so that a client without parts does not load their code. */
+export const parts = Attachment.make<Connect>("RemotePart")
 
 /** The interval between refreshes of the member list, in milliseconds. */
 const refreshInterval = 60_000
@@ -44,7 +51,7 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
   const query = yield* QueryQueue.make({ failover, requestTimeout })
   if (endpoints.updateMembers !== undefined) yield* Effect.forkScoped(refreshMembers(failover))
 
-  return (described: Described): Readonly<Record<string, Operate>> => {
+  const ofService = (described: Described): Readonly<Record<string, Operate>> => {
     const { commands, queries } = Operations.of(described)
     const client: Record<string, Operate> = {}
     const callOf = CallSpans.ofService(described.id, "client", {})
@@ -88,4 +95,5 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
       changes: (after) => Streams.changes(streams, after)
     })
   }
+  return { ofService, ofPart: (connect: Connect) => connect(failover, requestTimeout) }
 })

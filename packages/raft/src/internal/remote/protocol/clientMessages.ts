@@ -108,15 +108,39 @@ const AwaitAny = Schema.Struct({
   knows: Knows
 })
 
+/**
+ * One attempt of a query or request to a part. With `start`, the member begins the call. It responds within `wait`
+ * milliseconds with the chunk of the result that begins at `from`. Older members do not support it.
+ */
+const CallPart = Schema.Struct({
+  part: Schema.String,
+  /** The ID of the attempt, which is unique among all clients. */
+  call: Schema.String.check(Schema.isMaxLength(40)),
+  start: Schema.optionalKey(Schema.Struct({
+    body: Schema.String,
+    /** Present if `body` is a query. */
+    read: Schema.optionalKey(Schema.Struct({
+      seen: Natural,
+      consistency: RunQueries.fields.consistency,
+      maxAge: RunQueries.fields.maxAge
+    }))
+  })),
+  from: Schema.optionalKey(Natural),
+  cancel: Schema.optionalKey(Schema.Literal(true)),
+  wait: Natural,
+  knows: Knows
+})
+
 /** Requests the member list. */
 const ListMembers = Schema.Struct({ who: Schema.Literal("members") })
 
-export const Request = Schema.Union([RunCommands, RunQueries, AwaitChanges, AwaitAny, ListMembers])
+export const Request = Schema.Union([RunCommands, RunQueries, AwaitChanges, AwaitAny, CallPart, ListMembers])
 export type Request = typeof Request.Type
 export type RunCommands = typeof RunCommands.Type
 export type RunQueries = typeof RunQueries.Type
 export type AwaitChanges = typeof AwaitChanges.Type
 export type AwaitAny = typeof AwaitAny.Type
+export type CallPart = typeof CallPart.Type
 
 /** The outcome of a command or query. */
 export type Outcome =

@@ -13,6 +13,7 @@ import * as CommandHandler from "./commandHandler.ts"
 import { type Limits, LoadShedding } from "./loadShedding.ts"
 import * as LongPollHandler from "./longPollHandler.ts"
 import { withoutUndeclaredFields } from "./olderPayloads.ts"
+import { PartCalls, type ServedParts } from "./partCalls.ts"
 import * as QueryHandler from "./queryHandler.ts"
 import { type Truncation, writeWithin } from "./responseLimits.ts"
 import { SentResults } from "./sentResults.ts"
@@ -20,7 +21,7 @@ import { SentResults } from "./sentResults.ts"
 type Options = CommandHandler.Options & QueryHandler.Options & LongPollHandler.Options
 
 /** The node functions that the server needs. */
-export interface Host extends Omit<Options, "services" | "polls" | "sent"> {
+export interface Host extends Omit<Options, "services" | "parts" | "polls" | "sent"> {
   readonly state: () => State
   readonly limits: Limits
   readonly clock: Clock.Clock
@@ -36,6 +37,8 @@ export interface Channel {
   readonly isClosing: () => boolean
   /** The services as exposed to clients on this channel. By default, clients may use everything. */
   readonly services?: Options["services"]
+  /** The parts that clients on this channel may use. By default there are none, so browsers never reach a part. */
+  readonly parts?: ServedParts
 }
 
 /** A response without the fields common to all responses. */
@@ -95,17 +98,21 @@ const retryWhenPartitioned = 100
 
 const full: ResponseBody = { not: "now", pause: retryWhenFull, detail: "this member is handling too many requests" }
 
+const noParts: ServedParts = new Map()
+
 const defaultChannel: Channel = { maxBytes: Number.POSITIVE_INFINITY, isClosing: () => false }
 
 export class RequestServer {
   /** The node's services, by ID. */
   readonly services: Options["services"]
   readonly #host: Host
-  readonly #options: Omit<Options, "services">
+  readonly #options: Omit<Options, "services" | "parts">
   readonly #limiter: LoadShedding
   readonly #members: MemberList
+  readonly #partCalls: PartCalls
 
   constructor(host: Host, services: ReadonlyArray<Described>) {
+    this.#partCalls = new PartCalls(host)
     this.#host = host
     this.#limiter = new LoadShedding(host.limits)
     this.#members = new MemberList(host.clock)
@@ -118,7 +125,11 @@ export class RequestServer {
   readonly answer = (text: string, channel: Channel = defaultChannel): Effect.Effect<string> =>
     Effect.suspend(() => {
       const request = readRequest(text)
-      const body = this.#limiter.within(text.length, this.#respond(request, channel), full)
+      const response = this.#respond(request, channel)
+      // A call of a part outlives its request, so `PartCalls` has its own limits.
+      const body = request !== undefined && "part" in request
+        ? response
+        : this.#limiter.within(text.length, response, full)
       return Effect.map(body, (body) => this.#write(body, channel, request))
     })
 
@@ -143,7 +154,9 @@ export class RequestServer {
     }
     if ("who" in request) return Effect.sync(() => this.#members.list(this.#host.state()))
     const limit = Math.min(request.wait, maxWait)
-    const options = { ...this.#options, services: channel.services ?? this.services }
+    const { maxBytes, parts = noParts, services = this.services } = channel
+    if ("part" in request) return this.#partCalls.handle(parts.get(request.part), request, limit, maxBytes)
+    const options = { ...this.#options, services, parts }
     if ("do" in request) {
       return CommandHandler.handle(options, withoutUndeclaredFields(request, options.services), limit)
     }

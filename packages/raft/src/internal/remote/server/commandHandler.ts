@@ -21,7 +21,9 @@ import { Unsupported } from "../../service/codec/codecs.ts"
 import type { Described } from "../../service/registry.ts"
 import { isExpectedError } from "../../service/stateMachine.ts"
 import type { Call, Outcome, Response, RunCommands } from "../protocol/clientMessages.ts"
+import * as PartMessages from "../protocol/partMessages.ts"
 import type { Operation } from "../protocol/payloadCodecs.ts"
+import type { ServedCommands, ServedParts } from "./partCalls.ts"
 import type { ServedService } from "./queryHandler.ts"
 import { fitting, sizeOf } from "./responseLimits.ts"
 
@@ -36,6 +38,7 @@ export interface Options {
   /** The index of a session's last entry that this member has read. The state machine may still be applying it. */
   readonly lastOf: (session: Index) => Index
   readonly services: ReadonlyMap<string, ServedService>
+  readonly parts?: ServedParts
 }
 
 type ResponseBody = Pick<Response, "outcomes" | "session" | "not" | "pause">
@@ -46,6 +49,8 @@ interface Target {
   readonly tag: string
   readonly described: Described | undefined
   readonly operation: Operation | undefined
+  /** Present instead of both if the command is for a part. */
+  readonly part: ServedCommands | undefined
 }
 
 /** An admitted command, or the reason for its rejection. */
@@ -63,7 +68,7 @@ export const handle = (
   limit: number
 ): Effect.Effect<ResponseBody> =>
   Effect.suspend((): Effect.Effect<ResponseBody> => {
-    const { applied, deadlines, admission, lastOf, nameOf, services, sessions, wake } = options
+    const { applied, deadlines, admission, lastOf, nameOf, sessions, wake } = options
     // This member would never have the replies, so the client must use another one.
     if (options.state().isBlocked === true) return Effect.succeed({ not: "now" })
     // This session's commands are still being applied, so their replies are not available yet.
@@ -74,9 +79,9 @@ export const handle = (
       const isLost = role._tag === "Leader" && session > log.last
       return Effect.succeed(isLost ? { not: "session" } : { not: "now", pause: 50 })
     }
-    const targets = targetsOf(services, calls)
+    const targets = targetsOf(options, calls)
     // The leader may append commands of a service only once all members run it.
-    const isEarly = [...new Set(targets)].some(({ described }) => described?.isReady?.() === false)
+    const isEarly = [...new Set(targets)].some(({ described, part }) => (part ?? described)?.isReady?.() === false)
     if (isEarly) return Effect.succeed({ not: "now", pause: 1000 })
     const admitted = targets.map((target, index) => admit(admission, target, calls[index]?.[2]))
     const commands = admitted.map((command) => isCommand(command) ? command : undefined)
@@ -87,12 +92,18 @@ export const handle = (
     const opens = speaks !== undefined && calls.length === 0
     let left = opens ? 1 : outcomes.reduce((count, outcome) => outcome === open ? count + 1 : count, 0)
     let cancel: (() => void) | undefined
+    const awaited: Array<() => void> = []
     const wait = deadlines.wait(limit, (finish) => {
-      const receive = (index: number, outcome: Delivered): void => {
+      const record = (index: number, outcome: Delivered): void => {
         const command = admitted[index]
         outcomes[index] = outcomeOf(targets[index], outcome, isCommand(command) ? undefined : command)
         left--
         if (left === 0) finish()
+      }
+      const receive = (index: number, outcome: Delivered): void => {
+        const part = targets[index]?.part
+        if (part === undefined || outcome?._tag !== "Success") return record(index, outcome)
+        awaited.push(part.awaitReply(outcome.value, (reply) => record(index, reply)))
       }
       const opened = () => void (calls.length === 0 && finish())
       cancel = sessions.submit(
@@ -102,7 +113,7 @@ export const handle = (
       if (cancel === undefined || left === 0) finish()
       wake()
     })
-    return Effect.map(Effect.ensuring(wait, Effect.sync(() => cancel?.())), () => {
+    return Effect.map(Effect.ensuring(wait, Effect.sync(() => [cancel, ...awaited].forEach((stop) => stop?.()))), () => {
       if (cancel === undefined) return { not: "session" }
       const name = session ?? nameOf(key)
       // This member may be partitioned from the cluster. Another member can open the session.
@@ -113,22 +124,24 @@ export const handle = (
   })
 
 /** Returns the target of each call. Faster: most calls have the same target as the previous one, and share it. */
-const targetsOf = (services: Options["services"], calls: ReadonlyArray<Call>): ReadonlyArray<Target> => {
+const targetsOf = ({ parts, services }: Options, calls: ReadonlyArray<Call>): ReadonlyArray<Target> => {
   let target: Target | undefined
   return calls.map(([service, tag]) => {
     if (target?.service === service && target.tag === tag) return target
     const found = services.get(service)
-    target = { service, tag, described: found?.described, operation: found?.commands.get(tag) }
+    const part = tag === PartMessages.commandTag ? parts?.get(service)?.commands : undefined
+    target = { service, tag, described: found?.described, operation: found?.commands.get(tag), part }
     return target
   })
 }
 
 /** Encodes a command for the log, or returns why no node could decode it. */
-const encodeCommand = ({ described, operation, service, tag }: Target, payload: unknown): string | Outcome => {
-  if (described === undefined || operation === undefined) {
-    return { absent: `this member has no command ${service}.${tag}` }
-  }
+const encodeCommand = ({ described, operation, part, service, tag }: Target, payload: unknown): Admitted => {
   try {
+    if (part !== undefined) return part.admit(PartMessages.commandOf(payload))
+    if (described === undefined || operation === undefined) {
+      return { absent: `this member has no command ${service}.${tag}` }
+    }
     described.codecs.acceptPayload(operation.name, payload)
     return described.codecs.writeAccepted(operation.name, payload)
   } catch (error) {
@@ -142,8 +155,9 @@ const maxInlineLength = 1024
 const admit = (admission: Options["admission"], target: Target, payload: unknown): Admitted => {
   const text = encodeCommand(target, payload)
   // Faster: such a command needs no buffer of its own.
-  if (typeof text !== "string" || (text.length <= maxInlineLength && admission.admitsAll(maxSizeOf(text)))) return text
-  const command = Text.encode(text)
+  if (typeof text === "string" && text.length <= maxInlineLength && admission.admitsAll(maxSizeOf(text))) return text
+  if (!isCommand(text)) return text
+  const command = typeof text === "string" ? Text.encode(text) : text
   const rejection = admission.rejectionOf(command, command.length, true)
   if (rejection === undefined) return command
   return rejection instanceof Busy
@@ -166,6 +180,7 @@ const outcomeOf = (target: Target | undefined, outcome: Delivered, rejection: Ou
     }
     return Cause.hasDies(outcome.cause) ? { died: messageOf(error) } : { lost: true }
   }
+  if (target?.part !== undefined) return PartMessages.outcomeOf(outcome.value)
   // Another member accepted a command that this member does not have.
   if (target?.operation === undefined) return { lost: true }
   const { operation, tag } = target

@@ -1,0 +1,46 @@
+/** Adapts what a part offers to remote clients to the node's client server. */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as FiberSet from "effect/FiberSet"
+import { ofReply } from "../commands/commandResult.ts"
+import { PendingReply } from "../primitives/pendingReply.ts"
+import type { Served } from "../remote/protocol/partContract.ts"
+import type { ServedCommands, ServedPart } from "../remote/server/partCalls.ts"
+import type { HostedPart } from "./hostedPart.ts"
+import { accessOf, gateOf, type Options } from "./partAccess.ts"
+import { lostReply } from "./replies.ts"
+
+/** Waits for the apply queue, and for the part's own placeholder. Undefined if this node will not have the reply. */
+const finalReply = (reply: unknown): Effect.Effect<Exit.Exit<unknown> | undefined> => {
+  if (reply instanceof PendingReply) return Effect.flatMap(reply.reply, finalReply)
+  return Effect.succeed(reply === lostReply ? undefined : ofReply(reply))
+}
+
+export const make = Effect.fnUntraced(function*(options: Options, part: HostedPart, served: Served) {
+  const { checkCommand, checkQuery, handle } = served
+  const fork = yield* FiberSet.makeRuntime()
+  const [access, gate, queue] = [accessOf(options, part), gateOf(options, part.id), options.router?.queueOf(part.id)]
+  const commands: ServedCommands | undefined = checkCommand && {
+    isReady: () => gate.isOpen() && queue?.isFull !== true,
+    admit: (command) => {
+      checkCommand(command)
+      // Without a prefix, such bytes would reach another service.
+      if (part.recognizes?.(command) === false) throw new TypeError(`this is not a command of ${part.id}`)
+      return part.encode(command)
+    },
+    awaitReply: (reply, receive) => {
+      const fiber = fork(finalReply(reply))
+      const unobserve = fiber.addObserver((exit) => receive(Exit.isSuccess(exit) ? exit.value : undefined))
+      return () => {
+        unobserve()
+        fiber.interruptUnsafe()
+      }
+    }
+  }
+  const read: ServedPart["read"] = checkQuery && ((query, readOptions) => {
+    checkQuery(query)
+    return access.read(query, readOptions)
+  })
+  const all: ServedPart = { fork, commands, read, handle }
+  return all
+})

@@ -1,0 +1,33 @@
+/** Builds the client of a part for use from outside the cluster. */
+import * as Effect from "effect/Effect"
+import * as Millis from "../../../shared/Millis.ts"
+import * as Text from "../../../shared/Text.ts"
+import type { Outcome } from "../protocol/clientMessages.ts"
+import type { Remote } from "../protocol/partContract.ts"
+import { callOf, decodeValue, encodeValue, isFailure } from "../protocol/partMessages.ts"
+import * as CommandQueue from "./commandQueue.ts"
+import type { Failover } from "./failover.ts"
+import * as PartCalls from "./partCalls.ts"
+
+const readReply = (outcome: Outcome): Outcome => "ok" in outcome ? { ok: decodeValue(String(outcome.ok)) } : outcome
+
+/** Each part has its own session, so that no lock renewal waits behind a slow command. */
+export const make = Effect.fnUntraced(function*(id: string, failover: Failover, requestTimeout: number) {
+  const command = yield* CommandQueue.make({ failover, requestTimeout })
+  const call = yield* PartCalls.make(failover, requestTimeout)
+  const remote: Remote = {
+    propose: (bytes) =>
+      Effect.callback<unknown, unknown>((resume) => command(callOf(id, typeof bytes === "string" ? Text.encode(bytes) : bytes), resume, readReply)).pipe(
+        // Only the commands of typed services have errors of their own.
+        Effect.catch((error) => isFailure(error) ? Effect.fail(error) : Effect.die(error))
+      ),
+    read: (query, { consistency = "linearizable", maxAge: duration } = {}) =>
+      Effect.suspend(() => {
+        const maxAge = Millis.ofMaxAge(duration)
+        const read = { seen: failover.seen(), consistency, ...Number.isFinite(maxAge) && { maxAge: Math.floor(maxAge) } }
+        return Effect.map(call(id, { body: encodeValue(query), read }), ({ body }) => decodeValue(body))
+      }),
+    request: (body, options) => call(id, { body }, options)
+  }
+  return remote
+})

@@ -1,0 +1,81 @@
+/** The contract between a part and its remote clients. `Part` exports all of it. */
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import type { Busy, Fatal, NotLeader, Unknown } from "../../../RaftError.ts"
+import type { ReadOptions } from "../../driver/requests/reads.ts"
+
+type Failure = NotLeader | Busy | Unknown | Fatal
+
+/**
+ * The operations that a part offers to the clients of `Replicated.client`. Each function enables one operation of
+ * `Remote`. Clients over HTTP get none.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Served {
+  /**
+   * Enables `propose`. Throw to reject a command before it enters the log; the caller gets a defect. Reject every
+   * command that a member could not apply.
+   */
+  readonly checkCommand?: ((command: Uint8Array) => void) | undefined
+  /** Enables `read`. Throw to reject a query; the caller gets a defect. */
+  readonly checkQuery?: ((query: unknown) => void) | undefined
+  /**
+   * Enables `request`, for a protocol of the part's own. It runs outside the apply queue, and is interrupted when its
+   * caller is. After a failure, the client tries another member. `NotLeader` and `Busy` must mean that nothing happened.
+   */
+  readonly handle?: ((request: string) => Effect.Effect<string, Failure>) | undefined
+}
+
+/**
+ * Options for `request` of `Remote`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface RequestOptions {
+  /** The only member to use, from an earlier `Response`. Default: any member. */
+  readonly member?: string | undefined
+  /** If `false`, the client fails with `Unknown` instead of repeating a request that may have run. Default: `true`. */
+  readonly isRepeatable?: boolean | undefined
+}
+
+/**
+ * The result of `request` of `Remote`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Response {
+  readonly body: string
+  /** The member that responded. */
+  readonly member: string
+  /** Whether an earlier attempt may also have run. */
+  readonly isRepeat: boolean
+}
+
+/**
+ * A remote client's access to a part. Commands are applied exactly once, in call order. Queries, results and replies
+ * must be JSON.
+ *
+ * For `read` and `request`, `requestTimeout` limits the search for a member, but not a call that a member is working
+ * on. A request that exceeds the transport's message size dies with a `RangeError`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Remote {
+  /** `propose` of `Access`. */
+  readonly propose: (command: Uint8Array | string) => Effect.Effect<unknown, Failure>
+  /** `read` of `Access`. */
+  readonly read: (
+    query: unknown,
+    options?: {
+      readonly consistency?: ReadOptions["consistency"] | undefined
+      readonly maxAge?: Duration.Input | undefined
+    }
+  ) => Effect.Effect<unknown, Failure>
+  /** Sends a request to `handle` of `Served`, with retries and failover. */
+  readonly request: (body: string, options?: RequestOptions) => Effect.Effect<Response, Failure>
+}

@@ -1,0 +1,48 @@
+/** How the commands, queries and requests of a part travel in the client protocol. See `CallPart`. */
+import * as Schema from "effect/Schema"
+import * as RaftError from "../../../RaftError.ts"
+import * as Json from "../../../shared/Json.ts"
+import * as Text from "../../../shared/Text.ts"
+import { messageOf } from "../../primitives/defects.ts"
+import type { Call, Outcome } from "./clientMessages.ts"
+
+const Base64 = Schema.Uint8ArrayFromBase64
+const toBase64 = Schema.encodeSync(Base64)
+
+export const commandTag = "propose"
+
+/** A command of a part travels in a session, like the commands of typed services. */
+export const callOf = (part: string, command: Uint8Array): Call => [part, commandTag, toBase64(Text.toInstance(command))]
+
+/** Decodes the payload of `callOf`. Throws if it is invalid. */
+export const commandOf: (payload: unknown) => Uint8Array = Schema.decodeUnknownSync(Base64)
+
+/** Encodes a query, a result or a reply as JSON. The empty string stands for undefined. Throws if it is not JSON. */
+export const encodeValue = (value: unknown): string => JSON.stringify(value) ?? ""
+
+export const decodeValue = (text: string): unknown => text === "" ? undefined : Json.parse(text)
+
+/** Encodes the reply of a command. */
+export const outcomeOf = (reply: unknown): Outcome => {
+  try {
+    return { ok: encodeValue(reply) }
+  } catch (error) {
+    return { died: `the command was applied, but its reply is not JSON: ${messageOf(error)}` }
+  }
+}
+
+/** The `ok` outcome of a `CallPart` request. A member that is still working sends an empty chunk. */
+const Chunk = Schema.Struct({ chunk: Schema.String, isLast: Schema.Boolean })
+export type Chunk = typeof Chunk.Type
+
+export const isChunk: (value: unknown) => value is Chunk = Schema.is(Chunk)
+
+/** The `refused` outcome of a `CallPart` request. */
+const Failure = Schema.toCodecJson(Schema.Union(RaftError.all))
+export type Failure = typeof Failure.Type
+
+export const encodeFailure: (failure: Failure) => unknown = Schema.encodeSync(Failure)
+
+export const decodeFailure = Schema.decodeUnknownOption(Failure)
+
+export const isFailure: (error: unknown) => error is Failure = Schema.is(Failure)

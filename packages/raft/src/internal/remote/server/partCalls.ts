@@ -1,0 +1,189 @@
+/**
+ * Runs the queries and requests that remote clients send to parts.
+ *
+ * A call may take longer than a member holds a request, and its result may exceed the transport's message size. So it
+ * runs in its own fiber, and the client polls for the result, chunk by chunk. A call is interrupted when its client
+ * cancels it or stops polling. A transport may duplicate a request, so a call that has ended is not started again.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
+import type { Index } from "../../../engine/data/LogPosition.ts"
+import { Busy, Unknown } from "../../../RaftError.ts"
+import type { ReadOptions } from "../../driver/requests/reads.ts"
+import { hasCapacity } from "../../primitives/batchLimits.ts"
+import type { Deadlines } from "../../primitives/deadlines.ts"
+import { messageOf } from "../../primitives/defects.ts"
+import type { CallPart, Response } from "../protocol/clientMessages.ts"
+import { type Chunk, decodeValue, encodeFailure, encodeValue, type Failure } from "../protocol/partMessages.ts"
+import type { Limits } from "./loadShedding.ts"
+
+/** A part of this node, as served to remote clients. An absent function is an operation that it does not offer. */
+export interface ServedPart {
+  /** Starts a call in the node's scope. */
+  readonly fork: <A, E>(call: Effect.Effect<A, E>) => Fiber.Fiber<A, E>
+  readonly commands: ServedCommands | undefined
+  readonly read: ((query: unknown, options: ReadOptions) => Effect.Effect<unknown, Failure>) | undefined
+  readonly handle: ((request: string) => Effect.Effect<string, Failure>) | undefined
+}
+
+export interface ServedCommands {
+  /** Whether all members run the part, and this member can take more of its commands. */
+  readonly isReady: () => boolean
+  /** Returns the command as the log stores it. Throws if it must not enter the log. */
+  readonly admit: (command: Uint8Array) => Uint8Array
+  /**
+   * Passes the reply to `receive` once the part has applied the command, or undefined if this member will not have it.
+   * Returns a function that stops waiting.
+   */
+  readonly awaitReply: (reply: unknown, receive: (reply: Exit.Exit<unknown> | undefined) => void) => () => void
+}
+
+export type ServedParts = ReadonlyMap<string, ServedPart>
+
+export interface Options {
+  readonly deadlines: Deadlines
+  readonly limits: Limits
+  readonly applied: () => Index
+  readonly isCutOff: () => boolean
+}
+
+type ResponseBody = Pick<Response, "not" | "pause" | "detail" | "outcomes">
+
+/** How long a call outlives its last poll, in milliseconds. */
+const idleTimeout = 10_000
+
+/** The minimum number of call IDs that a member remembers. */
+const maxRecentCalls = 16_384
+
+/** The maximum length of a chunk, in characters. Other responses on the connection wait for one chunk at most. */
+const maxChunkLength = 512 * 1024
+
+/** A character takes at most 6 bytes in JSON. The rest is for the other fields of the response. */
+const maxBytesPerCharacter = 8
+
+/** The maximum total length of the results that clients have yet to fetch. A single result may exceed it. */
+const maxResults = { count: Number.POSITIVE_INFINITY, bytes: 256 * 1024 * 1024 }
+
+const overloaded = new Busy({ kind: "Overloaded", retryAfter: 200, reason: "this member is handling too many requests" })
+
+const resultDropped = new Unknown({ position: undefined, reason: "this member holds too many large results" })
+
+const failed = (failure: Failure): ResponseBody => ({
+  not: "now",
+  pause: failure._tag === "Busy" ? Math.ceil(failure.retryAfter) : 0,
+  outcomes: [{ refused: encodeFailure(failure) }]
+})
+
+const chunk = (ok: Chunk): ResponseBody => ({ outcomes: [{ ok }] })
+
+interface Running {
+  readonly fiber: Fiber.Fiber<string, Failure>
+  readonly requestLength: number
+  resultLength: number
+  exit: Exit.Exit<string, Failure> | undefined
+  /** Ends the wait of the latest poll. */
+  wake?: () => void
+  readonly end: () => void
+}
+
+const workOf = ({ handle, read: query }: ServedPart, { body, read }: NonNullable<CallPart["start"]>) => {
+  if (read === undefined) return handle && Effect.suspend(() => handle(body))
+  const { consistency = "linearizable", maxAge = Number.POSITIVE_INFINITY } = read
+  return query && Effect.map(Effect.suspend(() => query(decodeValue(body), { consistency, maxAge })), encodeValue)
+}
+
+export class PartCalls {
+  readonly #options: Options
+  /** The calls by their IDs, which are unique among all clients. */
+  readonly #calls = new Map<string, Running>()
+  /** The IDs of the latest calls, including rejected ones, in two generations. */
+  #recent = new Set<string>()
+  #older = new Set<string>()
+  #requestsLength = 0
+  #resultsLength = 0
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  /** Responds within `wait` milliseconds, with at most `maxBytes`. */
+  handle(part: ServedPart | undefined, request: CallPart, wait: number, maxBytes: number): Effect.Effect<ResponseBody> {
+    return Effect.suspend(() => {
+      const known = part && this.#calls.get(request.call)
+      if (request.cancel === true) {
+        known?.end()
+        return Effect.succeed({})
+      }
+      const call = known ?? this.#start(part, request)
+      if (!("fiber" in call)) return Effect.succeed(call)
+      const { deadlines } = this.#options
+      const respond = () => this.#respond(call, request.from ?? 0, maxBytes)
+      deadlines.after(wait + idleTimeout, call.end)
+      if (call.exit !== undefined) return Effect.sync(respond)
+      call.wake?.()
+      return Effect.map(deadlines.wait(wait, (finish) => void (call.wake = finish)), respond)
+    })
+  }
+
+  #start(part: ServedPart | undefined, { call: id, part: name, start }: CallPart): Running | ResponseBody {
+    if (start === undefined || !this.#isNew(id)) return { outcomes: [{ lost: true }] }
+    const { applied, deadlines, limits } = this.#options
+    const work = part && workOf(part, start)
+    if (part === undefined || work === undefined) {
+      const what = start.read === undefined ? "requests" : "queries"
+      return { outcomes: [{ absent: `this member accepts no ${what} for ${name} from this client` }] }
+    }
+    if (start.read?.consistency === "stale" && start.read.seen > applied()) return { not: "now", pause: 50 }
+    const capacity = { count: limits.maxRequests, bytes: limits.maxRequestBytes }
+    if (!hasCapacity(capacity, this.#calls.size, this.#requestsLength, start.body.length)) return failed(overloaded)
+    const end = () => {
+      if (this.#calls.get(id) !== call) return
+      this.#calls.delete(id)
+      this.#requestsLength -= call.requestLength
+      this.#resultsLength -= call.resultLength
+      deadlines.cancel(end)
+      call.fiber.interruptUnsafe()
+    }
+    const call: Running = { fiber: part.fork(work), requestLength: start.body.length, resultLength: 0, exit: undefined, end }
+    this.#calls.set(id, call)
+    this.#requestsLength += call.requestLength
+    call.fiber.addObserver((exit) => {
+      this.#store(id, call, exit)
+      call.wake?.()
+    })
+    return call
+  }
+
+  #isNew(id: string): boolean {
+    if (this.#recent.has(id) || this.#older.has(id)) return false
+    if (this.#recent.size >= maxRecentCalls) [this.#older, this.#recent] = [this.#recent, new Set()]
+    this.#recent.add(id)
+    return true
+  }
+
+  #store(id: string, call: Running, exit: Exit.Exit<string, Failure>): void {
+    const length = Exit.isSuccess(exit) && exit.value.length > maxChunkLength ? exit.value.length : 0
+    const fits = length === 0 || hasCapacity(maxResults, this.#calls.size, this.#resultsLength, length)
+    call.exit = fits ? exit : Exit.fail(resultDropped)
+    if (!fits || this.#calls.get(id) !== call) return
+    call.resultLength = length
+    this.#resultsLength += length
+  }
+
+  #respond({ end, exit }: Running, from: number, maxBytes: number): ResponseBody {
+    // The call continues, because the client may wait for an election to end.
+    if (exit === undefined) return this.#options.isCutOff() ? { not: "leader" } : chunk({ chunk: "", isLast: false })
+    if (Exit.isSuccess(exit)) {
+      const to = from + Math.min(maxChunkLength, Math.ceil(maxBytes / maxBytesPerCharacter))
+      const isLast = to >= exit.value.length
+      if (isLast) end()
+      return chunk({ chunk: exit.value.slice(from, to), isLast })
+    }
+    end()
+    if (Cause.hasDies(exit.cause)) return { outcomes: [{ died: messageOf(Cause.squash(exit.cause)) }] }
+    const failure = exit.cause.reasons.find(Cause.isFailReason)
+    return failure === undefined ? { outcomes: [{ lost: true }] } : failed(failure.error)
+  }
+}

@@ -1,0 +1,79 @@
+/**
+ * The messages of `messages.ts` over the connection of `Replicated.client`, as requests to the SQL part.
+ *
+ * Commits are requests too, not commands of the client's session. So they get the member's trial, reservations and
+ * version checks, and the commit table deduplicates them.
+ *
+ *     request:  statement timeout in milliseconds, or nothing │ space │ Base64 message
+ *     response: Base64 message
+ */
+import type * as Part from "effect-raft/Part"
+import { Unknown } from "effect-raft/RaftError"
+import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
+import type { Failure } from "../client/backend.ts"
+import { tooLarge } from "../client/errors.ts"
+import { currentOverride, type Limit, StatementTimeout, TimeoutLimit } from "../workers/statementTimeout.ts"
+import { type Allowed, mayReserve, rejectionOf } from "./authorization.ts"
+import type { Member } from "./deduplication.ts"
+import type { Failover, MemberResponse } from "./failover.ts"
+import { encodeReply, maxRequestBytes, requestCodec, responseCodec } from "./messages.ts"
+import * as Server from "./server.ts"
+
+const toBase64 = ({ buffer, byteLength, byteOffset }: Uint8Array): string =>
+  Buffer.from(buffer, byteOffset, byteLength).toString("base64")
+
+/** Copies the bytes, because decoded blobs refer to them, and a small `Buffer` shares its memory with others. */
+const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "base64"))
+
+const requestTooLarge = tooLarge(`the request exceeds the maximum of ${maxRequestBytes} bytes`).rejection
+
+/** Returns the member's request handler. */
+export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowed, limit: Limit) {
+  const server = yield* Server.make(member)
+  return (request: string): Effect.Effect<string, Failure> => {
+    const space = request.indexOf(" ")
+    const bytes = fromBase64(request.slice(space + 1))
+    const { head, items } = requestCodec.decode(bytes)
+    const refusal = bytes.length > maxRequestBytes ? requestTooLarge : rejectionOf(allowed, head, items, "the member")
+    if (refusal !== undefined) return Effect.succeed(toBase64(responseCodec.encode({ _tag: "Done", refusal }, [])))
+    const handled = Effect.provideService(server.handle(head, items, mayReserve(allowed)), TimeoutLimit, limit)
+    const timeout = Number(request.slice(0, space))
+    return Effect.flatMap(
+      timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled,
+      // A failure makes the client try another member.
+      (reply) =>
+        reply.head._tag === "Failed" ? Effect.fail(reply.head.error) : Effect.succeed(toBase64(encodeReply(head, reply)))
+    )
+  }
+})
+
+const local = (head: MemberResponse["head"]): MemberResponse => ({ head, items: [], member: "" })
+
+/** A `RangeError` is a request that the transport did not accept. */
+const responseToDefect = (defect: unknown): MemberResponse => {
+  if (defect instanceof RangeError) return local({ _tag: "Done", refusal: tooLarge(defect.message).rejection })
+  const reason = `the request may have happened: ${defect instanceof Error ? defect.message : String(defect)}`
+  return local({ _tag: "Failed", error: new Unknown({ position: undefined, reason }) })
+}
+
+/** Sends a client's requests. The connection retries them and fails over. */
+export const failoverOf = (remote: Part.Remote): Failover => ({
+  send: Effect.fnUntraced(function*(head, steps, member) {
+    const bytes = requestCodec.encode(head, steps)
+    if (bytes.length > maxRequestBytes) return local({ _tag: "Done", refusal: requestTooLarge })
+    const request = `${(yield* currentOverride) ?? ""} ${toBase64(bytes)}`
+    // Format version 1 has no commit table.
+    return yield* remote.request(request, { member, isRepeatable: head._tag !== "Commit" }).pipe(
+      Effect.match({
+        onSuccess: ({ body, isRepeat, member }): MemberResponse => ({
+          ...responseCodec.decode(fromBase64(body)),
+          member,
+          isInDoubt: isRepeat && head._tag === "CommitOnce"
+        }),
+        onFailure: (error) => local({ _tag: "Failed", error })
+      }),
+      Effect.catchDefect((defect) => Effect.succeed(responseToDefect(defect)))
+    )
+  })
+})
