@@ -14,6 +14,7 @@ export const sources = {
   kv: join(root, "examples/kv/src/main.ts"),
   maelstrom: join(root, "examples/maelstrom/src/main.ts"),
   member: join(root, "test/upgrade/Member.ts"),
+  mixed: join(root, "test/mixed/Member.ts"),
   server: join(root, "test/signals/Server.ts")
 }
 
