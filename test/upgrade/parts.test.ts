@@ -1,0 +1,117 @@
+/** Released clusters with only SQL or only typed services gain the other kind by a rolling upgrade under load. */
+import { Backup, Restoration } from "@effect-raft/storage"
+import { assert, it } from "@effect/vitest"
+import { Effect, Fiber, Logger, Schedule } from "effect"
+import { join } from "node:path"
+import { pathToFileURL } from "node:url"
+import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
+import { freePorts } from "../freePorts.ts"
+import { copyPrograms } from "../released/Release.ts"
+import * as Today from "./PartsNode.ts"
+
+const programs = copyPrograms("0f91b06", [join(import.meta.dirname, "PartsNode.ts")])
+const Released: typeof Today = await import(/* @vite-ignore */ pathToFileURL(join(programs, "PartsNode.ts")).href)
+
+type Node = Effect.Success<ReturnType<typeof Today.start>>
+
+const membersOf = (count: number) =>
+  Effect.map(freePorts(count), (ports) => ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` })))
+
+const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.retry(effect, Schedule.spaced(50))
+
+const until = <E>(condition: Effect.Effect<boolean, E>) =>
+  eventually(Effect.filterOrFail(condition, (isMet) => isMet))
+
+/** Adds distinct numbers through all nodes in turn. */
+const load = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, kind: Today.Kind) {
+  const acknowledged: Array<number> = []
+  let count = 0
+  const write = (at: number) =>
+    Effect.suspend(() => {
+      const n = ++count
+      return Effect.map(nodes[at]![kind].add(n), () => acknowledged.push(n))
+    }).pipe(Effect.timeout("5 seconds"), Effect.ignoreCause, Effect.delay(40), Effect.forever, Effect.forkChild)
+  const writers = yield* Effect.forEach([0, 1, 2], write)
+  const more = (amount: number) =>
+    Effect.suspend(() => {
+      const goal = acknowledged.length + amount
+      return until(Effect.sync(() => acknowledged.length >= goal))
+    })
+  return { acknowledged, more, stop: Fiber.interruptAll(writers) }
+})
+
+const restoreAsMixed = Effect.fnUntraced(function*(file: string) {
+  const [directory, members] = [yield* temporaryDirectory, yield* membersOf(1)]
+  const backup = yield* Backup.open(file)
+  const plan = yield* Restoration.plan(backup.description, { name: "restored", members, restoration: 1 }, "n1")
+  yield* Restoration.inDirectory(backup, plan, join(directory, "n1"))
+  return yield* Today.start({ directory, cluster: "restored", members, at: 0, runs: "both" })
+})
+
+const clusterOf = Effect.fnUntraced(function*(old: Today.Kind) {
+  const [directory, members] = [yield* temporaryDirectory, yield* membersOf(3)]
+  const start = (version: typeof Today, at: number) =>
+    version.start({ directory, cluster: "raft", members, at, runs: version === Today ? "both" : old })
+  const nodes = yield* Effect.forEach([0, 1, 2], (at) => start(Released, at))
+  const restart = Effect.fnUntraced(function*(version: typeof Today, at: number) {
+    yield* nodes[at]!.stop
+    return nodes[at] = yield* start(version, at)
+  })
+  return { directory, nodes, restart }
+})
+
+it.live.each([["sql", "typed"], ["typed", "sql"]] as const)(
+  "a released cluster with only %s, and its backup, gain the other kind and keep every write",
+  ([old, added]) =>
+    Effect.gen(function*() {
+      const { directory, nodes, restart } = yield* clusterOf(old)
+      const writes = yield* load(nodes, old)
+      const snapshot = (at: number) =>
+        eventually(Effect.andThen(nodes[at]![old].all, nodes[at]!.raft.snapshot))
+      yield* writes.more(10)
+      // n1 is upgraded with only its log, and the others with a released snapshot.
+      const inBackup = [...writes.acknowledged]
+      for (const at of [1, 2]) yield* snapshot(at)
+      const backup = join(directory, "released.backup")
+      yield* Backup.make({ directory: join(directory, "n2"), file: backup })
+
+      const first = yield* restart(Today, 0)
+      yield* eventually(first[old].all)
+      assert.match(String(yield* Effect.flip(first[added].add(1))), /until all members run/)
+
+      // A released node installs the snapshot of an upgraded one, and an upgraded node is rolled back.
+      yield* restart(Today, 1)
+      const { last } = yield* nodes[2]!.raft.status
+      yield* nodes[2]!.stop
+      yield* writes.more(30)
+      for (const at of [0, 1]) {
+        yield* until(Effect.map(Effect.andThen(snapshot(at), nodes[at]!.raft.status), ({ first }) => first > last + 5))
+      }
+      for (const at of [2, 1]) yield* eventually((yield* restart(Released, at))[old].all)
+
+      for (const at of [1, 2]) yield* Effect.andThen(restart(Today, at), writes.more(5))
+      yield* eventually(first[added].add(0))
+      yield* writes.more(5)
+      yield* writes.stop
+
+      // The snapshot has both kinds now.
+      yield* snapshot(1)
+      yield* restart(Today, 1)
+      const stored = yield* eventually(first[old].all)
+      assert.includeMembers([...stored], writes.acknowledged)
+      assert.strictEqual(new Set(stored).size, stored.length)
+      for (const node of nodes) {
+        assert.includeMembers([...yield* eventually(node[old].all)], [...stored])
+        assert.include(yield* eventually(node[added].all), 0)
+        assert.notInclude(yield* eventually(node[added].all), 1)
+        assert.isEmpty(((yield* node.raft.status).alarms ?? []).filter(({ kind }) => kind === "state"))
+      }
+      for (const node of nodes) yield* node.stop
+
+      const restored = yield* restoreAsMixed(backup)
+      assert.includeMembers([...yield* eventually(restored[old].all)], inBackup)
+      yield* eventually(restored[added].add(2))
+      assert.include(yield* eventually(restored[added].all), 2)
+    }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))),
+  240_000
+)
