@@ -68,7 +68,10 @@ const survivesKills = Effect.fnUntraced(function*(members: Array<Member>) {
   let isDone = false
   const load = yield* Effect.forkChild(Effect.forEach(names, (name) => {
     const write: Effect.Effect<unknown, unknown, Effect.Services<typeof state>> = writes[name]
-    return Effect.repeat(Effect.map(write, () => counts[name]++), { until: () => isDone, schedule: Schedule.spaced(20) })
+    return Effect.repeat(Effect.map(write, () => counts[name]++), {
+      until: () => isDone,
+      schedule: Schedule.spaced(20)
+    })
   }, { concurrency: "unbounded" }))
   const more = Effect.suspend(() => {
     const before = { ...counts }
@@ -116,8 +119,14 @@ const rebuildsOnePart = Effect.fnUntraced(function*(member: Member) {
   writeFileSync(file, readFileSync(file, "utf8").replace("record", "forged"))
   const isSame = pin([member.pathOf("app.db")])
   const restarted = yield* start(member.settings)
-  yield* until(Effect.andThen(writes.adds, restarted.run("status")), () => /example\/AuditLog.*differs/.test(restarted.log()))
-  yield* until(Effect.andThen(writes.adds, restarted.run("status")), ({ alarms = [] }) => alarms.every(({ kind }) => kind !== "state"))
+  yield* until(
+    Effect.andThen(writes.adds, restarted.run("status")),
+    () => /example\/AuditLog.*differs/.test(restarted.log())
+  )
+  yield* until(
+    Effect.andThen(writes.adds, restarted.run("status")),
+    ({ alarms = [] }) => alarms.every(({ kind }) => kind !== "state")
+  )
   assert.deepStrictEqual(yield* restarted.run("state"), yield* state)
   isSame()
   return restarted
@@ -135,7 +144,11 @@ const restoresBackup = Effect.fnUntraced(function*(member: Member, others: Reado
   const { address, id } = member.settings
   const backup = yield* Backup.open(file)
   const cluster = { name: "restored", members: [{ id, address }], restoration: 1 }
-  yield* Restoration.inDirectory(backup, yield* Restoration.plan(backup.description, cluster, id), member.pathOf("raft"))
+  yield* Restoration.inDirectory(
+    backup,
+    yield* Restoration.plan(backup.description, cluster, id),
+    member.pathOf("raft")
+  )
   const restored = yield* start({ ...member.settings, cluster: "restored" })
   assert.deepStrictEqual(yield* restored.run("state"), expected)
   assert.strictEqual(yield* restored.run("take"), "c")
@@ -143,39 +156,46 @@ const restoresBackup = Effect.fnUntraced(function*(member: Member, others: Reado
 
 const manyRows = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) SELECT i FROM n"
 
-it.live("a mixed cluster survives kills, slow SQL and a changed file, grows, and is restored from one backup", () =>
-  Effect.gen(function*() {
-    const root = yield* temporaryDirectory
-    const all = (yield* freePorts(4)).map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
-    const [initial, added] = [all.slice(0, 3), all[3]!]
-    const settingsOf = (member: typeof added) => ({ ...member, cluster: "raft", directory: join(root, member.id) })
-    const members = yield* Effect.forEach(initial, (member) => start({ ...settingsOf(member), members: initial }))
-    const services = [Sql.Remote, Locks.Locks, Counter, AuditLog.Remote]
-    const client = Layer.merge(Sql.layerClient(), AuditLog.layerClient).pipe(
-      Layer.provideMerge(Replicated.client(services, { members: initial, requestTimeout: 60_000 })),
-      Layer.provideMerge(TcpTransport.layerClient())
-    )
-    yield* members[0]!.run("prepare")
-    assert.strictEqual(yield* members[1]!.run("take"), "a")
-
-    yield* Effect.gen(function*() {
-      yield* Locks.Locks.use((locks) => locks.Acquire({ name: "kept", millis: 3_600_000, at: 0 }))
-      assert.strictEqual(yield* withSql((sql) => Stream.runCount(sql.unsafe(manyRows).stream)), 20_000)
-      yield* survivesKills(members)
-      const follower = ((yield* leaderOf(members)) + 1) % 3
-      yield* isolatesSlowSql(members[follower]!)
-      members[follower] = yield* rebuildsOnePart(members[follower]!)
-
-      for (const { run } of members) yield* run("snapshot")
-      const fourth = yield* start(settingsOf(added))
-      const operator = yield* Operator.connect({ members: initial })
-      yield* Effect.retry(
-        Effect.flatMap(leaderOf(members), (at) => operator.node(all[at]!.id).changeMembership({ _tag: "AddVoter", member: added })),
-        { schedule: Schedule.spaced(100), times: 50 }
+it.live(
+  "a mixed cluster survives kills, slow SQL and a changed file, grows, and is restored from one backup",
+  () =>
+    Effect.gen(function*() {
+      const root = yield* temporaryDirectory
+      const all = (yield* freePorts(4)).map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }))
+      const [initial, added] = [all.slice(0, 3), all[3]!]
+      const settingsOf = (member: typeof added) => ({ ...member, cluster: "raft", directory: join(root, member.id) })
+      const members = yield* Effect.forEach(initial, (member) => start({ ...settingsOf(member), members: initial }))
+      const services = [Sql.Remote, Locks.Locks, Counter, AuditLog.Remote]
+      const client = Layer.merge(Sql.layerClient(), AuditLog.layerClient).pipe(
+        Layer.provideMerge(Replicated.client(services, { members: initial, requestTimeout: 60_000 })),
+        Layer.provideMerge(TcpTransport.layerClient())
       )
-      for (const { run } of [...members, fourth]) assert.deepStrictEqual(yield* run("state"), yield* state)
-      assert.isAbove((yield* fourth.run("status")).first, 1)
-      assert.strictEqual(yield* fourth.run("take"), "b")
-      yield* restoresBackup(fourth, members)
-    }).pipe(Effect.provide(client))
-  }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))), 280_000)
+      yield* members[0]!.run("prepare")
+      assert.strictEqual(yield* members[1]!.run("take"), "a")
+
+      yield* Effect.gen(function*() {
+        yield* Locks.Locks.use((locks) => locks.Acquire({ name: "kept", millis: 3_600_000, at: 0 }))
+        assert.strictEqual(yield* withSql((sql) => Stream.runCount(sql.unsafe(manyRows).stream)), 20_000)
+        yield* survivesKills(members)
+        const follower = ((yield* leaderOf(members)) + 1) % 3
+        yield* isolatesSlowSql(members[follower]!)
+        members[follower] = yield* rebuildsOnePart(members[follower]!)
+
+        for (const { run } of members) yield* run("snapshot")
+        const fourth = yield* start(settingsOf(added))
+        const operator = yield* Operator.connect({ members: initial })
+        yield* Effect.retry(
+          Effect.flatMap(
+            leaderOf(members),
+            (at) => operator.node(all[at]!.id).changeMembership({ _tag: "AddVoter", member: added })
+          ),
+          { schedule: Schedule.spaced(100), times: 50 }
+        )
+        for (const { run } of [...members, fourth]) assert.deepStrictEqual(yield* run("state"), yield* state)
+        assert.isAbove((yield* fourth.run("status")).first, 1)
+        assert.strictEqual(yield* fourth.run("take"), "b")
+        yield* restoresBackup(fourth, members)
+      }).pipe(Effect.provide(client))
+    }).pipe(Effect.scoped, Effect.provide(Logger.layer([]))),
+  280_000
+)

@@ -42,7 +42,10 @@ const listsOf = (services: Context.Context<never>): Record<Kind, List> => {
   return {
     sql: {
       add: (n) =>
-        Effect.flatMap(sql, (sql) => sql.batch([sql`CREATE TABLE IF NOT EXISTS t (n)`, sql`INSERT INTO t VALUES (${n})`])),
+        Effect.flatMap(
+          sql,
+          (sql) => sql.batch([sql`CREATE TABLE IF NOT EXISTS t (n)`, sql`INSERT INTO t VALUES (${n})`])
+        ),
       all: Effect.flatMap(sql, (sql) => Effect.map(sql`SELECT n FROM t ORDER BY rowid`.values, (rows) => rows.flat()))
     },
     typed: {

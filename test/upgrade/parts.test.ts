@@ -19,8 +19,7 @@ const membersOf = (count: number) =>
 
 const eventually = <A, E>(effect: Effect.Effect<A, E>) => Effect.retry(effect, Schedule.spaced(50))
 
-const until = <E>(condition: Effect.Effect<boolean, E>) =>
-  eventually(Effect.filterOrFail(condition, (isMet) => isMet))
+const until = <E>(condition: Effect.Effect<boolean, E>) => eventually(Effect.filterOrFail(condition, (isMet) => isMet))
 
 /** Adds distinct numbers through all nodes in turn. */
 const load = Effect.fnUntraced(function*(nodes: ReadonlyArray<Node>, kind: Today.Kind) {
@@ -66,8 +65,7 @@ it.live.each([["sql", "typed"], ["typed", "sql"]] as const)(
     Effect.gen(function*() {
       const { directory, nodes, restart } = yield* clusterOf(old)
       const writes = yield* load(nodes, old)
-      const snapshot = (at: number) =>
-        eventually(Effect.andThen(nodes[at]![old].all, nodes[at]!.raft.snapshot))
+      const snapshot = (at: number) => eventually(Effect.andThen(nodes[at]![old].all, nodes[at]!.raft.snapshot))
       yield* writes.more(10)
       // n1 is upgraded with only its log, and the others with a released snapshot.
       const inBackup = [...writes.acknowledged]

@@ -49,7 +49,10 @@ describe("Sql.layerClient", () => {
           yield* Effect.sleep(1000)
           return [before, yield* sql`SELECT count(*) FROM t`.values]
         })
-        assert.deepStrictEqual(yield* Effect.provideService(Sql.readOnly(counts), SqlClient.SqlClient, sql), [[[1]], [[1]]])
+        assert.deepStrictEqual(yield* Effect.provideService(Sql.readOnly(counts), SqlClient.SqlClient, sql), [
+          [[1]],
+          [[1]]
+        ])
       })))
 
   it.effect("continues a transaction on another member when its member is killed", () =>

@@ -27,14 +27,19 @@ interface Action {
   readonly amount: number
 }
 
-class Sums extends Context.Service<Sums, (action: Action) => Effect.Effect<unknown, Replicated.RequestError>>()("Sums") {}
+class Sums
+  extends Context.Service<Sums, (action: Action) => Effect.Effect<unknown, Replicated.RequestError>>()("Sums")
+{}
 
 const inSql = (sql: SqlClient.SqlClient, amount: number): Effect.Effect<number, SqlError.SqlError> => {
   const create = sql`CREATE TABLE IF NOT EXISTS t AS SELECT 0 AS n`
   const select = Effect.map(sql<{ n: number }>`SELECT n FROM t`, ([row]) => row!.n)
   if (amount === 0) return Effect.catchIf(select, ({ message }) => message.includes("no such"), () => Effect.succeed(0))
   if (amount === 1) {
-    return Effect.map(sql.batch([create, sql<{ n: number }>`UPDATE t SET n = n + 1 RETURNING n`]), ([, [row]]) => row!.n)
+    return Effect.map(
+      sql.batch([create, sql<{ n: number }>`UPDATE t SET n = n + 1 RETURNING n`]),
+      ([, [row]]) => row!.n
+    )
   }
   return sql.withTransaction(Effect.flatMap(
     Effect.andThen(create, select),

@@ -1,5 +1,5 @@
 /**
- * Conformance suite for the state machine of a `Part`: all cases of `StateMachineTest`, and the contract of `Part.Disk`.
+ * Conformance suite for the state machine of a `Part`: the cases of `StateMachineTest`, and the `Part.Disk` contract.
  *
  * The suite simulates a killed process by copying the directory while the state machine is open. It cannot simulate a
  * power failure, which may also tear or reorder writes.

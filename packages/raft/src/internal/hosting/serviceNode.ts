@@ -41,24 +41,26 @@ import * as WatchStream from "../service/watch/watchStream.ts"
 import * as NodeAccess from "./nodeAccess.ts"
 
 /** Serves remote clients until the scope closes. */
-export const serve = Effect.fnUntraced(function*(raft: object, services: ReadonlyArray<Described>, parts?: ServedParts) {
-  const served = NodeAccess.access.find(raft)
-  const feed = yield* ChangeNotifier.Current
-  // A test double of a node has no remote clients.
-  if (served === undefined || feed === undefined) return
-  const clock = yield* Clock.Clock
-  const host = {
-    ...served,
-    clock,
-    feed,
-    watches: WatchScheduler.of({ feed, read: served.read }),
-    deadlines: yield* Deadlines.make
+export const serve = Effect.fnUntraced(
+  function*(raft: object, services: ReadonlyArray<Described>, parts?: ServedParts) {
+    const served = NodeAccess.access.find(raft)
+    const feed = yield* ChangeNotifier.Current
+    // A test double of a node has no remote clients.
+    if (served === undefined || feed === undefined) return
+    const clock = yield* Clock.Clock
+    const host = {
+      ...served,
+      clock,
+      feed,
+      watches: WatchScheduler.of({ feed, read: served.read }),
+      deadlines: yield* Deadlines.make
+    }
+    const server = new RequestServer(host, services)
+    NodeAccess.server.attach(raft, server)
+    const context = { maxBytes: served.maxNoteBytes, isClosing: () => false, ...parts && { parts } }
+    yield* RequestFraming.serve(served.notes, (text) => server.answer(text, context))
   }
-  const server = new RequestServer(host, services)
-  NodeAccess.server.attach(raft, server)
-  const context = { maxBytes: served.maxNoteBytes, isClosing: () => false, ...parts && { parts } }
-  yield* RequestFraming.serve(served.notes, (text) => server.answer(text, context))
-})
+)
 
 /** The service behind each layer, for `together`. For a retired service, this is only its ID. */
 const described = Attachment.make<HostedService | string>("HostedService")

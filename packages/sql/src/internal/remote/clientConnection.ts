@@ -43,7 +43,9 @@ export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowe
       timeout > 0 ? Effect.provideService(handled, StatementTimeout, timeout) : handled,
       // A failure makes the client try another member.
       (reply) =>
-        reply.head._tag === "Failed" ? Effect.fail(reply.head.error) : Effect.succeed(toBase64(encodeReply(head, reply)))
+        reply.head._tag === "Failed"
+          ? Effect.fail(reply.head.error)
+          : Effect.succeed(toBase64(encodeReply(head, reply)))
     )
   }
 })

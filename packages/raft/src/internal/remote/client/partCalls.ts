@@ -49,7 +49,10 @@ interface Call {
   wasWorking: boolean
 }
 
-const lost = new Unknown({ position: undefined, reason: "the member has not reported the outcome; the request may have happened" })
+const lost = new Unknown({
+  position: undefined,
+  reason: "the member has not reported the outcome; the request may have happened"
+})
 
 const missOf = (result: MemberResponse | Failure): Miss => {
   if (isFailure(result)) {
@@ -167,7 +170,7 @@ class PartCalls {
     return chunks.length > 0 ? { ...miss, mayHaveRun: true } : miss
   })
 
-  /** Requests the next chunk. A slow or leaderless member gets half of `requestTimeout`, because a retry repeats work. */
+  /** Requests the next chunk. A slow or leaderless member gets half the timeout, because a retry repeats work. */
   readonly #poll = Effect.fnUntraced({ self: this }, function*(head: Head, only: string, from: number) {
     const attempts = new RetryPolicy()
     const end = (yield* Monotonic.now) + this.#timeout / 2

@@ -17,14 +17,20 @@ export const make = Effect.fnUntraced(function*(id: string, failover: Failover, 
   const call = yield* PartCalls.make(failover, requestTimeout)
   const remote: Remote = {
     propose: (bytes) =>
-      Effect.callback<unknown, unknown>((resume) => command(callOf(id, typeof bytes === "string" ? Text.encode(bytes) : bytes), resume, readReply)).pipe(
+      Effect.callback<unknown, unknown>((resume) =>
+        command(callOf(id, typeof bytes === "string" ? Text.encode(bytes) : bytes), resume, readReply)
+      ).pipe(
         // Only the commands of typed services have errors of their own.
         Effect.catch((error) => isFailure(error) ? Effect.fail(error) : Effect.die(error))
       ),
     read: (query, { consistency = "linearizable", maxAge: duration } = {}) =>
       Effect.suspend(() => {
         const maxAge = Millis.ofMaxAge(duration)
-        const read = { seen: failover.seen(), consistency, ...Number.isFinite(maxAge) && { maxAge: Math.floor(maxAge) } }
+        const read = {
+          seen: failover.seen(),
+          consistency,
+          ...Number.isFinite(maxAge) && { maxAge: Math.floor(maxAge) }
+        }
         return Effect.map(call(id, { body: encodeValue(query), read }), ({ body }) => decodeValue(body))
       }),
     request: (body, options) => call(id, { body }, options)

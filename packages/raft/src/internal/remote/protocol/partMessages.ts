@@ -12,7 +12,11 @@ const toBase64 = Schema.encodeSync(Base64)
 export const commandTag = "propose"
 
 /** A command of a part travels in a session, like the commands of typed services. */
-export const callOf = (part: string, command: Uint8Array): Call => [part, commandTag, toBase64(Text.toInstance(command))]
+export const callOf = (part: string, command: Uint8Array): Call => [
+  part,
+  commandTag,
+  toBase64(Text.toInstance(command))
+]
 
 /** Decodes the payload of `callOf`. Throws if it is invalid. */
 export const commandOf: (payload: unknown) => Uint8Array = Schema.decodeUnknownSync(Base64)

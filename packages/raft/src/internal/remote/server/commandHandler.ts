@@ -113,14 +113,17 @@ export const handle = (
       if (cancel === undefined || left === 0) finish()
       wake()
     })
-    return Effect.map(Effect.ensuring(wait, Effect.sync(() => [cancel, ...awaited].forEach((stop) => stop?.()))), () => {
-      if (cancel === undefined) return { not: "session" }
-      const name = session ?? nameOf(key)
-      // This member may be partitioned from the cluster. Another member can open the session.
-      if (opens && name === undefined) return { not: "now" }
-      const sent = speaks === undefined ? outcomes.map(forOlderClient) : fitting(outcomes, sizeOf)
-      return { outcomes: sent, ...(name !== undefined && { session: name }) }
-    })
+    return Effect.map(
+      Effect.ensuring(wait, Effect.sync(() => [cancel, ...awaited].forEach((stop) => stop?.()))),
+      () => {
+        if (cancel === undefined) return { not: "session" }
+        const name = session ?? nameOf(key)
+        // This member may be partitioned from the cluster. Another member can open the session.
+        if (opens && name === undefined) return { not: "now" }
+        const sent = speaks === undefined ? outcomes.map(forOlderClient) : fitting(outcomes, sizeOf)
+        return { outcomes: sent, ...(name !== undefined && { session: name }) }
+      }
+    )
   })
 
 /** Returns the target of each call. Faster: most calls have the same target as the previous one, and share it. */

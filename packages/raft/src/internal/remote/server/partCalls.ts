@@ -66,7 +66,11 @@ const maxBytesPerCharacter = 8
 /** The maximum total length of the results that clients have yet to fetch. A single result may exceed it. */
 const maxResults = { count: Number.POSITIVE_INFINITY, bytes: 256 * 1024 * 1024 }
 
-const overloaded = new Busy({ kind: "Overloaded", retryAfter: 200, reason: "this member is handling too many requests" })
+const overloaded = new Busy({
+  kind: "Overloaded",
+  retryAfter: 200,
+  reason: "this member is handling too many requests"
+})
 
 const resultDropped = new Unknown({ position: undefined, reason: "this member holds too many large results" })
 
@@ -146,7 +150,13 @@ export class PartCalls {
       deadlines.cancel(end)
       call.fiber.interruptUnsafe()
     }
-    const call: Running = { fiber: part.fork(work), requestLength: start.body.length, resultLength: 0, exit: undefined, end }
+    const call: Running = {
+      fiber: part.fork(work),
+      requestLength: start.body.length,
+      resultLength: 0,
+      exit: undefined,
+      end
+    }
     this.#calls.set(id, call)
     this.#requestsLength += call.requestLength
     call.fiber.addObserver((exit) => {
