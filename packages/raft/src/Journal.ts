@@ -3,7 +3,7 @@
  *
  * The playground in the effect-raft repository steps through a journal, and `Journal.replay` in `effect-raft/engine`
  * replays it in code. A journal contains no commands, replies or snapshots, but does contain the members' IDs,
- * addresses and attributes.
+ * addresses and `metadata`.
  *
  * @since 0.1.0
  */

@@ -40,7 +40,8 @@ export const layout = 1
 export const headerBytes = 12
 
 /**
- * The frame kinds. Each Raft message type has its own kind, starting at `message`.
+ * The frame kinds. `hello` and `proof` form the handshake, `refusal` rejects a peer, `part` is a fragment, and `note`
+ * is a side-channel message. Each Raft message type has its own kind, starting at `message`.
  *
  * @category models
  * @since 0.1.0
@@ -127,7 +128,7 @@ export type OnFrame = (kind: number, payload: Buffer) => WireError | undefined
 export class FrameDecoder {
   /** The maximum payload size, in bytes. May be changed between frames. */
   maxBytes: number
-  /** Whether an emitted payload is a view of the last chunk. If not, that chunk's memory can be freed. */
+  /** Whether an emitted payload still references the last chunk's memory. If not, the caller can free the chunk. */
   isLentOut = false
   /** The buffer of an incomplete frame: sized for the header at first, then for the whole frame. */
   #partial: Buffer | undefined

@@ -20,8 +20,8 @@ export interface Options {
    */
   readonly lease?: Duration.Input | undefined
   /**
-   * How long finished workflows and cron job runs are retained. A workflow that is executed again after that runs
-   * again. For a workflow with children, choose more than its total run time. `Duration.infinity` retains them forever.
+   * How long finished workflows and cron job runs are retained. After that, executing the same workflow starts a new
+   * run. For a workflow with children, set it above the total run time. `Duration.infinity` disables deletion.
    * Default: 30 days.
    */
   readonly workflowRetention?: Duration.Input | undefined

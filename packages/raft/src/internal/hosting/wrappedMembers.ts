@@ -10,13 +10,13 @@ import * as Effect from "effect/Effect"
 import * as Environment from "../../Environment.ts"
 import type { Named } from "../../MemberList.ts"
 
-/** The rest of a list entry after its ID, and any further entries. */
+/** Matches a value that starts with `host:port`, as when `n3=host:7101` is parsed as a variable. */
 const continuation = /^[^\s=,;/]+:\d+\s*([,;]|$)/
 
 const withoutDigits = (id: string): string => id.replaceAll(/\d+/g, "")
 
 /** Whether two IDs differ only in their numbers or their last character. */
-const isSibling = (id: string, other: string): boolean =>
+const isSimilar = (id: string, other: string): boolean =>
   withoutDigits(id) === withoutDigits(other) || id.slice(0, -1) === other.slice(0, -1)
 
 /** Fails if another variable continues the list. A trailing separator alone is valid, and causes a warning. */
@@ -24,20 +24,20 @@ export const check = Effect.fnUntraced(function*(members: ReadonlyArray<Named>) 
   const provider = yield* ConfigProvider.ConfigProvider
   const load = (path: ReadonlyArray<string>) =>
     Effect.mapError(provider.load(path), (error) => new Config.ConfigError(error))
-  const isOpen = /[,;]$/.test(yield* Environment.setting("RAFT_members", Environment.text))
+  const endsWithSeparator = /[,;]$/.test(yield* Environment.setting("RAFT_members", Environment.text))
   const root = yield* load([])
   for (const key of root?._tag === "Record" ? root.keys : []) {
     const id = key.replace(/^[,;]\s*/, "")
-    const isLinked = isOpen || id !== key
+    const hasSeparator = endsWithSeparator || id !== key
     if (
-      !isLinked || members.some((member) => member.id === id) || !members.some((member) => isSibling(id, member.id))
+      !hasSeparator || members.some((member) => member.id === id) || !members.some((member) => isSimilar(id, member.id))
     ) continue
     if (!continuation.test((yield* load([key]))?.value ?? "")) continue
     const message = `RAFT_members continues on a second line, which would be ignored: ${id} is a separate variable. ` +
       "Put the whole list on one line"
     return yield* Effect.fail(new Config.ConfigError(new ConfigProvider.SourceError({ message })))
   }
-  if (!isOpen) return
+  if (!endsWithSeparator) return
   const ids = members.map(({ id }) => id).join(", ")
   yield* Effect.logWarning(
     `RAFT_members ends with a separator after ${ids}. If it has a second line, that line is ignored`

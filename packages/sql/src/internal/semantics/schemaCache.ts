@@ -1,4 +1,4 @@
-/** Facts about tables and views, which are read from the schema on demand and kept until the schema changes. */
+/** A cache of table and view metadata, loaded on demand and cleared when the schema changes. */
 import { foldCase, largestRowId, quote } from "../database/catalog.ts"
 import { textOf, tokensOf, unquoted } from "../parsing/scanner.ts"
 import type { Value } from "../protocol/statement.ts"
@@ -25,8 +25,9 @@ export interface TableFacts {
   readonly rowIds: ReadonlyArray<RowIdQueries>
   /** The expressions of its indexes, generated columns and `CHECK` constraints that call date functions. */
   readonly dateExpressions: ReadonlyArray<string>
-  /** The date functions in those expressions, and those in its column defaults. */
+  /** The date functions that `dateExpressions` call. */
   readonly rowFunctions: ReadonlyArray<string>
+  /** The date functions that the column defaults call. */
   readonly defaultFunctions: ReadonlyArray<string>
 }
 
@@ -42,7 +43,7 @@ const shadowSuffixes = ["_content", "_docsize", "_rowid"]
 export class SchemaCache {
   readonly #internal: Internal
   readonly #tables = new Map<string, TableFacts>()
-  /** The views whose definition mentions each lowercased name. */
+  /** Maps a lowercased name to the views whose definitions mention it. */
   #views: Map<string, Array<string>> | undefined
 
   constructor(internal: Internal) {
@@ -60,7 +61,7 @@ export class SchemaCache {
     return facts
   }
 
-  /** These tables and the views that may depend on them, each as it was defined and in lower case. */
+  /** Returns the names of `tables` and of the views that may depend on them, in both original and lower case. */
   withViews(tables: Iterable<string>): ReadonlyArray<string> {
     const names = new Set(tables)
     // Iteration includes the names that are added meanwhile.

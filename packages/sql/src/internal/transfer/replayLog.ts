@@ -1,4 +1,4 @@
-/** Applies a node's log to a temporary database, with the code that members use. */
+/** Applies a node's log to a temporary database, with the same apply code as a running member. */
 import type { RetainedLog } from "@effect-raft/storage/RetainedLog"
 import * as Entries from "effect-raft/Entries"
 import type { LogReplay } from "effect-raft/shared/LogReplay"
@@ -16,8 +16,9 @@ import type { Workspace } from "./workspace.ts"
 interface Options {
   readonly retained: RetainedLog
   readonly replay: LogReplay
-  /** The last entry that `file` contains, and the last one to apply. */
+  /** The index of the last entry that `file` already contains. */
   readonly base: number
+  /** The index of the last entry to apply. */
   readonly last: number
   readonly file: string
 }
@@ -42,10 +43,10 @@ const batchOf = (commands: ReadonlyArray<Command>): Batch => ({
   ...pack(commands.map(({ payload }) => payload))
 })
 
-/** Bounds the results that the process returns for one call. */
+/** The maximum number of commands per call to the SQLite process, which bounds the size of its response. */
 const maxBatch = 256
 
-/** Returns the entries that it has skipped. The database ignores the commands of other services. */
+/** Applies the SQL commands after `base` up to `last`, and returns the indexes that an operator has skipped. */
 export const replayLog = Effect.fnUntraced(function*({ report }: Workspace, options: Options) {
   const { base, file, last, replay, retained } = options
   const skipped = [...new Set(yield* skippedIn(options))]

@@ -28,8 +28,9 @@ const appendReply = (
 
 /** Builds a reply that acknowledges entries up to `match`. It is sent once they are durable. */
 export const acceptReply = (state: State, message: AppendEntries | InstallSnapshot, match: Index): Output => {
-  const readiness = FollowerStatus.make(state.applied, Successor.obstacleOf(state))
-  const reply: ReplyFields = { accepted: true, match, last: match + readiness, runs: [] }
+  // In an accepting reply, `last - match` encodes the follower's status.
+  const status = FollowerStatus.make(state.applied, Successor.obstacleOf(state))
+  const reply: ReplyFields = { accepted: true, match, last: match + status, runs: [] }
   return appendReply(state, message, reply, Durability.writeCovering(state.durability, match))
 }
 
@@ -37,7 +38,7 @@ export const acceptReply = (state: State, message: AppendEntries | InstallSnapsh
 const rejectEntries = (state: State, message: AppendEntries): Next => {
   const { index } = message.previous
   if (index <= state.commit) halt(`the leader of term ${message.term} contradicts what is committed at ${index}`)
-  // The missing entry is committed, possibly by this node's own acknowledgement before its disk lost the entry.
+  // Record a missing entry that is committed (`lacks`): this node may have acknowledged it before its disk lost it.
   const informed = index <= message.commit ? { ...state, lacks: message.previous } : state
   return next(informed, appendReply(state, message, { accepted: false, match: index, ...Log.hint(state.log, index) }))
 }
@@ -49,9 +50,9 @@ const rejectEntries = (state: State, message: AppendEntries): Next => {
 export const onAppendEntries = (state: State, message: AppendEntries, received: Receive): Next => {
   const following = Roles.followLeader(state, message, StaleReads.leaderCommitOf(state, message))
   const { boundary } = following.log
-  // Entries up to the boundary are committed and must match, so only later ones are compared.
-  const fits = message.previous.index < boundary.index || Log.holds(following.log, message.previous)
-  if (!fits) return rejectEntries(following, message)
+  // Compacted entries (up to `boundary`) are committed and must match, so only later ones are compared.
+  const isConsistent = message.previous.index < boundary.index || Log.holds(following.log, message.previous)
+  if (!isConsistent) return rejectEntries(following, message)
   const agreed = Math.max(message.last, boundary.index)
   const first = Log.divergence(following.log, boundary.index, message.last, message.runs)
   if (first > message.last) {
@@ -78,8 +79,8 @@ const replaceEntries = (state: State, message: AppendEntries, first: Index, { ba
   const kept = conflicts ? Log.truncateAfter(state.log, first - 1) : state.log
   const runs = Log.sliceRuns(message.runs, first, message.last)
   const memberships = Log.membershipsBetween(message, first, message.last)
-  const share = bytes * (message.last - first + 1) / (message.last - message.previous.index)
-  const log = Log.append(kept, runs, message.last, memberships, share)
+  const appendedBytes = bytes * (message.last - first + 1) / (message.last - message.previous.index)
+  const log = Log.append(kept, runs, message.last, memberships, appendedBytes)
   const append = { from: first, to: message.last, runs, batch, memberships }
   const commit = Commit.committedByLeader(state, message.commit, message.last)
   return write(state, conflicts ? { log, commit, truncateAfter: first - 1, append } : { log, commit, append })
