@@ -4,6 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Logger, Option, Schema } from "effect"
 import * as Raft from "effect-raft/Raft"
 import * as Replicated from "effect-raft/Replicated"
+import * as StateMachine from "effect-raft/StateMachine"
 
 class Sum extends Replicated.Service<Sum>()("test/Sum", {
   state: Schema.Int,
@@ -69,4 +70,31 @@ it.effect.each([1, 2])("a snapshot is sent only once its state has been compared
     Effect.exit(Effect.provide(scenario, Logger.layer([]))),
     ({ _tag }) => assert.deepStrictEqual([_tag, ...totals], step === 1 ? ["Success", 5, 5] : ["Failure", 5, null])
   )
+})
+
+it.effect("newer snapshots do not prolong the wait for a member that reports no hash", () => {
+  const layer = (options: Raft.Options) => {
+    const state = Uint8Array.of(1)
+    const machine = StateMachine.make({
+      apply: () => undefined,
+      read: () => undefined,
+      snapshot: () => state,
+      restore: () => {},
+      keep: () => options.id === "n2" ? undefined : { form: "byte", bytes: () => [state] }
+    })
+    return Layer.provide(Raft.layer(options), Layer.succeed(StateMachine.StateMachine, machine))
+  }
+  return TestCluster.scenario(layer, (cluster) =>
+    Effect.gen(function*() {
+      const write = cluster.node("n1").run(Raft.Raft.use((raft) => raft.propose(Uint8Array.of(1))))
+      yield* Effect.delay(cluster.node("n3").stop, 3000)
+      yield* Effect.replicateEffect(write, 20)
+      yield* cluster.start("n3")
+      yield* Effect.replicateEffect(Effect.delay(write, 100), 100)
+      const { applied } = yield* cluster.node("n3").run(Raft.Raft.use((raft) => raft.status))
+      assert.isAbove(applied, 100)
+    }), {
+    config: { electionTimeout: 500, heartbeatInterval: 75, entriesKept: 4, snapshotEntries: 8 },
+    members: { n1: { priority: 2 } }
+  })
 })

@@ -190,7 +190,7 @@ export class DivergenceCheck {
   private ownDivergedAt: Index = 0
   /** Whether no majority has had this node's state since it differed from another member's. */
   private isUnconfirmed: boolean
-  /** The last snapshot that has waited for a comparison, and until when it waits. */
+  /** The last snapshot that has waited for a comparison in vain, and until when it waits. */
   private uncompared: { readonly index: Index; readonly until: number } | undefined
 
   constructor(options: Options) {
@@ -216,18 +216,25 @@ export class DivergenceCheck {
 
   /**
    * Whether the leader's snapshot at `index` must wait until its state has been compared with that of `peers`. Starts
-   * that comparison. The wait is limited, because a member may never report a hash.
+   * that comparison. The wait is limited, because a member may never report a hash. A snapshot that replaces a waiting
+   * one keeps its deadline, or a leader under load would never complete a transfer.
    */
   awaitsComparison(index: Index, peers: ReadonlyArray<NodeId>): boolean {
     const { clock, id, membership } = this.options
     if (this.machines === undefined || peers.length === 0) return false
-    if (this.hashes.isConfirmed(this.machines.inUse(), index, id, peers, membership())) return false
+    if (this.hashes.isConfirmed(this.machines.inUse(), index, id, peers, membership())) {
+      this.uncompared = undefined
+      return false
+    }
+    const now = clock.now()
     if (this.uncompared?.index !== index) {
-      this.uncompared = { index, until: clock.now() + snapshotTimeout + 2 * (1 + sleepFactor) * this.slowest.took }
+      const previous = this.uncompared?.until ?? Number.NEGATIVE_INFINITY
+      const timeout = snapshotTimeout + 2 * (1 + sleepFactor) * this.slowest.took
+      this.uncompared = { index, until: now < previous + snapshotTimeout ? previous : now + timeout }
       this.isUrgent = true
       this.wakeup.openUnsafe()
     }
-    return clock.now() < this.uncompared.until
+    return now < this.uncompared.until
   }
 
   /** Must be called between batches of commands, with the last applied index. */
