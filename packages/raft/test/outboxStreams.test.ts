@@ -1,38 +1,49 @@
 /** Tests an outbox whose `next` is not a plain watch, and items that `done` does not remove. */
 import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
-import { Effect, Logger, Schema, Stream } from "effect"
+import { Effect, Logger, Schedule, Schema, Stream } from "effect"
 import { Locks, Outbox, type Raft, Replicated } from "effect-raft"
 
 class Mails extends Replicated.Service<Mails>()("app/Mails", {
   state: Schema.Array(Schema.String),
   commands: {
     Add: Replicated.command({ payload: { items: Schema.Array(Schema.String) } }),
-    Sent: Replicated.command({ payload: { item: Schema.String } })
+    Sent: Replicated.command({ payload: { item: Schema.String } }),
+    /** Records a failed attempt in the first item. */
+    Failed: Replicated.command({})
   },
-  queries: { Next: Replicated.query({ success: Schema.NullOr(Schema.String) }) }
+  queries: {
+    Next: Replicated.query({ success: Schema.NullOr(Schema.String) }),
+    Sender: Replicated.query({ success: Schema.String })
+  }
 }) {
   static readonly layer = Mails.toLayer([], {
     Add: (mails, { items }) => [[...mails, ...items], undefined],
     Sent: (mails, { item }) => [mails[0] === item ? mails.slice(1) : mails, undefined],
-    Next: (mails) => mails[0] ?? null
+    Failed: (mails) => [mails.map((mail, index) => index === 0 ? `${mail}!` : mail), undefined],
+    Next: (mails) => mails[0] ?? null,
+    Sender: () => "shop"
   })
 }
 
 const layer = (options: Raft.Options) => Replicated.node([Mails.layer, Locks.layer], options)
 const watch = Replicated.watch(Mails, "Next")
-const remove = (item: string) => Mails.use(({ Sent }) => Sent({ item }))
+const remove = (item: string) => Mails.use(({ Sent }) => Sent({ item: item.replace(".", "") }))
 
 /** Runs an outbox for 30 seconds, and returns the item of each attempt. */
 const run = Effect.fnUntraced(
-  function*(items: ReadonlyArray<string>, parts: Partial<Outbox.Parts<string, unknown, Mails>>) {
+  function*(
+    items: ReadonlyArray<string>,
+    parts: Partial<Outbox.Parts<string, unknown, Mails>>,
+    options?: Outbox.Options<string, unknown>
+  ) {
     const attempts: Array<string> = []
     const work = (item: string, token: number) =>
       Effect.suspend(() => {
         // Sleep once there are too many, so that a loop without a delay ends.
         return attempts.push(item) > 100 ? Effect.never : parts.work?.(item, token) ?? Effect.void
       })
-    const outbox = Outbox.run("mails", { next: watch, done: remove, ...parts, work })
+    const outbox = Outbox.run("mails", { next: watch, done: remove, ...parts, work }, options)
     const program = Effect.andThen(Mails.use(({ Add }) => Add({ items })), Effect.timeoutOption(outbox, "30 seconds"))
     yield* TestCluster.scenario(layer, (cluster) => cluster.leader.run(program), {
       config: { electionTimeout: 2000, heartbeatInterval: 500 }
@@ -43,12 +54,21 @@ const run = Effect.fnUntraced(
 )
 
 const fixed = Stream.make("x", "x", "y").pipe(Stream.rechunk(1))
+const sender = Replicated.watch(Mails, "Sender")
+const slowly = <E, R>(items: Stream.Stream<string | null, E, R>) => Stream.tap(items, () => Effect.sleep(300))
 
 it.effect.each([
   { name: "a finite stream", next: fixed, expected: "xxy" },
   { name: "a stream followed by a watch", next: Stream.concat(fixed, watch), expected: "xxyaab" },
   { name: "a mapped watch", next: Stream.map(watch, (item) => item), expected: "aab" },
-  { name: "a watch with a slow operator", next: Stream.tap(watch, () => Effect.sleep(300)), expected: "aab" },
+  {
+    name: "a watch that changes its results",
+    next: Stream.map(watch, (item) => item && `${item}.`),
+    expected: "a.a.b."
+  },
+  { name: "a watch with a slow operator", next: slowly(watch), expected: "aab" },
+  { name: "two zipped watches", next: Stream.zipLatestWith(slowly(watch), sender, (item) => item), expected: "aab" },
+  { name: "a slow watch and another source", next: Stream.merge(slowly(watch), fixed), expected: "xxyaab" },
   { name: "a buffered watch", next: Stream.buffer(watch, { capacity: 4 }), expected: "aab" },
   { name: "a merged watch", next: Stream.merge(watch, Stream.tap(fixed, () => Effect.sleep(2000))), expected: "aabxxy" }
 ])(
@@ -75,3 +95,21 @@ it.effect("a failing item from another source is retried although a watch has ch
     const work = () => failures++ === 0 ? Effect.andThen(remove("a"), Effect.fail("no")) : Effect.void
     assert.deepStrictEqual(yield* run(["a"], { next, work }), ["x", "x"])
   }))
+
+/** Each attempt changes the item, so the query never returns it again. */
+const failsVisibly = (item: string) =>
+  item.startsWith("bad") ? Effect.andThen(Mails.use(({ Failed }) => Failed()), Effect.fail("no")) : Effect.void
+
+it.effect("a failing item that changes with each attempt becomes a dead letter", () =>
+  Effect.gen(function*() {
+    const letters: Array<string> = []
+    const attempts = yield* run(
+      ["bad", "a"],
+      { work: failsVisibly, done: () => Mails.use(({ Next }) => Effect.flatMap(Next(), (item) => remove(item ?? ""))) },
+      { retry: Schedule.recurs(3), deadLetter: (item) => Effect.sync(() => letters.push(item)) }
+    )
+    assert.deepStrictEqual([letters.length, attempts.at(-1)], [1, "a"])
+  }))
+
+it.effect("a failing item that changes with each attempt is retried with backoff", () =>
+  Effect.map(run(["bad"], { work: failsVisibly }), ({ length }) => assert.isBelow(length, 10)))

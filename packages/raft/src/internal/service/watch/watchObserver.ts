@@ -22,6 +22,8 @@ interface Watch {
   last: unknown
   /** Whether the watch has emitted a result since `mark`. */
   hasEmitted: boolean
+  /** Whether the consumer has received `last` unchanged, so that it is no longer in flight between the two. */
+  isConsumed: boolean
 }
 
 export class WatchObserver {
@@ -30,13 +32,22 @@ export class WatchObserver {
   repeats = 0
 
   /** Records that the consumer starts to process an element. */
-  mark(): void {
-    for (const watch of this.watches) watch.hasEmitted = false
+  mark(element: unknown): void {
+    for (const watch of this.watches) {
+      watch.hasEmitted = false
+      watch.isConsumed ||= Equal.equals(watch.last, element)
+    }
   }
 
-  /** Makes each watch that has been silent since `mark` emit its current result, unless its last result is null. */
-  restartSilent(): void {
-    for (const { hasEmitted, last, restart } of this.watches) if (!hasEmitted && last !== null) restart.openUnsafe()
+  /**
+   * Makes the watches that have been silent since `mark` emit their current result, unless their last result is null.
+   * `All` includes those whose last result the consumer has not received unchanged. That result may have been
+   * transformed, or still be in flight, in which case the consumer receives it twice.
+   */
+  restartSilent(which: "Consumed" | "All"): void {
+    for (const { hasEmitted, isConsumed, last, restart } of this.watches) {
+      if (!hasEmitted && last !== null && (isConsumed || which === "All")) restart.openUnsafe()
+    }
   }
 
   /** Whether `element` is the last result of a watch whose query now has another result. False if the query fails. */
@@ -53,8 +64,8 @@ export class WatchObserver {
   /** Registers a watch while it runs. The watch remains pull-based, so it emits no result that is already outdated. */
   observe<E>(results: Stream.Stream<unknown, E>): Stream.Stream<unknown, E> {
     return Stream.suspend(() => {
-      const restart = Latch.makeUnsafe()
-      const watch: Watch = { current: Stream.runHead(results), restart, last: null, hasEmitted: false }
+      const [current, restart] = [Stream.runHead(results), Latch.makeUnsafe()]
+      const watch: Watch = { current, restart, last: null, hasEmitted: false, isConsumed: false }
       this.watches.add(watch)
       const end = Effect.andThen(restart.await, Cause.done())
       const untilRestart = Stream.transformPull(
@@ -72,6 +83,7 @@ export class WatchObserver {
     this.repeats = result !== null && Equal.equals(result, watch.last) ? this.repeats + 1 : 0
     watch.last = result
     watch.hasEmitted = true
+    watch.isConsumed = false
     watch.restart.closeUnsafe()
   }
 }
