@@ -78,3 +78,12 @@ it.effect("during an upgrade, a part is compared with members that still run it 
     assert.lengthOf(yield* alarms, 3)
     assert.deepStrictEqual(yield* run(words.read(undefined)), ["a", "b", "c"])
   })))
+
+it.effect("a part that was too slow for a comparison is compared at the same entry later", () =>
+  seeded(Effect.gen(function*() {
+    const { leader: { disk, words } } = yield* MixedCluster.make({ config: { requestTimeout: 60_000 } })
+    yield* run(words.propose("a"))
+    yield* TestClock.adjust(2000)
+    yield* run(words.propose("slow 15000"))
+    assert.isTrue(yield* run(disk.control!.awaitAgreement))
+  })))

@@ -33,12 +33,17 @@ export class MachineHashes {
     for (const [machine, state] of hashes) this.byMachine.get(machine)?.add(after, id, state, now)
   }
 
+  /**
+   * Returns undefined if the member lacks a hash of a state machine that it has hashed at another index. A part may
+   * have been too slow for the capture, and the node then repeats it.
+   */
   get(after: Index, id: NodeId): Hashes | undefined {
     const found = [...this.byMachine].flatMap(([machine, hashes]) => {
       const state = hashes.get(after, id)
       return state === undefined ? [] : [[machine, state] as const]
     })
-    return found.length === 0 ? undefined : found
+    const isPartial = this.all.some((hashes) => hashes.get(after, id) === undefined && hashes.hasAny(id))
+    return found.length === 0 || isPartial ? undefined : found
   }
 
   forget(id: NodeId): void {
