@@ -16,6 +16,7 @@ const long = [
   "packages/testing/test/remoteClients",
   "examples/orders/test/orders",
   "packages/stores/test/month",
+  "test/mixed/mixed",
   "test/upgrade/cluster",
   "test/grow",
   "examples/kv/test/program",

@@ -288,5 +288,21 @@ export const sql: ReadonlyArray<Row> = [
     replace: "",
     removes: "stops inline queries after a schema change or a large write",
     test: "packages/sql/test/inlineReads.test.ts"
+  },
+  {
+    name: "database-is-served-by-default",
+    file: "sql/sqlPart.ts",
+    find: "const { allows, maxStatementTimeout: max } = options",
+    replace: "const { allows = () => true, maxStatementTimeout: max } = options",
+    removes: "serves the database to remote clients only if the member opts in",
+    test: "packages/sql/test/layerClient.test.ts"
+  },
+  {
+    name: "client-connection-ignores-allows",
+    file: "sql/clientConnection.ts",
+    find: "rejectionOf(allowed, head, items, \"the member\")",
+    replace: "rejectionOf(allowed, head, [], \"the member\")",
+    removes: "authorizes each statement of `layerClient`",
+    test: "packages/sql/test/layerClient.test.ts"
   }
 ]

@@ -1,5 +1,4 @@
 /** Writes while members announce different SQLite versions. */
-import * as Sql from "@effect-raft/sql"
 import { RunningClock } from "@effect-raft/testing"
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer } from "effect"
@@ -8,6 +7,7 @@ import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { DatabaseSync } from "node:sqlite"
 import { members } from "./nodes.ts"
+import { memberLayer } from "./memberLayer.ts"
 
 /** Three in-memory members. While `other.isMixed`, each sees its peers on another SQLite version. */
 const start = Effect.gen(function*() {
@@ -33,7 +33,7 @@ const start = Effect.gen(function*() {
         Reflect.apply(define, this, ["digits", () => id === "n3" ? 15 : 17])
         Reflect.apply(define, this, args)
       }
-      const node = Sql.layer({ id, bootstrap: { members }, file: ":memory:" }).pipe(
+      const node = memberLayer({ id, bootstrap: { members }, file: ":memory:" }).pipe(
         Layer.provide([MemoryStorage.layerDisk(MemoryStorage.makeDisk()), Layer.succeed(Transport, transport)])
       )
       const services = yield* Effect.ensuring(

@@ -1,11 +1,11 @@
 /** File-backed cluster nodes for tests. */
-import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
 import * as SqliteStorage from "@effect-raft/storage/SqliteStorage"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient } from "effect/sql"
 import { join } from "node:path"
+import { memberLayer } from "./memberLayer.ts"
 
 export const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 
@@ -22,7 +22,7 @@ export const start = Effect.fnUntraced(
     log: keyof typeof logs = "files"
   ) {
     const scope = yield* Scope.make()
-    const node = Sql.layer({ id, bootstrap: { members }, file: join(directory, `${id}.db`) }).pipe(
+    const node = memberLayer({ id, bootstrap: { members }, file: join(directory, `${id}.db`) }).pipe(
       Layer.provide(logs[log](join(directory, id))),
       Layer.provide(MemoryNetwork.layerTransport),
       Layer.provide(network),

@@ -1,5 +1,4 @@
 /** What a starting node does with the file that it finds: it opens it, rejects it untouched, or sets it aside. */
-import * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Layer } from "effect"
@@ -14,10 +13,11 @@ import type { OwnDatabase } from "../src/internal/files/inspectFile.ts"
 import { decide } from "../src/internal/files/ownership.ts"
 import { OneDatabase } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
+import { memberLayer } from "./memberLayer.ts"
 
 const run = <A, E>(directory: string, program: Effect.Effect<A, E, SqlClient.SqlClient | Raft.Raft>) => {
   const members = [{ id: "n1", address: "" }]
-  const node = Sql.layer({ id: "n1", bootstrap: { members }, file: join(directory, "app.db") }).pipe(
+  const node = memberLayer({ id: "n1", bootstrap: { members }, file: join(directory, "app.db") }).pipe(
     Layer.provide([FileStorage.layer({ directory: join(directory, "raft") }), MemoryNetwork.layerTransport]),
     Layer.provide(MemoryNetwork.layer())
   )

@@ -10,8 +10,9 @@ import { SqlClient } from "effect/sql"
 import { TestClock } from "effect/testing"
 import { SlowApply } from "../src/internal/replica/slowApply.ts"
 import { ReservationQueue } from "../src/internal/transactions/reservationQueue.ts"
+import { memberLayer } from "./memberLayer.ts"
 
-const database = (options: Raft.Options) => Sql.layer({ ...options, file: ":memory:", reservationLease: "2 seconds" })
+const database = (options: Raft.Options) => memberLayer({ ...options, file: ":memory:", reservationLease: "2 seconds" })
 
 const run = (text: string) => SqlClient.SqlClient.use((sql) => sql.unsafe<{ n: number }>(text))
 const transaction = <A, E, R>(effect: Effect.Effect<A, E, R>) =>

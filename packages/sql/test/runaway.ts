@@ -1,11 +1,12 @@
 /** Statements that never end or that crash SQLite, and a file-backed member to run them on. */
-import * as Sql from "@effect-raft/sql"
+import type * as Sql from "@effect-raft/sql"
 import { FileStorage } from "@effect-raft/storage"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { MemoryNetwork, Raft, RaftConfig } from "effect-raft"
 import { SqlClient, type SqlError } from "effect/sql"
 import { join } from "node:path"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
+import { memberLayer } from "./memberLayer.ts"
 
 /** A query that never ends if the SQL expression is true, and otherwise returns 1. */
 export const endlessIf = (condition: string): string =>
@@ -35,7 +36,7 @@ export const cluster = Effect.fnUntraced(function*(
   const members = ids.map((id) => ({ id, address: id }))
   const start = Effect.fnUntraced(function*(id: string) {
     const scope = yield* Scope.fork(yield* Effect.scope)
-    const node = Sql.layer({ ...options, id, bootstrap: { members }, file: join(directory, `${id}.db`) }).pipe(
+    const node = memberLayer({ ...options, id, bootstrap: { members }, file: join(directory, `${id}.db`) }).pipe(
       Layer.provide([FileStorage.layer({ directory: join(directory, id) }), MemoryNetwork.layerTransport]),
       Layer.provide([network, RaftConfig.layer({ requestTimeout: 60_000, maxDiskStall: 60_000, ...config })])
     )

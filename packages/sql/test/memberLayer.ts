@@ -1,0 +1,7 @@
+/** `Sql.layer` for the tests whose guarantees must also hold alongside other services. */
+import * as Sql from "@effect-raft/sql"
+import { Locks, Replicated } from "effect-raft"
+
+/** With a `SEED`, as in `pnpm torture`, the database shares its node, and so runs behind an apply queue. */
+export const memberLayer: typeof Sql.layer = (options) =>
+  process.env["SEED"] === undefined ? Sql.layer(options) : Replicated.node([Locks.layer, Sql.service(options)], options)
