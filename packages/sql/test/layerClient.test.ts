@@ -3,7 +3,7 @@ import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Stream } from "effect"
-import { Locks, type MemoryNetwork, type Raft, Replicated } from "effect-raft"
+import { Locks, type MemoryNetwork, Part, type Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { encode } from "../src/internal/protocol/commandCodec.ts"
@@ -144,4 +144,55 @@ describe("a remote part", () => {
         const replies = yield* Effect.provideContext(Locks.withLock("a", () => slow, { lease: 1500 }), services)
         assert.deepStrictEqual(replies, [250, 500, 750, 1000])
       })))
+})
+
+describe("a request to a part", () => {
+  /** Runs a client of a part whose requests take as many seconds as they say. `events` has their starts and ends. */
+  const scenario = (
+    test: (remote: Part.Remote, events: Array<string>, cluster: TestCluster.ScenarioCluster<SlowSum.SlowSum>) => Effect.Effect<void, unknown>
+  ) => {
+    const events: Array<string> = []
+    const handle = (seconds: string) =>
+      Effect.sync(() => events.push("started")).pipe(
+        Effect.andThen(Effect.sleep(1000 * Number(seconds))),
+        Effect.onExit((exit) => Effect.sync(() => events.push(Exit.isSuccess(exit) ? "done" : "interrupted"))),
+        Effect.as(seconds)
+      )
+    const { definition } = SlowSum.part()
+    const opened = Effect.suspend(() => SlowSum.part().definition.open)
+    const part = Part.make({
+      ...definition,
+      open: Effect.map(opened, ({ machine }) => ({
+        machine,
+        connect: (client: Part.Access) => Effect.succeed({ client, served: { handle } })
+      }))
+    })
+    return TestCluster.scenario(part, (cluster) =>
+      Effect.gen(function*() {
+        yield* cluster.leader.run(SlowSum.SlowSum.use((sum) => sum.propose(Uint8Array.of(1))))
+        yield* test((yield* connect(cluster.network, 5000)).sum, events, cluster)
+      }))
+  }
+
+  it.effect("runs once although it takes longer than requestTimeout", () =>
+    scenario(Effect.fnUntraced(function*(remote, events) {
+      assert.deepInclude(yield* remote.request("60"), { body: "60", isRepeat: false })
+      assert.deepStrictEqual(events, ["started", "done"])
+    })))
+
+  it.effect("is interrupted with its caller", () =>
+    scenario(Effect.fnUntraced(function*(remote, events) {
+      yield* Effect.timeoutOption(remote.request("60"), "3 seconds")
+      yield* Effect.sleep(100)
+      assert.deepStrictEqual(events, ["started", "interrupted"])
+    })))
+
+  it.effect("that is not repeatable fails with Unknown when its member is lost, and expires there", () =>
+    scenario(Effect.fnUntraced(function*(remote, events, cluster) {
+      const { member } = yield* remote.request("0")
+      yield* Effect.forkChild(Effect.delay(cluster.node(member).isolate, 500))
+      assert.strictEqual((yield* Effect.flip(remote.request("60", { member, isRepeatable: false })))._tag, "Unknown")
+      yield* Effect.sleep("15 seconds")
+      assert.deepStrictEqual(events, ["started", "done", "started", "interrupted"])
+    })))
 })

@@ -192,8 +192,8 @@ describe("the decision for a database", () => {
   it.each<[string, Partial<OwnDatabase>, typeof used, string]>([
     ["in the log", {}, used, "open"],
     ["behind the snapshot", { position: { term: 1, index: 5 } }, used, "open"],
-    ["ahead of the log", { position: { term: 3, index: 21 } }, used, "confirm"],
-    ["at an index that has another term", { position: { term: 2, index: 15 } }, used, "confirm"],
+    ["ahead of the log", { position: { term: 3, index: 21 } }, used, "open"],
+    ["at an index that has another term", { position: { term: 2, index: 15 } }, used, "open"],
     ["of another node", { log: 8 }, used, "reject"],
     ["from before a restored backup", { log: 8 }, restored, "orphaned"],
     ["marked as diverged", { log: -7 }, used, "replaced"],

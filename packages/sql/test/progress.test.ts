@@ -149,6 +149,8 @@ describe("on a partitioned node", () => {
       Effect.gen(function*() {
         const node = cluster.node("n3")
         yield* node.run(setup)
+        // A node has no staleness bound until a heartbeat has given it one.
+        yield* Effect.sleep("3 seconds")
         yield* node.isolate
         assert.notInclude(String(yield* Effect.flip(node.run(read))), "may have")
         const stale = (maxAge: Duration.Input) =>

@@ -6,8 +6,6 @@ import type { Category } from "./setAside.ts"
 
 export type Decision =
   | { readonly action: "open" }
-  /** The log does not have the database's last command, or not yet. */
-  | { readonly action: "confirm"; readonly position: LogPosition.LogPosition }
   | { readonly action: "setAside"; readonly category: Category; readonly reason: string }
   | { readonly action: "reject"; readonly found: string; readonly advice: string }
 
@@ -65,5 +63,6 @@ export const decide = (found: Found, own: OwnLog): Decision => {
     // No other member may have the rows of an adopted database.
     return { action: "setAside", category: isInLog && !isAdopted ? "replaced" : "orphaned", reason }
   }
-  return isInLog ? { action: "open" } : { action: "confirm", position }
+  // If the log lacks the last command, the node waits until the committed log shows whether it was dropped.
+  return { action: "open" }
 }
