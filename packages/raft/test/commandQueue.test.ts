@@ -28,7 +28,7 @@ const make = Effect.fnUntraced(function*(
       }
       return Effect.delay(
         Effect.sync(() => {
-          onSend?.()
+          onSend?.("n1")
           requests.push(request)
           const response = responses.shift() ?? Failover.failureOf("n1", "Silent", "silent", false)
           if ("unreachable" in response) {

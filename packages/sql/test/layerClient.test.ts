@@ -149,7 +149,11 @@ describe("a remote part", () => {
 describe("a request to a part", () => {
   /** Runs a client of a part whose requests take as many seconds as they say. `events` has their starts and ends. */
   const scenario = (
-    test: (remote: Part.Remote, events: Array<string>, cluster: TestCluster.ScenarioCluster<SlowSum.SlowSum>) => Effect.Effect<void, unknown>
+    test: (
+      remote: Part.Remote,
+      events: Array<string>,
+      cluster: TestCluster.ScenarioCluster<SlowSum.SlowSum>
+    ) => Effect.Effect<void, unknown>
   ) => {
     const events: Array<string> = []
     const handle = (seconds: string) =>

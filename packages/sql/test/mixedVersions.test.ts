@@ -6,8 +6,8 @@ import { MemoryNetwork, MemoryStorage, Raft } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { DatabaseSync } from "node:sqlite"
-import { members } from "./nodes.ts"
 import { memberLayer } from "./memberLayer.ts"
+import { members } from "./nodes.ts"
 
 /** Three in-memory members. While `other.isMixed`, each sees its peers on another SQLite version. */
 const start = Effect.gen(function*() {

@@ -11,9 +11,9 @@ import { DatabaseSync } from "node:sqlite"
 import { FileStore } from "../src/internal/database/fileStore.ts"
 import type { OwnDatabase } from "../src/internal/files/inspectFile.ts"
 import { decide } from "../src/internal/files/ownership.ts"
+import { memberLayer } from "./memberLayer.ts"
 import { OneDatabase } from "./OneDatabase.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
-import { memberLayer } from "./memberLayer.ts"
 
 const run = <A, E>(directory: string, program: Effect.Effect<A, E, SqlClient.SqlClient | Raft.Raft>) => {
   const members = [{ id: "n1", address: "" }]

@@ -86,12 +86,12 @@ const layerOf = <const S extends Services, E, R>(
 ): Layer.Layer<S[number]["Identifier"], E, Exclude<R, Scope.Scope>> =>
   Layer.effectContext(Effect.gen(function*() {
     const timeout = yield* timeoutOf("requestTimeout", requestTimeout)
-    const { ofPart, ofService } = yield* RemoteClient.make(yield* endpoints, timeout)
+    const clientOf = yield* RemoteClient.make(yield* endpoints, timeout)
     const all = yield* Effect.forEach(services, (service) => {
       const part = RemoteClient.parts.find(service)
       const client: Effect.Effect<unknown, never, Scope.Scope> = part === undefined
-        ? Effect.succeed(ofService(Registry.find(service)))
-        : ofPart(part)
+        ? Effect.succeed(clientOf(Registry.find(service)))
+        : clientOf.ofPart(part)
       return Effect.map(client, (client) => [service.key, client] as const)
     })
     return Context.makeUnsafe<S[number]["Identifier"]>(new Map(all))

@@ -95,5 +95,5 @@ export const make = Effect.fnUntraced(function*(endpoints: Failover.Endpoints, r
       changes: (after) => Streams.changes(streams, after)
     })
   }
-  return { ofService, ofPart: (connect: Connect) => connect(failover, requestTimeout) }
+  return Object.assign(ofService, { ofPart: (connect: Connect) => connect(failover, requestTimeout) })
 })
