@@ -98,7 +98,7 @@ export const set: {
 
 /**
  * Atomically computes a result and a new value with an effectful function, and returns the result. If the effect fails,
- * the value is unchanged. If it returns the value that it received, nothing is written.
+ * the value is unchanged. If it returns the value that it received, unmodified, nothing is written.
  *
  * @category mutations
  * @since 0.1.0

@@ -1,11 +1,13 @@
 /** The service behind a `ReplicatedRef`, and the caller's optimistic update loop. */
 import * as Effect from "effect/Effect"
+import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Busy } from "../../RaftError.ts"
 import * as Replicated from "../../Replicated.ts"
 import * as InternalCommands from "../../shared/InternalCommands.ts"
 import * as Turns from "../../shared/Turns.ts"
+import { copyOf } from "../service/determinism/resultCopy.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
 import { releaseBestEffort } from "./bestEffortRelease.ts"
 import * as RefState from "./refState.ts"
@@ -127,9 +129,11 @@ export const modify = <A, B, E, R>(
       while (true) {
         const { isTurn, value, write } = yield* beforeWriting(ref.Read(ticket))
         if (isTurn) {
+          // The function may mutate its argument and return it.
+          const original = copyOf(value)
           const computed = Effect.suspend(() => compute(value))
           const [reply, next] = yield* isQueued ? Effect.raceFirst(computed, keepAlive(ref, name)) : computed
-          if (Object.is(next, value)) return reply
+          if (Object.is(next, value) && Equal.equals(original, value)) return reply
           if (yield* ref.Write({ name, after: write, value: next })) {
             isQueued = false
             return reply
