@@ -1,7 +1,7 @@
 /** What Effect's `Persistence` stores in the cluster, and when it expires. */
 import { RunningClock } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Context, Effect, Exit, Layer, Schema } from "effect"
+import { Clock, Context, Duration, Effect, Exit, Layer, Schema } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { KeyValueStore, Persistable, Persistence } from "effect/persistence"
 import * as OneFault from "../../raft/test/OneFault.ts"
@@ -127,3 +127,12 @@ it.effect.each(ways)(
       }
     }).pipe(Effect.scoped, Effect.provide(RunningClock.layer))
 )
+
+it.effect("`BackingPersistence` keeps an entry with an infinite TTL", () =>
+  Effect.gen(function*() {
+    const store = yield* (yield* Persistence.BackingPersistence).make("s")
+    yield* store.set("a", { is: 1 }, Duration.infinity)
+    yield* store.setMany([["b", { is: 2 }, Duration.infinity]])
+    yield* Effect.sleep("1 minute")
+    assert.deepStrictEqual(yield* store.getMany(["a", "b"]), [{ is: 1 }, { is: 2 }])
+  }).pipe(Effect.scoped, Effect.provide([TestStores.singleNode, RunningClock.layer])))

@@ -64,7 +64,7 @@ const make = (keys: Keys["Service"], clock: Clock.Clock, prefix: string): Store 
     {
       key: prefix + key,
       text: JSON.stringify([value, Persistence.unsafeTtlToExpires(clock, ttl)]),
-      ...(ttl !== undefined && { millis: Duration.toMillis(ttl) })
+      ...(ttl !== undefined && Duration.toMillis(ttl) < Infinity && { millis: Duration.toMillis(ttl) })
     }
   )
   type Entry = ReturnType<typeof entryOf>
