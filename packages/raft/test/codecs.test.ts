@@ -115,3 +115,33 @@ describe("a payload that does not round-trip", () => {
     assert.throws(() => codecs.encodeCommand("Nobody", {}), /no command Nobody/)
   })
 })
+
+describe("a union whose first member also matches the values of a later one", () => {
+  const [Narrow, Wide] = [Schema.Struct({ a: Schema.Int }), Schema.Struct({ a: Schema.Int, b: Schema.Int })]
+  class Guest extends Schema.Class<Guest>("Guest")(Narrow.fields) {}
+  class Member extends Schema.Class<Member>("Member")(Wide.fields) {}
+  const codecsOf = (value: Schema.Codec<unknown, unknown>) =>
+    Codecs.make({ state: Schema.Int, commands: { Put: { payload: Schema.Struct({ value }) } } })
+  const wide = { a: 1, b: 2 }
+
+  it.each([
+    ["structs", Schema.Union([Narrow, Wide]), wide],
+    ["classes", Schema.Union([Guest, Member]), new Member(wide)],
+    ["optional fields", Schema.Union([Schema.Struct({ c: Schema.optionalKey(Schema.Int) }), Wide]), wide],
+    ["array elements", Schema.Array(Schema.Union([Narrow, Wide])), [{ a: 0 }, wide]]
+  ])("rejects a payload whose declared fields the handler would not receive: %s", (_, schema, value) => {
+    const { acceptPayload, encodeCommand } = codecsOf(schema)
+    assert.throws(() => encodeCommand("Put", { value }), /would lose fields/)
+    assert.throws(() => acceptPayload("Put", JSON.parse(JSON.stringify({ value }))), /would lose fields/)
+  })
+
+  it("accepts payloads that lose only undeclared fields, and decodes logged commands as before", () => {
+    const { decodeCommand, encodeCommand } = codecsOf(Schema.Union([Narrow, Wide]))
+    assert.strictEqual(encodeCommand("Put", { value: { a: 1, other: 3 } }), `["Put",{"value":{"a":1}}]`)
+    assert.deepStrictEqual(decodeCommand(JSON.stringify(["Put", { value: wide }])), ["Put", { value: { a: 1 } }])
+    const reordered = codecsOf(Schema.Union([Wide, Narrow]))
+    for (const value of [wide, { a: 1 }]) {
+      assert.deepStrictEqual(reordered.decodeCommand(reordered.encodeCommand("Put", { value })), ["Put", { value }])
+    }
+  })
+})

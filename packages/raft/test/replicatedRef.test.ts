@@ -50,6 +50,40 @@ describe("ReplicatedRef", () => {
         assert.strictEqual(yield* Effect.flatMap(Count, ReplicatedRef.get), 0)
       }))))
 
+  it.effect("writes a value that the function mutated and returned, but not an unchanged one", () =>
+    TestCluster.scenario(node, (cluster) =>
+      cluster.leader.run(Effect.gen(function*() {
+        const session = yield* Session
+        yield* ReplicatedRef.set(session, Option.some({ id: 1, since: new Date(0) }))
+        yield* ReplicatedRef.update(session, (value) => {
+          Option.getOrThrow(value).since.setTime(5)
+          return value
+        })
+        assert.strictEqual(Option.getOrThrow(yield* ReplicatedRef.get(session)).since.getTime(), 5)
+        const readOnly: typeof session = { ...session, Write: () => Effect.die("the value is unchanged") }
+        yield* ReplicatedRef.update(readOnly, (value) => value)
+      }))))
+
+  it.effect("gives remote clients the fields of a later union member", () => {
+    const members = [Schema.Struct({ a: Schema.Int }), Schema.Struct({ a: Schema.Int, b: Schema.Int })] as const
+    class Shape extends ReplicatedRef.Service<Shape>()("app/Shape", {
+      schema: Schema.Union(members),
+      initial: { a: 1, b: 2 }
+    }) {}
+    return TestCluster.scenario(Shape.layer, (cluster) =>
+      Effect.gen(function*() {
+        const shape = yield* Shape
+        assert.deepStrictEqual(yield* ReplicatedRef.get(shape), { a: 1, b: 2 })
+        const written = yield* Effect.exit(ReplicatedRef.set(shape, { a: 3, b: 4 }))
+        assert.match(String(written), /would lose fields/)
+        assert.deepStrictEqual(yield* ReplicatedRef.get(shape), { a: 1, b: 2 })
+      }).pipe(Effect.provide(
+        Replicated.client([Shape], { members: ids.map((id) => ({ id, address: id })) }).pipe(
+          Layer.provide(Layer.succeed(Transport, Transport.of({ join: cluster.network.join })))
+        )
+      )))
+  })
+
   it.effect("allows clocks and randomness, because a function runs on the caller's node", () =>
     TestCluster.scenario(node, (cluster) =>
       Effect.gen(function*() {

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema"
 import * as CompiledParsers from "../../service/codec/compiledParsers.ts"
 import * as PayloadEncoder from "../../service/codec/payloadEncoder.ts"
+import { closestIn } from "../../service/codec/uncheckedCodec.ts"
 import type { Described } from "../../service/registry.ts"
 
 /** The codecs of one command or query. Each function throws if the value does not match the schema. */
@@ -22,7 +23,10 @@ interface Coder {
 
 const coderOf = (schema: Schema.Codec<unknown, unknown>): Coder => {
   const codec = Schema.toCodecJson(schema)
-  return { encode: CompiledParsers.encoder(codec), decode: CompiledParsers.decoder(codec) }
+  return {
+    encode: closestIn(schema, CompiledParsers.encoder(codec)),
+    decode: closestIn(schema, CompiledParsers.decoder(codec))
+  }
 }
 
 /** Returns the commands and queries of a service, by tag. */

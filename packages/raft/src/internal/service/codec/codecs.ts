@@ -118,6 +118,7 @@ interface Command {
   readonly decode: CompiledParsers.Parse
   /** See `payloadEncoder.ts`. */
   readonly prune: ((json: unknown) => unknown) | undefined
+  readonly hasShadowedFields: ((json: unknown) => boolean) | undefined
   readonly isTrusted: boolean
   /** Detects numbers that would be decoded as strings and vice versa. Undefined if the schema rules that out. */
   readonly test: RoundTripCheck.Test | undefined
@@ -172,10 +173,19 @@ const decodePayload = (command: Command, json: unknown, isStrict: boolean): unkn
   }
 }
 
+const rejectShadowedFields = ({ hasShadowedFields, name }: Command, json: unknown): void => {
+  if (hasShadowedFields?.(json) !== true) return
+  throw new TypeError(
+    `the payload of ${name} would lose fields, because an earlier member of a union also matches it. ` +
+      `Add a command whose union has tagged members, or lists the member with more fields first`
+  )
+}
+
 const acceptPayload = (command: Command | undefined, tag: string, json: unknown): unknown => {
   if (command === undefined) throw unknown(tag)
   const { isUnbounded, name } = command
   if (isUnbounded && isTooDeep(json)) throw new TypeError(`the payload of ${name} is rejected: ${tooDeep}`)
+  rejectShadowedFields(command, json)
   try {
     return decodeStrictly(command, json)
   } catch (cause) {
@@ -201,6 +211,7 @@ const encodeCommand = (command: Command | undefined, tag: string, payload: unkno
     throw new TypeError(`the payload of ${command.name} was not written to the log: ${tooDeep}`)
   }
   const json = encodePayload(command, payload)
+  rejectShadowedFields(command, json)
   const change = command.test?.(payload, () => {})
   if (change !== undefined) throw new TypeError(`the payload of ${command.name} was not written to the log: ${change}`)
   const text = JSON.stringify([tag, json])
@@ -232,6 +243,7 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       name: nameOf(tag),
       encode: PayloadEncoder.make(payload),
       prune: PayloadEncoder.prunerOf(payload),
+      hasShadowedFields: PayloadEncoder.shadowedFieldsTest(payload),
       decode: StrictDecoder.decoder(payload),
       isTrusted: isTrusted(payload.ast),
       test: confusesNumbers(payload.ast) ? RoundTripCheck.make(payload.ast) : undefined,

@@ -1,16 +1,20 @@
 /**
- * Closes two gaps between a payload and its JSON that Effect's codecs leave.
+ * Closes three gaps between a payload and its JSON that Effect's codecs leave.
  *
  * - `Schema.Struct({})` passes all fields through, and is the payload of a command that declares none. A node could
  *   then not tell the first field that a newer version adds from a field that a caller passed by accident. Inside a
  *   payload, an empty struct stands for any object, and keeps its fields.
  * - A record drops the keys that fail their check, so the handler would receive less than was sent.
+ * - A union takes the first member that matches, and drops the fields that only a later member declares. Logged
+ *   commands must decode as they always did, so such a payload is rejected before it is logged.
  */
 import * as Schema from "effect/Schema"
 import * as SchemaAST from "effect/SchemaAST"
+import { isExhaustion } from "../resourceErrors.ts"
 import * as CompiledParsers from "./compiledParsers.ts"
-import { hasCheckedKeys, some } from "./schemaAst.ts"
+import { hasCheckedKeys, hasOverlap, some } from "./schemaAst.ts"
 import { isObject } from "./shape.ts"
+import { closestIn } from "./uncheckedCodec.ts"
 
 type Codec = Schema.Codec<unknown, unknown>
 
@@ -61,9 +65,29 @@ export const nestedFieldsTest = (payload: Codec): ((json: unknown) => boolean) |
   return (json) => fillsEmptyStruct([ast], json)
 }
 
+/**
+ * Creates a test that decoding a payload's JSON drops fields that a later union member declares. Undefined if the
+ * schema rules that out.
+ */
+export const shadowedFieldsTest = (payload: Codec): ((json: unknown) => boolean) | undefined => {
+  if (!hasOverlap(payload)) return undefined
+  const decode = CompiledParsers.decoder(Schema.toCodecJson(payload))
+  const encode = make(payload)
+  const sizeOf = (value: unknown) => JSON.stringify(encode(value)).length
+  return (json) => {
+    try {
+      return sizeOf(decode(json)) < sizeOf(decode(json, { onExcessProperty: "error" }))
+    } catch (error) {
+      if (isExhaustion(error)) throw error
+      // No member declares all fields. The strict decoder reports that.
+      return false
+    }
+  }
+}
+
 /** Creates the encoder for a payload. It throws if the payload does not match the schema. */
 export const make = (payload: Codec): (value: unknown) => unknown => {
-  const encode = CompiledParsers.encoder(Schema.toCodecJson(payload))
+  const encode = closestIn(payload, CompiledParsers.encoder(Schema.toCodecJson(payload)))
   const pruned = prunerOf(payload) ?? ((json) => json)
   if (!hasCheckedKeys(payload.ast)) return (value) => pruned(encode(value))
   return (value) => {
