@@ -9,8 +9,11 @@ import * as Argument from "effect/cli/Argument"
 import * as Command from "effect/cli/Command"
 import * as Flag from "effect/cli/Flag"
 import * as Effect from "effect/Effect"
+import * as Result from "effect/Result"
+import { existsSync, realpathSync, statSync } from "node:fs"
 import * as Paths from "./internal/flags/paths.ts"
 import * as CorruptionAdvice from "./internal/recovery/corruptionAdvice.ts"
+import * as Examine from "./internal/sql/examine.ts"
 import { Failure } from "./internal/terminal/failure.ts"
 import * as FormatUnits from "./internal/terminal/formatUnits.ts"
 import * as Output from "./internal/terminal/output.ts"
@@ -35,18 +38,31 @@ export const command = Command.make(
     )
   },
   Effect.fnUntraced(function*({ directory, json }) {
-    const report = yield* Progress.during(
-      Inspection.inspect(directory),
+    const inspected = yield* Progress.during(
+      Effect.result(Inspection.inspect(directory)),
       Effect.succeed(`verifying checksums in ${directory}`)
     )
-    yield* Output.print(json, print(report), withAdvice(report))
-    if (!isIntact(report)) return yield* new Failure({ code: 1 })
+    const found = Result.getOrUndefined(inspected)
+    const alone = found?.owner === undefined ? yield* databaseInsteadOfLog(directory, found) : undefined
+    if (alone !== undefined) {
+      const text = [...Examine.print(alone), "The log was not checked: pass the node's data directory for that."]
+      yield* Output.print(json, text.join("\n"), { isSound: alone.state === "intact", databases: [alone] })
+      return yield* exitFor(true, [alone])
+    }
+    const report = yield* Effect.fromResult(inspected)
+    const paths = report.stateFiles ?? []
+    const databases = yield* Effect.forEach(paths, (path) => examine(path, report.owner?.incarnation))
+    const isSound = isIntact(report) && databases.every(({ state }) => state !== "corrupt")
+    const advice = CorruptionAdvice.of(report)
+    const value = { ...report, isSound, advice, ...databases.length > 0 && { databases } }
+    yield* Output.print(json, format(report, databases), value)
+    return yield* exitFor(isIntact(report), databases)
   })
 ).pipe(
   Command.withShortDescription("Check a node's data directory for corruption"),
   Command.withDescription(
-    "Prints the contents of a node's data directory and verifies every checksum. Read-only; the node may be running. "
-      + "Exit codes: 0 intact, 1 corruption found, 2 nothing to check."
+    "Prints the contents of a node's data directory, verifies every checksum, and checks the node's SQL database. "
+      + "Read-only; the node may be running. Exit codes: 0 intact, 1 corruption found, 2 nothing to check."
   ),
   Command.withExamples([
     { command: "effect-raft doctor /var/lib/kv", description: "Check a node" },
@@ -57,11 +73,22 @@ export const command = Command.make(
 const isIntact = ({ damage, isRestorationInterrupted }: Inspection.Report): boolean =>
   damage.length === 0 && !isRestorationInterrupted
 
-const withAdvice = (report: Inspection.Report) => ({
-  ...report,
-  isSound: isIntact(report),
-  advice: CorruptionAdvice.of(report)
-})
+const examine = (path: string, disk: number | undefined) =>
+  Progress.during(Examine.examine(path, disk), Effect.succeed(`checking the database ${path}`))
+
+/** A path that names a SQL database, or the directory that contains one, looks like a corrupt `SqliteStorage`. */
+const databaseInsteadOfLog = (path: string, report: Inspection.Report | undefined) => {
+  const file = report?.damage[0]?.path ?? path
+  return statSync(file, { throwIfNoEntry: false })?.isFile() === true && existsSync(`${realpathSync(file)}-lock`)
+    ? Effect.map(examine(file, undefined), (examined) => examined.isReplica ? examined : undefined)
+    : Effect.undefined
+}
+
+const exitFor = (isLogIntact: boolean, databases: ReadonlyArray<Examine.Examined>): Effect.Effect<void, Failure> => {
+  const states = databases.map(({ state }) => state)
+  if (!isLogIntact || states.includes("corrupt")) return Effect.fail(new Failure({ code: 1 }))
+  return states.includes("unchecked") ? Effect.fail(new Failure({ code: 2 })) : Effect.void
+}
 
 /**
  * Formats an inspection report for the terminal.
@@ -69,7 +96,9 @@ const withAdvice = (report: Inspection.Report) => ({
  * @category conversions
  * @since 0.1.0
  */
-export const print = (report: Inspection.Report): string =>
+export const print = (report: Inspection.Report): string => format(report, [])
+
+const format = (report: Inspection.Report, databases: ReadonlyArray<Examine.Examined>): string =>
   [
     ...headline(report),
     "",
@@ -77,7 +106,10 @@ export const print = (report: Inspection.Report): string =>
     "",
     ...Table.print(report.files.map(fileRow)),
     ...(report.files.length === 0 ? [] : [""]),
-    ...verdict(report)
+    ...isIntact(report) && databases.some(({ state }) => state === "corrupt")
+      ? ["The log and the snapshot have valid checksums."]
+      : verdict(report),
+    ...databases.flatMap(Examine.print)
   ].join("\n")
 
 const headline = ({ directory, owner }: Inspection.Report): ReadonlyArray<string> => [

@@ -1,7 +1,6 @@
 /** The commit table: repeats get the first reply, and no repeat is applied after eviction. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { commitSchema, CommitTable } from "../src/internal/database/commitTable.ts"
@@ -49,13 +48,11 @@ describe("a repeated command", () => {
       const repeated = identified("INSERT INTO t (n) VALUES (hex(randomblob(40))) RETURNING *")
       const [first, second] = one.apply(repeated, repeated).map((reply) => JSON.stringify(summarize(reply)))
       assert.strictEqual(second, first)
-      const { index, pin } = one.database.pin()
-      const copy = yield* Effect.promise(async () => one.database.copy(pin))
+      const { index } = one.database.describe()
       const restored = open("second.db")
       restored.database.beginRestore(index)
-      restored.database.writeRestore("file" in copy ? readFileSync(copy.file) : copy.bytes)
+      restored.database.writeRestore(one.database.serialize())
       restored.database.finishRestore()
-      one.database.unpin(pin)
       one.database.close()
       for (const other of [restored, open("first.db")]) {
         // The database skips the indexes that it already contains.

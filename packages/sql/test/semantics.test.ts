@@ -392,10 +392,9 @@ it("a restore reports every table and view", () => {
     databaseWith("CREATE TABLE Users (n)", "CREATE VIEW v AS SELECT * FROM users"),
     new OneDatabase()
   ]
-  const { index, pin } = source.database.pin()
-  const copy = source.database.copy(pin)
+  const { index } = source.database.describe()
   assert.isTrue(target.database.beginRestore(index))
-  if ("bytes" in copy) target.database.writeRestore(copy.bytes)
+  target.database.writeRestore(source.database.serialize())
   assert.includeMembers([...target.database.finishRestore()], ["Users", "users", "v"])
 })
 

@@ -12,6 +12,7 @@
  * @since 0.1.0
  */
 import { Log, type Membership, type State } from "effect-raft/engine"
+import * as StateFiles from "effect-raft/shared/StateFiles"
 import type { Identity, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
 import { resolve } from "node:path"
@@ -103,6 +104,8 @@ export interface Report {
    * replaces it.
    */
   readonly isRestorationInterrupted?: boolean
+  /** The files in which the node's state machine keeps its state, such as a SQL database. They are not inspected. */
+  readonly stateFiles?: ReadonlyArray<string>
   /** The corruption found. Empty if everything is intact. */
   readonly damage: ReadonlyArray<Damage>
 }
@@ -123,6 +126,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
     const { files, hidden, isUnfinished, owner, recovered, snapshots } = found
     const { log, snapshot } = recovered
     const inSnapshot = yield* snapshotDamage(found)
+    const stateFiles = StateFiles.pathsIn(found.alarms)
     const report: Report = {
       directory: path,
       owner,
@@ -137,6 +141,7 @@ export const inspect = (directory: string): Effect.Effect<Report, NotAStorage | 
       isSnapshotWhole: snapshot !== undefined && snapshots !== undefined && inSnapshot.length === 0,
       isUnfinished,
       isRestorationInterrupted: InterruptedRestore.matches(recovered),
+      ...stateFiles.length > 0 && { stateFiles },
       damage: [
         ...logDamage(found),
         ...inSnapshot,

@@ -11,6 +11,7 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Output from "../terminal/output.ts"
 import * as Progress from "../terminal/progress.ts"
 import * as Retention from "./retention.ts"
+import * as Verify from "./verify.ts"
 
 export interface Target {
   /** The file name, which may contain `{time}`, or `-` for stdout. */
@@ -44,6 +45,7 @@ export const write = Effect.fnUntraced(function*(reading: Reading, { keep, patte
     return yield* new Failure({ code: 2, sentence: `Nothing was backed up: directory ${directory} does not exist` })
   }
   const saved = yield* withProgress(Effect.flatMap(reading, (read) => Backup.save(read, file)))
+  yield* assertIntact(file, saved.description.node, keep !== undefined)
   const deleted = keep === undefined ? 0 : yield* Effect.mapError(Retention.prune(pattern, keep, file), (error) => {
     const message = `${file} was saved, but deleting older backups failed: ${error.message}`
     return new Failure({ code: 1, sentence: message })
@@ -51,6 +53,23 @@ export const write = Effect.fnUntraced(function*(reading: Reading, { keep, patte
   const pruned = deleted === 0 ? "" : ` Deleted ${FormatUnits.of(deleted, "older backup", "older backups")}.`
   yield* Output.say(`${print(file, saved)}${pruned}`)
   return saved.description
+})
+
+/** Deletes a new backup whose database is corrupt. Older backups may be deleted only for one that is known intact. */
+const assertIntact = Effect.fnUntraced(function*(file: string, node: string, prunes: boolean) {
+  const checking = Effect.flatMap(Backup.open(file), (backup) => Verify.checkDatabase(backup, dirname(file)))
+  const verdict = yield* Progress.onTerminal(Effect.scoped(checking), Effect.succeed("checking the backup"))
+  if (verdict.database === "corrupt") {
+    yield* Effect.ignore(Effect.flatMap(FileSystem.FileSystem, (files) => files.remove(file)))
+    const message = `Nothing was backed up: the database in the snapshot of ${node} is corrupt (${verdict.reason}). `
+      + `Back up another node with --from, and run \`effect-raft doctor\` on ${node}`
+    return yield* new Failure({ code: 1, sentence: message })
+  }
+  if (verdict.database !== "unchecked") return
+  const message = `${file} was saved, but its database could not be checked: ${verdict.reason}`
+  yield* prunes
+    ? new Failure({ code: 1, sentence: `${message}. No older backup was deleted` })
+    : Output.complain(message)
 })
 
 /** Reports progress only on a terminal, because cron mails anything written to stderr. */

@@ -171,6 +171,11 @@ const watchStuck = (
     commandsIn: Deduplicate.peek
   })
 
+/** The tasks that monitor the state machine. */
+const monitorsOf = Effect.fnUntraced(function*(context: NodeContext, stuck: StuckEntries | undefined) {
+  return [yield* StateFiles.make(context), watchStuck(context, yield* Storage, stuck)]
+})
+
 export const make = Effect.fnUntraced(function*(options: Options) {
   const config = yield* RaftConfig
   const clock = new EngineClock(yield* Clock.Clock)
@@ -210,15 +215,7 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     yield* parts.events.end(reason)
     yield* Scope.close(networkScope, Exit.void)
   })
-  const tasks = [
-    loop,
-    writer.run,
-    applier.run,
-    kept.record.run,
-    watchDisk,
-    yield* StateFiles.make(context),
-    watchStuck(context, yield* Storage, stuck)
-  ]
+  const tasks = [loop, writer.run, applier.run, kept.record.run, watchDisk, ...yield* monitorsOf(context, stuck)]
   const stopped = yield* Supervisor.supervise(options.id, tasks, onStop)
   // These finalizers run in reverse order, before the fibers above are interrupted.
   yield* Effect.addFinalizer(() => shutDownGracefully({ clock, commands, current, reads, operations, shutdownTimeout }))

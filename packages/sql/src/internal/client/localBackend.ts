@@ -40,7 +40,7 @@ const unapplied = (cause: unknown) => {
   )
 }
 
-const replyOf = (reply: unknown): Effect.Effect<Reply, Unknown> => {
+export const replyOf = (reply: unknown): Effect.Effect<Reply, Unknown> => {
   if (!(reply instanceof Pending)) return isReply(reply) ? Effect.succeed(reply) : Effect.fail(resultLost)
   return Effect.flatMap(Effect.catchDefect(reply.reply, unapplied), replyOf)
 }

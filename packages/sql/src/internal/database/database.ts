@@ -5,8 +5,11 @@
  * structured-cloneable. Methods are called by name: see `workers/calls.ts`.
  */
 import type { DatabaseSync } from "node:sqlite"
+import type { Damage, Stamp } from "../files/fileGuard.ts"
 import { isAdopted } from "../files/inspectFile.ts"
+import { isCorruption } from "../files/integrity.ts"
 import type { Category } from "../files/setAside.ts"
+import { checkpoint, type Frames, truncateWal } from "../files/wal.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
 import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
@@ -15,7 +18,7 @@ import { type Position, type Sampled, secondOf } from "./appliedIndex.ts"
 import { allNames } from "./catalog.ts"
 import { type EncodedCommand, type Entry, type Executed, Executor } from "./executor.ts"
 import { Conflict, OpenTransaction, type TransactionState, unknownTransaction } from "./openTransaction.ts"
-import type { Copy, Inspection, Replacement, Store } from "./store.ts"
+import type { Inspection, Replacement, Store } from "./store.ts"
 import { runTrial } from "./trial.ts"
 
 /** A batch of committed commands. */
@@ -55,7 +58,12 @@ export interface Speculation {
 
 export type ExecuteResult = Executed & { readonly base: number } | { readonly conflict: string }
 
-/** A diverged database that a restore has set aside. */
+/** The last applied command and the format version of a state. */
+export interface Described extends Position {
+  readonly version: FormatVersion
+}
+
+/** A database that the node has set aside while it was running. */
 export interface SetAside {
   readonly path: string
   readonly category: Category
@@ -69,6 +77,9 @@ export interface Supervision {
   /** A monotonic clock in milliseconds, for measuring statements. Without it they take no time. */
   readonly now?: () => number
 }
+
+/** A batch that takes this many milliseconds may have included a checkpoint. */
+const checkpointMillis = 1
 
 export class Database {
   readonly #supervision: Supervision
@@ -184,9 +195,8 @@ export class Database {
     }
     // Once per second, because it costs a sixth of a lone write.
     if (secondOf(times.at(-1) ?? 0) > this.#executor.appliedIndex.sampled.second) this.#store.assertInPlace()
-    this.#executor.onEntry = this.#supervision.onEntry
     if (entries.length > 0) this.#hasApplied = true
-    const { replies, tables } = this.#executor.apply(entries)
+    const { replies, tables } = this.#applyEntries(entries)
     replies.forEach((reply, at) => results[offsets[at] ?? 0] = reply)
     const { appliedIndex } = this.#executor
     const sampled = appliedIndex.index === indexes.at(-1) ? appliedIndex.sampled : undefined
@@ -196,6 +206,44 @@ export class Database {
     }
     const costs = this.#executor.takeCostChange() && { hasChangedCosts: true } as const
     return { results, tables, sampled, ...costs, ...entries.some(changesSchema) && { hasChangedSchema: true } }
+  }
+
+  /** Each `vacuum` command replaces the database, and with it the executor. */
+  #applyEntries(entries: ReadonlyArray<Entry>): ReturnType<Executor["apply"]> {
+    const { now = () => 0, onEntry } = this.#supervision
+    const apply = (some: ReadonlyArray<Entry>) => {
+      const startedAt = now()
+      this.#executor.onEntry = onEntry
+      const applied = this.#executor.apply(some)
+      // A checkpoint has changed the stamp, and queries would have to wait for the writer to confirm it.
+      if (now() - startedAt >= checkpointMillis) this.#store.assertInPlace()
+      return applied
+    }
+    const at = entries.findIndex(({ command }) => "kind" in command && command.kind === "vacuum")
+    const entry = entries[at]
+    if (entry === undefined) return apply(entries)
+    const before = apply(entries.slice(0, at))
+    onEntry?.(entry.index)
+    // A crash before the entry is recorded only repeats the work.
+    const command = { kind: "vacuum", failure: this.#vacuum() } as const
+    const parts = [before, apply([{ ...entry, command }]), this.#applyEntries(entries.slice(at + 1))]
+    return { replies: parts.flatMap(({ replies }) => replies), tables: parts.flatMap(({ tables }) => tables) }
+  }
+
+  /**
+   * Returns why the file could not be rewritten. Stopping instead would stop every member whose disk is too small, at
+   * each restart. If the outcomes differ, the divergence check rebuilds the minority.
+   */
+  #vacuum(): string | undefined {
+    this.#store.assertInPlace()
+    try {
+      this.#store.compact(this.#database)
+    } catch (error) {
+      if (isCorruption(error)) throw error
+      return error instanceof Error ? error.message : String(error)
+    }
+    this.#closeDatabase()
+    return undefined
   }
 
   /** Runs a command and rolls it back. Returns the SQL strings that need no further trial. */
@@ -259,19 +307,71 @@ export class Database {
     }
   }
 
-  /** Pins the current state for a snapshot. Returns its log position, its version and a handle for `copy`. */
-  pin(): { readonly term: number; readonly index: number; readonly version: FormatVersion; readonly pin: number } {
+  /** The log position and the format version of the current state. */
+  describe(): Described {
     this.#executor.rollBack()
     this.#store.assertInPlace()
-    return { ...this.#executor.appliedIndex.now, version: this.#executor.version, pin: this.#store.pin(this.#database) }
+    return { ...this.#executor.appliedIndex.now, version: this.#executor.version }
   }
 
-  copy(pin: number): Copy | Promise<Copy> {
-    return this.#store.copy(pin)
+  /** The current state as the bytes of a file. A large file needs `files/snapshotReader.ts` instead. */
+  serialize(): Uint8Array {
+    this.#executor.rollBack()
+    return this.#database.serialize()
   }
 
-  unpin(pin: number): void {
-    this.#store.unpin(pin)
+  /** Copies as much of the WAL to the main file as the readers allow. */
+  checkpoint(): Frames {
+    this.#executor.rollBack()
+    const frames = checkpoint(this.#database)
+    this.#store.assertInPlace()
+    return frames
+  }
+
+  /** Keeps the current state in the main file until `thaw`. Returns false if an older reader prevents that. */
+  freeze(id: number): boolean {
+    const { checkpointed, total } = this.checkpoint()
+    if (checkpointed === total) this.#store.pin(id)
+    return checkpointed === total
+  }
+
+  /** Returns whether the main file has stayed frozen, which it has not if this is a new process. */
+  thaw(id: number): boolean {
+    return this.#store.unpin(id)
+  }
+
+  /** Empties the WAL. Returns false if a reader has prevented that. */
+  truncateWal(): boolean {
+    this.checkpoint()
+    const isDone = truncateWal(this.#database)
+    this.#store.assertInPlace()
+    return isDone
+  }
+
+  /** Throws `FileReplaced` if another process has changed the files. */
+  checkFile(): void {
+    if (this.#opened !== undefined) this.#store.assertInPlace()
+  }
+
+  /** See `Store.stamp`. */
+  get stamp(): Stamp | undefined {
+    return this.#store.stamp
+  }
+
+  /** Sets a damaged database aside, and continues with an empty one for the same log. */
+  discardDamaged(damage: Damage): ReadonlyArray<SetAside> {
+    const log = Math.abs(this.#executor.appliedIndex.log ?? 0)
+    const database = this.#database
+    this.#opened = undefined
+    // SQLite checkpoints into a file when it closes it, unless the file has moved.
+    if (damage === "corrupt") database.close()
+    const found = damage === "corrupt" ? this.#store.inspect().found : undefined
+    // Any other file may be somebody's only copy.
+    const category = found?.kind === "replica" && !found.isAdopted ? "replaced" : "orphaned"
+    const paths = this.#store.setAside(category)
+    if (database.isOpen) database.close()
+    if (log > 0) this.#executor.appliedIndex.log = log
+    return paths.map((path) => ({ path, category }))
   }
 
   /**

@@ -130,6 +130,13 @@ export class Executor {
       this.appliedIndex.isUnverified = false
       return { resultSets: [{ rows: [{ hash: this.#rows.ofDatabase() }] }] }
     },
+    // `Database` has already rewritten the file, or failed to.
+    vacuum: ({ failure }, index) => {
+      this.#changed = index
+      return failure === undefined
+        ? { resultSets: [] }
+        : { rejection: { errcode: 1, message: `VACUUM failed and changed nothing on this member: ${failure}` } }
+    },
     // `transactions/reservations.ts` applies these before they reach the database.
     reservation: () => ({ resultSets: [] })
   }

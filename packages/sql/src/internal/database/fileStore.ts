@@ -17,15 +17,15 @@ import {
   realpathSync,
   renameSync,
   rmSync,
-  statSync,
   writeSync
 } from "node:fs"
 import { basename, dirname, join, resolve } from "node:path"
-import { backup, DatabaseSync } from "node:sqlite"
+import { DatabaseSync } from "node:sqlite"
 import { ownTable } from "../determinism/authorizer.ts"
+import { FileGuard, type Stamp } from "../files/fileGuard.ts"
 import { inspectFile, sizeOfFile } from "../files/inspectFile.ts"
 import { type Category, setAside } from "../files/setAside.ts"
-import type { Copy, Inspection, Replacement, Store } from "./store.ts"
+import type { Inspection, Replacement, Store } from "./store.ts"
 
 /** Owner-only permissions, because the files contain application data. */
 const [fileMode, directoryMode] = [0o600, 0o700]
@@ -36,25 +36,20 @@ export const busyTimeout = 5000
 /** SQLite truncates a larger WAL file when it resets it. */
 const maxJournalBytes = 16 * 1024 * 1024
 
-/** The number of pages copied per backup step. */
-const pagesPerStep = 1000
-
-/** The temporary file for a snapshot copy or an incoming restore. */
-const temporaryPath = (file: string, pin?: number): string => `${file}-raft-part${pin === undefined ? "" : `-${pin}`}`
+/** The temporary file for an incoming restore. */
+const temporaryPath = (file: string): string => `${file}-raft-part`
 
 /** What follows `temporaryPath(file)` in the name of a temporary file, or of SQLite's files for it. */
 const temporarySuffix = /^(-\d+)?(-wal|-shm|-journal)?$/
 
 /** Follows symbolic links as SQLite does, so that renames affect the database and not the link. It need not exist. */
-const targetOf = (path: string, maxLinks = 40): string => {
+export const targetOf = (path: string, maxLinks = 40): string => {
   const directory = realpathSync(dirname(path))
   const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true
   if (!isLink) return join(directory, basename(path))
   if (maxLinks === 0) throw new Error(`${path} is a loop of symbolic links`)
   return targetOf(resolve(directory, readlinkSync(path)), maxLinks - 1)
 }
-
-const inodeOf = (file: string): bigint | undefined => statSync(file, { bigint: true, throwIfNoEntry: false })?.ino
 
 const syncDirectory = (directory: string): void => {
   // Windows cannot open directories, and journals renames itself.
@@ -70,9 +65,8 @@ const syncDirectory = (directory: string): void => {
 export class FileStore implements Store {
   readonly #file: string
   readonly #lock: DatabaseSync
-  /** The inode of the open database. Undefined until the first `open`. */
-  #inode: bigint | undefined
-  #lastId = 0
+  #guard: FileGuard | undefined
+  #hasOpened = false
   readonly #pinned = new Map<number, DatabaseSync>()
 
   constructor(file: string) {
@@ -90,7 +84,9 @@ export class FileStore implements Store {
   }
 
   open(): DatabaseSync {
-    if (this.#inode === undefined) this.#removeTemporaryFiles()
+    if (!this.#hasOpened) this.#removeTemporaryFiles()
+    this.#hasOpened = true
+    this.#release()
     if (existsSync(this.#complete)) {
       // The WAL goes first, because SQLite would apply it to the next database with this name.
       for (const part of ["-wal", "-shm"]) rmSync(this.#file + part, { force: true })
@@ -98,12 +94,12 @@ export class FileStore implements Store {
       syncDirectory(dirname(this.#file))
     }
     createFile(this.#file)
-    this.#inode = inodeOf(this.#file)
     const database = new DatabaseSync(this.#file, { timeout: busyTimeout })
     database.exec(`
       PRAGMA journal_mode = WAL;
       PRAGMA synchronous = NORMAL;
       PRAGMA journal_size_limit = ${maxJournalBytes}`)
+    this.#guard = new FileGuard(this.#file, database)
     return database
   }
 
@@ -124,8 +120,11 @@ export class FileStore implements Store {
   }
 
   assertInPlace(): void {
-    if (inodeOf(this.#file) === this.#inode) return
-    throw new Error(`${this.#file} was deleted or replaced while the node was running. Restart the node`)
+    this.#guard?.check()
+  }
+
+  get stamp(): Stamp | undefined {
+    return this.#guard?.stamp
   }
 
   /** Writes the replacement to a temporary file, and renames it once it is complete and fsynced. */
@@ -151,32 +150,40 @@ export class FileStore implements Store {
     }
   }
 
-  /** Pins the state by holding a read transaction open. */
-  pin(): number {
+  compact(database: DatabaseSync): void {
+    const part = `${temporaryPath(this.#file)}-0`
+    const descriptor = openSync(part, "w", fileMode)
+    try {
+      database.prepare("VACUUM INTO ?").run(part)
+      fsyncSync(descriptor)
+      renameSync(part, this.#complete)
+      syncDirectory(dirname(part))
+    } finally {
+      closeSync(descriptor)
+      rmSync(part, { force: true })
+    }
+  }
+
+  pin(id: number): void {
     const database = new DatabaseSync(this.#file, { readOnly: true, timeout: busyTimeout })
+    this.#pinned.set(id, database)
     database.exec("BEGIN; SELECT 1 FROM sqlite_schema")
-    this.#pinned.set(++this.#lastId, database)
-    return this.#lastId
   }
 
-  async copy(pin: number): Promise<Copy> {
-    const database = this.#pinned.get(pin)
-    if (database === undefined) throw new Error("the database was closed before it was copied")
-    const file = temporaryPath(this.#file, pin)
-    createFile(file)
-    await backup(database, file, { rate: pagesPerStep })
-    return { file }
-  }
-
-  unpin(pin: number): void {
-    this.#pinned.get(pin)?.close()
-    this.#pinned.delete(pin)
-    rmSync(temporaryPath(this.#file, pin), { force: true })
+  unpin(id: number): boolean {
+    this.#pinned.get(id)?.close()
+    return this.#pinned.delete(id)
   }
 
   close(): void {
-    for (const pin of this.#pinned.keys()) this.unpin(pin)
+    this.#release()
     this.#lock.close()
+  }
+
+  #release(): void {
+    for (const id of this.#pinned.keys()) this.unpin(id)
+    this.#guard?.close()
+    this.#guard = undefined
   }
 
   /** The path of a complete replacement, which the next `open` installs. */

@@ -1,11 +1,10 @@
 /** An in-memory `Store`. */
 import { DatabaseSync } from "node:sqlite"
-import type { Copy, Inspection, Replacement, Store } from "./store.ts"
+import type { Inspection, Replacement, Store } from "./store.ts"
 
 export class MemoryStore implements Store {
   #next: Uint8Array | undefined
-  #lastId = 0
-  readonly #pinned = new Map<number, Uint8Array>()
+  readonly stamp = undefined
 
   open(): DatabaseSync {
     const database = new DatabaseSync(":memory:")
@@ -34,20 +33,23 @@ export class MemoryStore implements Store {
     }
   }
 
-  pin(database: DatabaseSync): number {
-    this.#pinned.set(++this.#lastId, database.serialize())
-    return this.#lastId
+  compact(database: DatabaseSync): void {
+    // Connections of one process share a database of this VFS while one of them is open.
+    const name = "file:/effect-raft-vacuum?vfs=memdb"
+    const copy = new DatabaseSync(name)
+    try {
+      database.prepare("VACUUM INTO ?").run(name)
+      this.#next = copy.serialize()
+    } finally {
+      copy.close()
+    }
   }
 
-  copy(pin: number): Copy {
-    return { bytes: this.#pinned.get(pin) ?? new Uint8Array() }
+  pin(): void {}
+
+  unpin(): boolean {
+    return false
   }
 
-  unpin(pin: number): void {
-    this.#pinned.delete(pin)
-  }
-
-  close(): void {
-    this.#pinned.clear()
-  }
+  close(): void {}
 }

@@ -49,8 +49,7 @@ export class ReadConnections {
 
   #withCurrent<A>(generation: number, use: (connection: SqliteConnection) => A): A {
     if (generation !== this.#generation) {
-      this.#current?.database.close()
-      this.#current = undefined
+      this.closeCurrent()
       this.#generation = generation
     }
     this.#current ??= new SqliteConnection(this.#open())
@@ -61,6 +60,12 @@ export class ReadConnections {
     } finally {
       if (connection.database.isTransaction) connection.control("ROLLBACK")
     }
+  }
+
+  /** Closes the connection for queries. The next query opens another. */
+  closeCurrent(): void {
+    this.#current?.database.close()
+    this.#current = undefined
   }
 
   /** Opens a view of the current state under this ID. */
@@ -95,7 +100,7 @@ export class ReadConnections {
   }
 
   close(): void {
-    this.#current?.database.close()
+    this.closeCurrent()
     for (const view of this.#views.keys()) this.release(view)
   }
 }

@@ -1,10 +1,8 @@
 /** The storage interface of a database: a file, or memory for tests. */
 import type { DatabaseSync } from "node:sqlite"
+import type { Stamp } from "../files/fileGuard.ts"
 import type { Found } from "../files/inspectFile.ts"
 import type { Category } from "../files/setAside.ts"
-
-/** A copy of a database. */
-export type Copy = { readonly file: string } | { readonly bytes: Uint8Array }
 
 /** A database that is written in chunks and then replaces the current one. */
 export interface Replacement {
@@ -26,15 +24,18 @@ export interface Store {
   /** Examines the stored database, which must be closed, without changing it. */
   readonly inspect: () => Inspection
   readonly open: () => DatabaseSync
-  /** Moves the database, which must be closed, out of the way. Returns the new paths. */
+  /** Moves the database out of the way, and returns the new paths. It must be closed, or be closed next. */
   readonly setAside: (category: Category) => ReadonlyArray<string>
-  /** Throws if another process has deleted or replaced the open database. */
+  /** Throws `FileReplaced` if another process has changed the files of the open database. */
   readonly assertInPlace: () => void
+  /** The stamp of the files at the last `open` or `assertInPlace`. Undefined if there are no files. */
+  readonly stamp: Stamp | undefined
   readonly replacement: () => Replacement
-  /** Pins the current state and returns a handle. */
-  readonly pin: (database: DatabaseSync) => number
-  /** Copies the pinned state without blocking writes. The caller is responsible for deleting the file. */
-  readonly copy: (pin: number) => Copy | Promise<Copy>
-  readonly unpin: (pin: number) => void
+  /** Writes a copy without free pages and with the same row IDs, which the next `open` uses. */
+  readonly compact: (database: DatabaseSync) => void
+  /** Opens a read transaction under this ID, at which checkpoints stop. The next `open` ends it. */
+  readonly pin: (id: number) => void
+  /** Ends a read transaction, and returns whether it was still open. */
+  readonly unpin: (id: number) => boolean
   readonly close: () => void
 }

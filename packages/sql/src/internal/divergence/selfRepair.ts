@@ -8,7 +8,7 @@ import type { KeptState, RepairControl, StateMachine } from "effect-raft/StateMa
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Latch from "effect/Latch"
-import { logSetAside } from "../replica/logBinding.ts"
+import { logSetAside } from "../replica/logSetAside.ts"
 import type { Replica } from "../replica/replica.ts"
 import * as StartupSample from "./startupSample.ts"
 

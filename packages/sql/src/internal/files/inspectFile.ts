@@ -4,6 +4,7 @@ import { DatabaseSync } from "node:sqlite"
 import { pathToFileURL } from "node:url"
 import type { Position } from "../database/appliedIndex.ts"
 import { ownTable } from "../determinism/authorizer.ts"
+import { isCorruption } from "./integrity.ts"
 
 /** A database that this package has written. */
 export interface OwnDatabase {
@@ -20,7 +21,8 @@ export type Found =
   | OwnDatabase
   /** There is no file, or it holds no data. */
   | { readonly kind: "nothing" }
-  | { readonly kind: "foreign"; readonly what: string }
+  /** With `isUnreadable`, the file may also be a database of this package that has lost its first pages. */
+  | { readonly kind: "foreign"; readonly what: string; readonly isUnreadable?: true }
 
 export const isAdopted = (found: Found | undefined): boolean => found?.kind === "replica" && found.isAdopted
 
@@ -40,7 +42,7 @@ const hasMagic = (file: string): boolean => {
 }
 
 /** A plain read-only connection would create a WAL file, and rewrite the WAL index. */
-const urlOf = (file: string): URL => {
+export const urlOf = (file: string): URL => {
   const url = pathToFileURL(file)
   if (sizeOfFile(`${file}-wal`) === 0) url.search = "immutable=1"
   else if (existsSync(`${file}-shm`)) url.search = "readonly_shm=1"
@@ -72,16 +74,18 @@ const read = (file: string, isCorrupt: boolean): Found => {
   }
 }
 
-/** Whether SQLite reported `SQLITE_CORRUPT` or `SQLITE_NOTADB`. Other errors do not depend on the content. */
-const isCorruption = (error: unknown): boolean =>
-  error instanceof Error && "errcode" in error && [11, 26].includes(Number(error.errcode) & 0xff)
-
 /** Call it only while this process has no connection to the file: closing a descriptor releases SQLite's locks. */
 export const inspectFile = (file: string): Found => {
   const stats = statSync(file, { throwIfNoEntry: false })
   if (stats !== undefined && !stats.isFile()) return { kind: "foreign", what: "a directory or a device" }
   if (stats === undefined || stats.size === 0) return { kind: "nothing" }
-  if (!hasMagic(file)) return { kind: "foreign", what: "a file that is not a SQLite database, or has a corrupt header" }
+  if (!hasMagic(file)) {
+    return {
+      kind: "foreign",
+      what: "a file that is not a SQLite database, or has a corrupt header",
+      isUnreadable: true
+    }
+  }
   for (const isCorrupt of [false, true]) {
     try {
       return read(file, isCorrupt)
@@ -89,5 +93,5 @@ export const inspectFile = (file: string): Found => {
       if (!isCorruption(error)) throw error
     }
   }
-  return { kind: "foreign", what: "a corrupt SQLite database whose owner is unknown" }
+  return { kind: "foreign", what: "a corrupt SQLite database whose owner is unknown", isUnreadable: true }
 }

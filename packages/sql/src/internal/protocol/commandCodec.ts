@@ -42,6 +42,7 @@ const controls: { readonly [Kind in ControlKind]: ControlCodec<Kind> } = {
   },
   upgrade: { code: 1, write: () => {}, read: () => ({ kind: "upgrade" }) },
   verify: { code: 25, write: () => {}, read: () => ({ kind: "verify" }) },
+  vacuum: { code: 32, write: () => {}, read: () => ({ kind: "vacuum" }) },
   reservation: {
     code: 16,
     write: (writer, { action, lease, name }) => {
@@ -130,6 +131,9 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
   const command = code === checkedCode ? { ...fields, isChecked: true } : fields
   return id === "" ? command : { ...command, id }
 }
+
+/** Whether the bytes are a `vacuum` command. */
+export const isVacuum = (bytes: Uint8Array): boolean => bytes[3] === controls.vacuum.code && versionOf(bytes) === 2
 
 /** Decodes a reservation command. Returns undefined for any other bytes, without decoding them. */
 export const decodeReservation = (bytes: Uint8Array): ControlCommand<"reservation"> | undefined => {

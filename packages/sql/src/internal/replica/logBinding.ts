@@ -1,28 +1,24 @@
 /** Binds the database to the node's log when the log is opened. See `files/ownership.ts`. */
 import type * as Part from "effect-raft/Part"
+import * as StateFiles from "effect-raft/shared/StateFiles"
 import { Failed, Foreign, StorageError } from "effect-raft/Storage"
 import * as Effect from "effect/Effect"
-import { abandoned, decide } from "../files/ownership.ts"
-import { type Category, maxReplaced } from "../files/setAside.ts"
+import { abandoned, decide, type Decision } from "../files/ownership.ts"
+import type { Category } from "../files/setAside.ts"
+import { logSetAside } from "./logSetAside.ts"
 import type { Replica } from "./replica.ts"
 
-export const logSetAside = (path: string, category: Category, reason: string): Effect.Effect<void> =>
-  Effect.logWarning(
-    `the database was moved to ${path}, because ${reason}. ${
-      category === "orphaned"
-        ? "It may be the only copy of some writes: delete it once you no longer need it"
-        : `The node keeps the newest ${maxReplaced} such files`
-    }`
-  )
+/** An unreadable file at the path that the log has recorded is probably its database, but nothing proves that. */
+const forUnreadable: Decision = { action: "setAside", category: "orphaned", reason: "it is corrupt" }
 
 export class LogBinding implements Part.Disk {
   readonly #file: string
-  readonly #replica: Pick<Replica, "call" | "onReplaced">
+  readonly #replica: Pick<Replica, "call" | "health" | "onReplaced">
   #log = 0
   /** Whether the file had content at startup. */
   hadContent = false
 
-  constructor(file: string, replica: Pick<Replica, "call" | "onReplaced">) {
+  constructor(file: string, replica: Pick<Replica, "call" | "health" | "onReplaced">) {
     this.#file = file
     this.#replica = replica
   }
@@ -43,9 +39,12 @@ export class LogBinding implements Part.Disk {
 
   readonly #bind = Effect.fnUntraced({ self: this }, function*({ id, loaded, node }: Part.Log) {
     this.#log = id
-    const { call } = this.#replica
+    const { call, health } = this.#replica
     const { found, hasStrayJournal } = yield* call("inspect")
-    const decision = decide(found, loaded)
+    const wasOwn = health !== undefined && StateFiles.pathsIn(loaded.alarms).includes(health.file)
+    const decision = wasOwn && found.kind === "foreign" && found.isUnreadable ? forUnreadable : decide(found, loaded)
+    const isCorrupt = decision === forUnreadable || found.kind === "replica" && found.isCorrupt
+    if (decision.action === "setAside" && isCorrupt) health?.onCorruptAtStart()
     if (decision.action === "reject") {
       const expected = `${node}. The file was not changed. ${decision.advice}`
       return yield* new StorageError({ reason: new Foreign({ path: this.#file, found: decision.found, expected }) })

@@ -8,6 +8,7 @@ import { availableParallelism } from "node:os"
 import { resolve } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Database } from "../database/database.ts"
+import { targetOf } from "../database/fileStore.ts"
 import { MemoryStore } from "../database/memoryStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
 import * as InlineReads from "../inline/inlineReads.ts"
@@ -17,6 +18,7 @@ import * as ReaderPool from "../workers/readerPool.ts"
 import * as WorkerProcess from "../workers/workerProcess.ts"
 import * as Writer from "../workers/writer.ts"
 import { withTrials } from "../workers/writeTrial.ts"
+import * as GuardedFile from "./guardedFile.ts"
 import type { Replica } from "./replica.ts"
 
 // An in-memory database runs in the main thread, so that tests can use virtual time.
@@ -36,11 +38,9 @@ const openInMemory: Effect.Effect<Replica, never, Scope> = Effect.gen(function*(
     )
   )
   const view = Effect.gen(function*() {
-    const { pin } = yield* call("pin")
-    const copy = yield* call("copy", pin)
-    yield* call("unpin", pin)
+    const bytes = yield* call("serialize")
     const queries = yield* Effect.acquireRelease(
-      Effect.sync(() => new ReadConnections(openCopy("bytes" in copy ? copy.bytes : new Uint8Array()))),
+      Effect.sync(() => new ReadConnections(openCopy(bytes))),
       (queries) => Effect.sync(() => queries.close())
     )
     yield* Effect.sync(() => queries.openView(0))
@@ -59,8 +59,8 @@ const size = Math.min(4, Math.max(2, availableParallelism()))
 
 const openInFile = Effect.fnUntraced(
   function*(path: string, timeout: number): Effect.fn.Return<Replica, StorageError, Scope> {
-    const file = resolve(path)
-    const writer = yield* Writer.open(file, timeout)
+    const writer = yield* Writer.open(resolve(path), timeout)
+    const file = targetOf(resolve(path))
     const { call, pipeline, stuck, worker } = writer
     const pool = yield* ReaderPool.open({
       start: (events) => WorkerProcess.start({ file, writes: false }, events),
@@ -75,17 +75,18 @@ const openInFile = Effect.fnUntraced(
       read: (request: Request) => Effect.andThen(pipeline.drained, inline.read(request)),
       view: Effect.andThen(pipeline.drained, pool.view)
     }
+    const onReplaced = () => {
+      pool.onReplaced()
+      inline.close()
+    }
     return {
       call,
-      readers,
+      ...yield* GuardedFile.make({ file, writer, readers, onReplaced }),
       pipeline,
       stuck,
       isOverdue: Effect.withFiber((fiber) => Effect.succeed(writer.whyBlocked(fiber) !== undefined)),
       guard: (backend) => withTrials(backend, writer),
-      onReplaced: () => {
-        pool.generation++
-        inline.close()
-      }
+      onReplaced
     }
   }
 )

@@ -5,7 +5,9 @@ import type { Readers } from "../client/localBackend.ts"
 import type { Database } from "../database/database.ts"
 import type { ApplyPipeline } from "../workers/applyPipeline.ts"
 import type { Call } from "../workers/calls.ts"
+import type { Image } from "../workers/snapshotProcess.ts"
 import type { StuckApply } from "../workers/stuckApply.ts"
+import type { FileHealth } from "./fileHealth.ts"
 
 export interface Replica {
   readonly call: Call<Database>
@@ -17,6 +19,9 @@ export interface Replica {
   readonly isOverdue?: Effect.Effect<boolean>
   /** Adds trials of unproven writes to a backend. Absent if statements cannot be cancelled. */
   readonly guard?: (backend: Backend) => Backend
+  /** Captures the state for a snapshot. Absent if the database is in memory, as is `health`. */
+  readonly image?: Effect.Effect<Image>
+  readonly health?: FileHealth
   /** Must be called after a restore has replaced the database. */
   readonly onReplaced: () => void
 }

@@ -26,6 +26,7 @@ import { LogBinding } from "./logBinding.ts"
 import * as Replica from "./openReplica.ts"
 import { SlowApply } from "./slowApply.ts"
 import * as Machine from "./stateMachine.ts"
+import * as Vacuum from "./vacuum.ts"
 
 export const id = "effect-raft/Sql"
 
@@ -50,9 +51,11 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const reservations = yield* Reservations.make(options)
   const slowApply = new SlowApply(yield* Clock.Clock)
   const database = Machine.make(replica, (tables) => reactivity.invalidateUnsafe(tables))
+  const vacuums = new Vacuum.SnapshotAfterVacuum()
   const disk = new LogBinding(options.file, replica)
   const repair = new SelfRepair(call)
-  const machine: Part.Machine = { ...repair.extend(reservations.intercept(slowApply.observe(database))), disk }
+  const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(database))))
+  const machine: Part.Machine = { ...replica.health?.extend(repaired) ?? repaired, disk }
 
   const connect = Effect.fnUntraced(function*(access: Part.Access) {
     const raft = { ...yield* Raft, ...access }
@@ -64,7 +67,9 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const unchecked = LocalBackend.make({ ...raft, propose }, call, readers, config, format)
     const local = MixedVersions.checkWrites(unchecked, mixed)
     yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose }, call))
-    const backend = reservations.wrap(replica.guard?.(local) ?? local, raft, format, yield* Effect.scope)
+    const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
+    yield* Effect.forkScoped(vacuums.run(raft))
+    const backend = reservations.wrap(vacuuming, raft, format, yield* Effect.scope)
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = MixedVersions.checkRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)
@@ -72,13 +77,13 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const limit = max === undefined ? "statementTimeout" : Timeout.toMillis(max, "maxStatementTimeout")
     return { client, served: allows && { handle: yield* ClientConnection.serve(member, allows, limit) } }
   })
-  return { machine, connect }
+  return { machine, connect, report: () => ({ diskBytes: replica.health?.diskBytes }) }
 })
 
 export const definitionOf = (options: Options): Part.Definition<SqlClient.SqlClient, SqlClient.SqlClient> => ({
   id,
   provides: SqlClient.SqlClient,
-  attributes: { ...FormatUpgrade.attributes, [SqliteVersions.attribute]: SqliteVersions.version },
+  attributes: { ...FormatUpgrade.attributes, ...Vacuum.attributes, [SqliteVersions.attribute]: SqliteVersions.version },
   recognizes: Machine.recognizes,
   open: open(options)
 })

@@ -8,16 +8,15 @@ import {
   StateMachine
 } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
-import { createReadStream } from "node:fs"
 import { type Position, type Sampled, secondOf } from "../database/appliedIndex.ts"
 import type { Applied, Batch, Result } from "../database/database.ts"
-import type { Copy } from "../database/store.ts"
+import { scrubImage } from "../files/scrub.ts"
 import { hasMagic, isSupported } from "../protocol/commandCodec.ts"
 import { pack } from "../protocol/packedCommands.ts"
 import type { FormatVersion } from "../protocol/statement.ts"
 import { Pending } from "../workers/applyPipeline.ts"
+import type { Image } from "../workers/snapshotProcess.ts"
 import { StatementTimeout } from "../workers/statementTimeout.ts"
 import type { Replica } from "./replica.ts"
 
@@ -53,9 +52,6 @@ const indexIn = (head: Uint8Array): number | undefined => {
 
 const advice = "run the same version of @effect-raft/sql on this node as on the other members"
 
-/** The chunk size for reading a database copy. */
-const chunkBytes = 256 * 1024
-
 const batchOf = (commands: ReadonlyArray<Command>): Batch => {
   const positions = commands.map(({ position }) => position)
   return {
@@ -74,25 +70,13 @@ const replyOf = (result: Result): unknown => {
   return result
 }
 
-const bytesOf = (copy: Copy): Stream.Stream<Uint8Array> =>
-  "bytes" in copy
-    ? Stream.succeed(copy.bytes)
-    : Stream.orDie(Stream.fromAsyncIterable<Uint8Array, unknown>(
-      createReadStream(copy.file, { highWaterMark: chunkBytes }),
-      (error) => error
-    ))
-
-const empty = new Uint8Array()
-
-/** Emits empty keepalive chunks until the copy is ready, so that a large snapshot does not appear stalled. */
-const withKeepalive = (copying: Effect.Effect<Copy>): Stream.Stream<Uint8Array> =>
-  Stream.unwrap(Effect.map(Effect.forkScoped(copying, { startImmediately: true }), (fiber) => {
-    const keepalives = Stream.map(Stream.tick("1 second"), () => empty)
-    return Stream.concat(
-      Stream.interruptWhen(keepalives, Fiber.await(fiber)),
-      Stream.unwrap(Effect.map(Fiber.join(fiber), bytesOf))
-    )
-  }))
+/** The image of an in-memory database. */
+const serialized = (call: Replica["call"]): Effect.Effect<Image> =>
+  Effect.zipWith(
+    call("describe"),
+    call("serialize"),
+    (described, bytes) => ({ ...described, bytes: Stream.sync(() => scrubImage(bytes)) })
+  )
 
 /** Receives a snapshot. Stops after the header if the database already contains the snapshot's index. */
 const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: Stream.Stream<Uint8Array, E>) {
@@ -116,7 +100,7 @@ const receive = Effect.fnUntraced(function*<E>(call: Replica["call"], snapshot: 
 
 /** `onChange` receives the names of the changed tables. */
 export const make = (
-  { call, onReplaced, pipeline, stuck }: Pick<Replica, "call" | "onReplaced" | "pipeline" | "stuck">,
+  { call, image, onReplaced, pipeline, stuck }: Pick<Replica, "call" | "image" | "onReplaced" | "pipeline" | "stuck">,
   onChange: (tables: ReadonlyArray<string>) => void
 ): StateMachine["Service"] => {
   /** The latest sample. Pipelined commands never take a new one. */
@@ -159,13 +143,10 @@ export const make = (
     },
     // Queries bypass the state machine. Clients use this no-op read only to wait until the node has caught up.
     read: () => Effect.void,
-    snapshot: Effect.map(call("pin"), ({ index, pin, term, version }) => {
-      const copy = withKeepalive(call("copy", pin))
-      const head = Stream.succeed(headOf({ term, index }, version))
-      // Not awaited, because a shutdown must not wait behind a stuck entry.
-      const unpin = Effect.forkChild(call("unpin", pin), { startImmediately: true })
-      return Stream.ensuring(Stream.concat(head, copy), unpin)
-    }),
+    snapshot: Effect.map(
+      image ?? serialized(call),
+      ({ bytes, version, ...position }) => Stream.concat(Stream.succeed(headOf(position, version)), bytes)
+    ),
     restore: (snapshot) =>
       Effect.flatMap(receive(call, snapshot), (isNeeded) => {
         if (!isNeeded) return Effect.void

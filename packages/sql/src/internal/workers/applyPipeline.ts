@@ -100,6 +100,11 @@ export class ApplyPipeline {
     return this.#await(sent)
   }
 
+  /** Forgets a failure, once the database that failed has been replaced. */
+  reset(): void {
+    this.#last = this.failure = undefined
+  }
+
   /** Fails the waiting callers whose statement timeout matches. The commands stay in flight. */
   failWaiters(matches: (timeout: number) => boolean, reason: string): void {
     const failed = [...this.#inFlight].flatMap(({ waiters }) =>

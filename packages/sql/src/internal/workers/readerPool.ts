@@ -76,11 +76,17 @@ class Pool {
   #isDispatchScheduled = false
   #isClosed = false
   #lastViewId = 0
-  /** The number of times a restore has replaced the database. */
+  /** The number of times that the node has replaced the database. */
   generation = 0
 
   constructor(options: Options) {
     this.#options = options
+  }
+
+  /** Makes readers open the new file. They close the old one now, because its space is not free until then. */
+  onReplaced(): void {
+    this.generation++
+    for (const { worker } of [...this.#queryReaders, ...this.#viewReaders]) worker.send("closeCurrent", [], () => {})
   }
 
   readonly read = (request: Request): Effect.Effect<Outcome, Busy> =>

@@ -9,6 +9,9 @@ import { DatabaseSync } from "node:sqlite"
 import { Database } from "../database/database.ts"
 import { busyTimeout, FileStore } from "../database/fileStore.ts"
 import { ReadConnections } from "../database/readConnections.ts"
+import { type Damage, FileReplaced, type Stamp } from "../files/fileGuard.ts"
+import { isCorruption } from "../files/integrity.ts"
+import { SnapshotReader } from "../files/snapshotReader.ts"
 import { TransferTasks } from "../transfer/tasks.ts"
 import { callByName } from "./callByName.ts"
 import * as Frames from "./frames.ts"
@@ -19,6 +22,8 @@ export interface Role {
   readonly writes: boolean
   /** Whether the worker runs the tasks of an import or export, instead of hosting a database. */
   readonly transfers?: boolean
+  /** Whether the worker reads or checks the whole file, instead of hosting a database. */
+  readonly scans?: boolean
   /** The log indexes that an operator has skipped. */
   readonly skipped?: ReadonlyArray<number>
   /** The applied index that the previous writer process has reported. */
@@ -43,6 +48,8 @@ export type CallResponse<A> =
     readonly isSlow?: boolean
     /** The writer's applied index after the call. */
     readonly applied?: number | undefined
+    /** The stamp of the writer's files, if it has changed. */
+    readonly stamp?: Stamp | undefined
   }
   | {
     readonly id: number
@@ -50,6 +57,8 @@ export type CallResponse<A> =
     readonly isLocked?: boolean
     /** The SQLite result code for the caller, if the call timed out or crashed its process. */
     readonly errcode?: number
+    /** Present if the writer's file must be rebuilt. */
+    readonly damage?: Damage
   }
 
 /** Announces that a suspect call starts, or starts to apply the log index `entry`. */
@@ -79,21 +88,28 @@ const failureOf = (id: number, error: unknown): CallResponse<never> => ({
   isLocked: isBusy(error)
 })
 
+const targetOf = ({ file, scans, skipped = [], transfers, writes }: Role, onEntry: (entry: number) => void) => {
+  const connect = () => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout })
+  if (transfers === true) return new TransferTasks()
+  if (scans === true) return new SnapshotReader(file, connect)
+  if (!writes) return new ReadConnections(connect)
+  return new Database(new FileStore(file), { onEntry, skipped, now: () => Number(process.hrtime.bigint()) / 1e6 })
+}
+
 class Server {
-  readonly #target: Database | ReadConnections | TransferTasks
-  /** After a node-local error in `apply`, such as a full disk, only `close` works, so that no command is skipped. */
+  readonly #target: ReturnType<typeof targetOf>
+  /** After a node-local error in `apply`, such as a full disk, calls fail, so that no command is skipped. */
   #broken: unknown
   #suspect: number | undefined
+  #stamp: Stamp | undefined
 
-  constructor({ applied = 0, file, skipped = [], transfers = false, writes }: Role) {
+  constructor(role: Role) {
     const onEntry = (entry: number) => {
       watchdog.setEntry(entry)
       if (this.#suspect !== undefined) send([{ started: this.#suspect, entry }])
     }
-    this.#target = transfers ? new TransferTasks() : writes
-      ? new Database(new FileStore(file), { onEntry, skipped, now: () => Number(process.hrtime.bigint()) / 1e6 })
-      : new ReadConnections(() => new DatabaseSync(file, { readOnly: true, timeout: busyTimeout }))
-    if (this.#target instanceof Database) this.#target.assertApplied(applied)
+    this.#target = targetOf(role, onEntry)
+    if (this.#target instanceof Database) this.#target.assertApplied(role.applied ?? 0)
   }
 
   readonly serve = (calls: ReadonlyArray<CallRequest>): void => {
@@ -115,20 +131,29 @@ class Server {
 
   /** Returns undefined if the response is asynchronous. */
   #handle({ args, id, name }: CallRequest): CallResponse<unknown> | undefined {
+    if (name === "discardDamaged") this.#broken = undefined
     if (this.#broken !== undefined && name !== "close") return failureOf(id, this.#broken)
     try {
       const start = process.hrtime.bigint()
       const value = callByName(this.#target, name, args)
       if (!(value instanceof Promise)) {
         const applied = this.#target instanceof Database ? this.#target.applied : undefined
-        return { id, value, isSlow: process.hrtime.bigint() - start >= slowNanos, applied }
+        return { id, value, isSlow: process.hrtime.bigint() - start >= slowNanos, applied, stamp: this.#newStamp() }
       }
       value.then((value) => send([{ id, value }]), (error) => send([failureOf(id, error)]))
       return undefined
     } catch (error) {
       if (name === "apply") this.#broken = error
-      return failureOf(id, error)
+      if (error instanceof FileReplaced) return { id, thrown: error.message, damage: "replaced" }
+      return name === "apply" && isCorruption(error)
+        ? { id, thrown: error.message, damage: "corrupt" }
+        : failureOf(id, error)
     }
+  }
+
+  #newStamp(): Stamp | undefined {
+    const stamp = this.#target instanceof Database ? this.#target.stamp : undefined
+    return stamp === this.#stamp ? undefined : this.#stamp = stamp
   }
 }
 

@@ -50,6 +50,10 @@ export class Writer {
   readonly #disproven = new Set<string>()
   /** Called before anything else learns of a batch that may have made queries more expensive. */
   onChangedCosts: (() => void) | undefined
+  /** Why statements are rejected until the database is rebuilt. See `replica/fileHealth.ts`. */
+  damage: string | undefined
+  /** Receives each response before its caller does. */
+  onResponse: ((response: CallResponse<unknown>) => void) | undefined
   readonly #timeout: number
   /** The batch of each `apply` call in flight. */
   readonly #batches = new Map<number, Batch>()
@@ -140,6 +144,7 @@ export class Writer {
     return Effect.withFiber((fiber) =>
       Effect.callback<A>((resume) => {
         const timeout = statements.has(name) ? this.#timeoutOf(name, fiber) : undefined
+        if (timeout !== undefined && this.damage !== undefined) return resume(Effect.die(new Error(this.damage)))
         if (timeout !== undefined && this.#isRestoring) {
           return resume(Effect.die(new Error("this node is restoring a snapshot")))
         }
@@ -159,6 +164,7 @@ export class Writer {
     if (name === "beginRestore") this.#isRestoring = true
     const id = this.worker.enqueue(name, args, (response: CallResponse<A>) => {
       this.#batches.delete(response.id)
+      this.onResponse?.(response)
       if ("value" in response) {
         this.#applied = response.applied ?? this.#applied
         this.#observe(name, response.value)

@@ -1,0 +1,84 @@
+/** `effect-raft verify`, and the check of a backup's SQL database that `backup` and `restore` share with it. */
+import * as Backup from "@effect-raft/storage/Backup"
+import * as LogReplay from "effect-raft/shared/LogReplay"
+import * as SnapshotSections from "effect-raft/shared/SnapshotSections"
+import * as Argument from "effect/cli/Argument"
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { tmpdir } from "node:os"
+import * as Paths from "../flags/paths.ts"
+import { load } from "../sql/load.ts"
+import { Failure } from "../terminal/failure.ts"
+import * as FormatUnits from "../terminal/formatUnits.ts"
+import * as Output from "../terminal/output.ts"
+import * as Progress from "../terminal/progress.ts"
+
+/** `unchecked`: the backup has a database, but the check could not run. */
+export type Verdict =
+  | { readonly database: "none" | "intact" }
+  | { readonly database: "corrupt" | "unchecked"; readonly reason: string }
+
+/** The first bytes of a database's snapshot. They are known here, because `@effect-raft/sql` may not be installed. */
+const magic = "RAFTSQL"
+
+const isDatabase = <E>(state: Stream.Stream<Uint8Array, E>) =>
+  Effect.suspend(() => {
+    let head = ""
+    const reading = Stream.runForEachWhile(
+      state,
+      (chunk) =>
+        Effect.sync(() => (head += String.fromCharCode(...chunk.subarray(0, magic.length))).length < magic.length)
+    )
+    return Effect.map(reading, () => head.startsWith(magic))
+  })
+
+const hasDatabase = Effect.fnUntraced(function*({ bytes }: Backup.Backup) {
+  const opened = yield* SnapshotSections.open(LogReplay.make().state(bytes))
+  for (const section of opened._tag === "Single" ? [opened] : opened.sections) {
+    if (yield* isDatabase(section.bytes)) return true
+  }
+  return false
+}, Effect.scoped)
+
+const unchecked = (reason: string) => Effect.succeed<Verdict>({ database: "unchecked", reason })
+
+/** Checks the SQL database in a backup, with a temporary copy in `directory`. */
+export const checkDatabase = (backup: Backup.Backup, directory: string): Effect.Effect<Verdict> =>
+  Effect.gen(function*(): Effect.fn.Return<Verdict, Error> {
+    // The state of another kind of state machine, or of a newer version, is only checksummed.
+    if (!(yield* Effect.catchDefect(hasDatabase(backup), () => Effect.succeed(false)))) return { database: "none" }
+    const module = yield* Effect.option(load(() => import("@effect-raft/sql/Verification")))
+    if (module._tag === "None") return yield* unchecked("@effect-raft/sql is not installed alongside the CLI")
+    const problem = (yield* module.value.checkSnapshot(backup.bytes, directory))?.problem
+    return problem === undefined ? { database: "intact" } : { database: "corrupt", reason: problem }
+  }).pipe(Effect.catch(({ message }) => unchecked(message)))
+
+export const command = Command.make(
+  "verify",
+  { file: Paths.argument("file").pipe(Argument.withDescription("Backup file")), json: Output.flag },
+  Effect.fnUntraced(function*({ file, json }) {
+    const verifying = Effect.flatMap(
+      Backup.open(file),
+      (backup) => Effect.map(checkDatabase(backup, tmpdir()), (verdict) => ({ ...backup.description, ...verdict }))
+    )
+    const result = yield* Progress.onTerminal(Effect.scoped(verifying), Effect.succeed(`verifying ${file}`))
+    if (result.database === "unchecked") {
+      return yield* new Failure({ code: 2, sentence: `The database in ${file} could not be checked: ${result.reason}` })
+    }
+    const { cluster, index, madeAt, size } = result
+    const summary = `Backup of cluster ${cluster} at entry ${index} (${FormatUnits.bytes(size)}, made at ${madeAt})`
+    const verdict = result.database === "corrupt"
+      ? `CORRUPT: the checksum is valid, but the database is not: ${result.reason}. Use another backup.`
+      : `OK: the checksum is valid${result.database === "intact" ? ", and the database is intact" : ""}.`
+    yield* Output.print(json, `${summary}\n${verdict}`, result)
+    if (result.database === "corrupt") return yield* new Failure({ code: 1 })
+  })
+).pipe(
+  Command.withShortDescription("Check a backup for corruption"),
+  Command.withDescription(
+    "Verifies a backup's checksum, and the integrity of its SQL database if it has one. That needs space for a copy "
+      + "in TMPDIR. Exit codes: 0 intact, 1 corruption found, 2 not checked."
+  ),
+  Command.withExamples([{ command: "effect-raft verify monday.backup", description: "Check a backup" }])
+)

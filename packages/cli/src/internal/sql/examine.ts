@@ -1,0 +1,54 @@
+/** The part of `effect-raft doctor` that examines a node's SQL database file. */
+import * as Effect from "effect/Effect"
+import { existsSync } from "node:fs"
+import * as FormatUnits from "../terminal/formatUnits.ts"
+import { load } from "./load.ts"
+
+export interface Examined {
+  readonly path: string
+  readonly state: "intact" | "corrupt" | "missing" | "unchecked"
+  /** The size and applied index of an intact database, or else what is wrong. */
+  readonly detail: string
+  /** Whether the file is a member's database. */
+  readonly isReplica: boolean
+}
+
+/** `disk` is the disk ID of the node's log, if it is known. */
+export const examine = (path: string, disk: number | undefined): Effect.Effect<Examined> => {
+  const other = (state: Examined["state"], detail: string) => Effect.succeed({ path, state, detail, isReplica: false })
+  if (!existsSync(path)) return other("missing", "there is no such file")
+  return load(() => import("@effect-raft/sql/Verification")).pipe(
+    Effect.mapError(() => new Error("@effect-raft/sql is not installed alongside the CLI")),
+    Effect.flatMap(({ checkFile }) => checkFile(path)),
+    Effect.map((report): Examined => {
+      const isOfOtherLog = disk !== undefined && report.disk !== undefined && report.disk !== disk
+      const problem = report.problem ??
+        (isOfOtherLog ? `it belongs to another log (disk ID ${report.disk})` : undefined)
+      const detail = problem ?? `${FormatUnits.bytes(report.bytes)}, applied up to entry ${report.index}`
+      return { path, state: problem === undefined ? "intact" : "corrupt", detail, isReplica: report.disk !== undefined }
+    }),
+    Effect.catch(({ message }) => other("unchecked", message))
+  )
+}
+
+export const print = ({ detail, path, state }: Examined): ReadonlyArray<string> => {
+  switch (state) {
+    case "intact":
+      return [`Database ${path} is intact: ${detail}.`]
+    case "missing":
+      return [`Database ${path} is missing. The node rebuilds it when it starts. If it has moved, pass its path.`]
+    case "unchecked":
+      return [`Database ${path} was NOT CHECKED: ${detail}`]
+    case "corrupt":
+      return [
+        `CORRUPT database ${path}`,
+        `  ${detail}`,
+        "",
+        "Recovery steps for the database",
+        "  1. Stop the node, and run `effect-raft doctor` on its data directory. Repair any corruption there first.",
+        "  2. Move the database and its -wal file to another directory.",
+        "  3. Start the node. It rebuilds the database from its snapshot and its log.",
+        "  4. If the new file is corrupt too, so is the snapshot: replace this member, or restore a verified backup."
+      ]
+  }
+}

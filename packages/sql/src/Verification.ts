@@ -1,0 +1,78 @@
+/**
+ * Integrity checks of a member's database file, and of the database in a backup. They run SQLite's integrity check in
+ * a child process, and change nothing. They find invalid pages and indexes that do not match their tables, but not a
+ * changed value that no index contains.
+ *
+ * @since 0.1.0
+ */
+import * as LogReplay from "effect-raft/shared/LogReplay"
+import * as Effect from "effect/Effect"
+import type * as Stream from "effect/Stream"
+import { realpathSync } from "node:fs"
+import { join } from "node:path"
+import { sizeOfFile } from "./internal/files/inspectFile.ts"
+import type { Examined, SnapshotReader } from "./internal/files/snapshotReader.ts"
+import { extract } from "./internal/transfer/snapshotDatabase.ts"
+import { failed, type SqlFileError } from "./internal/transfer/sqlFileError.ts"
+import * as TaskProcess from "./internal/transfer/taskProcess.ts"
+import * as Workspace from "./internal/transfer/workspace.ts"
+
+/**
+ * The result of checking a database.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Report {
+  /** The size of the file and its WAL, in bytes. */
+  readonly bytes: number
+  /** The last log entry that the database has applied. Undefined if it is unreadable or not a member's database. */
+  readonly index: number | undefined
+  /** The disk ID of the log that the database belongs to, if it has one. */
+  readonly disk: number | undefined
+  /** What is wrong with the database. Undefined if it is intact. */
+  readonly problem: string | undefined
+}
+
+const reportOf = (file: string, { finding, found }: Examined): Report => {
+  const bytes = sizeOfFile(file) + sizeOfFile(`${file}-wal`)
+  if (found.kind === "nothing") return { bytes, index: 0, disk: undefined, problem: undefined }
+  if (found.kind === "foreign") return { bytes, index: undefined, disk: undefined, problem: `it is ${found.what}` }
+  const disk = found.log === null ? undefined : Math.abs(found.log)
+  return { bytes, index: found.position.index, disk, problem: finding }
+}
+
+/**
+ * Checks a member's database file. The node may be running. Fails if the file cannot be read.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const checkFile = (path: string): Effect.Effect<Report, SqlFileError> =>
+  Effect.scoped(Effect.gen(function*() {
+    // The WAL is next to the real file, not next to a symbolic link to it.
+    const file = yield* Effect.try({ try: () => realpathSync(path), catch: failed })
+    const call = yield* TaskProcess.start<SnapshotReader>({ file, writes: false, scans: true })
+    return reportOf(file, yield* call("examine"))
+  }))
+
+/**
+ * Checks the database in a snapshot, such as the `bytes` of `Backup.open`. Returns undefined if the snapshot has no
+ * database. It needs free space for a temporary copy in `directory`.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const checkSnapshot = <E>(
+  snapshot: Stream.Stream<Uint8Array, E>,
+  directory: string
+): Effect.Effect<Report | undefined, SqlFileError | E> =>
+  Effect.scoped(Effect.gen(function*() {
+    const workspace = yield* Workspace.make(join(directory, "effect-raft-verify"))
+    const file = workspace.path("database")
+    const index = yield* extract(workspace, LogReplay.make(), snapshot, file)
+    if (index === undefined) return undefined
+    const report = yield* checkFile(file)
+    const isEmptied = report.index === 0 && index > 0
+    return isEmptied ? { ...report, problem: `it is empty, but should contain entry ${index}` } : report
+  }))

@@ -1,0 +1,32 @@
+/** The disk space that a database uses, and needs. */
+import { readdirSync, statfsSync } from "node:fs"
+import { basename, dirname, join } from "node:path"
+import { sizeOfFile } from "./inspectFile.ts"
+
+/** The free space that a database needs in addition to one more copy: its WAL may grow by this much. */
+const reserve = 64 * 1024 * 1024
+
+/** The bytes of the database, its WAL, its temporary files and the files that were set aside. */
+export const diskUsage = (file: string): number => {
+  const [directory, prefix] = [dirname(file), `${basename(file)}-raft-`]
+  try {
+    const others = readdirSync(directory).filter((name) => name.startsWith(prefix)).map((name) => join(directory, name))
+    return [file, `${file}-wal`, `${file}-shm`, ...others].reduce((sum, path) => sum + sizeOfFile(path), 0)
+  } catch {
+    // The directory is gone or unreadable, which the check of the file reports.
+    return 0
+  }
+}
+
+const inMebibytes = (bytes: number): string => `${Math.floor(bytes / 1024 / 1024)} MiB`
+
+/** Returns a warning if the database's volume cannot take the second copy that a restore or `VACUUM` writes. */
+export const lackOfSpace = (file: string): string | undefined => {
+  const { bavail, bsize } = statfsSync(dirname(file))
+  const [free, needed] = [bavail * bsize, sizeOfFile(file) + sizeOfFile(`${file}-wal`) + reserve]
+  return free >= needed
+    ? undefined
+    : `the disk of ${file} is almost full: ${inMebibytes(free)} free, and another copy of the database needs ${
+      inMebibytes(needed)
+    }. Free up space, or the node will stop`
+}

@@ -1,0 +1,122 @@
+/**
+ * Detects that another process has deleted, replaced, overwritten or truncated an open database. SQLite does not: the
+ * writer continues with the old file or its cache, while new connections read the other content.
+ *
+ * A copy over the file keeps its inode. It shows in the applied index of the main file, which checkpoints only ever
+ * increase. That index is read without SQLite, because between checkpoints the main file alone may be inconsistent.
+ */
+import { Buffer } from "node:buffer"
+import { closeSync, openSync, readSync, statSync } from "node:fs"
+import type { DatabaseSync } from "node:sqlite"
+import { ownTable } from "../determinism/authorizer.ts"
+import { headerBytes, pageSizeIn } from "./scrub.ts"
+
+/** The database file is no longer the one that the node has written. */
+export class FileReplaced extends Error {}
+
+/** Why a database must be rebuilt: its content is invalid, or `FileReplaced`. */
+export type Damage = "corrupt" | "replaced"
+
+/** The metadata of a database's files. While it is the same, no process has changed the main file. */
+export interface Stamp {
+  /** The inodes of the main file, the WAL and the WAL index. */
+  readonly identity: string
+  readonly size: number
+  readonly modifiedAt: number
+}
+
+const statOf = (path: string) => statSync(path, { bigint: true, throwIfNoEntry: false })
+
+export const stampOf = (file: string): Stamp => {
+  const main = statOf(file)
+  const identity = `${main?.ino} ${statOf(`${file}-wal`)?.ino} ${statOf(`${file}-shm`)?.ino}`
+  return { identity, size: Number(main?.size ?? 0), modifiedAt: Number(main?.mtimeNs ?? 0) }
+}
+
+export const isSame = (one: Stamp, other: Stamp | undefined): boolean =>
+  one.identity === other?.identity && one.size === other.size && one.modifiedAt === other.modifiedAt
+
+/** The header's write version in WAL mode, and the page type of a table's leaf. */
+const [walMode, tableLeaf] = [2, 0x0d] as const
+
+/** The sizes of a record's values by serial type, up to the constants 0 and 1. */
+const valueBytes = [0, 1, 2, 3, 4, 6, 8, 8, 0, 0]
+
+interface Binding {
+  readonly index: number
+  readonly log: number
+}
+
+/** Decodes the only row of the internal table from its root page: ID, term, index and disk ID. */
+const bindingIn = (page: Buffer): Binding | undefined => {
+  if (page[0] !== tableLeaf || page.readUInt16BE(3) !== 1) return undefined
+  let record = page.readUInt16BE(8)
+  // Skip the varints of the payload size and the row ID.
+  for (let left = 2; left > 0; record++) if ((page[record] ?? 0) < 0x80) left--
+  let at = record + (page[record] ?? 0)
+  const [, , index = 0, log = 0] = Array.from(page.subarray(record + 1, record + 5), (type) => {
+    const bytes = page.subarray(at, at += valueBytes[type] ?? 0)
+    return type === 9 ? 1 : Number(BigInt.asIntN(8 * bytes.length, BigInt(`0x0${bytes.toString("hex")}`)))
+  })
+  return log === 0 ? undefined : { index, log: Math.abs(log) }
+}
+
+export class FileGuard {
+  readonly #file: string
+  readonly #database: DatabaseSync
+  readonly #descriptor: number
+  #rootPage: number | undefined
+  #binding: Binding | undefined
+  /** The stamp at the last successful check. */
+  stamp: Stamp
+
+  constructor(file: string, database: DatabaseSync) {
+    this.#file = file
+    this.#database = database
+    // The first query creates the WAL and its index.
+    this.#findRootPage()
+    this.#descriptor = openSync(file, "r")
+    this.stamp = stampOf(file)
+    this.#binding = this.#readBinding(this.#read(0, headerBytes))
+  }
+
+  /** Throws `FileReplaced` unless the files are as this connection has left them. */
+  check(): void {
+    const stamp = stampOf(this.#file)
+    if (isSame(stamp, this.stamp)) return
+    if (stamp.identity !== this.stamp.identity) throw this.#error("or its -wal or -shm file was deleted or replaced")
+    const header = this.#read(0, headerBytes)
+    const hasAutoVacuum = header.readUInt32BE(52) !== 0
+    if (stamp.size < this.stamp.size && !hasAutoVacuum) throw this.#error("was truncated or overwritten")
+    const [before, now] = [this.#binding, this.#readBinding(header)]
+    const isBehind = before !== undefined && (now?.log !== before.log || now.index < before.index)
+    if (header[18] !== walMode || isBehind) throw this.#error("was overwritten")
+    this.#binding = now
+    this.stamp = stamp
+  }
+
+  /** Call it only once the database is closed: closing a descriptor releases SQLite's locks. */
+  close(): void {
+    closeSync(this.#descriptor)
+  }
+
+  #error(what: string): FileReplaced {
+    return new FileReplaced(`${this.#file} ${what} while the node was running`)
+  }
+
+  #findRootPage(): number | undefined {
+    const row = this.#database.prepare("SELECT rootpage FROM sqlite_schema WHERE name = ?").get(ownTable)
+    return this.#rootPage = row && Number(row["rootpage"])
+  }
+
+  #readBinding(header: Buffer): Binding | undefined {
+    const [root, size] = [this.#rootPage ?? this.#findRootPage(), Math.max(512, pageSizeIn(header))]
+    return root === undefined ? undefined : bindingIn(this.#read((root - 1) * size, size))
+  }
+
+  #read(position: number, length: number): Buffer {
+    const bytes = Buffer.alloc(length)
+    readSync(this.#descriptor, bytes, 0, length, position)
+    return bytes
+  }
+}

@@ -1,0 +1,57 @@
+/**
+ * SQLite's integrity check, limited to the findings that only a corrupt file can cause.
+ *
+ * An intact database can fail the full check: a `CHECK` constraint, a generated column or an index expression may give
+ * another result at another time or in another SQLite version. Every member would then declare its file corrupt.
+ */
+import type { DatabaseSync } from "node:sqlite"
+
+/** `SQLITE_CORRUPT` and `SQLITE_NOTADB`. */
+const corruptionCodes = [11, 26]
+
+/** `SQLITE_CORRUPT_VTAB`, which an application can cause, and `SQLITE_IOERR_SHORT_READ`, from a truncated WAL. */
+const [corruptVirtualTable, shortRead] = [267, 522] as const
+
+/** The check stops after this many findings, harmless ones included. Those about pages come first. */
+const maxFindings = 10_000
+
+/** Whether SQLite reported that the file's content is invalid. */
+export const isCorruption = (error: unknown): error is Error => {
+  const code = error instanceof Error && "errcode" in error ? Number(error.errcode) : 0
+  return code === shortRead || code !== corruptVirtualTable && corruptionCodes.includes(code & 0xff)
+}
+
+/** The indexes that contain only stored values, of every row. Other indexes depend on SQL functions. */
+const plainIndexes = `SELECT i.name FROM sqlite_schema AS t, pragma_index_list(t.name) AS i
+  WHERE t.type = 'table' AND t.rootpage > 0 AND NOT i.partial AND NOT EXISTS (
+    SELECT 1 FROM pragma_index_xinfo(i.name) AS k
+    WHERE k.cid = -2 OR k.cid IN (SELECT cid FROM pragma_table_xinfo(t.name) WHERE hidden = 2))`
+
+const pageFinding = /^\*\*\* in database main \*\*\*\n(.*)/
+const indexFinding = /^(?:row \d+ missing from|wrong # of entries in) index (.*)$/s
+
+const firstFinding = (database: DatabaseSync): string | undefined => {
+  database.exec("PRAGMA ignore_check_constraints = ON")
+  const indexes = new Set(database.prepare(plainIndexes).all().map(({ name }) => name))
+  for (const row of database.prepare(`PRAGMA main.integrity_check(${maxFindings})`).iterate()) {
+    const finding = String(row["integrity_check"])
+    const [, ofPage] = pageFinding.exec(finding) ?? []
+    if (ofPage !== undefined) return ofPage
+    if (indexes.has(indexFinding.exec(finding)?.[1])) return finding
+  }
+  return undefined
+}
+
+/** Reads the whole database, and describes the first corruption. It cannot find a changed value that no index has. */
+export const findCorruption = (database: DatabaseSync): string | undefined => {
+  try {
+    return firstFinding(database)
+  } catch (error) {
+    if (isCorruption(error)) return error.message
+    // An expression or a virtual table has failed, after all pages were checked.
+    if (error instanceof Error && "errcode" in error && [1, corruptVirtualTable].includes(Number(error.errcode))) {
+      return undefined
+    }
+    throw error
+  }
+}

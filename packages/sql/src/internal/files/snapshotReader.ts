@@ -1,0 +1,140 @@
+/**
+ * Reads one state of a live database page by page, so that a snapshot needs no intermediate copy.
+ *
+ * A read transaction keeps that state's pages in place: checkpoints stop at it, and the WAL is not reset. Each page is
+ * in the last WAL frame that has it, or else in the main file. The reader has its own process, because a descriptor
+ * cannot be closed without releasing SQLite's locks, and because the integrity check must not delay commands.
+ */
+import { Buffer } from "node:buffer"
+import { openSync, readSync } from "node:fs"
+import { DatabaseSync } from "node:sqlite"
+import { pathToFileURL } from "node:url"
+import { ownTable } from "../determinism/authorizer.ts"
+import { type Found, inspectFile, urlOf } from "./inspectFile.ts"
+import { findCorruption } from "./integrity.ts"
+import { prepare, Scrubber } from "./scrub.ts"
+import type { Frames } from "./wal.ts"
+
+export interface Examined {
+  readonly found: Found
+  /** The first corruption in a database of this package. */
+  readonly finding: string | undefined
+}
+
+const [walHeaderBytes, frameHeaderBytes] = [32, 24] as const
+
+const chunkBytes = 1024 * 1024
+
+interface Opened {
+  readonly database: DatabaseSync
+  readonly descriptors: { readonly main: number; readonly wal: number }
+  readonly pageSize: number
+  readonly pageCount: number
+}
+
+export class SnapshotReader {
+  readonly #file: string
+  readonly #connect: () => DatabaseSync
+  #opened: Opened | undefined
+  /** The offset in the WAL of each page that is there. */
+  readonly #inWal = new Map<number, number>()
+  #scrubber: Scrubber | undefined
+  #nextPage = 1
+
+  constructor(file: string, connect: () => DatabaseSync) {
+    this.#file = file
+    this.#connect = connect
+  }
+
+  /** Opens the current state, or the main file alone if the writer has frozen it. Returns the applied index. */
+  open(isFrozen = false): number {
+    const database = isFrozen
+      ? new DatabaseSync(new URL("?immutable=1", pathToFileURL(this.#file)), { readOnly: true })
+      : this.#connect()
+    prepare(database)
+    database.exec("BEGIN")
+    const numberOf = (sql: string) => Number(Object.values(database.prepare(sql).get() ?? {})[0] ?? 0)
+    const index = numberOf(`SELECT position FROM main.${ownTable} WHERE id = 0`)
+    const descriptors = { main: openSync(this.#file, "r"), wal: openSync(`${this.#file}-wal`, "r") }
+    const [pageSize, pageCount] = [numberOf("PRAGMA main.page_size"), numberOf("PRAGMA main.page_count")]
+    this.#opened = { database, descriptors, pageSize, pageCount }
+    return index
+  }
+
+  /** Unless the file is frozen, the writer reports `frames` after `open`, before it commits. */
+  locate({ checkpointed, total }: Frames): void {
+    const { database, descriptors, pageCount, pageSize } = this.#state
+    const pageNumber = Buffer.alloc(4)
+    for (let frame = checkpointed; frame < total; frame++) {
+      const offset = walHeaderBytes + frame * (frameHeaderBytes + pageSize)
+      if (readSync(descriptors.wal, pageNumber, 0, 4, offset) < 4) throw new Error(`${this.#file}-wal is truncated`)
+      this.#inWal.set(pageNumber.readUInt32BE(), offset + frameHeaderBytes)
+    }
+    this.#scrubber = new Scrubber(database, pageCount, (number) => this.#pages(number, 1))
+  }
+
+  /** Returns the next pages without their unused bytes, or no bytes at the end. */
+  next(): Uint8Array {
+    const { pageCount, pageSize } = this.#state
+    const first = this.#nextPage
+    const count = Math.min(chunkBytes / pageSize, pageCount + 1 - first)
+    const bytes = this.#pages(first, count)
+    for (let at = 0; at < count; at++) {
+      this.#scrubber?.scrub(first + at, bytes.subarray(at * pageSize, (at + 1) * pageSize))
+    }
+    this.#nextPage += count
+    return bytes
+  }
+
+  /** Describes the first corruption in this state, if there is one. */
+  check(): string | undefined {
+    return findCorruption(this.#state.database)
+  }
+
+  /** Like `check`, without `open`, which fails on some corruption. */
+  checkCurrent(): string | undefined {
+    return findCorruption(this.#connect())
+  }
+
+  /** Checks a file that may be of any kind, without changing it or creating files next to it. */
+  examine(): Examined {
+    // A file with an empty WAL is read without locks, so a finding counts only if a second pass agrees.
+    const first = examineOnce(this.#file)
+    return first.finding === undefined && first.found.kind !== "foreign" ? first : examineOnce(this.#file)
+  }
+
+  get #state(): Opened {
+    if (this.#opened === undefined) throw new Error("the process that read the database has exited")
+    return this.#opened
+  }
+
+  /** A free page that SQLite has never written reads as zeroes. */
+  #pages(first: number, count: number): Buffer {
+    const { descriptors, pageSize } = this.#state
+    const bytes = Buffer.alloc(count * pageSize)
+    readFully(descriptors.main, bytes, (first - 1) * pageSize)
+    for (let at = 0; at < count; at++) {
+      const offset = this.#inWal.get(first + at)
+      if (offset !== undefined) readFully(descriptors.wal, bytes.subarray(at * pageSize, (at + 1) * pageSize), offset)
+    }
+    return bytes
+  }
+}
+
+const examineOnce = (file: string): Examined => {
+  const found = inspectFile(file)
+  if (found.kind !== "replica") return { found, finding: undefined }
+  const database = new DatabaseSync(urlOf(file), { readOnly: true })
+  try {
+    return { found, finding: findCorruption(database) }
+  } finally {
+    database.close()
+  }
+}
+
+/** Fills `target`, or reads up to the end of the file. */
+const readFully = (descriptor: number, target: Buffer, position: number): void => {
+  for (let at = 0, read = 1; read > 0 && at < target.length; at += read) {
+    read = readSync(descriptor, target, at, target.length - at, position + at)
+  }
+}

@@ -1,0 +1,244 @@
+/**
+ * Responds to a damaged database file: one that is corrupt, or that another process has changed.
+ *
+ * The node serves nothing from the file, raises an alarm, sets the file aside and rebuilds it from another member. A
+ * node without other members stops instead, because only a start replays its own snapshot and log. A statement's error
+ * is only a suspicion until the integrity check confirms it, so that no statement can take members out of service.
+ */
+import { CommandUnsupported, type FileControl, type RepairControl, type StateMachine } from "effect-raft/StateMachine"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Latch from "effect/Latch"
+import type { Scope } from "effect/Scope"
+import type { View } from "../client/backend.ts"
+import { diskUsage, lackOfSpace } from "../files/diskUsage.ts"
+import { type Damage, isSame, type Stamp, stampOf } from "../files/fileGuard.ts"
+import type { Writer } from "../workers/writer.ts"
+import { logSetAside } from "./logSetAside.ts"
+
+export interface Options {
+  /** The database's path, without symbolic links. */
+  readonly file: string
+  readonly writer: Pick<Writer, "call" | "damage" | "onResponse" | "pipeline">
+  /** Runs the integrity check, and returns its finding. */
+  readonly check: Effect.Effect<string | undefined>
+  /** Called when the node itself has replaced the file. */
+  readonly onReplaced: () => void
+  /** Called once per `pollInterval`. */
+  readonly onPoll: () => void
+}
+
+/** The interval at which the files and the free space are checked, in milliseconds. */
+const pollInterval = 1000
+
+/** The delay after an integrity check that has found nothing, in milliseconds. */
+const checkInterval = 60_000
+
+/** SQLite's messages for invalid content. Workers report no result codes for node-local errors. */
+const suspicious = /malformed|not a database|disk I\/O error/
+
+interface Found {
+  readonly kind: Damage
+  readonly message: string
+  isSetAside: boolean
+}
+
+export class FileHealth {
+  readonly #options: Options
+  readonly #isSuspect = Latch.makeUnsafe()
+  readonly #hasReports = Latch.makeUnsafe()
+  /** The alarms that are not raised yet. */
+  readonly #reports: Array<string> = []
+  /** Set until a restore has replaced the damaged file. */
+  #found: Found | undefined
+  #damages = 0
+  #replacements = 0
+  /** The stamp that the writer has last confirmed. */
+  #confirmed: Stamp | undefined
+  #repair: RepairControl | undefined
+  /** The disk usage at the last poll, in bytes. */
+  diskBytes: number
+
+  constructor(options: Options) {
+    this.#options = options
+    this.diskBytes = diskUsage(options.file)
+    options.writer.onResponse = (response) => {
+      if ("value" in response) this.#onStamp(response.stamp)
+      else if (response.damage !== undefined) this.#onDamage(response.damage, response.thrown)
+      else if (suspicious.test(response.thrown)) this.#isSuspect.openUnsafe()
+    }
+  }
+
+  get file(): string {
+    return this.#options.file
+  }
+
+  /** Receives a finding of the integrity check. */
+  readonly onCorrupt = (finding: string): void => this.#onDamage("corrupt", finding)
+
+  /** Starts an integrity check if the failure of a read suggests corruption. */
+  readonly onFailure = (cause: Cause.Cause<unknown>): void => {
+    if (suspicious.test(String(Cause.squash(cause)))) this.#isSuspect.openUnsafe()
+  }
+
+  /** Raises an alarm for a corrupt file that was set aside at startup. */
+  readonly onCorruptAtStart = (): void => this.#report(`${this.#options.file} was corrupt when the node started`)
+
+  /** Withholds a read's result unless the file was the node's own. Repeats a read that overlapped a replacement. */
+  guard<A, E, R>(read: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.suspend(() => {
+      if (this.#found !== undefined) return this.#reject(this.#found)
+      const [damages, replacements] = [this.#damages, this.#replacements]
+      return Effect.flatMap(
+        this.#observe(read),
+        (exit) => replacements === this.#replacements && damages === this.#damages ? exit : this.guard(read)
+      )
+    })
+  }
+
+  /** Like `guard`, for a view. An open view keeps reading a file that the node itself has replaced. */
+  guardView(open: Effect.Effect<View, never, Scope>): Effect.Effect<View, never, Scope> {
+    return Effect.map(this.guard(open), ({ chunk, read }) => {
+      const damages = this.#damages
+      const guard = <A, E>(effect: Effect.Effect<A, E>) =>
+        Effect.flatMap(
+          this.#observe(effect),
+          (exit) =>
+            damages === this.#damages ? exit : Effect.die(new Error("the read view ended because its file was damaged"))
+        )
+      return { read: (request) => guard(read(request)), chunk: (request, number) => guard(chunk(request, number)) }
+    })
+  }
+
+  /** Adds the monitoring and the repair to a state machine that has `repair`. */
+  extend(machine: StateMachine["Service"]): StateMachine["Service"] {
+    const { file, writer } = this.#options
+    const { discard = Effect.void, attach, onRebuilt } = machine.repair ?? {}
+    // The node stops applying entries at this reply, and resumes after the restore.
+    const orBlocked = <A>(otherwise: () => Effect.Effect<A>) =>
+      this.#found === undefined
+        ? otherwise()
+        : Effect.succeed([new CommandUnsupported({ detail: this.#found.message })])
+    /** The damage that the next restore repairs. Damage that is found during a restore needs another. */
+    let discarded: Found | undefined
+    const discardDamaged = Effect.suspend(() => {
+      discarded = this.#found
+      return this.#setAside
+    })
+    const onRestored = () => {
+      if (this.#found === discarded) this.#found = writer.damage = undefined
+    }
+    return {
+      ...machine,
+      apply: (commands) =>
+        orBlocked(() => Effect.catchDefect(machine.apply(commands), (defect) => orBlocked(() => Effect.die(defect)))),
+      keep: () => this.#found === undefined ? machine.keep?.() : undefined,
+      snapshot: Effect.suspend(() => this.#found === undefined ? machine.snapshot : this.#reject(this.#found)),
+      restore: (snapshot) => Effect.map(Effect.andThen(discardDamaged, machine.restore(snapshot)), onRestored),
+      repair: {
+        discard: Effect.suspend(() => this.#found === undefined ? discard : discardDamaged),
+        // A snapshot has no section for a database that has had no command.
+        onRebuilt: () => {
+          onRestored()
+          onRebuilt?.()
+        },
+        attach: (control) => {
+          this.#repair = control
+          attach?.(control)
+        }
+      },
+      files: { paths: [file], size: () => this.diskBytes, watch: (control) => this.#watch(control) }
+    }
+  }
+
+  #onStamp(stamp: Stamp | undefined): void {
+    if (stamp === undefined) return
+    const isReplaced = stamp.identity !== this.#confirmed?.identity
+    this.#confirmed = stamp
+    if (!isReplaced) return
+    this.#replacements++
+    this.#options.onReplaced()
+  }
+
+  #onDamage(kind: Damage, detail: string): void {
+    if (this.#found !== undefined) return
+    const message = kind === "corrupt" ? `${this.#options.file} is corrupt (${detail})` : detail
+    this.#found = { kind, message, isSetAside: false }
+    this.#options.writer.damage = message
+    this.#damages++
+    this.#report(message)
+  }
+
+  #report(message: string): void {
+    this.#reports.push(`${message}. The node sets the file aside and rebuilds it. Check this disk and what uses it`)
+    this.#hasReports.openUnsafe()
+  }
+
+  #reject({ message }: Found): Effect.Effect<never> {
+    return Effect.die(new Error(message))
+  }
+
+  /** Runs a read, and then verifies the file. */
+  #observe<A, E, R>(read: Effect.Effect<A, E, R>): Effect.Effect<Exit.Exit<A, E>, never, R> {
+    return Effect.flatMap(Effect.exit(read), (exit) => {
+      if (Exit.isFailure(exit)) this.onFailure(exit.cause)
+      return Effect.as(this.#verify, exit)
+    })
+  }
+
+  /** Dies if the file is damaged. The writer decides, if the file has changed since its last check. */
+  readonly #verify: Effect.Effect<void> = Effect.suspend(() => {
+    if (this.#found !== undefined) return this.#reject(this.#found)
+    return isSame(stampOf(this.#options.file), this.#confirmed) ? Effect.void : this.#options.writer.call("checkFile")
+  })
+
+  readonly #setAside: Effect.Effect<void> = Effect.gen({ self: this }, function*() {
+    const [found, { writer }] = [this.#found, this.#options]
+    if (found === undefined || found.isSetAside) return
+    found.isSetAside = true
+    const moved = yield* writer.call("discardDamaged", found.kind)
+    writer.pipeline.reset()
+    const reason = found.kind === "corrupt" ? "it is corrupt" : "another process has changed it"
+    for (const { category, path } of moved) yield* logSetAside(path, category, reason)
+  })
+
+  #watch({ isAlone, raise }: FileControl): Effect.Effect<never> {
+    const { check, file, onPoll } = this.#options
+    const respond = Effect.gen({ self: this }, function*() {
+      yield* this.#hasReports.await
+      this.#hasReports.closeUnsafe()
+      for (const message of this.#reports.splice(0)) yield* raise("disk", file, message)
+      yield* this.#setAside
+      if (this.#found === undefined) return
+      const { message } = this.#found
+      if (this.#repair !== undefined && !isAlone()) return this.#repair.rebuild(message)
+      return yield* Effect.die(
+        new Error(`${message}. Restart the node: it rebuilds the file from its snapshot and log`)
+      )
+    })
+    const confirm = Effect.gen({ self: this }, function*() {
+      yield* this.#isSuspect.await
+      const replacements = this.#replacements
+      const finding = this.#found === undefined ? yield* check : undefined
+      if (this.#found === undefined && replacements === this.#replacements) {
+        if (finding === undefined) yield* Effect.sleep(checkInterval)
+        else this.onCorrupt(finding)
+      }
+      this.#isSuspect.closeUnsafe()
+    }).pipe(Effect.catchDefect(() => Effect.sleep(checkInterval)))
+    const pollSpace = Effect.suspend(() => {
+      onPoll()
+      this.diskBytes = diskUsage(file)
+      // The node ignores a request to rebuild while it is finishing an earlier one.
+      if (this.#found !== undefined) this.#hasReports.openUnsafe()
+      const message = lackOfSpace(file)
+      return message === undefined ? Effect.void : raise("room", file, message)
+    })
+    const polls = [this.#verify, pollSpace].map((poll) => Effect.delay(Effect.ignoreCause(poll), pollInterval))
+    return [confirm, ...polls].reduce<Effect.Effect<never>>(
+      (others, task) => Effect.raceFirst(others, Effect.forever(task)),
+      Effect.forever(respond)
+    )
+  }
+}

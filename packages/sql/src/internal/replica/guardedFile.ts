@@ -1,0 +1,43 @@
+/** Adds to a file database what protects its file: checked snapshots, the response to damage, and the WAL limit. */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import type { Readers } from "../client/localBackend.ts"
+import { sizeOfFile } from "../files/inspectFile.ts"
+import { SnapshotProcesses } from "../workers/snapshotProcess.ts"
+import { WalLimit } from "../workers/walLimit.ts"
+import * as WorkerProcess from "../workers/workerProcess.ts"
+import type { Writer } from "../workers/writer.ts"
+import { FileHealth } from "./fileHealth.ts"
+
+export interface Options {
+  /** The database's path, without symbolic links. */
+  readonly file: string
+  readonly writer: Writer
+  readonly readers: Readers
+  /** Makes the readers open the file again. */
+  readonly onReplaced: () => void
+}
+
+export const make = Effect.fnUntraced(function*({ file, onReplaced, readers, writer }: Options) {
+  const snapshots = new SnapshotProcesses({
+    start: (events) => WorkerProcess.start({ file, writes: false, scans: true }, events),
+    writer: writer.call,
+    onCorrupt: (finding) => health.onCorrupt(finding),
+    onFailure: (cause) => health.onFailure(cause)
+  })
+  yield* Effect.addFinalizer(() => snapshots.end)
+  const wal = new WalLimit({
+    clock: yield* Clock.Clock,
+    walBytes: () => sizeOfFile(`${file}-wal`),
+    isPinned: () => snapshots.isReading,
+    truncate: Effect.suspend(() => writer.call("truncateWal"))
+  })
+  yield* Effect.forkScoped(wal.run)
+  const health: FileHealth = new FileHealth({ file, writer, check: snapshots.check, onReplaced, onPoll: wal.check })
+  const guarded: Readers = {
+    ...readers,
+    read: (request) => wal.admitQuery(health.guard(Effect.suspend(() => readers.read(request)))),
+    view: Effect.andThen(wal.admitView, health.guardView(readers.view))
+  }
+  return { readers: guarded, image: snapshots.take, health }
+})

@@ -1,0 +1,91 @@
+/**
+ * Turns the statement `VACUUM` into a log command, with which every member rewrites its file.
+ *
+ * Members use `VACUUM INTO`, which keeps row IDs, where a plain `VACUUM` would renumber them. It still changes the page
+ * numbers and the row order of `sqlite_schema`, which statements can read, so all members do it at one log position.
+ */
+import type { Raft } from "effect-raft/Raft"
+import type { StateMachine } from "effect-raft/StateMachine"
+import * as Effect from "effect/Effect"
+import * as Latch from "effect/Latch"
+import type { Backend, Failure } from "../client/backend.ts"
+import { replyOf } from "../client/localBackend.ts"
+import { tokensOf, unquoted } from "../parsing/scanner.ts"
+import { encodeV2, isVacuum } from "../protocol/commandCodec.ts"
+import type { Command, Reply } from "../protocol/statement.ts"
+import type { FormatUpgrade } from "./formatUpgrade.ts"
+
+const attribute = "sql-vacuum"
+
+/** The peer metadata that announces support for the command. */
+export const attributes = { [attribute]: "1" }
+
+type Node = Pick<Raft["Service"], "peers" | "propose" | "status">
+
+/** The words after `VACUUM`, if that statement is the whole command. In a transaction, SQLite rejects it. */
+const argumentsOf = ({ steps }: Command): ReadonlyArray<string> | undefined => {
+  const [step] = steps
+  // Quicker: other statements are not scanned.
+  if (step === undefined || steps.length > 1 || step.resultDigest !== undefined || !/vacuum/i.test(step.sql)) {
+    return undefined
+  }
+  const [first, ...others] = tokensOf(step.sql).filter(({ word }) => word !== ";")
+  return first?.word === "vacuum" ? others.map((token) => unquoted(token)) : undefined
+}
+
+const rejected = (message: string): Reply => ({ rejection: { errcode: 1, message } })
+
+/** The other members that apply commands and have not announced support. */
+const lacking = ({ peers, status }: Node): Effect.Effect<ReadonlyArray<string>> =>
+  Effect.zipWith(
+    status,
+    peers,
+    ({ id, members }, peers) =>
+      members.filter((member) =>
+        member.id !== id && member.isWitness !== true &&
+        peers.find((peer) => peer.id === member.id)?.attributes[attribute] === undefined
+      ).map((member) => member.id)
+  )
+
+/** Adds `VACUUM` to a member's backend. A repeat of the command only rewrites the files again, so it has no ID. */
+export const extend = (backend: Backend, raft: Node, format: FormatUpgrade): Backend => {
+  const vacuum = Effect.fnUntraced(function*(words: ReadonlyArray<string>): Effect.fn.Return<Reply, Failure> {
+    if (words.includes("into")) return rejected("VACUUM INTO is not supported: run `effect-raft sql export`")
+    if (words.length > 0 && words.join() !== "main") return rejected("only the database main can be vacuumed")
+    yield* backend.catchUp({ consistency: "lease" })
+    const older = yield* lacking(raft)
+    if (older.length > 0) {
+      return rejected(`VACUUM needs every member: ${older.join(", ")} has not connected, or runs an older version`)
+    }
+    yield* format.ensure
+    if (format.version === 1) return rejected("VACUUM needs format version 2, which this database has not reached")
+    return yield* Effect.flatMap(raft.propose(encodeV2({ kind: "vacuum" })), replyOf)
+  })
+  return {
+    ...backend,
+    commit: (command) => {
+      const words = argumentsOf(command)
+      return words === undefined ? backend.commit(command) : vacuum(words)
+    }
+  }
+}
+
+/** Replaces the node's snapshot after each `vacuum` command, because the snapshot still has the old size. */
+export class SnapshotAfterVacuum {
+  readonly #isDue = Latch.makeUnsafe()
+
+  observe(machine: StateMachine["Service"]): StateMachine["Service"] {
+    return {
+      ...machine,
+      apply: (commands) => {
+        if (commands.some(({ payload }) => isVacuum(payload))) this.#isDue.openUnsafe()
+        return machine.apply(commands)
+      }
+    }
+  }
+
+  /** The node logs a snapshot that fails, and retries it. */
+  run({ snapshot }: Pick<Raft["Service"], "snapshot">): Effect.Effect<never> {
+    return Effect.forever(Effect.all([this.#isDue.await, this.#isDue.close, Effect.ignore(snapshot)]))
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * Streams and checks a file database in a process of its own. See `files/snapshotReader.ts`.
+ *
+ * Usually the writer freezes the main file, and commands continue while the process starts. If an older reader prevents
+ * that, or the writer was replaced during the last snapshot, commands wait until the process has opened the state.
+ */
+import type * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import type { Database, Described } from "../database/database.ts"
+import type { SnapshotReader } from "../files/snapshotReader.ts"
+import type { Call } from "./calls.ts"
+import type { CallResponse } from "./worker.ts"
+import { effectOf, WorkerClient } from "./workerClient.ts"
+import type { Events, WorkerProcess } from "./workerProcess.ts"
+
+/** One state of a database, and the bytes of its file. */
+export interface Image extends Described {
+  readonly bytes: Stream.Stream<Uint8Array>
+}
+
+export interface Options {
+  readonly start: (events: Events) => WorkerProcess
+  readonly writer: Call<Database>
+  /** Receives a finding of the integrity check. */
+  readonly onCorrupt: (finding: string) => void
+  /** Receives any other failure of a snapshot. */
+  readonly onFailure: (cause: Cause.Cause<unknown>) => void
+}
+
+const empty = new Uint8Array()
+
+/** Emits empty chunks until the work is done, so that a large snapshot does not appear stalled. */
+export const keepaliveDuring = (work: Effect.Effect<unknown>): Stream.Stream<Uint8Array> =>
+  Stream.unwrap(Effect.map(Effect.forkScoped(work, { startImmediately: true }), (fiber) => {
+    const keepalives = Stream.map(Stream.tick("1 second"), () => empty)
+    return Stream.concat(
+      Stream.interruptWhen(keepalives, Fiber.await(fiber)),
+      Stream.fromEffectDrain(Fiber.join(fiber))
+    )
+  }))
+
+const die = (message: string): Effect.Effect<never> => Effect.die(new Error(message))
+
+const callOf = (worker: WorkerClient): Call<SnapshotReader> => (name, ...args) =>
+  Effect.callback((resume) =>
+    void worker.send(name, args, (response: CallResponse<never>) => resume(effectOf(response)))
+  )
+
+export class SnapshotProcesses {
+  readonly #options: Options
+  /** The processes, each with the ID under which the writer may have frozen the file for it. */
+  readonly #running = new Map<WorkerClient, number>()
+  #lastId = 0
+  #mayFreeze = true
+  /** The process of the last snapshot, unless its stream has started. The node may never consume the stream. */
+  #unread: WorkerClient | undefined
+
+  constructor(options: Options) {
+    this.#options = options
+  }
+
+  /** Whether a process holds a read transaction, which keeps the WAL from being reset. */
+  get isReading(): boolean {
+    return this.#running.size > 0
+  }
+
+  /** Captures the current state. No command may be applied until it returns. The stream dies if the file is corrupt. */
+  readonly take: Effect.Effect<Image> = Effect.suspend(() => {
+    const [abandoned, worker] = [this.#unread, this.#start()]
+    this.#unread = worker
+    const taking = Effect.andThen(abandoned === undefined ? Effect.void : this.#stop(abandoned), this.#capture(worker))
+    return Effect.onError(taking, (cause) => this.#fail(worker, cause))
+  })
+
+  /** Runs the integrity check on the current state, and returns its finding. */
+  readonly check: Effect.Effect<string | undefined> = Effect.acquireUseRelease(
+    Effect.sync(() => this.#start()),
+    (worker) => callOf(worker)("checkCurrent"),
+    (worker) => this.#stop(worker)
+  )
+
+  readonly end: Effect.Effect<void> = Effect.suspend(() =>
+    Effect.forEach([...this.#running.keys()], (worker) => this.#stop(worker), { discard: true })
+  )
+
+  readonly #capture = Effect.fnUntraced({ self: this }, function*(worker: WorkerClient) {
+    const [{ onCorrupt, writer }, reader, id] = [this.#options, callOf(worker), this.#running.get(worker) ?? 0]
+    const described = yield* writer("describe")
+    const isFrozen = this.#mayFreeze && (yield* writer("freeze", id))
+    // Set again once a snapshot has succeeded.
+    this.#mayFreeze = false
+    const open = Effect.flatMap(
+      reader("open", isFrozen),
+      (index) =>
+        index === described.index
+          ? Effect.void
+          : die(`the database file has entry ${index} instead of ${described.index}`)
+    )
+    const frames = isFrozen ? { checkpointed: 0, total: 0 } : yield* Effect.andThen(open, writer("checkpoint"))
+    const locate = Effect.andThen(isFrozen ? open : Effect.void, reader("locate", frames))
+    const pages = Stream.paginate(
+      undefined,
+      () => Effect.map(reader("next"), (bytes) => [[bytes], bytes.length > 0 ? Option.some(undefined) : Option.none()])
+    )
+    // The check comes last, because the node limits its commands by the bytes that a snapshot has written.
+    const check = Effect.gen({ self: this }, function*() {
+      const finding = yield* reader("check")
+      if (isFrozen && !(yield* writer("thaw", id))) return yield* die("the writer was replaced during the snapshot")
+      yield* writer("checkFile")
+      if (finding === undefined) return this.#mayFreeze = true
+      onCorrupt(finding)
+      return yield* die(`the database file is corrupt: ${finding}`)
+    })
+    const bytes = Stream.suspend(() => {
+      if (this.#unread === worker) this.#unread = undefined
+      return keepaliveDuring(locate).pipe(Stream.concat(pages), Stream.concat(keepaliveDuring(check)))
+    })
+    const failing = Stream.onError(bytes, (cause) => this.#fail(worker, cause))
+    return { ...described, bytes: Stream.ensuring(failing, this.#stop(worker)) }
+  })
+
+  #fail(worker: WorkerClient, cause: Cause.Cause<unknown>): Effect.Effect<void> {
+    this.#options.onFailure(cause)
+    return this.#stop(worker)
+  }
+
+  #start(): WorkerClient {
+    const worker = new WorkerClient(this.#options.start)
+    this.#running.set(worker, ++this.#lastId)
+    return worker
+  }
+
+  #stop(worker: WorkerClient): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      const id = this.#running.get(worker)
+      if (id === undefined) return Effect.void
+      // Not awaited, because a shutdown must not wait behind a stuck entry.
+      const thaw = Effect.forkChild(Effect.exit(this.#options.writer("thaw", id)), { startImmediately: true })
+      return Effect.map(Effect.andThen(thaw, worker.end), () => void this.#running.delete(worker))
+    })
+  }
+}

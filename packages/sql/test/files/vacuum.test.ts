@@ -1,0 +1,101 @@
+/** `VACUUM` returns space, and changes no row ID. */
+import * as Sql from "@effect-raft/sql"
+import { assert, it } from "@effect/vitest"
+import { Effect, Layer } from "effect"
+import { MemoryNetwork } from "effect-raft"
+import { SqlClient } from "effect/sql"
+import { statSync } from "node:fs"
+import { join } from "node:path"
+import type { DatabaseSync } from "node:sqlite"
+import { FileStore } from "../../src/internal/database/fileStore.ts"
+import { MemoryStore } from "../../src/internal/database/memoryStore.ts"
+import { members, start } from "../nodes.ts"
+import { command, OneDatabase, request, summarize } from "../OneDatabase.ts"
+import { clientOf, serve, startMember } from "../singleMember.ts"
+import { temporaryDirectory } from "../temporaryDirectory.ts"
+import { createDocs } from "./corruption.ts"
+
+const thinOut = "DELETE FROM docs WHERE id % 100 <> 0"
+const rowIds = "SELECT rowid AS n FROM docs"
+const kept = Array.from({ length: 12 }, (_, n) => ({ n: 100 * (n + 1) }))
+
+it.live(
+  "every member shrinks its file and its snapshot, keeps its row IDs, and serves an open view to its end",
+  () =>
+    Effect.gen(function*() {
+      const directory = yield* temporaryDirectory
+      const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
+      const nodes = yield* Effect.forEach(members, ({ id }) => start(directory, network, id), { concurrency: 3 })
+      const [first, second] = [nodes[0]!, nodes[1]!]
+      yield* first.sql.unsafe(`${createDocs}; ${thinOut}`)
+      for (const { sql } of nodes) yield* sql.unsafe(rowIds)
+      const view = Effect.andThen(
+        second.sql`VACUUM`.pipe(Effect.andThen(second.sql`DELETE FROM docs WHERE id = 100`)),
+        first.sql.unsafe(rowIds)
+      )
+      assert.deepStrictEqual(yield* Effect.provideService(Sql.readOnly(view), SqlClient.SqlClient, first.sql), kept)
+      for (const { id, raft, sql } of nodes) {
+        assert.deepStrictEqual(yield* sql.unsafe(rowIds), kept.slice(1))
+        assert.isBelow(statSync(join(directory, `${id}.db`)).size, 100_000)
+        const { alarms = [] } = yield* Effect.repeat(Effect.delay(raft.status, 50), {
+          until: ({ snapshot }) => snapshot > 0
+        })
+        assert.deepStrictEqual(alarms, [])
+      }
+    }).pipe(Effect.scoped),
+  60_000
+)
+
+it.live("a remote client vacuums an in-memory database, but not in a transaction or into a file", () =>
+  Effect.gen(function*() {
+    const sql = yield* clientOf({ urls: [yield* serve(yield* startMember())] })
+    yield* sql.unsafe(`${createDocs}; ${thinOut}`)
+    yield* sql`/* weekly */ vacuum "main";`
+    assert.deepStrictEqual(yield* sql`PRAGMA freelist_count`, [{ freelist_count: 0 }])
+    assert.deepStrictEqual(yield* sql.unsafe(rowIds), kept)
+    assert.include((yield* Effect.flip(sql.withTransaction(sql`VACUUM`))).message, "within a transaction")
+    assert.include((yield* Effect.flip(sql`VACUUM INTO 'copy.db'`)).message, "effect-raft sql export")
+  }).pipe(Effect.scoped))
+
+it.effect("a file and an in-memory database have the same schema table afterwards, however commands are batched", () =>
+  Effect.gen(function*() {
+    const stores = [new FileStore(join(yield* temporaryDirectory, "app.db")), new MemoryStore()]
+    const statements = (...all: ReadonlyArray<string>) => all.map((sql) => command(request(sql)))
+    const commands = [
+      ...statements(createDocs, "CREATE INDEX i ON docs (id)", "CREATE VIRTUAL TABLE s USING fts5(text)", thinOut),
+      { kind: "vacuum" } as const,
+      ...statements("CREATE TABLE later (n)", "INSERT INTO docs DEFAULT VALUES RETURNING rowid")
+    ]
+    const [inFile, inMemory] = stores.map((store, at) => {
+      const one = new OneDatabase(store, 2)
+      const results = at === 0 ? one.apply(...commands) : commands.flatMap((each) => one.apply(each))
+      const seen = JSON.stringify([results.map(summarize), one.read("SELECT rowid, * FROM sqlite_schema")])
+      one.database.close()
+      return seen
+    })
+    assert.strictEqual(inFile, inMemory)
+    assert.include(inFile, "[{\"rowid\":1201}]")
+  }))
+
+it("a member that has no space for the copy rejects the command and continues", () => {
+  class FullStore extends MemoryStore {
+    override compact(_: DatabaseSync): void {
+      throw new Error("database or disk is full")
+    }
+  }
+  const one = new OneDatabase(new FullStore(), 2)
+  const [, vacuumed] = one.apply(command(request(createDocs)), { kind: "vacuum" }, command(request(thinOut)))
+  assert.include(summarize(vacuumed), "disk is full")
+  assert.strictEqual(one.value("SELECT count(*) FROM docs"), 12)
+})
+
+it.live("the command is not proposed while a member has not announced support", () =>
+  Effect.gen(function*() {
+    const directory = yield* temporaryDirectory
+    const network = Layer.succeedContext(yield* Layer.build(MemoryNetwork.layer()))
+    const [{ sql }] = yield* Effect.all([start(directory, network, "n1"), start(directory, network, "n2")], {
+      concurrency: 2
+    })
+    yield* sql`CREATE TABLE t (n)`
+    assert.include((yield* Effect.flip(sql`VACUUM`)).message, "n3 has not connected, or runs an older version")
+  }).pipe(Effect.scoped), 60_000)

@@ -1,0 +1,52 @@
+/** The WAL limit, with a WAL that grows by 1 MiB every 100 ms and can be truncated only without readers. */
+import { assert, it } from "@effect/vitest"
+import { Clock, Effect } from "effect"
+import { TestClock } from "effect/testing"
+import { maxWalBytes, WalLimit } from "../../src/internal/workers/walLimit.ts"
+
+/** Starts a read of `duration` twice per `duration`. Returns the largest WAL and the longest wait. */
+const overlap = Effect.fnUntraced(function*(kind: "view" | "query", duration: number, hasEndlessView = false) {
+  const seen = { bytes: 0, maxBytes: 0, maxWait: 0, readers: 0 }
+  const limit = new WalLimit({
+    clock: yield* Clock.Clock,
+    walBytes: () => seen.bytes,
+    isPinned: () => false,
+    truncate: Effect.sync(() => {
+      if (seen.readers === 0) seen.bytes = 0
+      return seen.readers === 0
+    })
+  })
+  const read = Effect.gen(function*() {
+    const requestedAt = yield* Clock.currentTimeMillis
+    const run = Effect.gen(function*() {
+      seen.maxWait = Math.max(seen.maxWait, (yield* Clock.currentTimeMillis) - requestedAt)
+      seen.readers++
+      yield* Effect.sleep(duration)
+      seen.readers--
+    })
+    yield* kind === "view" ? Effect.scoped(Effect.andThen(limit.admitView, run)) : limit.admitQuery(run)
+  })
+  const write = Effect.sync(() => {
+    seen.maxBytes = Math.max(seen.maxBytes, seen.bytes += 1024 * 1024)
+    limit.check()
+  })
+  yield* Effect.forkScoped(limit.run)
+  if (hasEndlessView) yield* Effect.andThen(limit.admitView, TestClock.adjust(60_000))
+  yield* Effect.forkScoped(Effect.forever(Effect.delay(write, 100)))
+  yield* Effect.forkScoped(Effect.forever(Effect.delay(Effect.forkScoped(read), duration / 2)))
+  yield* TestClock.adjust(30_000)
+  return seen
+})
+
+it.effect.each(["view", "query"] as const)(
+  "the WAL is truncated beside overlapping reads of the kind %s",
+  (kind) =>
+    Effect.gen(function*() {
+      const { maxBytes, maxWait } = yield* overlap(kind, 1000)
+      assert.isBelow(maxBytes, 1.5 * maxWalBytes)
+      assert.isAtMost(maxWait, 1100)
+    })
+)
+
+it.effect("no view waits for a view that has been open for long", () =>
+  Effect.map(overlap("view", 1000, true), ({ maxWait }) => assert.strictEqual(maxWait, 0)))
