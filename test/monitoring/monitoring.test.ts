@@ -10,6 +10,7 @@ import { spawn, spawnSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import * as MixedCluster from "../../packages/raft/test/parts/MixedCluster.ts"
 import * as TestNodes from "../../packages/raft/test/TestNodes.ts"
 import { freePorts } from "../freePorts.ts"
 import { KvCluster } from "../KvCluster.ts"
@@ -29,6 +30,7 @@ const printed = Effect.gen(function*() {
   })
   const leader = yield* nodes.awaitLeader
   yield* TestNodes.result(leader.raft.propose("a"))
+  yield* MixedCluster.make({ ids: ["mixed"] })
   yield* TestClock.adjust(1000)
   return yield* MetricsRoute.text
 }).pipe(TestNodes.seeded, Effect.provideService(Metric.MetricRegistry, new Map()))
