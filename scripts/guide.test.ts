@@ -102,11 +102,15 @@ describe("the guide", () => {
     assert.include(programsOf("README.md")[0], counter)
   })
 
-  it("imports only the packages that the README installs", () => {
+  it("imports only the packages that the README or the example's own page installs", () => {
     const [, installed = ""] = /^npm install (.*?) \S*\/dist/m.exec(readFileSync(new URL("README.md", root), "utf8")) ??
       []
     const imported = scripts.concat(programs.filter(({ text }) => isServer(text)))
-      .flatMap(({ text }) => [...text.matchAll(/ from "((?:@[\w-]+\/)?[\w-]+)/g)].map(([, name = ""]) => name))
+      .flatMap(({ page, text }) => {
+        const names = [...text.matchAll(/ from "((?:@[\w-]+\/)?[\w-]+)/g)].map(([, name = ""]) => name)
+        const [, own = ""] = /`npm install ([^`]*)`/.exec(readFileSync(new URL(page, root), "utf8")) ?? []
+        return names.filter((name) => !own.split(" ").some((each) => each === name || each.startsWith(`${name}@`)))
+      })
     const foreign = new Set(imported.filter((name) => !/^(@effect-raft\/|effect-raft$|node$)/.test(name)))
     assert.deepStrictEqual([...foreign].sort(), installed.split(" ").sort())
   })

@@ -10,7 +10,9 @@ export const forward = async (url: string, body: Uint8Array<ArrayBuffer>): Promi
   return new Uint8Array(await response.arrayBuffer())
 }
 
-/** `respond` returns the response body, an error status, or undefined to close the connection. Returns the proxy's URL. */
+/**
+ * `respond` returns the response body, an error status, or undefined to close the connection. Returns the proxy's URL.
+ */
 export const proxy = Effect.fnUntraced(
   function*(
     respond: (body: Uint8Array<ArrayBuffer>, tag: RequestHead["_tag"]) => Promise<Uint8Array | number | undefined>
