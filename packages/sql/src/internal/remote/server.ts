@@ -6,6 +6,7 @@ import * as RcMap from "effect/RcMap"
 import type { Scope } from "effect/Scope"
 import type { Failure, Transaction, View } from "../client/backend.ts"
 import { Conflict } from "../database/openTransaction.ts"
+import { application, Source } from "../operator/runningStatements.ts"
 import type { Outcome, Rejection, Request, ResultSet, Step } from "../protocol/statement.ts"
 import { commitOnce, type Member } from "./deduplication.ts"
 import type { RequestHead, ResponseHead } from "./messages.ts"
@@ -163,6 +164,9 @@ export const make = Effect.fnUntraced(function*(member: Member) {
   }
 
   const handle: Server["handle"] = (head, steps, mayReserve) =>
-    Effect.catch(dispatch(head, steps, mayReserve), (error) => Effect.succeed(failed(error)))
+    dispatch(head, steps, mayReserve).pipe(
+      Effect.catch((error) => Effect.succeed(failed(error))),
+      Effect.updateService(Source, (source) => source === application ? "remote client" : source)
+    )
   return { handle }
 })

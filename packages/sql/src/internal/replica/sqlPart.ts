@@ -15,6 +15,7 @@ import * as Client from "../client/sqlClient.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as MixedVersions from "../divergence/mixedVersions.ts"
 import { SelfRepair } from "../divergence/selfRepair.ts"
+import { RunningStatements } from "../operator/runningStatements.ts"
 import type { Allowed } from "../remote/authorization.ts"
 import * as ClientConnection from "../remote/clientConnection.ts"
 import * as Deduplication from "../remote/deduplication.ts"
@@ -51,6 +52,7 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const reservations = yield* Reservations.make(options)
   const slowApply = new SlowApply(yield* Clock.Clock)
   const database = Machine.make(replica, (tables) => reactivity.invalidateUnsafe(tables))
+  const statements = new RunningStatements(yield* Clock.Clock)
   const vacuums = new Vacuum.SnapshotAfterVacuum()
   const disk = new LogBinding(options.file, replica)
   const repair = new SelfRepair(call)
@@ -62,14 +64,14 @@ const open = Effect.fnUntraced(function*(options: Options) {
     yield* Effect.forkScoped(repair.run(raft, disk.hadContent))
     const format = yield* FormatUpgrade.make(raft, call)
     const config = yield* RaftConfig
-    const propose = slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue)
+    const propose = statements.trackProposals(slowApply.extend(raft.propose, config.requestTimeout, replica.isOverdue))
     const mixed = { raft, format, awaitAgreement: repair.awaitAgreement, timeout: config.requestTimeout }
     const unchecked = LocalBackend.make({ ...raft, propose }, call, readers, config, format)
     const local = MixedVersions.checkWrites(unchecked, mixed)
     yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose }, call))
     const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     yield* Effect.forkScoped(vacuums.run(raft))
-    const backend = reservations.wrap(vacuuming, raft, format, yield* Effect.scope)
+    const backend = statements.wrap(reservations.wrap(vacuuming, raft, format, yield* Effect.scope))
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = MixedVersions.checkRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)
