@@ -68,7 +68,13 @@ export class ClientTransaction {
 
   /** Commits the transaction, or fails with a conflict if its results have changed. */
   commit(options: ReadOptions): Effect.Effect<void, SqlError.SqlError> {
-    return this.#permit.hold(this.#whileOpen(() => {
+    // The error that prevents the commit may come from a stale state.
+    const checkFailure = Effect.suspend(() => {
+      const { end, steps } = this.state
+      const hasFailed = end === "rolled back" || end === "open" && this.#aborted !== undefined
+      return hasFailed && steps.length > 0 ? this.#check(options) : Effect.void
+    })
+    const commit = this.#whileOpen(() => {
       this.#isClosed = true
       const { steps } = this.state
       if (steps.length === 0) return Effect.void
@@ -77,7 +83,8 @@ export class ClientTransaction {
         if ("conflict" in reply) return this.#fail(new Conflict(reply.conflict))
         return "rejection" in reply ? Errors.rejected(reply.rejection) : Effect.void
       })
-    }))
+    })
+    return this.#permit.hold(Effect.andThen(checkFailure, commit))
   }
 
   /** Ends a failed transaction, and fails with a conflict if its results have changed. */

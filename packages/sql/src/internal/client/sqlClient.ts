@@ -62,13 +62,15 @@ const isLinearizable = ({ consistency = "linearizable" }: ReadOptions): boolean 
 
 /**
  * A transaction's results, and errors derived from them, must not be older than its start. Validation at the end
- * guarantees that, so the start uses an optimistic read and saves a quorum round trip.
+ * guarantees that, so the start uses an optimistic read and saves a quorum round trip. An interactive transaction
+ * cannot do that, because its rollback is not validated.
  */
 const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
-  Effect.flatMap(Connections.readOptions, (options) => {
-    const initial = isLinearizable(options) ? { ...options, ...optimisticRead } : options
-    return Effect.catch(backend.catchUp(initial), Errors.unavailable)
-  })
+  Effect.flatMap(Connections.readOptions, (options) =>
+    Effect.flatMap(CurrentPurpose, (purpose) => {
+      const isOptimistic = isLinearizable(options) && purpose !== "interactive"
+      return Effect.catch(backend.catchUp(isOptimistic ? { ...options, ...optimisticRead } : options), Errors.unavailable)
+    }))
 
 /** A failed transaction appends nothing to the log, so its reads are validated here instead. */
 const validateOnFailure = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E | SqlError.SqlError, R> =>
