@@ -60,6 +60,18 @@ const measure = (database: DatabaseSync, tree: string): { readonly pages: number
   return { pages: Number(row?.["pageno"] ?? 0), isSmall: Number(row?.["mx_payload"]) <= maxRowBytes }
 }
 
+/**
+ * Whether the query may use a subquery or a view. Nested ones can take exponential time to compile, even if the
+ * bytecode is short.
+ */
+const mayNest = (database: DatabaseSync, sql: string): boolean => {
+  // Upper case, because the lower case of a Greek sigma depends on the letters around it.
+  const text = sql.toUpperCase()
+  const views = database.prepare("SELECT name FROM sqlite_schema WHERE type = 'view'").all()
+  return text.split(/\bSELECT\b/).length > 2 ||
+    views.some(({ name }) => /["'`[\]]/.test(String(name)) || text.includes(String(name).toUpperCase()))
+}
+
 export interface Verdict {
   readonly isAdmitted: boolean
   /** For each table and index that was measured, whether its rows are small. */
@@ -76,10 +88,7 @@ export const failed: Verdict = { ...rejected, pages: 1_000_000 }
 /** `sql` must be a `SELECT`. `known` has earlier measurements that still hold. */
 export const judge = (database: DatabaseSync, sql: string, known: Verdict["measured"]): Verdict => {
   const schemaBytes = database.prepare("SELECT total(length(sql)) AS bytes FROM sqlite_schema").get()?.["bytes"]
-  const views = database.prepare("SELECT lower(name) AS name FROM sqlite_schema WHERE type = 'view'").all()
-  // Nested views can take exponential time to compile, even if the bytecode is short.
-  const mayUseView = views.some(({ name }) => /["'`[\]]/.test(String(name)) || sql.toLowerCase().includes(String(name)))
-  if (Number(schemaBytes) > maxSchemaBytes || mayUseView) return rejected
+  if (Number(schemaBytes) > maxSchemaBytes || mayNest(database, sql)) return rejected
   const bytecode = bytecodeOf(database, sql)
   const isBounded = bytecode.length <= maxInstructions && hasBoundedSteps(bytecode)
   const trees = isBounded ? treesOf(database, bytecode) : undefined
