@@ -15,13 +15,15 @@ const members = ["n1", "n2", "n3"].map((id) => ({ id, address: id }))
 const deposed = Effect.gen(function*() {
   const network = MemoryNetwork.make({ delay: [1, 2] })
   const transport = Layer.succeed(Transport, Transport.of({ join: network.join }))
-  const nodes = yield* settle(Effect.forEach(members, ({ id }) =>
-    Sql.layer({ id, bootstrap: { members }, file: ":memory:" }).pipe(
-      Layer.provide([MemoryStorage.layer, transport, RaftConfig.layer({ shutdownTimeout: 0 })]),
-      Layer.fresh,
-      Layer.build,
-      Effect.map((all) => ({ id, raft: Context.get(all, Raft.Raft), sql: Context.get(all, SqlClient.SqlClient) }))
-    )))
+  const nodes = yield* settle(
+    Effect.forEach(members, ({ id }) =>
+      Sql.layer({ id, bootstrap: { members }, file: ":memory:" }).pipe(
+        Layer.provide([MemoryStorage.layer, transport, RaftConfig.layer({ shutdownTimeout: 0 })]),
+        Layer.fresh,
+        Layer.build,
+        Effect.map((all) => ({ id, raft: Context.get(all, Raft.Raft), sql: Context.get(all, SqlClient.SqlClient) }))
+      ))
+  )
   const [first] = nodes
   assert(first !== undefined)
   yield* settle(Effect.andThen(first.sql`CREATE TABLE t (n UNIQUE)`, first.sql`INSERT INTO t VALUES (1)`), 20)
@@ -37,8 +39,8 @@ const deposed = Effect.gen(function*() {
 })
 
 const transactions: Record<string, (sql: SqlClient.SqlClient) => Effect.Effect<unknown, unknown>> = {
-  "succeeds": (sql) => sql.withTransaction(sql`SELECT n FROM t`),
-  "fails": (sql) => sql.withTransaction(Effect.flatMap(sql`SELECT n FROM t`, Effect.fail)),
+  succeeds: (sql) => sql.withTransaction(sql`SELECT n FROM t`),
+  fails: (sql) => sql.withTransaction(Effect.flatMap(sql`SELECT n FROM t`, Effect.fail)),
   "ignores a violation that rolled it back": (sql) =>
     sql.withTransaction(Effect.ignore(sql`INSERT OR ROLLBACK INTO t VALUES (1)`)),
   "Kysely rolls back": (sql) =>

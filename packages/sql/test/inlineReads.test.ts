@@ -7,6 +7,7 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { judge, maxRowBytes } from "../src/internal/inline/admission.ts"
 import { InlineConnection } from "../src/internal/inline/inlineConnection.ts"
+import { WorkerClient } from "../src/internal/workers/workerClient.ts"
 import { startMember } from "./singleMember.ts"
 import { temporaryDirectory } from "./temporaryDirectory.ts"
 
@@ -25,6 +26,7 @@ describe("admission", () => {
   const database = new DatabaseSync(":memory:")
   database.exec(`${schema};
     CREATE VIEW everything AS SELECT * FROM t;
+    CREATE VIEW Übersicht AS SELECT * FROM t;
     CREATE TABLE computed (id INTEGER PRIMARY KEY, big AS (zeroblob(id)));
     CREATE TABLE sparse (id INTEGER PRIMARY KEY, a);
     CREATE INDEX some ON sparse (a) WHERE a = 1;
@@ -57,6 +59,8 @@ describe("admission", () => {
     "SELECT name LIKE ? FROM t WHERE id = 1",
     "SELECT random() FROM t WHERE id = 1",
     "SELECT * FROM Everything WHERE id = ?",
+    "SELECT * FROM Übersicht WHERE id = ?",
+    "SELECT 1 FROM (SELECT a + a AS a FROM (SELECT id + id AS a FROM t WHERE id = ?)) WHERE a OR 1",
     "SELECT * FROM computed WHERE id = ?",
     "SELECT * FROM sparse WHERE id > ?",
     "SELECT tail FROM large WHERE id = ?",
@@ -149,6 +153,22 @@ describe("a member", () => {
         assert.deepStrictEqual(yield* outcomes(query), yield* outcomes(oracle), change)
       }
       assert.isAbove(inline.served, 3)
+    }))
+
+  it.live("returns the new columns after a schema change whose first response was lost", () =>
+    Effect.gen(function*() {
+      const { sql, warm } = yield* start
+      yield* sql.unsafe(fill(1))
+      const query = sql`SELECT * FROM t WHERE id = ${1}`
+      yield* warm(query)
+      // The writer gets each batch twice, as if its process had exited after the commit.
+      const { enqueue } = WorkerClient.prototype
+      vi.spyOn(WorkerClient.prototype, "enqueue").mockImplementation(function(this: WorkerClient, ...call) {
+        if (call[0] === "apply") enqueue.call(this, call[0], call[1], () => {})
+        return enqueue.apply(this, call)
+      })
+      yield* Effect.ignore(sql`ALTER TABLE t DROP COLUMN body`)
+      assert.deepStrictEqual(yield* query, [{ id: 1, name: "n1", owner: 1, tail: 1 }])
     }))
 
   it.live("observes each acknowledged write, beside other writers", () =>

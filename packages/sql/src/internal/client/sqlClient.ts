@@ -69,7 +69,10 @@ const begin = (backend: Backend): Effect.Effect<void, SqlError.SqlError> =>
   Effect.flatMap(Connections.readOptions, (options) =>
     Effect.flatMap(CurrentPurpose, (purpose) => {
       const isOptimistic = isLinearizable(options) && purpose !== "interactive"
-      return Effect.catch(backend.catchUp(isOptimistic ? { ...options, ...optimisticRead } : options), Errors.unavailable)
+      return Effect.catch(
+        backend.catchUp(isOptimistic ? { ...options, ...optimisticRead } : options),
+        Errors.unavailable
+      )
     }))
 
 /** A failed transaction appends nothing to the log, so its reads are validated here instead. */

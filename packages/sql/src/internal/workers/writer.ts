@@ -182,7 +182,8 @@ export class Writer {
       this.#isRestoring = this.#hasPartialSnapshot = name === "beginRestore" && result === true
     }
     if (name === "finishRestore" || name === "apply" && has(result, "hasChangedSchema")) this.proven.clear()
-    if (name === "apply" && has(result, "hasChangedCosts")) this.onChangedCosts?.()
+    // A batch that was sent again reports only a schema change.
+    if (name === "apply" && (has(result, "hasChangedCosts") || has(result, "hasChangedSchema"))) this.onChangedCosts?.()
     if (name !== "trial" || !Array.isArray(result)) return
     for (const sql of result) {
       if (this.proven.size >= maxProven) this.proven.clear()
