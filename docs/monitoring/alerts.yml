@@ -134,3 +134,52 @@ groups:
         annotations:
           summary: "The nodes of cluster {{ $labels.cluster }} have run {{ $value }} different versions for a day"
           description: New commands and log formats need all nodes upgraded. Run `effect-raft status` to see the versions.
+
+      - alert: RaftSqlIsSlow
+        expr: |
+          histogram_quantile(0.99, sum by (cluster, node, kind, le) (
+            rate(effect_raft_sql_statement_seconds_bucket{kind!="stream"}[5m])
+          )) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            p99 SQL {{ $labels.kind }} latency on {{ $labels.node }} of cluster {{ $labels.cluster }} is
+            {{ $value | humanizeDuration }}
+          description: Run `effect-raft status` for the latest slow statements, and check their query plans.
+
+      - alert: RaftSqlQueriesWait
+        expr: |
+          effect_raft_sql_waiting_queries > 100
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $value }} SQL queries are waiting on {{ $labels.node }} of cluster {{ $labels.cluster }}
+          description: Slow queries occupy the readers, or the node lags. Run `effect-raft status` for details.
+
+      - alert: RaftSqlConflictsAreFrequent
+        expr: |
+          sum by (cluster) (rate(effect_raft_sql_conflicts_total[5m])) > 1
+          unless sum by (cluster) (rate(effect_raft_sql_conflicts_total[5m]))
+            < 0.5 * sum by (cluster) (rate(effect_raft_sql_statement_seconds_count{kind="write"}[5m]))
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $value | humanize }} SQL transactions per second end in a conflict in cluster {{ $labels.cluster }}
+          description: Transactions compete for the same rows. Shorten them, or write each as one statement.
+
+      - alert: RaftSqlWalIsLarge
+        expr: |
+          effect_raft_sql_wal_bytes > 512 * 1024 * 1024
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The SQL WAL on {{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value | humanize1024 }}B
+          description: A long read or another process prevents checkpoints. End it before the disk is full.

@@ -13,6 +13,7 @@ import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
 import { sql } from "./sql.ts"
 import { sqlFiles } from "./sqlFiles.ts"
+import { sqlObservability } from "./sqlObservability.ts"
 import { sqlStorage } from "./sqlStorage.ts"
 import { states } from "./states.ts"
 import { stores } from "./stores.ts"
@@ -31,6 +32,7 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...parts,
   ...stores,
   ...sqlStorage,
+  ...sqlObservability,
   ...sql,
   ...sqlFiles
 ])

@@ -227,3 +227,58 @@ tests:
               summary: The nodes of cluster kv have run 2 different versions for a day
               description: >-
                 New commands and log formats need all nodes upgraded. Run `effect-raft status` to see the versions.
+
+  - name: a SQL database is overloaded, and another is only busy
+    interval: 1m
+    input_series:
+      - series: effect_raft_sql_statement_seconds_bucket{cluster="app", node="n1", kind="read", le="1"}
+        values: 0x20
+      - series: effect_raft_sql_statement_seconds_bucket{cluster="app", node="n1", kind="read", le="2"}
+        values: 0+60x20
+      - series: effect_raft_sql_statement_seconds_bucket{cluster="app", node="n1", kind="read", le="+Inf"}
+        values: 0+60x20
+      - series: effect_raft_sql_waiting_queries{cluster="app", node="n1"}
+        values: 500x20
+      - series: effect_raft_sql_conflicts_total{cluster="app", node="n1"}
+        values: 0+600x20
+      - series: effect_raft_sql_statement_seconds_count{cluster="app", node="n1", kind="write"}
+        values: 0+900x20
+      - series: effect_raft_sql_wal_bytes{cluster="app", node="n1"}
+        values: 1073741824x20
+      - series: effect_raft_sql_waiting_queries{cluster="busy", node="n1"}
+        values: 20x20
+      - series: effect_raft_sql_conflicts_total{cluster="busy", node="n1"}
+        values: 0+600x20
+      - series: effect_raft_sql_statement_seconds_count{cluster="busy", node="n1", kind="write"}
+        values: 0+60000x20
+      - series: effect_raft_sql_wal_bytes{cluster="busy", node="n1"}
+        values: 33554432x20
+    alert_rule_test:
+      - alertname: RaftSqlIsSlow
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: app, node: n1, kind: read }
+            exp_annotations:
+              summary: p99 SQL read latency on n1 of cluster app is 1.99s
+              description: Run `effect-raft status` for the latest slow statements, and check their query plans.
+      - alertname: RaftSqlQueriesWait
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: app, node: n1 }
+            exp_annotations:
+              summary: 500 SQL queries are waiting on n1 of cluster app
+              description: Slow queries occupy the readers, or the node lags. Run `effect-raft status` for details.
+      - alertname: RaftSqlConflictsAreFrequent
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: app }
+            exp_annotations:
+              summary: 10 SQL transactions per second end in a conflict in cluster app
+              description: Transactions compete for the same rows. Shorten them, or write each as one statement.
+      - alertname: RaftSqlWalIsLarge
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: app, node: n1 }
+            exp_annotations:
+              summary: The SQL WAL on n1 of cluster app has 1GiB
+              description: A long read or another process prevents checkpoints. End it before the disk is full.

@@ -12,6 +12,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import * as MixedCluster from "../../packages/raft/test/parts/MixedCluster.ts"
 import * as TestNodes from "../../packages/raft/test/TestNodes.ts"
+import { startMember } from "../../packages/sql/test/singleMember.ts"
 import { freePorts } from "../freePorts.ts"
 import { KvCluster } from "../KvCluster.ts"
 
@@ -31,6 +32,8 @@ const printed = Effect.gen(function*() {
   const leader = yield* nodes.awaitLeader
   yield* TestNodes.result(leader.raft.propose("a"))
   yield* MixedCluster.make({ ids: ["mixed"] })
+  const sql = yield* startMember({ id: "sql", bootstrap: { members: [{ id: "sql", address: "sql" }] } })
+  yield* MixedCluster.run(sql`CREATE TABLE t (a)`)
   yield* TestClock.adjust(1000)
   return yield* MetricsRoute.text
 }).pipe(TestNodes.seeded, Effect.provideService(Metric.MetricRegistry, new Map()))

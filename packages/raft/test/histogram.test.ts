@@ -1,7 +1,7 @@
 /** Compares the node's histogram with Effect's. */
 import { assert, it } from "@effect/vitest"
 import { Effect, Metric } from "effect"
-import { Histogram } from "../src/internal/observability/metrics/histogram.ts"
+import { Histogram } from "../src/shared/Histogram.ts"
 
 it.effect("durations are counted as Effect's histogram counts them", () =>
   Effect.gen(function*() {

@@ -1,6 +1,7 @@
 /** Renders the dashboard: health summary, members, a three-hour timeline and alarms. It contains no JavaScript. */
 import * as Events from "../diagnostics/events.ts"
 import type { MemberReport, StatusReport } from "../diagnostics/statusReport.ts"
+import * as SqlStatistics from "../sql/statistics.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as HealthSummary from "./healthSummary.ts"
 import { css } from "./style.ts"
@@ -78,6 +79,12 @@ const members = ({ report }: Content): Html => html`<h2>Members</h2><section><ta
 <tr><th>id</th><th>role</th><th>address</th><th class="number">applied</th><th class="number">lag</th>
 <th class="number">data</th><th>effect-raft</th></tr>
 ${report.members.map(memberRow)}</table></section>`
+
+const sql = ({ report }: Content): ReadonlyArray<Html> =>
+  SqlStatistics.sectionsOf(report.members).map((
+    { names, rows, title }
+  ) => html`<h2>${title}</h2><section><table><tr>${names.map((name) => html`<th>${name}</th>`)}</tr>
+${rows.map((row) => html`<tr>${row.map((cell) => html`<td>${cell}</td>`)}</tr>`)}</table></section>`)
 
 const lane = (name: string, content: Html, kind = ""): Html =>
   html`<div class="lane ${kind}"><span title="${name}">${name}</span>${content}</div>`
@@ -203,7 +210,7 @@ export const render = (content: Content): string => {
 <body class="${grade}"><header><h1>${message}</h1><p>Cluster ${report.cluster}.${position} ${
   backup(content)
 }</p></header>
-${alarms(content)}${members(content)}
+${alarms(content)}${members(content)}${sql(content)}
 <h2>Last three hours</h2><section>${report.members.map((member) => memberLane(member, history, range))}
 ${markers(content, range)}${rates(content, range)}${axis(range)}${legend}</section>
 ${events(content)}</body></html>`.markup

@@ -6,6 +6,7 @@ import * as UnreachableHints from "../connection/unreachableHints.ts"
 import * as HelpText from "../flags/helpText.ts"
 import * as CatchUp from "../membership/catchUp.ts"
 import * as RecoveryReach from "../sql/recoveryReach.ts"
+import * as SqlStatistics from "../sql/statistics.ts"
 import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Table from "../terminal/table.ts"
 import * as AlarmTable from "./alarmTable.ts"
@@ -30,6 +31,8 @@ export interface MemberReport {
   readonly version: string | null
   /** The snapshot from which `effect-raft sql recover` can start. Absent unless the node runs a SQL database. */
   readonly recoverableFrom?: NonNullable<RaftStatus["recoverableFrom"]>
+  /** Absent unless the node runs a SQL database and reports its statistics. */
+  readonly sql?: SqlStatistics.Statistics
   /** Warnings and other unusual conditions. */
   readonly notes: ReadonlyArray<string>
 }
@@ -141,6 +144,7 @@ export const make = (
       release,
       version,
       ...RecoveryReach.of(poll.responses.get(id)),
+      ...SqlStatistics.of(poll.responses.get(id)),
       notes
     }
   }),
@@ -193,8 +197,8 @@ export const print = (report: StatusReport): string => {
   const { absentLeader, alarms, cluster, commit, leader, members, reasons, term, unreachable } = report
   if (leader !== null) {
     const headline = `Cluster ${cluster}: leader ${leader}, term ${term}, commit index ${commit}.`
-    return [headline, ...tableOf(members), ...RecoveryReach.print(members), ...backupLine(report), ...alarmsOf(alarms)]
-      .join("\n")
+    const sql = [...SqlStatistics.print(members), ...RecoveryReach.print(members)]
+    return [headline, ...tableOf(members), ...sql, ...backupLine(report), ...alarmsOf(alarms)].join("\n")
   }
   const present = Object.entries(reasons)
   if (present.length === 0) {
@@ -206,5 +210,7 @@ export const print = (report: StatusReport): string => {
   const headline = absentLeader === null
     ? `Cluster ${cluster} has no leader.`
     : `Cluster ${cluster}: reported leader ${absentLeader} is unreachable.`
-  return [headline, ...tableOf(members), ...alarmsOf(alarms), ...reasonLines].join("\n")
+  return [headline, ...tableOf(members), ...SqlStatistics.print(members), ...alarmsOf(alarms), ...reasonLines].join(
+    "\n"
+  )
 }

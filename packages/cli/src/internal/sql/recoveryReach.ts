@@ -4,7 +4,7 @@ import * as FormatUnits from "../terminal/formatUnits.ts"
 import * as Table from "../terminal/table.ts"
 
 /** The part ID of `@effect-raft/sql`, which the CLI cannot import statically. It is stored, so it never changes. */
-const sqlPart = "effect-raft/Sql"
+export const sqlPart = "effect-raft/Sql"
 
 type Reach = Pick<RaftStatus, "recoverableFrom">
 

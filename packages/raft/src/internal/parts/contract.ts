@@ -6,6 +6,7 @@ import type { Scope } from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type { LogPosition, NodeId } from "../../engine/data/LogPosition.ts"
 import type { Raft } from "../../Raft.ts"
+import type { Series } from "../../shared/MetricSeries.ts"
 import type { StateMachine } from "../../StateMachine.ts"
 import type { Loaded, StorageError } from "../../Storage.ts"
 import type { Served } from "../remote/protocol/partContract.ts"
@@ -122,6 +123,8 @@ export interface Opened<Client> {
   readonly connect: (access: Access) => Effect.Effect<Connected<Client>, never, Raft | Scope>
   /** Returns the part's figures for `Raft.status` and the metrics. It is called often, so it must be cheap. */
   readonly report?: (() => Report) | undefined
+  /** The part's own metrics. They get the prefix and the labels of the node's metrics, and are removed with them. */
+  readonly metrics?: ReadonlyArray<Series> | undefined
 }
 
 /**

@@ -6,6 +6,7 @@ import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import * as Raft from "../../Raft.ts"
 import { RaftConfig } from "../../RaftConfig.ts"
+import * as MetricSeries from "../../shared/MetricSeries.ts"
 import * as Monotonic from "../../shared/Monotonic.ts"
 import { typedId } from "../../shared/SnapshotSections.ts"
 import * as Text from "../../shared/Text.ts"
@@ -78,7 +79,8 @@ const start = Effect.fnUntraced(function*(
   typed: ServiceNode.TypedServices | undefined,
   options: Raft.Options
 ) {
-  const annotated = Effect.annotateLogs({ cluster: options.cluster ?? "raft", node: options.id })
+  const labels = { cluster: options.cluster ?? "raft", node: options.id }
+  const annotated = Effect.annotateLogs(labels)
   const opened = yield* Effect.forEach(
     all,
     (definition) =>
@@ -95,6 +97,7 @@ const start = Effect.fnUntraced(function*(
     withFeed
   )
   for (const part of parts) yield* Effect.forkScoped(annotated(part.confirm(node)))
+  yield* MetricSeries.publish(labels, opened.flatMap(({ metrics = [] }) => metrics))
   if (replayLimit !== undefined) yield* Effect.forkScoped(replayLimit.run(node.snapshot))
 
   const host = { raft: node, feed, router, requestTimeout: (yield* RaftConfig).requestTimeout }
@@ -105,7 +108,7 @@ const start = Effect.fnUntraced(function*(
   const described = [...connected?.described ?? []]
   const servedParts = new Map<string, ServedPart>()
   for (const { connect, definition, part } of opened) {
-    const { client, onRequest, served } = yield* withRaft(connect(PartAccess.accessOf(host, part)))
+    const { client, onRequest, served } = yield* annotated(withRaft(connect(PartAccess.accessOf(host, part))))
     services.set(definition.provides.key, client)
     part.onRequest = onRequest
     if (served !== undefined) servedParts.set(part.id, yield* Serving.make(host, part, served))

@@ -33,6 +33,8 @@ export class Transaction implements TransactionState {
   /** The time that a replay of its statements takes, in milliseconds. Only a member measures it. */
   replayCost = 0
   contention: Contention | undefined
+  /** On a member, the name that a remote client gave all attempts, even if they get no `contention`. */
+  name: string | undefined
   /** The ID of its commit. See `protocol/commitId.ts`. */
   id: string | undefined
 

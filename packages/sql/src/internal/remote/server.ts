@@ -96,6 +96,7 @@ const transactionHandler = (member: Member, cache: TransactionCache, name: strin
   return Effect.fnUntraced(function*(head: TransactionRequest, steps: ReadonlyArray<Step>, mayReserve: boolean) {
     const transaction = cache.take(head, head._tag === "Next" ? steps.slice(0, -1) : steps)
     if (transaction === undefined) return needsAll
+    transaction.name = head.contention?.name
     if (mayReserve) transaction.contention ??= { name: `${name}.${++count}`, conflicts: 0, ...head.contention }
     const { contention } = transaction
     const reply = yield* Effect.catch(handle(head, steps, transaction), (error) => Effect.succeed(failed(error)))

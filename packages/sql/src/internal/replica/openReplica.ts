@@ -84,6 +84,7 @@ const openInFile = Effect.fnUntraced(
       ...yield* GuardedFile.make({ file, writer, readers, onReplaced }),
       pipeline,
       stuck,
+      runningQueries: () => pool.running,
       isOverdue: Effect.withFiber((fiber) => Effect.succeed(writer.whyBlocked(fiber) !== undefined)),
       guard: (backend) => withTrials(backend, writer),
       onReplaced

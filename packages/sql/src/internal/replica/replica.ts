@@ -22,6 +22,8 @@ export interface Replica {
   /** Captures the state for a snapshot. Absent if the database is in memory, as is `health`. */
   readonly image?: Effect.Effect<Image>
   readonly health?: FileHealth
+  /** The number of queries that reader processes are running. Absent if the database is in this thread. */
+  readonly runningQueries?: () => number
   /** Must be called after a restore has replaced the database. */
   readonly onReplaced: () => void
 }

@@ -15,6 +15,7 @@ import * as Client from "../client/sqlClient.ts"
 import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as MixedVersions from "../divergence/mixedVersions.ts"
 import { SelfRepair } from "../divergence/selfRepair.ts"
+import * as Monitor from "../observability/monitor.ts"
 import { RunningStatements } from "../operator/runningStatements.ts"
 import type { Allowed } from "../remote/authorization.ts"
 import * as ClientConnection from "../remote/clientConnection.ts"
@@ -31,7 +32,7 @@ import * as Vacuum from "./vacuum.ts"
 
 export const id = "effect-raft/Sql"
 
-interface Options extends Client.Options, Reservations.Options {
+interface Options extends Client.Options, Reservations.Options, Monitor.Options {
   readonly file: string
   readonly statementTimeout?: Duration.Input | undefined
   readonly allows?: Allowed | undefined
@@ -53,11 +54,13 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const slowApply = new SlowApply(yield* Clock.Clock)
   const database = Machine.make(replica, (tables) => reactivity.invalidateUnsafe(tables))
   const statements = new RunningStatements(yield* Clock.Clock)
+  const { health, runningQueries } = replica
+  const monitor = yield* Monitor.make({ statements, file: health?.file, runningQueries }, options)
   const vacuums = new Vacuum.SnapshotAfterVacuum()
   const disk = new LogBinding(options.file, replica)
   const repair = new SelfRepair(call)
   const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(database))))
-  const machine: Part.Machine = { ...replica.health?.extend(repaired) ?? repaired, disk }
+  const machine: Part.Machine = { ...health?.extend(repaired) ?? repaired, disk }
 
   const connect = Effect.fnUntraced(function*(access: Part.Access) {
     const raft = { ...yield* Raft, ...access }
@@ -71,7 +74,8 @@ const open = Effect.fnUntraced(function*(options: Options) {
     yield* Effect.forkScoped(MixedVersions.verifyWhenEqual({ ...raft, propose }, call))
     const vacuuming = Vacuum.extend(replica.guard?.(local) ?? local, { ...raft, propose }, format)
     yield* Effect.forkScoped(vacuums.run(raft))
-    const backend = statements.wrap(reservations.wrap(vacuuming, raft, format, yield* Effect.scope))
+    yield* Effect.forkScoped(monitor.run)
+    const backend = statements.wrap(monitor.wrap(reservations.wrap(vacuuming, raft, format, yield* Effect.scope)))
     const client = yield* Effect.provideService(Client.make(backend, options), Reactivity.Reactivity, reactivity)
     const member = MixedVersions.checkRepeats(Deduplication.memberOf(raft, call, backend, format), mixed)
     Route.members.set(client, member)
@@ -79,7 +83,8 @@ const open = Effect.fnUntraced(function*(options: Options) {
     const limit = max === undefined ? "statementTimeout" : Timeout.toMillis(max, "maxStatementTimeout")
     return { client, served: allows && { handle: yield* ClientConnection.serve(member, allows, limit) } }
   })
-  return { machine, connect, report: () => ({ diskBytes: replica.health?.diskBytes }) }
+  const report = () => ({ diskBytes: health?.diskBytes, details: monitor.details() })
+  return { machine, connect, report, metrics: monitor.metrics }
 })
 
 export const definitionOf = (options: Options): Part.Definition<SqlClient.SqlClient, SqlClient.SqlClient> => ({

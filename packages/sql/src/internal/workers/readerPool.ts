@@ -89,6 +89,11 @@ class Pool {
     for (const { worker } of [...this.#queryReaders, ...this.#viewReaders]) worker.send("closeCurrent", [], () => {})
   }
 
+  /** The number of running queries, apart from those in views. A reader runs its batch one query at a time. */
+  get running(): number {
+    return this.#queryReaders.filter(({ queries }) => queries.size > 0).length
+  }
+
   readonly read = (request: Request): Effect.Effect<Outcome, Busy> =>
     Effect.withFiber((fiber) =>
       Effect.callback<Outcome, Busy>((resume) => {

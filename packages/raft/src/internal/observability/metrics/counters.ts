@@ -6,8 +6,8 @@
  */
 import type { Index, NodeId } from "../../../engine/data/LogPosition.ts"
 import { isLeader, type State } from "../../../engine/data/State.ts"
+import { Histogram } from "../../../shared/Histogram.ts"
 import type { Connection, Envelope } from "../../../Transport.ts"
-import { Histogram } from "./histogram.ts"
 
 /** The uncommitted entries that the leader appended in one loop iteration. */
 interface AppendedEntries {

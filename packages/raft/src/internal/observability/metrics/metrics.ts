@@ -3,14 +3,15 @@
  *
  * Values are computed on collection, so they cost nothing in between.
  */
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import { constVoid } from "effect/Function"
-import * as Metric from "effect/Metric"
+import type * as Metric from "effect/Metric"
 import type { NodeId } from "../../../engine/data/LogPosition.ts"
 import { find, lag } from "../../../engine/data/Progress.ts"
 import { isLeader } from "../../../engine/data/State.ts"
 import { lossesOfMembers } from "../../../engine/rules/replication/LogRepair.ts"
+import type { Histogram } from "../../../shared/Histogram.ts"
+import * as MetricSeries from "../../../shared/MetricSeries.ts"
+import { gauge, type Series, total } from "../../../shared/MetricSeries.ts"
 import type { Connection } from "../../../Transport.ts"
 import type { Applier } from "../../driver/applier.ts"
 import type { CommandSource } from "../../driver/commandSource.ts"
@@ -23,7 +24,6 @@ import type { Reads } from "../../driver/requests/reads.ts"
 import type { Status } from "../status/status.ts"
 import type { UnreachableMembers } from "../warnings/unreachableMembers.ts"
 import type { Counters } from "./counters.ts"
-import type { Histogram } from "./histogram.ts"
 
 export interface Options {
   readonly cluster: string
@@ -41,36 +41,6 @@ export interface Options {
   readonly handshake: PeerHandshake
 }
 
-/** One time series: a metric, its attributes, and a function that reads its value. */
-interface Series {
-  readonly name: string
-  readonly type: Metric.Metric.Type
-  readonly description: string
-  readonly attributes?: Metric.Metric.AttributeSet
-  readonly get: () => Metric.GaugeState<bigint> | Metric.CounterState<number> | Metric.HistogramState
-}
-
-const gauge = (name: string, description: string, read: () => number | boolean): Series => ({
-  name,
-  type: "Gauge",
-  description,
-  get: () => ({ value: BigInt(read()) })
-})
-
-/** A counter with the `_total` suffix that Prometheus requires. */
-const total = (
-  name: string,
-  description: string,
-  read: () => number,
-  attributes: Metric.Metric.AttributeSet = {}
-): Series => ({
-  name: `${name}_total`,
-  type: "Counter",
-  description,
-  attributes,
-  get: () => ({ count: read(), incremental: true })
-})
-
 /**
  * A counter, plus its alias without `_total` from older versions. The alias is a gauge, because Prometheus does not
  * accept such a name for a counter.
@@ -87,19 +57,14 @@ const counter = (
 
 /** A histogram in seconds, as Prometheus expects, plus one in milliseconds under the name from older versions. */
 const timer = (name: string, description: string, durations: Histogram): ReadonlyArray<Series> => [
-  {
-    name: `${name}_seconds`,
-    type: "Histogram",
-    description,
-    attributes: { time_unit: "seconds" },
-    get: () => durations.inSeconds
-  },
+  MetricSeries.seconds(name, description, durations),
   {
     name,
     type: "Histogram",
     description: `${description}, in milliseconds. Use ${name}_seconds`,
     attributes: { time_unit: "milliseconds" },
-    get: () => durations.state
+    get: () => durations.state,
+    histogram: durations
   }
 ]
 
@@ -215,10 +180,9 @@ const partSeries = (status: () => Status): ReadonlyArray<Series> =>
     ].map((series) => ({ ...series, attributes: { part: id } }))
   })
 
-/** A histogram is registered on its first value, because an empty one has no minimum or maximum. */
-const latencySeries = ({ commits, writes }: Counters): ReadonlyArray<readonly [Histogram, ReadonlyArray<Series>]> => [
-  [commits, timer("commit", "Latency from append on the leader to commit, per batch of commands", commits)],
-  [writes, timer("write", "Storage write latency, per batch of writes", writes)]
+const latencySeries = ({ commits, writes }: Counters): ReadonlyArray<Series> => [
+  ...timer("commit", "Latency from append on the leader to commit, per batch of commands", commits),
+  ...timer("write", "Storage write latency, per batch of writes", writes)
 ]
 
 export interface Metrics {
@@ -231,27 +195,14 @@ export interface Metrics {
 
 /** Registers the metrics of a node until the scope closes. */
 export const make = Effect.fnUntraced(function*(options: Options) {
-  const context = yield* Effect.context<never>()
-  const registry = Context.get(context, Metric.MetricRegistry)
-  const { cluster, current, status } = options
-  const common = { cluster, node: current.state.id, ...Context.get(context, Metric.CurrentMetricAttributes) }
-
-  /** Returns a function that removes the series, unless another node with the same ID has replaced it. */
-  const register = ({ attributes, description, get, name, type }: Series): () => void => {
-    const id = `effect_raft_${name}`
-    const all = { ...common, ...attributes }
-    const key = JSON.stringify([id, all])
-    const metadata = { id, type, description, attributes: all, hooks: { get, update: constVoid, modify: constVoid } }
-    registry.set(key, metadata)
-    return () => {
-      if (registry.get(key) === metadata) registry.delete(key)
-    }
-  }
-
-  const removals = [...statusSeries(status), ...activitySeries(options), ...hostSeries(options), ...partSeries(status)]
-    .map(register)
-  const times = latencySeries(options.activity)
-  for (const [durations, series] of times) durations.onFirst(() => void removals.push(...series.map(register)))
+  const { activity, cluster, current, status } = options
+  const register = yield* MetricSeries.publish({ cluster, node: current.state.id }, [
+    ...statusSeries(status),
+    ...activitySeries(options),
+    ...hostSeries(options),
+    ...partSeries(status),
+    ...latencySeries(activity)
+  ])
   const lags = new Map<NodeId, () => void>()
   const lagOf = (member: NodeId): Series => ({
     ...gauge("member_lag", "On the leader: number of entries by which a member lags", () => {
@@ -261,12 +212,6 @@ export const make = Effect.fnUntraced(function*(options: Options) {
     }),
     attributes: { member }
   })
-  yield* Effect.addFinalizer(() =>
-    Effect.sync(() => {
-      for (const [durations] of times) durations.onFirst(constVoid)
-      for (const remove of [...removals, ...lags.values()]) remove()
-    })
-  )
 
   const metrics: Metrics = {
     setMembers: () => {

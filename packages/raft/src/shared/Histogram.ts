@@ -2,14 +2,21 @@
  * A histogram of durations in milliseconds.
  *
  * Effect's `Metric.histogram` does a registry lookup for each value, which costs more than recording the value, and
- * nodes record every write. `metrics.ts` publishes the state.
+ * nodes record every write. `MetricSeries` publishes the state.
+ *
+ * @since 0.1.0
  */
-import { constVoid } from "effect/Function"
 import * as Metric from "effect/Metric"
 
 /** Exponential buckets with factor 2, from 50 µs to 13 s. The last bucket holds all longer durations. */
 const boundaries = Metric.exponentialBoundaries({ start: 0.05, factor: 2, count: 20 })
 
+/**
+ * A histogram of durations in milliseconds, with exponential buckets from 50 µs to 13 s.
+ *
+ * @category models
+ * @since 0.1.0
+ */
 export class Histogram {
   /** The non-cumulative count of each bucket. A boundary is its bucket's inclusive upper bound. */
   private readonly counts = boundaries.map(() => 0)
@@ -17,12 +24,12 @@ export class Histogram {
   private sum = 0
   private min = Number.MAX_VALUE
   private max = -Number.MAX_VALUE
-  private listener: () => void = constVoid
+  private readonly listeners: Array<() => void> = []
 
   /** Calls `listener` when the first value is recorded, or immediately if there already is one. */
   onFirst(listener: () => void): void {
     if (this.count > 0) listener()
-    else this.listener = listener
+    else this.listeners.push(listener)
   }
 
   add(millis: number): void {
@@ -33,7 +40,7 @@ export class Histogram {
     this.sum += millis
     if (millis < this.min) this.min = millis
     if (millis > this.max) this.max = millis
-    if (this.count === 1) this.listener()
+    if (this.count === 1) { for (const listener of this.listeners.splice(0)) listener() }
   }
 
   get state(): Metric.HistogramState {

@@ -1,0 +1,116 @@
+/**
+ * Time series whose values are computed on collection, so they cost nothing in between. They are registered in Effect's
+ * metric registry, where any exporter can read them.
+ *
+ * @since 0.1.0
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import { constVoid } from "effect/Function"
+import * as Metric from "effect/Metric"
+import type { Scope } from "effect/Scope"
+import type { Histogram } from "./Histogram.ts"
+
+/**
+ * One time series: a metric, its attributes, and a function that reads its value.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface Series {
+  /** The name without the prefix `effect_raft_`. */
+  readonly name: string
+  readonly type: Metric.Metric.Type
+  readonly description: string
+  readonly attributes?: Metric.Metric.AttributeSet
+  readonly get: () => Metric.GaugeState<bigint> | Metric.CounterState<number> | Metric.HistogramState
+  /** The series is registered on this histogram's first value, because an empty one has no minimum or maximum. */
+  readonly histogram?: Histogram
+}
+
+/**
+ * A gauge. `read` must return an integer or a boolean.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const gauge = (name: string, description: string, read: () => number | boolean): Series => ({
+  name,
+  type: "Gauge",
+  description,
+  get: () => ({ value: BigInt(read()) })
+})
+
+/**
+ * A counter, with the `_total` suffix that Prometheus requires.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const total = (
+  name: string,
+  description: string,
+  read: () => number,
+  attributes: Metric.Metric.AttributeSet = {}
+): Series => ({
+  name: `${name}_total`,
+  type: "Counter",
+  description,
+  attributes,
+  get: () => ({ count: read(), incremental: true })
+})
+
+/**
+ * A histogram in seconds, with the `_seconds` suffix, as Prometheus expects.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const seconds = (
+  name: string,
+  description: string,
+  histogram: Histogram,
+  attributes: Metric.Metric.AttributeSet = {}
+): Series => ({
+  name: `${name}_seconds`,
+  type: "Histogram",
+  description,
+  attributes: { ...attributes, time_unit: "seconds" },
+  get: () => histogram.inSeconds,
+  histogram
+})
+
+/**
+ * Registers series with the labels of their node, until the scope closes. Returns a function that registers one more
+ * series, and returns its removal.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const publish: (
+  labels: { readonly cluster: string; readonly node: string },
+  all: ReadonlyArray<Series>
+) => Effect.Effect<(series: Series) => () => void, never, Scope> = Effect.fnUntraced(function*(labels, all) {
+  const context = yield* Effect.context<never>()
+  const registry = Context.get(context, Metric.MetricRegistry)
+  const common = { ...labels, ...Context.get(context, Metric.CurrentMetricAttributes) }
+  const removals = new Set<() => void>()
+  const register = ({ attributes: own, description, get, histogram, name, type }: Series): () => void => {
+    const [id, attributes] = [`effect_raft_${name}`, { ...common, ...own }]
+    const key = JSON.stringify([id, attributes])
+    const metadata = { id, type, description, attributes, hooks: { get, update: constVoid, modify: constVoid } }
+    const remove = () => {
+      removals.delete(remove)
+      // Another node with the same ID may have replaced the series.
+      if (registry.get(key) === metadata) registry.delete(key)
+    }
+    const add = () => void (removals.has(remove) && registry.set(key, metadata))
+    removals.add(remove)
+    if (histogram === undefined) add()
+    else histogram.onFirst(add)
+    return remove
+  }
+  yield* Effect.addFinalizer(() => Effect.sync(() => removals.forEach((remove) => remove())))
+  for (const series of all) register(series)
+  return register
+})
