@@ -1,7 +1,7 @@
 /** The contract of a part, for a database in a file. */
 import * as PartTest from "@effect-raft/testing/PartTest"
 import { NodeFileSystem } from "@effect/platform-node"
-import { Effect } from "effect"
+import { Effect, Stream } from "effect"
 import { join } from "node:path"
 import { Database } from "../src/internal/database/database.ts"
 import { FileStore } from "../src/internal/database/fileStore.ts"
@@ -28,7 +28,14 @@ PartTest.suite("a database", {
       Effect.sync(() => new Database(new FileStore(file))),
       (database) => Effect.sync(() => database.close())
     )
-    const replica = { call: Calls.inThread(database), onReplaced: () => {} }
+    const call = Calls.inThread(database)
+    // The default image is for `:memory:`, and cannot scrub a database in WAL mode.
+    const image = Effect.zipWith(
+      call("describe"),
+      call("serialize"),
+      (described, bytes) => ({ ...described, bytes: Stream.succeed(bytes) })
+    )
+    const replica = { call, image, onReplaced: () => {} }
     return {
       ...new SelfRepair(replica.call).extend(Machine.make(replica, () => {})),
       disk: new LogBinding(file, replica),
