@@ -2,6 +2,15 @@
 import { DatabaseSync } from "node:sqlite"
 import type { Inspection, Replacement, Store } from "./store.ts"
 
+/**
+ * Sets the format versions in the header to those of a rollback journal. The snapshot of a file is in WAL mode, which
+ * SQLite cannot open in memory. See https://sqlite.org/c3ref/deserialize.html.
+ */
+const withoutWal = (image: Buffer): Buffer => {
+  image.subarray(18, 20).fill(1)
+  return image
+}
+
 export class MemoryStore implements Store {
   #next: Uint8Array | undefined
   readonly stamp = undefined
@@ -28,7 +37,7 @@ export class MemoryStore implements Store {
     return {
       write: (chunk) => void chunks.push(chunk.slice()),
       inspect: () => ({ kind: "nothing" }),
-      finish: () => void (this.#next = Buffer.concat(chunks)),
+      finish: () => void (this.#next = withoutWal(Buffer.concat(chunks))),
       discard: () => {}
     }
   }
