@@ -2,7 +2,7 @@
  * Conformance suite for the state machine of a `Part`: the cases of `StateMachineTest`, and the `Part.Disk` contract.
  *
  * The suite simulates a killed process by copying the directory while the state machine is open. It cannot simulate a
- * power failure, which may also tear or reorder writes.
+ * power failure, which may also tear or reorder writes. It does not check that a state which is set aside still exists.
  *
  * ```ts
  * PartTest.suite("AuditLog", {

@@ -133,6 +133,24 @@ export const divergenceCases: ReadonlyArray<DiskCase> = [
     })
   ],
   [
+    "compares as equal on nodes with different logs",
+    Effect.fnUntraced(function*(fixture) {
+      const keptWith = (log?: number) => fixture.after(fixture.commands.length, fixture.keptOf, log)
+      assert.deepStrictEqual(yield* keptWith(otherLog), yield* keptWith())
+    })
+  ],
+  [
+    "compares the state at the time of `keep`, excluding later commands",
+    Effect.fnUntraced(function*(fixture) {
+      const serializedLater = (machine: Part.Machine) =>
+        fixture.keptOf(machine, Effect.suspend(() => fixture.apply(machine, fixture.half)))
+      assert.deepStrictEqual(
+        yield* fixture.after(fixture.half, serializedLater),
+        yield* fixture.after(fixture.half, fixture.keptOf)
+      )
+    })
+  ],
+  [
     "compares as different when its query results differ",
     Effect.fnUntraced(function*(fixture) {
       const observe = (machine: Part.Machine) =>

@@ -108,9 +108,13 @@ export class Fixture {
   readonly resultsOf = (machine: Part.Machine): Effect.Effect<ReadonlyArray<unknown>> =>
     Effect.forEach(this.#subject.queries, (query) => machine.read(query, this.commands.at(-1)?.position.index ?? 0))
 
-  /** The bytes that the divergence check compares. Undefined if the state machine offers none now. */
-  readonly keptOf = Effect.fnUntraced(function*(machine: Part.Machine) {
+  /**
+   * The bytes that the divergence check compares. Undefined if the state machine offers none now. `meanwhile` runs
+   * between the capture of the state and its serialization.
+   */
+  readonly keptOf = Effect.fnUntraced(function*(machine: Part.Machine, meanwhile?: Effect.Effect<unknown>) {
     const kept = machine.keep?.()
+    yield* meanwhile ?? Effect.void
     yield* kept?.ready ?? Effect.void
     return kept && { form: kept.form, bytes: [...kept.bytes()].flatMap((chunk) => [...chunk]) }
   })
