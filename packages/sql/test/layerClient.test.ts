@@ -3,7 +3,7 @@ import * as Sql from "@effect-raft/sql"
 import { TestCluster } from "@effect-raft/testing"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Stream } from "effect"
-import { Locks, type MemoryNetwork, Part, type Raft, Replicated } from "effect-raft"
+import { Locks, type MemoryNetwork, Part, Raft, Replicated } from "effect-raft"
 import { Transport } from "effect-raft/Transport"
 import { SqlClient } from "effect/sql"
 import { encode } from "../src/internal/protocol/commandCodec.ts"
@@ -109,6 +109,25 @@ describe("Sql.layerClient", () => {
         assert.isTrue(Exit.hasDies(yield* Effect.exit(raw.request("not a message"))))
         assert.deepStrictEqual(yield* sql`SELECT n FROM t`, [])
       })))
+
+  it.effect("rejects a statement for which `allows` throws, with the error's message", () =>
+    TestCluster.scenario(
+      nodeOf(() => {
+        throw new Error("no such role")
+      }),
+      ({ leader, network }) =>
+        Effect.gen(function*() {
+          yield* leader.run(local("CREATE TABLE t (n)"))
+          const { sql } = yield* connect(network)
+          const insert = sql`INSERT INTO t VALUES (1)`
+          for (const statement of [sql`SELECT n FROM t`, insert, sql.withTransaction(insert)]) {
+            const { message, reason } = yield* Effect.flip(statement)
+            assert.strictEqual(reason._tag, "AuthorizationError")
+            assert.include(message, "no such role")
+          }
+          assert.deepStrictEqual(yield* leader.run(local("SELECT n FROM t")), [])
+        })
+    ))
 })
 
 describe("a remote part", () => {
@@ -135,6 +154,28 @@ describe("a remote part", () => {
         assert.include(String(yield* Effect.exit(sum.propose(Uint8Array.of(1, 2)))), "a command is one byte")
         assert.strictEqual(yield* sum.read(undefined), 0)
       })))
+
+  it.effect("responds to a query from another member if the leader's apply queue lags", () => {
+    let lagging: string | undefined
+    const nodeOf = (options: Raft.Options) => {
+      const { definition } = SlowSum.part()
+      const open = Effect.map(definition.open, (opened) => {
+        const apply: Part.Machine["apply"] = (commands) =>
+          Effect.delay(opened.machine.apply(commands), options.id === lagging ? "1 minute" : 0)
+        return { ...opened, machine: { ...opened.machine, apply } }
+      })
+      return Replicated.node([Part.make({ ...definition, open }), Locks.layer], options)
+    }
+    return TestCluster.scenario(nodeOf, ({ leader, network }) =>
+      Effect.gen(function*() {
+        const { sum } = yield* connect(network, 5000)
+        yield* leader.run(SlowSum.SlowSum.use((local) => local.propose(Uint8Array.of(1))))
+        lagging = (yield* leader.run(Raft.Raft.use((raft) => raft.status))).id
+        yield* sum.propose(Uint8Array.of(1))
+        for (let count = 0; count < 3; count++) assert.strictEqual(yield* sum.read(undefined), 2)
+        yield* Effect.sleep("1 minute")
+      }), { config: { requestTimeout: 5000 } })
+  })
 
   it.effect("with slow commands costs the same client no lock", () =>
     TestCluster.scenario(open, ({ network }) =>

@@ -13,11 +13,12 @@ import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import type { Failure } from "../client/backend.ts"
 import { tooLarge } from "../client/errors.ts"
+import type { Rejection, Step } from "../protocol/statement.ts"
 import { currentOverride, type Limit, StatementTimeout, TimeoutLimit } from "../workers/statementTimeout.ts"
-import { type Allowed, mayReserve, rejectionOf } from "./authorization.ts"
+import { type Allowed, forbidden, mayReserve, rejectionOf } from "./authorization.ts"
 import type { Member } from "./deduplication.ts"
 import type { Failover, MemberResponse } from "./failover.ts"
-import { encodeReply, maxRequestBytes, requestCodec, responseCodec } from "./messages.ts"
+import { encodeReply, maxRequestBytes, requestCodec, type RequestHead, responseCodec } from "./messages.ts"
 import * as Server from "./server.ts"
 
 const toBase64 = ({ buffer, byteLength, byteOffset }: Uint8Array): string =>
@@ -26,7 +27,18 @@ const toBase64 = ({ buffer, byteLength, byteOffset }: Uint8Array): string =>
 /** Copies the bytes, because decoded blobs refer to them, and a small `Buffer` shares its memory with others. */
 const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "base64"))
 
+const messageOf = (defect: unknown): string => defect instanceof Error ? defect.message : String(defect)
+
 const requestTooLarge = tooLarge(`the request exceeds the maximum of ${maxRequestBytes} bytes`).rejection
+
+/** An `allows` function that throws has not allowed the statement. As a defect, it would leave a write in doubt. */
+const authorize = (allowed: Allowed, head: RequestHead, items: ReadonlyArray<Step>): Rejection | undefined => {
+  try {
+    return rejectionOf(allowed, head, items, "the member")
+  } catch (error) {
+    return { errcode: forbidden, message: `the member's \`allows\` function has thrown: ${messageOf(error)}` }
+  }
+}
 
 /** Returns the member's request handler. */
 export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowed, limit: Limit) {
@@ -35,7 +47,7 @@ export const serve = Effect.fnUntraced(function*(member: Member, allowed: Allowe
     const space = request.indexOf(" ")
     const bytes = fromBase64(request.slice(space + 1))
     const { head, items } = requestCodec.decode(bytes)
-    const refusal = bytes.length > maxRequestBytes ? requestTooLarge : rejectionOf(allowed, head, items, "the member")
+    const refusal = bytes.length > maxRequestBytes ? requestTooLarge : authorize(allowed, head, items)
     if (refusal !== undefined) return Effect.succeed(toBase64(responseCodec.encode({ _tag: "Done", refusal }, [])))
     const handled = Effect.provideService(server.handle(head, items, mayReserve(allowed)), TimeoutLimit, limit)
     const timeout = Number(request.slice(0, space))
@@ -55,7 +67,7 @@ const local = (head: MemberResponse["head"]): MemberResponse => ({ head, items: 
 /** A `RangeError` is a request that the transport did not accept. */
 const responseToDefect = (defect: unknown): MemberResponse => {
   if (defect instanceof RangeError) return local({ _tag: "Done", refusal: tooLarge(defect.message).rejection })
-  const reason = `the request may have happened: ${defect instanceof Error ? defect.message : String(defect)}`
+  const reason = `the request may have happened: ${messageOf(defect)}`
   return local({ _tag: "Failed", error: new Unknown({ position: undefined, reason }) })
 }
 

@@ -121,8 +121,10 @@ class PartCalls {
       if ("body" in result) return { ...result, isRepeat }
       const { absentOn, error, isFinal = false, mayHaveRun } = result
       const now = yield* Monotonic.now
-      // The member was lost during a long call. Another member may have its outcome.
-      if (canExtend && call.wasWorking && mayHaveRun) [end, canExtend] = [now + this.#timeout, false]
+      // The member was lost during a long call, or has waited in vain for its own backlog. Another one may respond.
+      const isLagging = error._tag === "Busy" && error.kind === "Lagging"
+      const mayFailOver = mayHaveRun || (isLagging && call.only === undefined && this.#failover.size() > 1)
+      if (canExtend && call.wasWorking && mayFailOver) [end, canExtend] = [now + this.#timeout, false]
       if (absentOn !== undefined) call.excluded.add(absentOn)
       isRepeat ||= mayHaveRun
       const hasMembers = call.excluded.size < (call.only === undefined ? Math.max(1, this.#failover.size()) : 1)
