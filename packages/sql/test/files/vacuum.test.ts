@@ -4,7 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { SqlClient } from "effect/sql"
-import { statSync } from "node:fs"
+import { readFileSync, statSync } from "node:fs"
 import { join } from "node:path"
 import type { DatabaseSync } from "node:sqlite"
 import { FileStore } from "../../src/internal/database/fileStore.ts"
@@ -75,6 +75,24 @@ it.effect("a file and an in-memory database have the same schema table afterward
     })
     assert.strictEqual(inFile, inMemory)
     assert.include(inFile, "[{\"rowid\":1201}]")
+  }))
+
+// A reader of a file in rollback mode would keep the writer from switching to WAL mode, which stops the node.
+it.effect("the file that replaces a database is already in WAL mode", () =>
+  Effect.gen(function*() {
+    const file = join(yield* temporaryDirectory, "app.db")
+    const store = new FileStore(file)
+    const writeVersion = () => readFileSync(`${file}-raft-next`)[18]
+    using database = store.open()
+    database.exec("CREATE TABLE effect_raft (id, term, position, log)")
+    store.compact(database)
+    assert.strictEqual(writeVersion(), 2)
+    const [replacement, inMemory] = [store.replacement(), new OneDatabase()]
+    inMemory.run("CREATE TABLE t (n)")
+    replacement.write(inMemory.database.serialize())
+    replacement.finish(1)
+    assert.strictEqual(writeVersion(), 2)
+    store.close()
   }))
 
 it("a member that has no space for the copy rejects the command and continues", () => {

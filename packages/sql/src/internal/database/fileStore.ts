@@ -139,7 +139,7 @@ export class FileStore implements Store {
       finish: (log) => {
         fsyncSync(descriptor)
         closeSync(descriptor)
-        bind(part, log)
+        prepareReplacement(part, log)
         renameSync(part, this.#complete)
         syncDirectory(dirname(part))
       },
@@ -155,6 +155,7 @@ export class FileStore implements Store {
     const descriptor = openSync(part, "w", fileMode)
     try {
       database.prepare("VACUUM INTO ?").run(part)
+      prepareReplacement(part)
       fsyncSync(descriptor)
       renameSync(part, this.#complete)
       syncDirectory(dirname(part))
@@ -192,11 +193,15 @@ export class FileStore implements Store {
   }
 }
 
-/** Replaces the sender's disk ID, so that the file is still recognized after a crash during the restore. */
-const bind = (file: string, log: number | null): void => {
+/**
+ * Puts a file in WAL mode before it is installed, because afterwards any reader could block that change. `log` replaces
+ * the sender's disk ID, so that the file is still recognized after a crash during a restore.
+ */
+const prepareReplacement = (file: string, log?: number | null): void => {
   const database = new DatabaseSync(file)
   try {
-    database.prepare(`UPDATE ${ownTable} SET log = ?`).run(log)
+    if (log !== undefined) database.prepare(`UPDATE ${ownTable} SET log = ?`).run(log)
+    database.exec("PRAGMA journal_mode = WAL")
   } finally {
     database.close()
   }
