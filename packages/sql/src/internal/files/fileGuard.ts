@@ -42,6 +42,9 @@ const [walMode, tableLeaf] = [2, 0x0d] as const
 /** The sizes of a record's values by serial type, up to the constants 0 and 1. */
 const valueBytes = [0, 1, 2, 3, 4, 6, 8, 8, 0, 0]
 
+/** With `auto_vacuum`, the file can shrink, and `DROP TABLE` can move the root page of another table. */
+const hasAutoVacuum = (header: Buffer): boolean => header.readUInt32BE(52) !== 0
+
 interface Binding {
   readonly index: number
   readonly log: number
@@ -86,8 +89,9 @@ export class FileGuard {
     if (isSame(stamp, this.stamp)) return
     if (stamp.identity !== this.stamp.identity) throw this.#error("or its -wal or -shm file was deleted or replaced")
     const header = this.#read(0, headerBytes)
-    const hasAutoVacuum = header.readUInt32BE(52) !== 0
-    if (stamp.size < this.stamp.size && !hasAutoVacuum) throw this.#error("was truncated or overwritten")
+    if (!hasAutoVacuum(header)) {
+      if (stamp.size < this.stamp.size) throw this.#error("was truncated or overwritten")
+    } else if (this.#rootPage !== this.#findRootPage()) this.#binding = undefined
     const [before, now] = [this.#binding, this.#readBinding(header)]
     const isBehind = before !== undefined && (now?.log !== before.log || now.index < before.index)
     if (header[18] !== walMode || isBehind) throw this.#error("was overwritten")
@@ -111,7 +115,11 @@ export class FileGuard {
 
   #readBinding(header: Buffer): Binding | undefined {
     const [root, size] = [this.#rootPage ?? this.#findRootPage(), Math.max(512, pageSizeIn(header))]
-    return root === undefined ? undefined : bindingIn(this.#read((root - 1) * size, size))
+    const binding = root === undefined ? undefined : bindingIn(this.#read((root - 1) * size, size))
+    if (binding === undefined || !hasAutoVacuum(header)) return binding
+    // Until a checkpoint, the main file has another table at a root page that has moved.
+    const isOwn = this.#database.prepare(`SELECT 1 FROM ${ownTable} WHERE abs(log) = ?`).get(binding.log) !== undefined
+    return isOwn ? binding : undefined
   }
 
   #read(position: number, length: number): Buffer {
