@@ -48,12 +48,6 @@ export const replyOf = (reply: unknown): Effect.Effect<Reply, Unknown> => {
 /** Retry policy for reads during a leader change. The delay is in milliseconds. */
 const readRetry = { times: 50, schedule: Schedule.spaced(20) }
 
-/**
- * Whether a statement may read the commit table or page numbers. The record of a conflict changes those without
- * counting as a change, so only members that have restarted since would validate the result.
- */
-const readsInternals = ({ sql }: Request): boolean => /effect_raft|sqlite_(?:master|schema)/i.test(sql)
-
 export const make = (
   raft: Pick<Raft["Service"], "peers" | "propose" | "read">,
   call: Call<Database>,
@@ -81,8 +75,6 @@ export const make = (
   const propose = (bytes: Uint8Array) => raft.propose(bytes)
   const send = (command: Command): Effect.Effect<Reply, Failure> => {
     const sent = Effect.flatMap(format.ensure, () => {
-      // Base 0 makes every member validate every result.
-      if (command instanceof Transaction && command.steps.some(readsInternals)) command.base = 0
       const bytes = format.version === 2 ? encodeV2(command) : encode(command)
       return Effect.flatMap(speculative.send(command, bytes, propose), replyOf)
     })

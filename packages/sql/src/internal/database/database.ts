@@ -291,7 +291,7 @@ export class Database {
     const transaction = this.#transactionOf(id, state)
     try {
       const executed = this.#executor.execute(transaction, request)
-      return { ...executed, base: transaction.base }
+      return { ...executed, base: transaction.readsInternals ? 0 : transaction.base }
     } catch (error) {
       return conflictOf(error)
     }

@@ -211,14 +211,17 @@ export class Executor {
     const isUnchanged = transaction.base >= this.#changed && transaction.base <= this.appliedIndex.index
     for (const step of transaction.steps) {
       if (isUnchanged && this.#connection.kindOf(step.sql) === "read") continue // Quicker: the result is unchanged.
-      const outcome = this.#runOptimistically(step)
+      const outcome = this.#runOptimistically(transaction, step)
       if (!isUnchanged && this.#digest(outcome) !== step.resultDigest) throw new Conflict(describeStatement(step))
     }
   }
 
   /** Runs a statement that is not in the log, unless an earlier one has ended SQLite's transaction. */
-  #runOptimistically(request: Request): Outcome {
-    return this.#isTransaction ? this.#run(request) : rolledBack
+  #runOptimistically(transaction: OpenTransaction, request: Request): Outcome {
+    const { internalReads } = this.#connection
+    const outcome = this.#isTransaction ? this.#run(request) : rolledBack
+    transaction.readsInternals ||= this.#connection.internalReads > internalReads
+    return outcome
   }
 
   #run(request: Request, isAlone = false): Outcome {
@@ -258,7 +261,7 @@ export class Executor {
   execute(transaction: OpenTransaction, request: Request): Executed {
     this.resume(transaction)
     const start = this.#now()
-    const outcome = this.#runOptimistically(request)
+    const outcome = this.#runOptimistically(transaction, request)
     const replayCost = this.#now() - start
     const resultDigest = this.#digest(outcome)
     transaction.steps.push({ ...request, resultDigest })

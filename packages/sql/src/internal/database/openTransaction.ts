@@ -20,6 +20,12 @@ export class OpenTransaction implements TransactionState {
   readonly steps: Array<Step>
   readonly ignoresForeignKeys: boolean
   base: number
+  /**
+   * Whether a statement has read internal tables. The record of a conflict changes those without counting as a change,
+   * so only members that have restarted since would validate the result. The transaction's command therefore has base
+   * 0, which makes every member validate every result.
+   */
+  readsInternals = false
 
   constructor({ base, ignoresForeignKeys, steps }: TransactionState) {
     this.steps = [...steps]

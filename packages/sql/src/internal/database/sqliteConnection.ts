@@ -59,6 +59,8 @@ export class SqliteConnection {
   #hasChangedPlans = false
   /** The tables that statements have changed. */
   touched = new Set<string>()
+  /** The number of statements that have read internal tables. See `StatementAccess`. */
+  internalReads = 0
   /** Runs internal SQL, also in the middle of an application statement. */
   readonly #internal = {
     rows: (sql: string, ...values: ReadonlyArray<Value>) =>
@@ -257,6 +259,7 @@ export class SqliteConnection {
     }
     for (const table of tables) this.touched.add(table)
     for (const table of altered) this.touched.add(table)
+    if (prepared.access.readsInternals) this.internalReads++
     if (prepared.changesPlans && source === "log") this.#hasChangedPlans = true
     this.#running = prepared
     return prepared

@@ -1,8 +1,10 @@
 /** What a statement accesses, as SQLite reports it to the authorizer while compiling the statement. */
 import { constants } from "node:sqlite"
-import type { Action } from "../determinism/authorizer.ts"
+import { type Action, ownTable } from "../determinism/authorizer.ts"
 
 const { SQLITE_DELETE, SQLITE_INSERT, SQLITE_UPDATE } = constants
+
+const internalTable = new RegExp(`^(?:${ownTable}|sqlite_(?:master|schema)$)`, "i")
 
 export class StatementAccess {
   /** The tables that the statement may change, including through triggers and foreign keys. */
@@ -17,6 +19,8 @@ export class StatementAccess {
   /** A function in its own SQL that reports on the connection's previous statement. */
   previousStatementFunction: string | undefined
   writesStatistics = false
+  /** Whether it reads the commit table, or the page numbers in the schema table, also through a view or a trigger. */
+  readsInternals = false
 
   record({ action, first, second, trigger }: Action): void {
     const name = first ?? ""
@@ -25,6 +29,9 @@ export class StatementAccess {
       case SQLITE_UPDATE:
       case SQLITE_DELETE:
         return this.#recordWrite(action, name)
+      case constants.SQLITE_READ:
+        this.readsInternals ||= internalTable.test(name)
+        return
       case constants.SQLITE_ANALYZE:
         this.writesStatistics = true
         return
