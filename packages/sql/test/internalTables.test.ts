@@ -17,19 +17,22 @@ it.each(functions)("a table named pragma_%s does not stop the database", (name) 
 })
 
 // A member that has just restarted validates every result, so the others must not skip that.
-it.live.each(["effect_raft_commits", "audit"])("a transaction that has read %s conflicts with the record of a conflict", (table) =>
-  Effect.gen(function*() {
-    const member = yield* startMember({ retries: 0 }, { requestTimeout: 30_000 })
-    yield* member`CREATE TABLE t (n); CREATE VIEW audit AS SELECT * FROM Effect_Raft_Commits`
-    const remote = yield* clientOf({ urls: [yield* serve(member)], retries: 0, requestTimeout: 30_000 })
-    const [hasRead, mayCommit] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
-    const steps = [remote`INSERT INTO t SELECT count(*) FROM t RETURNING n`, hasRead.open, mayCommit.await]
-    const loser = yield* Effect.forkChild(Effect.exit(remote.withTransaction(Effect.all(steps))))
-    yield* Effect.andThen(hasRead.await, member`INSERT INTO t VALUES (1)`)
-    const { reason } = yield* Effect.flip(member.withTransaction(Effect.gen(function*() {
-      yield* member`SELECT count(*) FROM ${member(table)}`
-      yield* member`INSERT INTO t VALUES (2)`
-      yield* Effect.andThen(mayCommit.open, Fiber.join(loser))
-    })))
-    assert.strictEqual(reason._tag, "SerializationError")
-  }).pipe(Effect.scoped))
+it.live.each(["effect_raft_commits", "audit"])(
+  "a transaction that has read %s conflicts with the record of a conflict",
+  (table) =>
+    Effect.gen(function*() {
+      const member = yield* startMember({ retries: 0 }, { requestTimeout: 30_000 })
+      yield* member`CREATE TABLE t (n); CREATE VIEW audit AS SELECT * FROM Effect_Raft_Commits`
+      const remote = yield* clientOf({ urls: [yield* serve(member)], retries: 0, requestTimeout: 30_000 })
+      const [hasRead, mayCommit] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
+      const steps = [remote`INSERT INTO t SELECT count(*) FROM t RETURNING n`, hasRead.open, mayCommit.await]
+      const loser = yield* Effect.forkChild(Effect.exit(remote.withTransaction(Effect.all(steps))))
+      yield* Effect.andThen(hasRead.await, member`INSERT INTO t VALUES (1)`)
+      const { reason } = yield* Effect.flip(member.withTransaction(Effect.gen(function*() {
+        yield* member`SELECT count(*) FROM ${member(table)}`
+        yield* member`INSERT INTO t VALUES (2)`
+        yield* Effect.andThen(mayCommit.open, Fiber.join(loser))
+      })))
+      assert.strictEqual(reason._tag, "SerializationError")
+    }).pipe(Effect.scoped)
+)

@@ -10,7 +10,12 @@ import { temporaryDirectory } from "../temporaryDirectory.ts"
 
 /** In another process, because closing a descriptor releases SQLite's locks. */
 const copy = (from: string, to: string) =>
-  execFileSync(process.execPath, ["-e", "fs.writeFileSync(process.argv[2], fs.readFileSync(process.argv[1]))", from, to])
+  execFileSync(process.execPath, [
+    "-e",
+    "fs.writeFileSync(process.argv[2], fs.readFileSync(process.argv[1]))",
+    from,
+    to
+  ])
 
 it.effect("with auto_vacuum, DROP TABLE may move the internal table, and an overwrite is still found", () =>
   Effect.gen(function*() {
@@ -19,7 +24,9 @@ it.effect("with auto_vacuum, DROP TABLE may move the internal table, and an over
     // As after an import, the internal tables have the last root pages.
     const imported = new DatabaseSync(file)
     imported.exec("PRAGMA auto_vacuum = FULL")
-    for (const table of tables) imported.exec(`CREATE TABLE ${table} (a, b, c, d); INSERT INTO ${table} VALUES (1, 2, 999, 4)`)
+    for (const table of tables) {
+      imported.exec(`CREATE TABLE ${table} (a, b, c, d); INSERT INTO ${table} VALUES (1, 2, 999, 4)`)
+    }
     imported.close()
     const one = new OneDatabase(new FileStore(file), 2)
     one.database.bindToDisk(7)

@@ -20,9 +20,10 @@ export const headOf = ({ index, term }: Position, version: FormatVersion): Uint8
   return head
 }
 
+export const startsSnapshot = (bytes: Uint8Array): boolean => magic.every((byte, offset) => bytes[offset] === byte)
+
 /** Whether the bytes are a header of any format version. */
-export const isHead = (head: Uint8Array): boolean =>
-  head.length === headBytes && magic.every((byte, offset) => head[offset] === byte)
+export const isHead = (head: Uint8Array): boolean => head.length === headBytes && startsSnapshot(head)
 
 /** Returns the index in a snapshot header, or undefined if the format is unsupported. */
 export const indexIn = (head: Uint8Array): number | undefined => {

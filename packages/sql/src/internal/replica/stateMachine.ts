@@ -1,66 +1,23 @@
 /** Adapts a database to Raft's `StateMachine`. */
 import * as Text from "effect-raft/shared/Text"
-import {
-  type Command,
-  CommandFailed,
-  CommandUnsupported,
-  SnapshotUnsupported,
-  StateMachine
-} from "effect-raft/StateMachine"
+import { CommandFailed, CommandUnsupported, SnapshotUnsupported, StateMachine } from "effect-raft/StateMachine"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { type Position, type Sampled, secondOf } from "../database/appliedIndex.ts"
-import type { Applied, Batch, Result } from "../database/database.ts"
+import { type Sampled, secondOf } from "../database/appliedIndex.ts"
+import type { Applied, Result } from "../database/database.ts"
 import { scrubImage } from "../files/scrub.ts"
 import { hasMagic, isSupported } from "../protocol/commandCodec.ts"
-import { pack } from "../protocol/packedCommands.ts"
-import type { FormatVersion } from "../protocol/statement.ts"
+import { batchOf } from "../protocol/packedCommands.ts"
+import { headBytes, headOf, indexIn, startsSnapshot } from "../protocol/snapshotHeader.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 import type { Image } from "../workers/snapshotProcess.ts"
 import { StatementTimeout } from "../workers/statementTimeout.ts"
 import type { Replica } from "./replica.ts"
 
-// A snapshot is a 24-byte header followed by the database file. The header holds `RAFTSQL`, the format version, and the
-// term and index of the last applied command. The version is that of the database, so older members can restore a
-// snapshot until the database is upgraded.
-
-const magic = new TextEncoder().encode("RAFTSQL")
-
-const headBytes = 24
-
-const headOf = ({ index, term }: Position, version: FormatVersion): Uint8Array => {
-  const head = new Uint8Array(headBytes)
-  head.set(magic)
-  head[magic.length] = version
-  const view = new DataView(head.buffer)
-  view.setFloat64(8, term)
-  view.setFloat64(16, index)
-  return head
-}
-
-const isSnapshot = (bytes: Uint8Array): boolean => magic.every((byte, offset) => bytes[offset] === byte)
-
 /** Whether the bytes start a command or a snapshot of a database. */
-export const recognizes = (bytes: Uint8Array): boolean => hasMagic(bytes) || isSnapshot(bytes)
-
-/** Returns the index in a snapshot header, or undefined if the format is unsupported. */
-const indexIn = (head: Uint8Array): number | undefined => {
-  const isOurs = head.length === headBytes && isSnapshot(head)
-  if (!isOurs || head[magic.length] !== 1 && head[magic.length] !== 2) return undefined
-  return new DataView(head.buffer, head.byteOffset).getFloat64(16)
-}
+export const recognizes = (bytes: Uint8Array): boolean => hasMagic(bytes) || startsSnapshot(bytes)
 
 const advice = "run the same version of @effect-raft/sql on this node as on the other members"
-
-const batchOf = (commands: ReadonlyArray<Command>): Batch => {
-  const positions = commands.map(({ position }) => position)
-  return {
-    terms: positions.map(({ term }) => term),
-    indexes: positions.map(({ index }) => index),
-    times: commands.map(({ now = 0 }) => now),
-    ...pack(commands.map(({ payload }) => payload))
-  }
-}
 
 const replyOf = (result: Result): unknown => {
   if ("broken" in result) {

@@ -6,8 +6,8 @@ import type { Command } from "effect-raft/StateMachine"
 import * as Arr from "effect/Array"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import type { Batch, Database } from "../database/database.ts"
-import { pack } from "../protocol/packedCommands.ts"
+import type { Database } from "../database/database.ts"
+import { batchOf } from "../protocol/packedCommands.ts"
 import { commandsBetween, sqlCommandOf } from "./loggedWrites.ts"
 import { newerVersion, SqlFileError } from "./sqlFileError.ts"
 import * as TaskProcess from "./taskProcess.ts"
@@ -35,13 +35,6 @@ const skippedIn = ({ base, last, retained }: Options) =>
     Stream.filter((index) => index > base && index <= last),
     Stream.runCollect
   )
-
-const batchOf = (commands: ReadonlyArray<Command>): Batch => ({
-  terms: commands.map(({ position }) => position.term),
-  indexes: commands.map(({ position }) => position.index),
-  times: commands.map(({ now = 0 }) => now),
-  ...pack(commands.map(({ payload }) => payload))
-})
 
 /** The maximum number of commands per call to the SQLite process, which bounds the size of its response. */
 const maxBatch = 256
