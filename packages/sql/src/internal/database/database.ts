@@ -4,6 +4,7 @@
  * It runs in a worker process, or in the node's process if it is in memory, so all arguments and results must be
  * structured-cloneable. Methods are called by name: see `workers/calls.ts`.
  */
+import type { Command as CommittedCommand } from "effect-raft/StateMachine"
 import type { DatabaseSync } from "node:sqlite"
 import type { Damage, Stamp } from "../files/fileGuard.ts"
 import { isAdopted } from "../files/inspectFile.ts"
@@ -12,7 +13,7 @@ import type { Category } from "../files/setAside.ts"
 import { checkpoint, type Frames, truncateWal } from "../files/wal.ts"
 import { kindOf } from "../parsing/statementKind.ts"
 import { decode } from "../protocol/commandCodec.ts"
-import { type PackedCommands, unpack } from "../protocol/packedCommands.ts"
+import { pack, type PackedCommands, unpack } from "../protocol/packedCommands.ts"
 import type { Command, FormatVersion, LogCommand, Outcome, Reply, Request } from "../protocol/statement.ts"
 import { type Position, type Sampled, secondOf } from "./appliedIndex.ts"
 import { allNames } from "./catalog.ts"
@@ -28,6 +29,13 @@ export interface Batch extends PackedCommands {
   /** The cluster time of each command. */
   readonly times: ReadonlyArray<number>
 }
+
+export const batchOf = (commands: ReadonlyArray<CommittedCommand>): Batch => ({
+  terms: commands.map(({ position }) => position.term),
+  indexes: commands.map(({ position }) => position.index),
+  times: commands.map(({ now = 0 }) => now),
+  ...pack(commands.map(({ payload }) => payload))
+})
 
 /** The outcome of applying an entry. */
 export type Result =

@@ -1,7 +1,4 @@
-/** Commands packed into one buffer, which is faster to copy to a worker process than many small buffers. */
-import type { Command } from "effect-raft/StateMachine"
-import type { Batch } from "../database/database.ts"
-
+/** Commands packed into one buffer, which is faster to copy to a worker thread than many small buffers. */
 export interface PackedCommands {
   /** The end offset of each command in `bytes`. */
   readonly ends: ReadonlyArray<number>
@@ -19,10 +16,3 @@ export const pack = (commands: ReadonlyArray<Uint8Array>): PackedCommands => {
 /** Returns the commands as subarrays, without copying. */
 export const unpack = ({ bytes, ends }: PackedCommands): ReadonlyArray<Uint8Array> =>
   ends.map((end, offset) => bytes.subarray(ends[offset - 1] ?? 0, end))
-
-export const batchOf = (commands: ReadonlyArray<Command>): Batch => ({
-  terms: commands.map(({ position }) => position.term),
-  indexes: commands.map(({ position }) => position.index),
-  times: commands.map(({ now = 0 }) => now),
-  ...pack(commands.map(({ payload }) => payload))
-})
