@@ -108,6 +108,9 @@ importers:
       '@effect-raft/storage':
         specifier: workspace:^
         version: link:../../packages/storage
+      '@effect-raft/stores':
+        specifier: workspace:^
+        version: link:../../packages/stores
       '@effect-raft/transport':
         specifier: workspace:^
         version: link:../../packages/transport

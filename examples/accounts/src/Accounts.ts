@@ -3,9 +3,9 @@
  *
  * This module uses only Effect's SQL modules, so it runs on any database that has a `SqlClient`.
  */
-import { Effect, Schema } from "effect"
+import { Effect, Schema, Stream } from "effect"
 import { Model } from "effect/schema"
-import { Migrator, SqlClient, SqlModel } from "effect/sql"
+import { SqlClient, SqlModel } from "effect/sql"
 
 export class Account extends Model.Class<Account>("Account")({
   /** Assigned by SQLite. */
@@ -27,19 +27,6 @@ export class NotEnough
   extends Schema.TaggedError<NotEnough>()("NotEnough", { balance: Schema.Int }, { httpApiStatus: 409 })
 {}
 
-export const migrate = Migrator.make({})({
-  loader: Migrator.fromRecord({
-    "1_accounts": Effect.gen(function*() {
-      const sql = yield* SqlClient.SqlClient
-      yield* sql`CREATE TABLE accounts (
-        id INTEGER PRIMARY KEY, owner TEXT NOT NULL, balance INTEGER NOT NULL CHECK (balance >= 0))`
-      yield* sql`CREATE TABLE transfers (
-        id TEXT PRIMARY KEY, sender INTEGER NOT NULL REFERENCES accounts(id),
-        receiver INTEGER NOT NULL REFERENCES accounts(id), amount INTEGER NOT NULL, at TEXT DEFAULT CURRENT_TIMESTAMP)`
-    })
-  })
-})
-
 const repository = SqlModel.makeRepository(Account, { tableName: "accounts", spanPrefix: "accounts", idColumn: "id" })
 
 export const open = (account: typeof Account.insert.Type) => Effect.flatMap(repository, ({ insert }) => insert(account))
@@ -49,11 +36,19 @@ export const find = (id: number) =>
     Effect.catchTag("NoSuchElementError", () => new NoAccount())
   )
 
+/** Streams an account, then its new state whenever any node changes it. A slow consumer skips to the latest state. */
+export const watch = (id: number) =>
+  Stream.unwrap(Effect.map(SqlClient.SqlClient, (sql) => sql.reactive(["accounts"], find(id)))).pipe(
+    Stream.buffer({ capacity: 1, strategy: "sliding" }),
+    Stream.changes
+  )
+
 /**
  * Transfers money and returns the source account. `id` is an idempotency key: if a client retries after a lost
  * response, the transfer is applied once.
  *
- * The transaction is retried on a serialization conflict, so it must have no side effects other than SQL.
+ * The transaction may be retried or rolled back, so it must have no side effects other than SQL. It therefore adds the
+ * receipt to an outbox table, and not to the job queue.
  */
 export const transfer = Effect.fnUntraced(function*(id: string, { amount, from, to }: Transfer) {
   const sql = yield* SqlClient.SqlClient
@@ -66,6 +61,7 @@ export const transfer = Effect.fnUntraced(function*(id: string, { amount, from, 
     yield* sql`INSERT INTO transfers ${sql.insert({ id, sender: from, receiver: to, amount })}`
     yield* sql`UPDATE accounts SET balance = balance - ${amount} WHERE id = ${from}`
     yield* sql`UPDATE accounts SET balance = balance + ${amount} WHERE id = ${to}`
+    yield* sql`INSERT INTO outbox (transfer) VALUES (${id})`
     return yield* find(from)
   }))
 })

@@ -1,9 +1,9 @@
 /** The HTTP API. Every node serves every request. */
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Schema, Stream } from "effect"
 import { Raft } from "effect-raft"
 import { HttpRouter, HttpServerResponse } from "effect/http"
-import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup } from "effect/http-api"
-import type { SqlError } from "effect/sql"
+import { HttpApi, HttpApiBuilder, HttpApiEndpoint, HttpApiGroup, HttpApiSchema } from "effect/http-api"
+import { SqlClient, type SqlError } from "effect/sql"
 import * as Accounts from "./Accounts.ts"
 
 /** The request did not happen. Retry on any node. */
@@ -26,6 +26,11 @@ export class Api extends HttpApi.make("api").add(
       success: Accounts.Account.json,
       error: [Accounts.NoAccount, Unavailable, Unknown]
     }),
+    HttpApiEndpoint.get("watch", "/accounts/:id/live", {
+      params: { id },
+      success: HttpApiSchema.StreamSse({ data: Accounts.Account.json, keepAlive: "15 seconds" }),
+      error: [Accounts.NoAccount, Unavailable, Unknown]
+    }),
     HttpApiEndpoint.put("transfer", "/transfers/:id", {
       params: { id: Schema.String },
       payload: Accounts.Transfer,
@@ -45,10 +50,18 @@ const toApiError = {
   SchemaError: (error: Schema.SchemaError) => Effect.die(error)
 }
 
+/** Finds the account first, so that a missing account is a 404 and not a failed stream. */
+const watch = Effect.fnUntraced(function*(id: number) {
+  const sql = yield* SqlClient.SqlClient
+  yield* Accounts.find(id)
+  return Accounts.watch(id).pipe(Stream.provideService(SqlClient.SqlClient, sql), Stream.orDie)
+})
+
 const handlers = HttpApiBuilder.group(Api, "accounts", (group) =>
   group
     .handle("open", ({ payload }) => Effect.catchTags(Accounts.open(payload), toApiError))
     .handle("find", ({ params }) => Effect.catchTags(Accounts.find(params.id), toApiError))
+    .handle("watch", ({ params }) => Effect.catchTags(watch(params.id), toApiError))
     .handle("transfer", ({ params, payload }) => Effect.catchTags(Accounts.transfer(params.id, payload), toApiError)))
 
 /** Readiness probe for a load balancer: 200 while this node can serve requests. */

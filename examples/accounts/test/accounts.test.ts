@@ -2,103 +2,15 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Latch, Layer, Random, Schedule } from "effect"
 import { SqlClient } from "effect/sql"
-import { type ChildProcess, spawn } from "node:child_process"
-import { mkdtempSync, rmSync } from "node:fs"
-import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import * as Seeds from "../../../packages/raft/test/Seeds.ts"
-import { freePorts } from "../../../test/freePorts.ts"
-import { programOf } from "../../../test/programs.ts"
 import * as Accounts from "../src/Accounts.ts"
 import * as RemoteSql from "../src/RemoteSql.ts"
+import { type Cluster, cluster, numbers, token, until } from "./Cluster.ts"
 
-const program = programOf("accounts")
-const numbers = [1, 2, 3]
 const accounts = 8
 const deposit = 100
-const token = "secret"
-
-/** An HTTP response. `status` is undefined if none arrived. */
-interface HttpResult {
-  readonly status: number | undefined
-  readonly body: unknown
-}
-
-class Cluster {
-  readonly #ports: ReadonlyArray<number>
-  readonly directory = mkdtempSync(join(tmpdir(), "accounts-"))
-  readonly #processes = new Map<number, ChildProcess>()
-
-  constructor(ports: ReadonlyArray<number>) {
-    this.#ports = ports
-  }
-
-  get urls(): ReadonlyArray<string> {
-    return numbers.map((number) => `http://127.0.0.1:${this.#ports[number + 2]}`)
-  }
-
-  start(number: number): void {
-    const child = spawn(process.execPath, [program], {
-      stdio: "ignore",
-      env: {
-        ...process.env,
-        RAFT_id: `n${number}`,
-        RAFT_members: numbers.map((each) => `n${each}=127.0.0.1:${this.#ports[each - 1]}`).join(),
-        RAFT_TCP_listen: `127.0.0.1:${this.#ports[number - 1]}`,
-        // Docker does not strip the quotes around values in an env file.
-        DATA: `"${join(this.directory, `n${number}`)}"`,
-        HOST: `"127.0.0.1"`,
-        PORT: `"${this.#ports[number + 2]}"`,
-        SQL_TOKEN: token
-      }
-    })
-    this.#processes.set(number, child)
-  }
-
-  /** Stops a process and returns its exit code. */
-  end(number: number, signal: NodeJS.Signals): Effect.Effect<number | null> {
-    return Effect.callback((resume) => {
-      const child = this.#processes.get(number)
-      this.#processes.delete(number)
-      if (child === undefined || child.exitCode !== null) return resume(Effect.succeed(child?.exitCode ?? null))
-      child.once("exit", (code) => resume(Effect.succeed(code)))
-      child.kill(signal)
-    })
-  }
-
-  request(number: number, method: string, path: string, body?: unknown): Effect.Effect<HttpResult> {
-    const url = `${this.urls[number - 1]}${path}`
-    const headers = { "content-type": "application/json" }
-    return Effect.promise(async (signal) => {
-      try {
-        const response = await fetch(url, {
-          method,
-          headers,
-          signal,
-          ...(body !== undefined && { body: JSON.stringify(body) })
-        })
-        return { status: response.status, body: await response.json().catch(() => undefined) }
-      } catch {
-        return { status: undefined, body: undefined }
-      }
-    })
-  }
-
-  untilReady(number: number): Effect.Effect<unknown> {
-    const ready = this.request(number, "GET", "/ready")
-    return Effect.repeat(ready, { schedule: Schedule.spaced(50), until: ({ status }) => status === 200 })
-  }
-}
-
-const cluster = Effect.acquireRelease(
-  Effect.map(freePorts(6), (ports) => new Cluster(ports)),
-  (cluster) =>
-    Effect.andThen(
-      Effect.forEach(numbers, (number) => cluster.end(number, "SIGKILL")),
-      Effect.sync(() => rmSync(cluster.directory, { recursive: true, force: true }))
-    )
-)
 
 const randomUpTo = (limit: number): Effect.Effect<number> => Random.nextIntBetween(1, limit)
 
@@ -184,7 +96,7 @@ const inspect = (directory: string, number: number) => {
   return { balances, expected, ids }
 }
 
-it.live("applies each transfer exactly once, whichever node is killed", () =>
+it.live("applies each transfer exactly once and sends its receipt, whichever node is killed", () =>
   Effect.gen(function*() {
     const nodes = yield* cluster
     for (const number of numbers) nodes.start(number)
@@ -224,6 +136,7 @@ it.live("applies each transfer exactly once, whichever node is killed", () =>
     const clients = senders.map((send, name) => client(send, name, transfers, () => isDone))
     yield* Effect.all([kills, ...clients], { concurrency: "unbounded", discard: true })
 
+    yield* until(() => [...transfers.moved].every((id) => nodes.receipts.has(id)))
     // A successful read implies that the member has applied all earlier writes.
     for (const number of numbers) assert.strictEqual((yield* nodes.request(number, "GET", "/accounts/1")).status, 200)
     for (const number of numbers) assert.strictEqual(yield* nodes.end(number, "SIGTERM"), 0)
@@ -232,5 +145,6 @@ it.live("applies each transfer exactly once, whichever node is killed", () =>
     assert.deepStrictEqual(first!.balances, first!.expected)
     const { unknown, moved } = transfers
     assert.deepStrictEqual(first!.ids.filter((id) => !unknown.has(id)), [...moved].sort())
+    assert.includeMembers(first!.ids, [...nodes.receipts], "only applied transfers have a receipt")
     assert.isAbove(moved.size, 20)
   }), Seeds.amount(120_000, 1_800_000))

@@ -1,0 +1,113 @@
+/** Three node processes of the example, on free ports and in a temporary directory. */
+import { Effect, Schedule } from "effect"
+import { type ChildProcess, spawn } from "node:child_process"
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { createInterface } from "node:readline"
+import { freePorts } from "../../../test/freePorts.ts"
+import { programOf } from "../../../test/programs.ts"
+import { unpack } from "../../../test/released/Release.ts"
+
+const program = programOf("accounts")
+export const numbers = [1, 2, 3]
+export const token = "secret"
+
+/** An HTTP response. `status` is undefined if none arrived. */
+interface HttpResult {
+  readonly status: number | undefined
+  readonly body: unknown
+}
+
+export class Cluster {
+  readonly #ports: ReadonlyArray<number>
+  readonly directory = mkdtempSync(join(tmpdir(), "accounts-"))
+  /** The lines that the nodes have printed, each prefixed with its node's ID. */
+  readonly output: Array<string> = []
+  readonly #processes = new Map<number, ChildProcess>()
+
+  constructor(ports: ReadonlyArray<number>) {
+    this.#ports = ports
+  }
+
+  get urls(): ReadonlyArray<string> {
+    return numbers.map((number) => `http://127.0.0.1:${this.#ports[number + 2]}`)
+  }
+
+  /** The transfers whose receipt a node has logged. */
+  get receipts(): ReadonlySet<string> {
+    return new Set(this.output.flatMap((line) => /receipt for transfer ([\w-]+)/.exec(line)?.[1] ?? []))
+  }
+
+  /** Starts a node of this version of the example, or of a released version. */
+  start(number: number, release?: string): void {
+    const id = `n${number}`
+    const members = numbers.map((each) => `n${each}=127.0.0.1:${this.#ports[each - 1]}`).join()
+    const listen = `127.0.0.1:${this.#ports[number - 1]}`
+    const file = release === undefined ? program : join(unpack(release), "examples/accounts/node.ts")
+    const child = spawn(process.execPath, [file], {
+      stdio: ["ignore", "pipe", "pipe"],
+      env: {
+        ...process.env,
+        ...(release === undefined
+          ? { RAFT_ID: id, RAFT_MEMBERS: members, RAFT_TCP_LISTEN: listen }
+          : { RAFT_id: id, RAFT_members: members, RAFT_TCP_listen: listen }),
+        // Docker does not strip the quotes around values in an env file.
+        DATA: `"${join(this.directory, `n${number}`)}"`,
+        HOST: `"127.0.0.1"`,
+        PORT: `"${this.#ports[number + 2]}"`,
+        SQL_TOKEN: token
+      }
+    })
+    for (const input of [child.stdout, child.stderr]) {
+      createInterface({ input }).on("line", (line) => this.output.push(`${id} ${line}`))
+    }
+    this.#processes.set(number, child)
+  }
+
+  /** Stops a process and returns its exit code. */
+  end(number: number, signal: NodeJS.Signals): Effect.Effect<number | null> {
+    return Effect.callback((resume) => {
+      const child = this.#processes.get(number)
+      this.#processes.delete(number)
+      if (child === undefined || child.exitCode !== null) return resume(Effect.succeed(child?.exitCode ?? null))
+      child.once("exit", (code) => resume(Effect.succeed(code)))
+      child.kill(signal)
+    })
+  }
+
+  request(number: number, method: string, path: string, body?: unknown): Effect.Effect<HttpResult> {
+    const url = `${this.urls[number - 1]}${path}`
+    const headers = { "content-type": "application/json" }
+    return Effect.promise(async (signal) => {
+      try {
+        const response = await fetch(url, {
+          method,
+          headers,
+          signal,
+          ...(body !== undefined && { body: JSON.stringify(body) })
+        })
+        return { status: response.status, body: await response.json().catch(() => undefined) }
+      } catch {
+        return { status: undefined, body: undefined }
+      }
+    })
+  }
+
+  untilReady(number: number): Effect.Effect<unknown> {
+    const ready = this.request(number, "GET", "/ready")
+    return Effect.repeat(ready, { schedule: Schedule.spaced(50), until: ({ status }) => status === 200 })
+  }
+}
+
+export const cluster = Effect.acquireRelease(
+  Effect.map(freePorts(6), (ports) => new Cluster(ports)),
+  (cluster) =>
+    Effect.andThen(
+      Effect.forEach(numbers, (number) => cluster.end(number, "SIGKILL")),
+      Effect.sync(() => rmSync(cluster.directory, { recursive: true, force: true }))
+    )
+)
+
+export const until = (condition: () => boolean): Effect.Effect<unknown> =>
+  Effect.repeat(Effect.sync(condition), { schedule: Schedule.spaced(50), until: (holds) => holds })
