@@ -32,7 +32,7 @@ const indexFinding = /^(?:row \d+ missing from|wrong # of entries in) index (.*)
 
 const firstFinding = (database: DatabaseSync): string | undefined => {
   database.exec("PRAGMA ignore_check_constraints = ON")
-  const indexes = new Set(database.prepare(plainIndexes).all().map(({ name }) => name))
+  const indexes = new Set<unknown>(database.prepare(plainIndexes).all().map(({ name }) => name))
   for (const row of database.prepare(`PRAGMA main.integrity_check(${maxFindings})`).iterate()) {
     const finding = String(row["integrity_check"])
     const [, ofPage] = pageFinding.exec(finding) ?? []
