@@ -1,8 +1,8 @@
 /**
  * A background job that sends a receipt for each transfer.
  *
- * A transfer adds a row to the `outbox` table in its transaction. One node moves these rows to a job queue, and a worker
- * on every node takes jobs from it.
+ * A transfer adds a row to the `outbox` table in its transaction. One node moves these rows to a job queue, and a
+ * worker on every node takes jobs from it.
  */
 import { Effect, Layer, Schema, Stream } from "effect"
 import { Outbox } from "effect-raft"

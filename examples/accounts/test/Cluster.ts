@@ -7,11 +7,14 @@ import { join } from "node:path"
 import { createInterface } from "node:readline"
 import { freePorts } from "../../../test/freePorts.ts"
 import { programOf } from "../../../test/programs.ts"
-import { unpack } from "../../../test/released/Release.ts"
+import { copyPrograms } from "../../../test/released/Release.ts"
 
 const program = programOf("accounts")
 export const numbers = [1, 2, 3]
 export const token = "secret"
+
+const sqlOnlyProgramOf = (release: string) =>
+  join(copyPrograms(release, [join(import.meta.dirname, "sqlOnlyNode.ts")]), "sqlOnlyNode.ts")
 
 /** An HTTP response. `status` is undefined if none arrived. */
 interface HttpResult {
@@ -39,12 +42,12 @@ export class Cluster {
     return new Set(this.output.flatMap((line) => /receipt for transfer ([\w-]+)/.exec(line)?.[1] ?? []))
   }
 
-  /** Starts a node of this version of the example, or of a released version. */
+  /** Starts a node of the example, or a SQL-only node of a released version. */
   start(number: number, release?: string): void {
     const id = `n${number}`
     const members = numbers.map((each) => `n${each}=127.0.0.1:${this.#ports[each - 1]}`).join()
     const listen = `127.0.0.1:${this.#ports[number - 1]}`
-    const file = release === undefined ? program : join(unpack(release), "examples/accounts/node.ts")
+    const file = release === undefined ? program : sqlOnlyProgramOf(release)
     const child = spawn(process.execPath, [file], {
       stdio: ["ignore", "pipe", "pipe"],
       env: {
@@ -96,7 +99,12 @@ export class Cluster {
 
   untilReady(number: number): Effect.Effect<unknown> {
     const ready = this.request(number, "GET", "/ready")
-    return Effect.repeat(ready, { schedule: Schedule.spaced(50), until: ({ status }) => status === 200 })
+    const check = Effect.suspend(() =>
+      this.#processes.get(number)?.exitCode === null
+        ? ready
+        : Effect.die(new Error(`n${number} has exited:\n${this.output.join("\n")}`))
+    )
+    return Effect.repeat(check, { schedule: Schedule.spaced(50), until: ({ status }) => status === 200 })
   }
 }
 

@@ -1,6 +1,6 @@
 /** Runs three node processes and kills them in turn while clients transfer money. */
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Latch, Layer, Random, Schedule } from "effect"
+import { Context, Effect, Latch, Layer, Random } from "effect"
 import { SqlClient } from "effect/sql"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
@@ -96,55 +96,59 @@ const inspect = (directory: string, number: number) => {
   return { balances, expected, ids }
 }
 
-it.live("applies each transfer exactly once and sends its receipt, whichever node is killed", () =>
-  Effect.gen(function*() {
-    const nodes = yield* cluster
-    for (const number of numbers) nodes.start(number)
-    yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
-    for (let id = 1; id <= accounts; id++) {
-      const opened = yield* nodes.request(yield* randomUpTo(3), "POST", "/accounts", {
-        owner: `owner ${id}`,
-        balance: deposit
-      })
-      assert.deepStrictEqual(opened.body, { id, owner: `owner ${id}`, balance: deposit })
-    }
-    const missing = yield* nodes.request(1, "GET", "/accounts/99")
-    assert.strictEqual(missing.status, 404)
-
-    const transfers = new Transfers()
-    let isDone = false
-    const kills = Effect.gen(function*() {
-      // One of the first three victims is the leader.
-      for (let kill = 0; kill < Seeds.amount(3, 10); kill++) {
-        const victim = numbers[kill % 3]!
-        yield* transfers.awaitProgress
-        yield* nodes.end(victim, "SIGKILL")
-        yield* transfers.awaitProgress
-        nodes.start(victim)
-        yield* nodes.untilReady(victim)
+it.live(
+  "applies each transfer exactly once and sends its receipt, whichever node is killed",
+  () =>
+    Effect.gen(function*() {
+      const nodes = yield* cluster
+      for (const number of numbers) nodes.start(number)
+      yield* Effect.forEach(numbers, (number) => nodes.untilReady(number))
+      for (let id = 1; id <= accounts; id++) {
+        const opened = yield* nodes.request(yield* randomUpTo(3), "POST", "/accounts", {
+          owner: `owner ${id}`,
+          balance: deposit
+        })
+        assert.deepStrictEqual(opened.body, { id, owner: `owner ${id}`, balance: deposit })
       }
-      isDone = true
-    })
-    const remoteClients = yield* Effect.replicateEffect(
-      Effect.map(
-        Layer.build(Layer.fresh(RemoteSql.layer(nodes.urls, token))),
-        (services) => Context.get(services, SqlClient.SqlClient)
-      ),
-      2
-    )
-    const senders = [byHttp(nodes, 1), byHttp(nodes, 2), ...remoteClients.map(bySql)]
-    const clients = senders.map((send, name) => client(send, name, transfers, () => isDone))
-    yield* Effect.all([kills, ...clients], { concurrency: "unbounded", discard: true })
+      const missing = yield* nodes.request(1, "GET", "/accounts/99")
+      assert.strictEqual(missing.status, 404)
 
-    yield* until(() => [...transfers.moved].every((id) => nodes.receipts.has(id)))
-    // A successful read implies that the member has applied all earlier writes.
-    for (const number of numbers) assert.strictEqual((yield* nodes.request(number, "GET", "/accounts/1")).status, 200)
-    for (const number of numbers) assert.strictEqual(yield* nodes.end(number, "SIGTERM"), 0)
-    const [first, ...others] = numbers.map((number) => inspect(nodes.directory, number))
-    for (const other of others) assert.deepStrictEqual(other, first)
-    assert.deepStrictEqual(first!.balances, first!.expected)
-    const { unknown, moved } = transfers
-    assert.deepStrictEqual(first!.ids.filter((id) => !unknown.has(id)), [...moved].sort())
-    assert.includeMembers(first!.ids, [...nodes.receipts], "only applied transfers have a receipt")
-    assert.isAbove(moved.size, 20)
-  }), Seeds.amount(120_000, 1_800_000))
+      const transfers = new Transfers()
+      let isDone = false
+      const kills = Effect.gen(function*() {
+        // One of the first three victims is the leader.
+        for (let kill = 0; kill < Seeds.amount(3, 10); kill++) {
+          const victim = numbers[kill % 3]!
+          yield* transfers.awaitProgress
+          yield* nodes.end(victim, "SIGKILL")
+          yield* transfers.awaitProgress
+          nodes.start(victim)
+          yield* nodes.untilReady(victim)
+        }
+        isDone = true
+      })
+      const remoteClients = yield* Effect.replicateEffect(
+        Effect.map(
+          Layer.build(Layer.fresh(RemoteSql.layer(nodes.urls, token))),
+          (services) => Context.get(services, SqlClient.SqlClient)
+        ),
+        2
+      )
+      const senders = [byHttp(nodes, 1), byHttp(nodes, 2), ...remoteClients.map(bySql)]
+      const clients = senders.map((send, name) => client(send, name, transfers, () => isDone))
+      yield* Effect.all([kills, ...clients], { concurrency: "unbounded", discard: true })
+
+      yield* until(() => [...transfers.moved].every((id) => nodes.receipts.has(id)))
+      // A successful read implies that the member has applied all earlier writes.
+      for (const number of numbers) assert.strictEqual((yield* nodes.request(number, "GET", "/accounts/1")).status, 200)
+      for (const number of numbers) assert.strictEqual(yield* nodes.end(number, "SIGTERM"), 0)
+      const [first, ...others] = numbers.map((number) => inspect(nodes.directory, number))
+      for (const other of others) assert.deepStrictEqual(other, first)
+      assert.deepStrictEqual(first!.balances, first!.expected)
+      const { unknown, moved } = transfers
+      assert.deepStrictEqual(first!.ids.filter((id) => !unknown.has(id)), [...moved].sort())
+      assert.includeMembers(first!.ids, [...nodes.receipts], "only applied transfers have a receipt")
+      assert.isAbove(moved.size, 20)
+    }),
+  Seeds.amount(120_000, 1_800_000)
+)
