@@ -12,6 +12,7 @@ import { reads } from "./reads.ts"
 import { releases } from "./releases.ts"
 import { replication } from "./replication.ts"
 import { sql } from "./sql.ts"
+import { sqlConsole } from "./sqlConsole.ts"
 import { sqlFiles } from "./sqlFiles.ts"
 import { sqlObservability } from "./sqlObservability.ts"
 import { sqlStorage } from "./sqlStorage.ts"
@@ -34,5 +35,6 @@ export const mutants: ReadonlyArray<Mutant> = locate(join(import.meta.dirname, "
   ...sqlStorage,
   ...sqlObservability,
   ...sql,
+  ...sqlConsole,
   ...sqlFiles
 ])

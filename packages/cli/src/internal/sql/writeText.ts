@@ -1,14 +1,9 @@
 /** Formats logged writes. SQL and parameters are user-supplied, so nothing in them may act on a terminal. */
 import type { Write } from "@effect-raft/sql/PointInTime"
+import { escaped, oneLine } from "../terminal/escape.ts"
 
 type Statement = Write["statements"][number]
 type Value = Statement["params"][number]
-
-/** Control characters, line separators, and the characters that reorder bidirectional text. */
-const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu
-
-const escaped = (text: string): string =>
-  text.replaceAll(unsafe, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`)
 
 /** The characters shown of a statement and of a value, and the values and statements shown of an entry. */
 const limits = { sql: 300, value: 40, values: 10, statements: 10 }
@@ -21,8 +16,6 @@ const literalOf = (value: Value): string => {
   if (!(value instanceof Uint8Array)) return value === null ? "NULL" : String(value)
   return `x'${shortened(Buffer.from(value.subarray(0, limits.value)).toString("hex"), limits.value)}'`
 }
-
-const oneLine = (text: string): string => text.replaceAll(/[ \t\r\n]+/g, " ")
 
 const printStatement = ({ params, sql }: Statement): string => {
   const values = [...params.slice(0, limits.values).map(literalOf), ...params.length > limits.values ? ["…"] : []]

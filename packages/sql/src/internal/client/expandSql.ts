@@ -75,7 +75,7 @@ export const expand = (sql: string, params: ReadonlyArray<unknown>): ReadonlyArr
 }
 
 /** The value that a statement assigns to `PRAGMA foreign_keys`, if any. */
-const keysSetBy = ({ sql }: Pick<Statement, "sql">): boolean | undefined => {
+export const keysSetBy = ({ sql }: Pick<Statement, "sql">): boolean | undefined => {
   const pragma = /foreign_keys/i.test(sql) ? pragmaOf(tokensOf(sql)) : undefined
   return pragma?.name === "foreign_keys" && pragma.argument !== undefined ? isOn(pragma.argument) : undefined
 }

@@ -16,6 +16,11 @@ const bindable = (params: ReadonlyArray<Value>): ReadonlyArray<Value> =>
 /** Node's types declare every row as a record, even after `setReturnArrays`. */
 export const isArray = (row: Row): row is ReadonlyArray<Value> => Array.isArray(row)
 
+function* withHeader(names: Row, rows: Iterable<Row>): Iterator<Row> {
+  yield names
+  yield* rows
+}
+
 /** It must be discarded when the schema changes, because it keeps the column names. */
 export class PreparedStatement {
   readonly #statement: StatementSync
@@ -54,10 +59,11 @@ export class PreparedStatement {
     return { rows: [], written: { changes: this.kind === "change" ? changes : 0, lastInsertRowid } }
   }
 
-  iterate({ bigints, form, params }: Request): Iterator<Row> {
+  iterate({ bigints, form, hasHeader, params }: Request): Iterator<Row> {
     this.#statement.setReadBigInts(bigints)
     this.#statement.setReturnArrays(form === "values")
-    return this.#statement.iterate(...bindable(params))
+    const rows = this.#statement.iterate(...bindable(params))
+    return hasHeader === true ? withHeader(this.#names, rows) : rows
   }
 
   /** Reads rows as arrays, because Node's iterator builds a record at twice the cost. */

@@ -135,6 +135,9 @@ export const decode = (bytes: Uint8Array): LogCommand | undefined => {
 /** Whether the bytes are a `vacuum` command. */
 export const isVacuum = (bytes: Uint8Array): boolean => bytes[3] === controls.vacuum.code && versionOf(bytes) === 2
 
+/** Whether the bytes are a `verify` command. */
+export const isVerify = (bytes: Uint8Array): boolean => bytes[3] === controls.verify.code && versionOf(bytes) === 2
+
 /** Decodes a reservation command. Returns undefined for any other bytes, without decoding them. */
 export const decodeReservation = (bytes: Uint8Array): ControlCommand<"reservation"> | undefined => {
   if (bytes[3] !== controls.reservation.code || versionOf(bytes) !== 2 || !isSupported(bytes)) return undefined

@@ -20,6 +20,8 @@ export interface Request {
   readonly at: number
   /** A unique string that seeds the statement's random functions. */
   readonly seed: string
+  /** Whether the first row of a stream is its column names. It is never encoded, so only a member can set it. */
+  readonly hasHeader?: boolean
 }
 
 /** A statement in a command. */

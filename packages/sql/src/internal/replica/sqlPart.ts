@@ -16,6 +16,9 @@ import * as SqliteVersions from "../determinism/sqliteVersions.ts"
 import * as MixedVersions from "../divergence/mixedVersions.ts"
 import { SelfRepair } from "../divergence/selfRepair.ts"
 import * as Monitor from "../observability/monitor.ts"
+import { partId } from "../operator/operations.ts"
+import * as OperatorServer from "../operator/operatorServer.ts"
+import { RecentHashes } from "../operator/recentHashes.ts"
 import { RunningStatements } from "../operator/runningStatements.ts"
 import type { Allowed } from "../remote/authorization.ts"
 import * as ClientConnection from "../remote/clientConnection.ts"
@@ -30,7 +33,7 @@ import { SlowApply } from "./slowApply.ts"
 import * as Machine from "./stateMachine.ts"
 import * as Vacuum from "./vacuum.ts"
 
-export const id = "effect-raft/Sql"
+export const id = partId
 
 interface Options extends Client.Options, Reservations.Options, Monitor.Options {
   readonly file: string
@@ -56,10 +59,11 @@ const open = Effect.fnUntraced(function*(options: Options) {
   const statements = new RunningStatements(yield* Clock.Clock)
   const { health, runningQueries } = replica
   const monitor = yield* Monitor.make({ statements, file: health?.file, runningQueries }, options)
+  const hashes = new RecentHashes()
   const vacuums = new Vacuum.SnapshotAfterVacuum()
   const disk = new LogBinding(options.file, replica)
   const repair = new SelfRepair(call)
-  const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(database))))
+  const repaired = repair.extend(reservations.intercept(slowApply.observe(vacuums.observe(hashes.observe(database)))))
   const machine: Part.Machine = { ...health?.extend(repaired) ?? repaired, disk }
 
   const connect = Effect.fnUntraced(function*(access: Part.Access) {
@@ -81,7 +85,8 @@ const open = Effect.fnUntraced(function*(options: Options) {
     Route.members.set(client, member)
     const { allows, maxStatementTimeout: max } = options
     const limit = max === undefined ? "statementTimeout" : Timeout.toMillis(max, "maxStatementTimeout")
-    return { client, served: allows && { handle: yield* ClientConnection.serve(member, allows, limit) } }
+    const onRequest = yield* OperatorServer.make({ member, raft: { ...raft, propose }, statements, hashes })
+    return { client, onRequest, served: allows && { handle: yield* ClientConnection.serve(member, allows, limit) } }
   })
   const report = () => ({ diskBytes: health?.diskBytes, details: monitor.details() })
   return { machine, connect, report, metrics: monitor.metrics }

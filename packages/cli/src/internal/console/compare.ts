@@ -1,0 +1,83 @@
+/** `effect-raft compare`: compares all rows of all members at one log position. */
+import * as Command from "effect/cli/Command"
+import * as Effect from "effect/Effect"
+import * as Connect from "../connection/connect.ts"
+import * as Timeout from "../flags/timeout.ts"
+import { Failure, nothingChanged } from "../terminal/failure.ts"
+import * as Output from "../terminal/output.ts"
+import * as Progress from "../terminal/progress.ts"
+import * as Table from "../terminal/table.ts"
+import * as DataMembers from "./dataMembers.ts"
+
+/** A member's hash, or the reason why it has none. */
+export interface MemberHash {
+  readonly id: string
+  readonly hash?: string
+  readonly error?: string
+}
+
+/** `differing` are the members outside the majority, or all that have a hash if those differ and there is none. */
+export const judge = (index: number, members: ReadonlyArray<MemberHash>) => {
+  const hashed = members.filter(({ hash }) => hash !== undefined)
+  const groups = [...Map.groupBy(hashed, ({ hash }) => hash).values()]
+  const majority = groups.find((group) => group.length > members.length / 2)
+  const differing = groups.length < 2 ? [] : hashed.filter((each) => !majority?.includes(each)).map(({ id }) => id)
+  const missing = members.filter(({ hash }) => hash === undefined).map(({ id }) => id)
+  const findings = differing.length === 0 ? [] : [
+    majority === undefined
+      ? `The rows of ${differing.join(", ")} differ at entry ${index}, and no hash has a majority.`
+      : `The rows of ${differing.join(", ")} differ from those of the majority at entry ${index}.`,
+    "Run `effect-raft alarms`: a member outside a majority rebuilds its database, and keeps the old file."
+  ]
+  if (missing.length > 0) findings.push(`Not compared: ${missing.join(", ")}.`)
+  const isEqual = findings.length === 0
+  return { isEqual, differing, missing, text: isEqual ? `All rows are equal at entry ${index}.` : findings.join("\n") }
+}
+
+const passed = "it has passed the entry by a snapshot or a restart. Run the command again"
+
+const collect = Effect.fnUntraced(function*(cluster: Connect.Cluster, limit: number) {
+  const { hashAt, hashRows } = yield* DataMembers.loadSqlOperator
+  const nodes = yield* DataMembers.find(cluster)
+  const index = yield* Effect.mapError(
+    hashRows(cluster.operator, nodes),
+    (error) => nothingChanged(`the comparison failed: ${DataMembers.describe(error)}`)
+  )
+  // The first member's membership may have been out of date.
+  const ids = new Set([...yield* DataMembers.find(cluster)].sort())
+  const hashOf = (id: string): Effect.Effect<MemberHash> =>
+    hashAt(cluster.operator, id, index).pipe(
+      Effect.match({
+        onSuccess: (hash) => hash === null ? { id, error: passed } : { id, hash },
+        onFailure: (error) => ({ id, error: DataMembers.describe(error) })
+      }),
+      Effect.timeoutOrElse({
+        duration: limit,
+        orElse: () => Effect.succeed({ id, error: "it has not reached the entry within --timeout" })
+      })
+    )
+  return { index, members: yield* Effect.forEach(ids, hashOf, { concurrency: "unbounded" }) }
+})
+
+export const command = Command.make(
+  "compare",
+  { json: Output.flag, timeout: Timeout.flag("How long to wait for members that are behind"), ...Connect.flags },
+  Effect.fnUntraced(function*({ json, timeout, ...connection }) {
+    const limit = yield* Timeout.read(timeout)
+    const { index, members } = yield* Connect.using(
+      connection,
+      (cluster) => Progress.during(collect(cluster, limit), Effect.succeed("the members are hashing their rows"))
+    )
+    const { text, ...verdict } = judge(index, members)
+    const table = Table.print(members.map(({ error = "", hash, id }) => [id, hash?.padStart(16, "0") ?? error]))
+    yield* Output.print(json, [...table, text].join("\n"), { index, ...verdict, members })
+    if (!verdict.isEqual) return yield* new Failure({ code: 1 })
+  })
+).pipe(
+  Command.withShortDescription("Compare all SQL rows of all members"),
+  Command.withDescription(
+    "Makes every member hash all rows of its SQL database at one log position, and names the members that differ. "
+      + "SQL requests wait for one scan of the database. Exit codes: 0 all members are equal, 1 a member differs or "
+      + "was not compared, 2 the comparison could not start."
+  )
+)

@@ -1,0 +1,104 @@
+/** Runs the statements and dot commands of a console, and prints their results. */
+import type { Item, OnRows, Session } from "@effect-raft/sql/SqlOperator"
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import type { SqlError } from "effect/sql"
+import { escaped, escapedLines } from "../terminal/escape.ts"
+import * as Formats from "./formats.ts"
+import { type OutputFailed, type Streams, write } from "./streams.ts"
+
+export class InvalidCommand extends Data.TaggedError("InvalidCommand")<{ readonly message: string }> {}
+
+export type RunError = SqlError.SqlError | InvalidCommand | OutputFailed
+
+export const help = `.tables [PATTERN]     list the tables and views; PATTERN is as in LIKE
+.schema [PATTERN]     print the statements that create them
+.mode table|json|csv  set the output format
+.help                 print this list
+.quit                 exit
+A statement ends with a semicolon. Ctrl-C cancels it.
+`
+
+/** Parses a dot command. Returns an error for an unknown command or argument. */
+export const parseDot = (text: string) => {
+  const [, name = "", rest = ""] = /^\.([^\s;]*)\s*(.*?)[\s;]*$/s.exec(text) ?? []
+  const argument = /^(["']).*\1$/s.test(rest) ? rest.slice(1, -1) : rest
+  if (name === "tables" || name === "schema") return { name, pattern: argument || "%" } as const
+  if (name === "help") return { name } as const
+  if (name === "quit" || name === "exit") return { name: "quit" } as const
+  const format = Formats.names.find((each) => each === argument)
+  if (name === "mode" && format !== undefined) return { name, format } as const
+  const message = name === "mode" ? ".mode takes table, json or csv" : `unknown command .${name}: see .help`
+  return new InvalidCommand({ message })
+}
+
+export const isQuit = ({ kind, text }: Item): boolean => kind === "dot" && parseDot(text).name === "quit"
+
+/** The application's schema objects whose table matches the pattern. */
+const objectsLike = (pattern: string): string =>
+  `FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'effect_raft*'
+    AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
+    AND tbl_name LIKE '${pattern.replaceAll("'", "''")}'`
+
+/** Whether the failed statement may have been committed. */
+export const isInDoubt = (error: RunError): boolean =>
+  error._tag === "SqlError" && error.reason._tag === "ConnectionError"
+
+/** Returns the message for an error, with the next step. */
+export const describe = (error: RunError): string => {
+  if (error._tag === "OutputFailed") return "the output was closed"
+  if (error._tag === "InvalidCommand") return escaped(error.message)
+  const { _tag, message = _tag } = error.reason
+  const text = escapedLines(message)
+  if (isInDoubt(error)) return `the write may have happened, so check before you repeat it (${text})`
+  if (_tag === "SerializationError") return `${text}. Nothing was committed: run the transaction again`
+  if (_tag === "StatementTimeoutError") return `${text.replace(/\. To allow .*/, "")}. To allow more time, pass --timeout`
+  return _tag === "AuthorizationError" && text.includes("does not allow")
+    ? `the console is read-only without --write, so ${text}`
+    : text
+}
+
+export class Runner {
+  readonly session: Session
+  readonly #output: Streams["output"]
+  #print: Formats.Printer
+
+  constructor(session: Session, format: Formats.Name, output: Streams["output"]) {
+    this.session = session
+    this.#output = output
+    this.#print = Formats.make(format, output.isTTY === true)
+  }
+
+  readonly onRows: OnRows<OutputFailed> = (chunk) => write(this.#output, this.#print(chunk))
+
+  run({ kind, text }: Item): Effect.Effect<void, RunError> {
+    const { session } = this
+    if (kind === "statement") return session.run(text, this.onRows)
+    if (kind === "dot") return Effect.suspend(() => this.#runDot(text))
+    return { begin: session.begin, commit: session.commit, rollback: session.rollBack }[kind]
+  }
+
+  #runDot(text: string): Effect.Effect<void, RunError> {
+    const command = parseDot(text)
+    if (command instanceof InvalidCommand) return Effect.fail(command)
+    switch (command.name) {
+      case "tables":
+        return this.session.run(
+          `SELECT name, type ${objectsLike(command.pattern)} AND type IN ('table', 'view') ORDER BY name`,
+          this.onRows
+        )
+      case "schema":
+        return this.session.run(
+          `SELECT sql ${objectsLike(command.pattern)} ORDER BY type <> 'table', rowid`,
+          ({ rows }) => write(this.#output, rows.map(([sql]) => `${escapedLines(String(sql))};\n`).join(""))
+        )
+      case "mode":
+        this.#print = Formats.make(command.format, this.#output.isTTY === true)
+        return Effect.void
+      case "help":
+        return write(this.#output, help)
+      case "quit":
+        return Effect.void
+    }
+  }
+}

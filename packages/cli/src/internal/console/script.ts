@@ -1,0 +1,71 @@
+/** Runs a script from an argument, a file or standard input. It stops at the first error. */
+import type { Item, Totals } from "@effect-raft/sql/SqlOperator"
+import * as Effect from "effect/Effect"
+import { Failure, nothingChanged } from "../terminal/failure.ts"
+import * as FormatUnits from "../terminal/formatUnits.ts"
+import * as Output from "../terminal/output.ts"
+import { describe, InvalidCommand, isInDoubt, isQuit, parseDot, type RunError, type Runner } from "./runner.ts"
+
+/** One item, or the statements between `BEGIN` and `COMMIT`. */
+export type Step = { readonly place: string } & ({ readonly item: Item } | { readonly batch: ReadonlyArray<string> })
+
+/** Groups a script's items into steps. Fails before anything has run if a transaction or a dot command is invalid. */
+export const plan = Effect.fnUntraced(function*(items: ReadonlyArray<Item>) {
+  const steps: Array<Step> = []
+  const stepOf = (item: Item): Step => ({ place: `line ${item.line}`, item })
+  let open: { readonly begin: Item; readonly body: Array<Item> } | undefined
+  for (const item of items) {
+    if (isQuit(item)) break
+    const { kind, line, text } = item
+    const reject = (message: string) => nothingChanged(`line ${line}: ${message}`)
+    const command = kind === "dot" ? parseDot(text) : undefined
+    if (command instanceof InvalidCommand) return yield* reject(describe(command))
+    if (open === undefined) {
+      if (kind === "commit" || kind === "rollback") return yield* reject(`${kind.toUpperCase()} has no BEGIN`)
+      if (kind === "begin") open = { begin: item, body: [] }
+      else steps.push(stepOf(item))
+      continue
+    }
+    const { begin, body } = open
+    if (kind === "begin") return yield* reject(`the transaction from line ${begin.line} is still open`)
+    if (kind === "statement" || kind === "dot") body.push(item)
+    else {
+      // A batch takes one request and cannot conflict. A transaction that is rolled back never enters the log.
+      if (kind === "commit" && body.every((each) => each.kind === "statement")) {
+        steps.push({ place: `lines ${begin.line} to ${line}`, batch: body.map((each) => each.text) })
+      } else for (const each of [begin, ...body, item]) steps.push(stepOf(each))
+      open = undefined
+    }
+  }
+  return open === undefined ? steps : yield* nothingChanged(`line ${open.begin.line}: BEGIN has no COMMIT`)
+})
+
+export const summaryOf = ({ changes, commits }: Totals): string =>
+  `${FormatUnits.of(commits, "transaction", "transactions")} committed, ${FormatUnits.of(changes, "row", "rows")} changed`
+
+export const interrupted = "Cancelled while committing: the write may have happened, so check before you repeat it"
+
+const failureOf = (error: RunError, place: string, totals: Totals): Failure => {
+  const message = `${place}: ${describe(error)}`
+  if (totals.commits > 0) return new Failure({ code: 1, sentence: `Stopped at ${message}\nSo far: ${summaryOf(totals)}` })
+  const isRejected = !isInDoubt(error) && error._tag !== "OutputFailed"
+  return isRejected ? nothingChanged(message) : new Failure({ code: 1, sentence: `Stopped at ${message}` })
+}
+
+export const run = (runner: Runner, steps: ReadonlyArray<Step>): Effect.Effect<void, Failure> => {
+  const { onRows, session } = runner
+  const runStep = (step: Step, at: number) =>
+    Effect.catch(
+      "item" in step ? runner.run(step.item) : session.runAtomically(step.batch, onRows),
+      // A reader such as `head` may exit during the last result.
+      (error: RunError) =>
+        error._tag === "OutputFailed" && at === steps.length - 1
+          ? Effect.void
+          : Effect.fail(failureOf(error, step.place, session.totals))
+    )
+  const report = Effect.suspend(() => session.totals.commits > 0 ? Output.complain(summaryOf(session.totals)) : Effect.void)
+  return Effect.forEach(steps, runStep, { discard: true }).pipe(
+    Effect.andThen(report),
+    Effect.onInterrupt(() => session.isInDoubt ? Effect.andThen(report, Output.complain(interrupted)) : report)
+  )
+}

@@ -1,0 +1,47 @@
+/** Reads a script as editors save it: UTF-8 with or without a byte order mark, or UTF-16 with one. */
+import * as Effect from "effect/Effect"
+import { Buffer, isUtf8 } from "node:buffer"
+import type { Readable } from "node:stream"
+import { type Failure, nothingChanged } from "../terminal/failure.ts"
+
+/** A script is read whole, so that nothing runs if its end is invalid. */
+const maxBytes = 64 * 1024 * 1024
+
+const readAll = async (input: Readable): Promise<Buffer> => {
+  const chunks: Array<Buffer> = []
+  let size = 0
+  for await (const chunk of input) {
+    chunks.push(chunk)
+    size += chunk.length
+    if (size > maxBytes) throw new Error("it exceeds 64 MiB. Split it, or use `effect-raft sql import`")
+  }
+  return Buffer.concat(chunks)
+}
+
+const encodingOf = (bytes: Buffer): string =>
+  ({ fffe: "utf-16le", feff: "utf-16be" })[bytes.toString("hex", 0, 2)] ?? "utf-8"
+
+/** Throws if the bytes are not text. Line breaks inside a string literal stay as they are. */
+export const decode = (bytes: Buffer): string => {
+  if (bytes.toString("latin1", 0, 16) === "SQLite format 3\0") {
+    throw new Error("it is a SQLite database, and not a script. Use `effect-raft sql import`")
+  }
+  const encoding = encodingOf(bytes)
+  if (encoding === "utf-8" && !isUtf8(bytes)) {
+    const line = bytes.toString("latin1").split("\n").findIndex((each) => !isUtf8(Buffer.from(each, "latin1"))) + 1
+    throw new Error(`line ${line} is not valid UTF-8. Save it as UTF-8`)
+  }
+  const text = new TextDecoder(encoding, { fatal: true }).decode(bytes)
+  if (text.includes("\0")) throw new Error("it contains a NUL character. Save it as UTF-8")
+  // Some Windows tools end a file with Ctrl-Z.
+  const content = text.endsWith("\u001a") ? text.slice(0, -1) : text
+  // With carriage returns alone, SQLite would read everything after `--` as one comment.
+  return content.trimEnd().includes("\n") ? content : content.replaceAll("\r", "\n")
+}
+
+/** `name` is the input's name in errors. */
+export const read = (name: string, open: () => Readable): Effect.Effect<string, Failure> =>
+  Effect.tryPromise({
+    try: async () => decode(await readAll(open())),
+    catch: (error) => nothingChanged(`cannot read ${name}: ${error instanceof Error ? error.message : error}`)
+  })

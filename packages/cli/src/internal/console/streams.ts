@@ -1,0 +1,26 @@
+/** The console's standard input and output. They are Node streams, because `node:readline` needs those. */
+import * as Context from "effect/Context"
+import * as Data from "effect/Data"
+import * as Effect from "effect/Effect"
+import type { Readable, Writable } from "node:stream"
+
+export interface Streams {
+  readonly input: Readable & { readonly isTTY?: boolean }
+  readonly output: Writable & { readonly isTTY?: boolean }
+  /** Receives the shell's prompts, so that the output can be redirected. */
+  readonly prompts: Writable & { readonly isTTY?: boolean }
+}
+
+/** Tests override it. */
+export const Streams = Context.Reference<Streams>("@effect-raft/cli/Streams", {
+  defaultValue: () => ({ input: process.stdin, output: process.stdout, prompts: process.stderr })
+})
+
+/** The output is closed or full. `main.ts` reports the cause, unless the reader has exited. */
+export class OutputFailed extends Data.TaggedError("OutputFailed") {}
+
+/** Completes once the text is written, so that a slow reader slows the query down. */
+export const write = (output: Writable, text: string): Effect.Effect<void, OutputFailed> =>
+  Effect.callback((resume) => {
+    output.write(text, (error) => resume(error ? Effect.fail(new OutputFailed()) : Effect.void))
+  })

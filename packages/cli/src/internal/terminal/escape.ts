@@ -1,0 +1,15 @@
+/** Makes a user's text safe to print: nothing in the result acts on a terminal. */
+
+/** Control characters, line separators, and the characters that reorder bidirectional text. */
+const unsafe = /[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu
+
+/** Replaces each unsafe character with `\uXXXX`, so JSON keeps its meaning. */
+export const escaped = (text: string): string =>
+  text.replaceAll(unsafe, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`)
+
+/** Like `escaped`, but keeps line breaks and tabs. */
+export const escapedLines = (text: string): string =>
+  text.replaceAll("\r\n", "\n").replaceAll(/[^\n\t]+/g, (part) => escaped(part))
+
+/** Replaces each run of whitespace with a space. */
+export const oneLine = (text: string): string => text.replaceAll(/[ \t\r\n]+/g, " ")

@@ -1,0 +1,143 @@
+/**
+ * The database over an operator's connection: a console session, the running statements of a member, and the
+ * comparison of all rows. `effect-raft sql` and `effect-raft compare` are built on it.
+ *
+ * It needs no `allows` on the members. A node with `allowsRemoteChanges: false` rejects all of it.
+ *
+ * @stability experimental
+ * @since 0.1.0
+ */
+import type * as Operator from "effect-raft/Operator"
+import type { ReadOptions } from "effect-raft/Raft"
+import * as Turns from "effect-raft/shared/Turns"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import type { Scope } from "effect/Scope"
+import type { Failure } from "./internal/client/backend.ts"
+import * as EncodeRequest from "./internal/client/encodeRequest.ts"
+import * as ConsoleScript from "./internal/operator/consoleScript.ts"
+import { Session } from "./internal/operator/consoleSession.ts"
+import * as Operations from "./internal/operator/operations.ts"
+import { call, failOver, isLasting, remoteOf } from "./internal/operator/operatorClient.ts"
+import type { Cancellation } from "./internal/operator/runningStatements.ts"
+import { failoverOf } from "./internal/remote/clientConnection.ts"
+import * as RemoteBackend from "./internal/remote/remoteBackend.ts"
+import { StatementTimeout as Timeout } from "./internal/workers/statementTimeout.ts"
+
+export type { Item } from "./internal/operator/consoleScript.ts"
+export type { OnRows, Rows, Totals } from "./internal/operator/consoleSession.ts"
+export type { Cancellation, Failure, Session }
+
+/**
+ * `Sql.StatementTimeout`, which also applies to a session. No member limits it for an operator.
+ *
+ * @category references
+ * @since 0.1.0
+ */
+export const StatementTimeout: typeof Timeout = Timeout
+
+/**
+ * Options for `session`.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export interface SessionOptions {
+  /** The members to use, in order of preference. */
+  readonly nodes: readonly [string, ...Array<string>]
+  /** Without it, the member rejects every statement that is not a query. Default: `false`. */
+  readonly mayWrite?: boolean | undefined
+  /** The read consistency. Default: linearizable. */
+  readonly consistency?: ReadOptions["consistency"] | undefined
+}
+
+/**
+ * Opens a console session. It fails over between members and applies each write exactly once, and its errors are those
+ * of `Sql.layerClient`. Run one call at a time.
+ *
+ * @category constructors
+ * @since 0.1.0
+ */
+export const session = Effect.fnUntraced(function*(
+  operator: Operator.Connected,
+  { consistency = "linearizable", mayWrite = false, nodes }: SessionOptions
+): Effect.fn.Return<Session, never, Scope> {
+  const backend = yield* RemoteBackend.make(failoverOf(remoteOf(operator, nodes, mayWrite)))
+  return new Session(backend, yield* EncodeRequest.make, { consistency })
+})
+
+/**
+ * Splits a script into its statements and dot commands, such as `.tables`. A trigger is one statement.
+ *
+ * @category parsing
+ * @since 0.1.0
+ */
+export const split: (script: string) => ReadonlyArray<ConsoleScript.Item> = ConsoleScript.split
+
+/**
+ * Returns whether the lines that a shell has read end with a complete statement or a dot command.
+ *
+ * @category parsing
+ * @since 0.1.0
+ */
+export const isComplete: (input: string) => boolean = ConsoleScript.isComplete
+
+/**
+ * The running statements of a member, oldest first: up to 1,000 of `total`, each with up to 1,000 characters of SQL.
+ *
+ * @category models
+ * @since 0.1.0
+ */
+export type Running = typeof Operations.list.result.Type
+
+/**
+ * Lists the statements that a member is running for its application, remote clients and operators, without their
+ * parameter values.
+ *
+ * @category statements
+ * @since 0.1.0
+ */
+export const running = (operator: Operator.Connected, node: string): Effect.Effect<Running, Failure> =>
+  call(operator, node, Operations.list, null)
+
+/**
+ * Cancels a running statement, which then fails and has changed nothing. Returns `proposed` for a write that is
+ * already on its way into the log, and cannot be cancelled.
+ *
+ * @category statements
+ * @since 0.1.0
+ */
+export const cancel = (operator: Operator.Connected, node: string, id: string): Effect.Effect<Cancellation, Failure> =>
+  call(operator, node, Operations.cancel, id)
+
+/**
+ * Makes every member hash all its rows at one log position, through one of `nodes`. Returns the index of that
+ * position, for `hashAt`. Writes wait for one scan of the database.
+ *
+ * @category comparison
+ * @since 0.1.0
+ */
+export const hashRows = Effect.fnUntraced(function*(
+  operator: Operator.Connected,
+  nodes: readonly [string, ...Array<string>]
+): Effect.fn.Return<number, Failure> {
+  const key = yield* Turns.drawTicket
+  return (yield* failOver(nodes)((node) => call(operator, node, Operations.verify, key))).body
+})
+
+/**
+ * Returns a member's hash from `hashRows`, or null if it has passed that position by a snapshot or a restart. It waits
+ * for as long as the member is behind, so give it a timeout.
+ *
+ * @category comparison
+ * @since 0.1.0
+ */
+export const hashAt = (
+  operator: Operator.Connected,
+  node: string,
+  index: number
+): Effect.Effect<string | null, Failure> =>
+  Effect.retry(call(operator, node, Operations.hashAt, index), {
+    while: (error) => !isLasting(error) && !(error._tag === "Busy" && error.kind === "Blocked"),
+    schedule: Schedule.spaced(200)
+  })

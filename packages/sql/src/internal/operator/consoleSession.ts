@@ -1,0 +1,192 @@
+/** Runs an operator's statements on a remote backend, with exact values and column names. */
+import type { ReadOptions } from "effect-raft/Raft"
+import * as Effect from "effect/Effect"
+import { SqlClient, type SqlError } from "effect/sql"
+import { type Backend, Transaction, type View } from "../client/backend.ts"
+import { ClientTransaction } from "../client/clientTransaction.ts"
+import type { MakeRequests } from "../client/encodeRequest.ts"
+import * as Errors from "../client/errors.ts"
+import { keysSetBy } from "../client/expandSql.ts"
+import { noOp } from "../client/harmlessPragmas.ts"
+import { Conflict } from "../database/openTransaction.ts"
+import { isArray } from "../database/preparedStatement.ts"
+import { scan } from "../parsing/scanner.ts"
+import { kindOf } from "../parsing/statementKind.ts"
+import type { Request, ResultSet, Row, Value } from "../protocol/statement.ts"
+
+/** Consecutive rows of a result. Integers are `bigint`, so a `number` is a real. */
+export interface Rows {
+  /** Empty for an empty result of a write or in a transaction. */
+  readonly columns: ReadonlyArray<string>
+  readonly rows: ReadonlyArray<ReadonlyArray<Value>>
+  readonly isFirst: boolean
+  readonly isLast: boolean
+}
+
+export type OnRows<E> = (rows: Rows) => Effect.Effect<void, E>
+
+/** What a session has committed. */
+export interface Totals {
+  /** The number of committed transactions. A write outside a transaction is one. */
+  readonly commits: number
+  /** The number of rows that they changed or returned from `RETURNING`, without the changes of triggers. */
+  readonly changes: number
+}
+
+type Running<A, E = never> = Effect.Effect<A, E | SqlError.SqlError>
+
+const valuesOf = (row: Row): ReadonlyArray<Value> => isArray(row) ? row : Object.values(row)
+
+const isRead = ({ sql }: Request): boolean => kindOf(sql) === "read"
+
+/** Rows in a transaction are records. A subquery makes SQLite rename repeated columns, which a record would lose. */
+const withDistinctNames = (request: Request): Request => {
+  const isQuery = isRead(request) && /^(?:select|with)$/.test(scan(request.sql).next().value?.word ?? "")
+  return isQuery && request.sql !== noOp ? { ...request, sql: `SELECT * FROM (${request.sql}\n)` } : request
+}
+
+const changesOf = ({ sql }: Request, { rows, written }: ResultSet): number =>
+  kindOf(sql) === "change" ? Number(written?.changes ?? rows.length) : 0
+
+const emit = <E>(request: Request, { rows, written }: ResultSet, onRows: OnRows<E>): Effect.Effect<void, E> =>
+  written !== undefined || request.sql === noOp
+    ? Effect.void
+    : onRows({ columns: Object.keys(rows[0] ?? {}), rows: rows.map(valuesOf), isFirst: true, isLast: true })
+
+/** The member sends the column names as the first row. */
+const stream = Effect.fnUntraced(function*<E>(view: View, request: Request, onRows: OnRows<E>) {
+  let columns: ReadonlyArray<string> = []
+  for (let [number, isLast] = [0, request.sql === noOp]; !isLast; number++) {
+    const chunk = yield* Effect.catch(view.chunk(request, number), Errors.unavailable)
+    const rows = (yield* Errors.resultSetOf(chunk.outcome)).rows.map(valuesOf)
+    if (number === 0) columns = rows.shift()?.map(String) ?? []
+    isLast = chunk.isLast
+    yield* onRows({ columns, rows, isFirst: number === 0, isLast })
+  }
+})
+
+export class Session {
+  readonly #backend: Backend
+  readonly #makeRequests: MakeRequests
+  readonly #readOptions: ReadOptions
+  #open: { readonly transaction: ClientTransaction; changes: number } | undefined
+  /** `PRAGMA foreign_keys = OFF` lasts for the session, as on a SQLite connection. */
+  #ignoresForeignKeys = false
+  #totals: Totals = { commits: 0, changes: 0 }
+  #isCommitting = false
+
+  constructor(backend: Backend, makeRequests: MakeRequests, readOptions: ReadOptions) {
+    this.#backend = backend
+    this.#makeRequests = makeRequests
+    this.#readOptions = readOptions
+  }
+
+  get totals(): Totals {
+    return this.#totals
+  }
+
+  /** The number of rows that the open transaction has changed, or undefined if there is none. */
+  get uncommitted(): number | undefined {
+    return this.#open?.changes
+  }
+
+  /** Whether the last call was interrupted while it committed, so that its write may have happened. */
+  get isInDoubt(): boolean {
+    return this.#isCommitting
+  }
+
+  /** Runs one statement, in the open transaction if there is one. */
+  run<E>(sql: string, onRows: OnRows<E>): Running<void, E> {
+    return Effect.gen({ self: this }, function*() {
+      const requests = yield* this.#requestsOf([sql])
+      const open = this.#open
+      if (open === undefined) {
+        // Alone, a savepoint would not cover the statements after it.
+        if (kindOf(sql) === "savepoint") return yield* Errors.invalid("no transaction is open: run BEGIN first")
+        const hasKeys = keysSetBy({ sql })
+        if (hasKeys === undefined) return yield* this.#runAll(requests, onRows)
+        this.#ignoresForeignKeys = !hasKeys
+        return
+      }
+      for (const request of requests.map(withDistinctNames)) {
+        const resultSet = yield* open.transaction.execute(request)
+        open.changes += changesOf(request, resultSet)
+        yield* emit(request, resultSet, onRows)
+      }
+    })
+  }
+
+  /** Runs statements as one transaction that cannot conflict. No transaction may be open. */
+  runAtomically<E>(statements: ReadonlyArray<string>, onRows: OnRows<E>): Running<void, E> {
+    return Effect.flatMap(this.#requestsOf(statements), (requests) => this.#runAll(requests, onRows))
+  }
+
+  /** Opens an optimistic transaction. It holds no locks, and its commit fails if one of its results has changed. */
+  readonly begin: Running<void> = Effect.gen({ self: this }, function*() {
+    this.#isCommitting = false
+    if (this.#open !== undefined) return yield* Errors.invalid("a transaction is already open")
+    // Opened first, so that the statements after a failed BEGIN are not committed one by one.
+    const transaction = new ClientTransaction(this.#backend, new Transaction(this.#ignoresForeignKeys))
+    this.#open = { transaction, changes: 0 }
+    yield* Effect.catch(this.#backend.catchUp(this.#readOptions), Errors.unavailable)
+  })
+
+  readonly commit: Running<void> = this.#end(({ changes, transaction }) => {
+    const commit = transaction.commit(this.#readOptions)
+    return transaction.state.steps.every(isRead) ? commit : this.#committing(commit, () => changes)
+  })
+
+  readonly rollBack: Running<void> = this.#end(({ transaction }) => transaction.close())
+
+  #end(end: (open: { readonly transaction: ClientTransaction; changes: number }) => Running<void>): Running<void> {
+    return Effect.suspend(() => {
+      const open = this.#open
+      this.#open = undefined
+      this.#isCommitting = false
+      return open === undefined ? Errors.invalid("no transaction is open") : end(open)
+    })
+  }
+
+  #committing<A>(commit: Running<A>, changesIn: (result: A) => number): Running<A> {
+    return Effect.suspend(() => {
+      this.#isCommitting = true
+      const counted = Effect.map(commit, (result) => {
+        this.#totals = { commits: this.#totals.commits + 1, changes: this.#totals.changes + changesIn(result) }
+        return result
+      })
+      return Effect.tap(Effect.result(counted), () => Effect.sync(() => this.#isCommitting = false))
+    }).pipe(Effect.flatMap((result) => Effect.fromResult(result)))
+  }
+
+  #requestsOf(statements: ReadonlyArray<string>): Running<ReadonlyArray<Request>> {
+    return Effect.sync(() => this.#isCommitting = false).pipe(
+      Effect.andThen(Effect.forEach(statements, (sql) => this.#makeRequests(sql, [], "raw"))),
+      Effect.map((requests) => requests.flat()),
+      Effect.provideService(SqlClient.SafeIntegers, true)
+    )
+  }
+
+  #runAll<E>(requests: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
+    if (requests.every(({ sql }) => sql === noOp)) return Effect.void
+    if (!requests.every(isRead)) return this.#write(requests.map(withDistinctNames), onRows)
+    return Effect.scoped(Effect.flatMap(
+      Effect.catch(this.#backend.view(this.#readOptions), Errors.unavailable),
+      (view) => Effect.forEach(requests, (request) => stream(view, request, onRows), { discard: true })
+    ))
+  }
+
+  #write<E>(steps: ReadonlyArray<Request>, onRows: OnRows<E>): Running<void, E> {
+    const sent = this.#backend.commit({ steps, base: 0, ignoresForeignKeys: this.#ignoresForeignKeys })
+    const results = Effect.flatMap(Effect.catch(sent, Errors.uncommitted), (reply) => {
+      if ("conflict" in reply) return Errors.conflict(new Conflict(reply.conflict))
+      if ("rejection" in reply) return Errors.rejected(reply.rejection)
+      return Effect.succeed(steps.slice(0, reply.resultSets.length).map((step, at) =>
+        [step, reply.resultSets[at] ?? { rows: [] }] as const
+      ))
+    })
+    return Effect.flatMap(
+      this.#committing(results, (all) => all.reduce((sum, each) => sum + changesOf(...each), 0)),
+      (all) => Effect.forEach(all, (each) => emit(...each, onRows), { discard: true })
+    )
+  }
+}
