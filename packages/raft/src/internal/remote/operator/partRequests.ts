@@ -28,6 +28,9 @@ export const idleTimeout = 60_000
 /** A read returns an empty chunk after this many milliseconds, so that the operator does not time out. */
 const readTimeout = 200
 
+/** How long an operator waits for the node to close a response, in milliseconds. */
+const closeTimeout = 2000
+
 const maxChunkBytes = 256 * 1024
 
 /** The maximum length of an error message, in characters. */
@@ -147,7 +150,8 @@ export const send = (
   const lost = new Unknown({ position: undefined, reason: cutOff(part) })
   const opened = Effect.acquireRelease(
     remote.run(Operations.openPartRequest, payload),
-    (id) => Effect.ignore(Effect.interruptible(remote.ask(Operations.closePartRequest, { id }))),
+    // This must also run after an interruption, to stop the part's work.
+    (id) => Effect.ignore(Effect.timeoutOption(remote.ask(Operations.closePartRequest, { id }), closeTimeout)),
     { interruptible: true }
   )
   const chunksOf = (id: number) =>
