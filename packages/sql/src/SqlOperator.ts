@@ -102,7 +102,7 @@ export const running = (operator: Operator.Connected, node: string): Effect.Effe
 
 /**
  * Cancels a running statement, which then fails and has changed nothing. Returns `proposed` for a write that is
- * already on its way into the log, and cannot be cancelled.
+ * already proposed to the log, and cannot be cancelled.
  *
  * @category statements
  * @since 0.1.0
