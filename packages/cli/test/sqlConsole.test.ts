@@ -18,48 +18,52 @@ import { effectRaft, temporary } from "./Directory.ts"
 const mixed: typeof Sql.layer = (options) => Replicated.node([Counter.layer, Sql.service(options)], options)
 
 /** Starts members. Those in `inFiles` have a database file. */
-const start = Effect.fnUntraced(function*(ids: ReadonlyArray<string>, inFiles: ReadonlyArray<string>, layer = Sql.layer) {
-  const root = yield* temporary
-  const network = Context.get(yield* Layer.build(MemoryNetwork.layer()), MemoryNetwork.MemoryNetwork)
-  const transport = Layer.succeed(Transport, { join: network.join })
-  const members = ids.map((id) => ({ id, address: `${id}:1` }))
-  const startMember = Effect.fnUntraced(function*(id: string) {
-    const file = inFiles.includes(id) ? join(root, `${id}.db`) : ":memory:"
-    const node = layer({ id, bootstrap: { members }, file }).pipe(
-      Layer.provide([MemoryStorage.layer, transport, RaftConfig.layer({ requestTimeout: 60_000 })])
-    )
-    const scope = yield* Scope.fork(yield* Effect.scope)
-    const services = yield* Layer.buildWithScope(Layer.fresh(node), scope).pipe(Effect.provide(Logger.layer([])))
-    return { file, sql: Context.get(services, SqlClient.SqlClient), stop: Scope.close(scope, Exit.void) }
-  })
-  const nodes = yield* Effect.forEach(ids, startMember, { concurrency: "unbounded" })
-  const node = (at: number) => nodes[at] ?? assert.fail("no such node")
-  /** Everything that shells have prompted and echoed. */
-  const screen: Array<string> = []
-  const runWith = Effect.fnUntraced(function*(input: Streams["input"], ...args: ReadonlyArray<string>) {
-    const chunks: Array<string> = []
-    const output = new Writable({ write: (chunk, _, done) => void (chunks.push(String(chunk)), done()) })
-    const prompts = Object.assign(new PassThrough().on("data", (chunk) => screen.push(String(chunk))), { isTTY: true })
-    const result = yield* effectRaft(...args, "--nodes", ids.map((id) => `${id}=${id}:1`).join()).pipe(
-      Effect.provideService(Streams, { input, output, prompts }),
-      Effect.provideService(Connect.Network, transport),
-      Effect.provide(Layer.fresh(TestConsole.layer))
-    )
-    return { ...result, out: result.out + chunks.join(""), chunks }
-  })
-  const run = (...args: ReadonlyArray<string>) => runWith(Readable.from([]), ...args)
-  const succeed = (...args: ReadonlyArray<string>) =>
-    Effect.map(run(...args), ({ code, err, out }) => {
-      assert.strictEqual(code, 0, err + out)
-      return out
+const start = Effect.fnUntraced(
+  function*(ids: ReadonlyArray<string>, inFiles: ReadonlyArray<string>, layer = Sql.layer) {
+    const root = yield* temporary
+    const network = Context.get(yield* Layer.build(MemoryNetwork.layer()), MemoryNetwork.MemoryNetwork)
+    const transport = Layer.succeed(Transport, { join: network.join })
+    const members = ids.map((id) => ({ id, address: `${id}:1` }))
+    const startMember = Effect.fnUntraced(function*(id: string) {
+      const file = inFiles.includes(id) ? join(root, `${id}.db`) : ":memory:"
+      const node = layer({ id, bootstrap: { members }, file }).pipe(
+        Layer.provide([MemoryStorage.layer, transport, RaftConfig.layer({ requestTimeout: 60_000 })])
+      )
+      const scope = yield* Scope.fork(yield* Effect.scope)
+      const services = yield* Layer.buildWithScope(Layer.fresh(node), scope).pipe(Effect.provide(Logger.layer([])))
+      return { file, sql: Context.get(services, SqlClient.SqlClient), stop: Scope.close(scope, Exit.void) }
     })
-  const fail = (expected: number, message: RegExp, ...args: ReadonlyArray<string>) =>
-    Effect.map(run(...args), ({ code, err, out }) => {
-      assert.match(out + err, message)
-      assert.strictEqual(code, expected, err)
+    const nodes = yield* Effect.forEach(ids, startMember, { concurrency: "unbounded" })
+    const node = (at: number) => nodes[at] ?? assert.fail("no such node")
+    /** Everything that shells have prompted and echoed. */
+    const screen: Array<string> = []
+    const runWith = Effect.fnUntraced(function*(input: Streams["input"], ...args: ReadonlyArray<string>) {
+      const chunks: Array<string> = []
+      const output = new Writable({ write: (chunk, _, done) => void (chunks.push(String(chunk)), done()) })
+      const prompts = Object.assign(new PassThrough().on("data", (chunk) => screen.push(String(chunk))), {
+        isTTY: true
+      })
+      const result = yield* effectRaft(...args, "--nodes", ids.map((id) => `${id}=${id}:1`).join()).pipe(
+        Effect.provideService(Streams, { input, output, prompts }),
+        Effect.provideService(Connect.Network, transport),
+        Effect.provide(Layer.fresh(TestConsole.layer))
+      )
+      return { ...result, out: result.out + chunks.join(""), chunks }
     })
-  return { fail, node, root, run, runWith, screen, succeed }
-})
+    const run = (...args: ReadonlyArray<string>) => runWith(Readable.from([]), ...args)
+    const succeed = (...args: ReadonlyArray<string>) =>
+      Effect.map(run(...args), ({ code, err, out }) => {
+        assert.strictEqual(code, 0, err + out)
+        return out
+      })
+    const fail = (expected: number, message: RegExp, ...args: ReadonlyArray<string>) =>
+      Effect.map(run(...args), ({ code, err, out }) => {
+        assert.match(out + err, message)
+        assert.strictEqual(code, expected, err)
+      })
+    return { fail, node, root, run, runWith, screen, succeed }
+  }
+)
 
 const until = <A, E, R>(effect: Effect.Effect<A, E, R>, isDone: (value: A) => boolean) =>
   Effect.repeat(effect, { until: isDone, schedule: Schedule.spaced(20) })

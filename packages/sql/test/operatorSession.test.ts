@@ -14,7 +14,10 @@ const scenario = Effect.gen(function*() {
   const transport = Layer.succeed(Transport, { join })
   const members = [{ id: "n1", address: "n1:1" }]
   const node = Sql.layer({ id: "n1", bootstrap: { members }, file: ":memory:" })
-  const sql = Context.get(yield* Layer.build(Layer.provide(node, [MemoryStorage.layer, transport])), SqlClient.SqlClient)
+  const sql = Context.get(
+    yield* Layer.build(Layer.provide(node, [MemoryStorage.layer, transport])),
+    SqlClient.SqlClient
+  )
   yield* sql`CREATE TABLE t (a)`
   const operator = yield* Effect.provide(Operator.connect({ members }), transport)
   /** The number of responses that are lost once a new row exists. */
@@ -28,7 +31,8 @@ const scenario = Effect.gen(function*() {
     ...operator,
     node: (id) => ({
       ...operator.node(id),
-      requestPart: (...request) => Stream.tap(operator.node(id).requestPart?.(...request) ?? Stream.empty, () => loseResponse)
+      requestPart: (...request) =>
+        Stream.tap(operator.node(id).requestPart?.(...request) ?? Stream.empty, () => loseResponse)
     })
   }
   const session = yield* SqlOperator.session(lossy, { nodes: ["n1"], mayWrite: true })

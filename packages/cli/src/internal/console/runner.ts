@@ -35,8 +35,9 @@ export const parseDot = (text: string) => {
 export const isQuit = ({ kind, text }: Item): boolean => kind === "dot" && parseDot(text).name === "quit"
 
 /** The application's schema objects whose table matches the pattern. */
-const objectsLike = (pattern: string): string =>
-  `FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'effect_raft*'
+const objectsLike = (
+  pattern: string
+): string => `FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'effect_raft*'
     AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
     AND tbl_name LIKE '${pattern.replaceAll("'", "''")}'`
 
@@ -52,7 +53,9 @@ export const describe = (error: RunError): string => {
   const text = escapedLines(message)
   if (isInDoubt(error)) return `the write may have happened, so check before you repeat it (${text})`
   if (_tag === "SerializationError") return `${text}. Nothing was committed: run the transaction again`
-  if (_tag === "StatementTimeoutError") return `${text.replace(/\. To allow .*/, "")}. To allow more time, pass --timeout`
+  if (_tag === "StatementTimeoutError") {
+    return `${text.replace(/\. To allow .*/, "")}. To allow more time, pass --timeout`
+  }
   return _tag === "AuthorizationError" && text.includes("does not allow")
     ? `the console is read-only without --write, so ${text}`
     : text

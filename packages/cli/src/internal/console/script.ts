@@ -41,13 +41,17 @@ export const plan = Effect.fnUntraced(function*(items: ReadonlyArray<Item>) {
 })
 
 export const summaryOf = ({ changes, commits }: Totals): string =>
-  `${FormatUnits.of(commits, "transaction", "transactions")} committed, ${FormatUnits.of(changes, "row", "rows")} changed`
+  `${FormatUnits.of(commits, "transaction", "transactions")} committed, ${
+    FormatUnits.of(changes, "row", "rows")
+  } changed`
 
 export const interrupted = "Cancelled while committing: the write may have happened, so check before you repeat it"
 
 const failureOf = (error: RunError, place: string, totals: Totals): Failure => {
   const message = `${place}: ${describe(error)}`
-  if (totals.commits > 0) return new Failure({ code: 1, sentence: `Stopped at ${message}\nSo far: ${summaryOf(totals)}` })
+  if (totals.commits > 0) {
+    return new Failure({ code: 1, sentence: `Stopped at ${message}\nSo far: ${summaryOf(totals)}` })
+  }
   const isRejected = !isInDoubt(error) && error._tag !== "OutputFailed"
   return isRejected ? nothingChanged(message) : new Failure({ code: 1, sentence: `Stopped at ${message}` })
 }
@@ -63,7 +67,9 @@ export const run = (runner: Runner, steps: ReadonlyArray<Step>): Effect.Effect<v
           ? Effect.void
           : Effect.fail(failureOf(error, step.place, session.totals))
     )
-  const report = Effect.suspend(() => session.totals.commits > 0 ? Output.complain(summaryOf(session.totals)) : Effect.void)
+  const report = Effect.suspend(() =>
+    session.totals.commits > 0 ? Output.complain(summaryOf(session.totals)) : Effect.void
+  )
   return Effect.forEach(steps, runStep, { discard: true }).pipe(
     Effect.andThen(report),
     Effect.onInterrupt(() => session.isInDoubt ? Effect.andThen(report, Output.complain(interrupted)) : report)

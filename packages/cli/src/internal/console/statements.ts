@@ -39,8 +39,9 @@ const list = Effect.fnUntraced(function*(cluster: Connect.Cluster, only: string 
       .map(escaped)
   })
   if (json) yield* Console.log(escapedLines(JSON.stringify({ statements }, undefined, 2)))
-  else if (rows.length > 0) yield* Output.say(Table.print([["id", "time", "kind", "source", "sql"], ...rows]).join("\n"))
-  else if (problems.length === 0) yield* Output.say("No statement is running.")
+  else if (rows.length > 0) {
+    yield* Output.say(Table.print([["id", "time", "kind", "source", "sql"], ...rows]).join("\n"))
+  } else if (problems.length === 0) yield* Output.say("No statement is running.")
   if (problems.length > 0) {
     return yield* new Failure({ code: 1, sentence: `The list is incomplete:\n  ${problems.join("\n  ")}` })
   }

@@ -180,9 +180,9 @@ export class Session {
     const results = Effect.flatMap(Effect.catch(sent, Errors.uncommitted), (reply) => {
       if ("conflict" in reply) return Errors.conflict(new Conflict(reply.conflict))
       if ("rejection" in reply) return Errors.rejected(reply.rejection)
-      return Effect.succeed(steps.slice(0, reply.resultSets.length).map((step, at) =>
-        [step, reply.resultSets[at] ?? { rows: [] }] as const
-      ))
+      return Effect.succeed(
+        steps.slice(0, reply.resultSets.length).map((step, at) => [step, reply.resultSets[at] ?? { rows: [] }] as const)
+      )
     })
     return Effect.flatMap(
       this.#committing(results, (all) => all.reduce((sum, each) => sum + changesOf(...each), 0)),
