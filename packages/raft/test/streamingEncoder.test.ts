@@ -49,6 +49,16 @@ describe("chunked JSON", () => {
     assert.strictEqual(text(StreamingEncoder.make(ChunkPlan.make(schema.ast))(value)), JSON.stringify(json))
   })
 
+  it("keeps the fields of a later union member in a struct that also has a collection", () => {
+    const members = [Schema.Struct({ a: Schema.Int }), Schema.Struct({ a: Schema.Int, b: Schema.Int })]
+    const Row = Schema.Struct({ list: Schema.Array(Schema.Int), union: Schema.Union(members) })
+    const row = { list: [1], union: { a: 1, b: 2 } }
+    const rows = [row, { ...row, list: many((i) => i) }]
+    for (const [{ ast }, value] of [[Row, row], [Schema.Array(Row), rows]] as const) {
+      assert.strictEqual(text(StreamingEncoder.make(ChunkPlan.make(ast))(value)), JSON.stringify(value))
+    }
+  })
+
   it("has chunks of bounded size, and is encoded lazily", () => {
     let encoded = 0
     const Counted = Schema.String.pipe(Schema.decodeTo(

@@ -8,6 +8,7 @@
 import * as Predicate from "effect/Predicate"
 import * as Text from "../../../shared/Text.ts"
 import { isCollection } from "../codec/isCollection.ts"
+import { isObject } from "../codec/shape.ts"
 import * as StrictJson from "../codec/strictJson.ts"
 import type { Elements, Entries, Fields, Plan } from "./chunkPlan.ts"
 
@@ -121,9 +122,21 @@ function* inBatches<A>(
   if (batch.length > 0) yield before + encode(batch).slice(1, -1)
 }
 
-function* writeFields({ large, names, small }: Fields, value: unknown): Parts {
+/**
+ * Returns a struct's small fields. Their codec would treat a large field as undeclared, and then could not select the
+ * closest member of a union.
+ */
+const smallFieldsOf = (struct: object, { large, names }: Fields): object => {
+  // Like Effect's codecs, this reads inherited fields too.
+  const has = (name: string) => name in Object.prototype ? Object.hasOwn(struct, name) : name in struct
+  const small = names.filter((name) => !large.has(name) && has(name))
+  return Object.fromEntries(small.map((name) => [name, Reflect.get(struct, name)]))
+}
+
+function* writeFields(struct: Fields, value: unknown): Parts {
+  const { large, names, small } = struct
   const fields = Object(value)
-  const others = Object(small.encode(value))
+  const others = Object(small.encode(isObject(value) ? smallFieldsOf(value, struct) : value))
   let before = "{"
   for (const name of names) {
     const plan = large.get(name)
