@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Schema, SchemaTransformation } from "effect"
+import { Effect, Schema, SchemaTransformation } from "effect"
 import * as Codecs from "../src/internal/service/codec/codecs.ts"
 
 const tags = ["Add", "a,b", `"`, "\\", "höher", "", "Add more", "__proto__"]
@@ -123,16 +123,27 @@ describe("a union whose first member also matches the values of a later one", ()
   const codecsOf = (value: Schema.Codec<unknown, unknown>) =>
     Codecs.make({ state: Schema.Int, commands: { Put: { payload: Schema.Struct({ value }) } } })
   const wide = { a: 1, b: 2 }
+  const label = Schema.String.pipe(Schema.withDecodingDefaultKey(Effect.succeed("none")))
 
   it.each([
     ["structs", Schema.Union([Narrow, Wide]), wide],
     ["classes", Schema.Union([Guest, Member]), new Member(wide)],
     ["optional fields", Schema.Union([Schema.Struct({ c: Schema.optionalKey(Schema.Int) }), Wide]), wide],
+    ["a default value", Schema.Union([Schema.Struct({ ...Narrow.fields, label }), Wide]), wide],
     ["array elements", Schema.Array(Schema.Union([Narrow, Wide])), [{ a: 0 }, wide]]
   ])("rejects a payload whose declared fields the handler would not receive: %s", (_, schema, value) => {
     const { acceptPayload, encodeCommand } = codecsOf(schema)
     assert.throws(() => encodeCommand("Put", { value }), /would lose fields/)
     assert.throws(() => acceptPayload("Put", JSON.parse(JSON.stringify({ value }))), /would lose fields/)
+  })
+
+  it.each([
+    ["oneOf", Schema.Union([Narrow, Wide], { mode: "oneOf" })],
+    ["a check that needs the lost field", Schema.Union([Narrow, Wide]).check(Schema.makeFilter((each) => "b" in each))]
+  ])("rejects a payload that nodes could not decode from the log: %s", (_, schema) => {
+    const { acceptPayload, encodeCommand } = codecsOf(schema)
+    assert.throws(() => encodeCommand("Put", { value: wide }), TypeError)
+    assert.throws(() => acceptPayload("Put", { value: wide }), TypeError)
   })
 
   it("accepts payloads that lose only undeclared fields, and decodes logged commands as before", () => {

@@ -25,7 +25,7 @@ import type * as CompiledParsers from "./compiledParsers.ts"
 import { isTooDeep, tooDeep } from "./depthLimit.ts"
 import * as FastCommandCodec from "./fastCommandCodec.ts"
 import * as PayloadEncoder from "./payloadEncoder.ts"
-import { idOf, isTrusted, isUnbounded, partsOf } from "./schemaAst.ts"
+import { hasOverlap, idOf, isTrusted, isUnbounded, partsOf } from "./schemaAst.ts"
 import * as StrictDecoder from "./strictDecoder.ts"
 
 // Schema fingerprints. Members compare their states only if their fingerprints match, because another version of the
@@ -245,7 +245,8 @@ export const make = ({ commands, nameOf = (tag) => tag, state }: Definition): Co
       prune: PayloadEncoder.prunerOf(payload),
       hasShadowedFields: PayloadEncoder.shadowedFieldsTest(payload),
       decode: StrictDecoder.decoder(payload),
-      isTrusted: isTrusted(payload.ast),
+      // The encoder and the decoder may select different members of an overlapping union.
+      isTrusted: isTrusted(payload.ast) && !hasOverlap(payload),
       test: confusesNumbers(payload.ast) ? RoundTripCheck.make(payload.ast) : undefined,
       isUnbounded: isUnbounded(payload.ast)
     }

@@ -73,13 +73,13 @@ export const shadowedFieldsTest = (payload: Codec): ((json: unknown) => boolean)
   if (!hasOverlap(payload)) return undefined
   const decode = CompiledParsers.decoder(Schema.toCodecJson(payload))
   const encode = make(payload)
-  const sizeOf = (value: unknown) => JSON.stringify(encode(value)).length
+  const textOf = (value: unknown) => JSON.stringify(encode(value))
   return (json) => {
     try {
-      return sizeOf(decode(json)) < sizeOf(decode(json, { onExcessProperty: "error" }))
+      return textOf(decode(json)) !== textOf(decode(json, { onExcessProperty: "error" }))
     } catch (error) {
       if (isExhaustion(error)) throw error
-      // No member declares all fields. The strict decoder reports that.
+      // The payload does not decode, or no member declares all its fields. The strict decoder reports both.
       return false
     }
   }
