@@ -64,6 +64,20 @@ describe("ReplicatedRef", () => {
         yield* ReplicatedRef.update(readOnly, (value) => value)
       }))))
 
+  it.effect("writes a value in which the function only reordered a collection", () => {
+    const schema = Schema.Struct({ recent: Schema.ReadonlySet(Schema.String) })
+    class Cache extends ReplicatedRef.Service<Cache>()("app/Cache", { schema, initial: { recent: new Set("ab") } }) {}
+    return TestCluster.scenario(Cache.layer, (cluster) =>
+      cluster.leader.run(Effect.gen(function*() {
+        const cache = yield* Cache
+        yield* ReplicatedRef.update(cache, (value) => {
+          if (value.recent instanceof Set && value.recent.delete("a")) value.recent.add("a")
+          return value
+        })
+        assert.deepStrictEqual([...(yield* ReplicatedRef.get(cache)).recent], ["b", "a"])
+      })))
+  })
+
   it.effect("gives remote clients the fields of a later union member", () => {
     const members = [Schema.Struct({ a: Schema.Int }), Schema.Struct({ a: Schema.Int, b: Schema.Int })] as const
     class Shape extends ReplicatedRef.Service<Shape>()("app/Shape", {

@@ -1,13 +1,12 @@
 /** The service behind a `ReplicatedRef`, and the caller's optimistic update loop. */
 import * as Effect from "effect/Effect"
-import * as Equal from "effect/Equal"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import { Busy } from "../../RaftError.ts"
 import * as Replicated from "../../Replicated.ts"
 import * as InternalCommands from "../../shared/InternalCommands.ts"
 import * as Turns from "../../shared/Turns.ts"
-import { copyOf } from "../service/determinism/resultCopy.ts"
+import { copyOf, wasMutated } from "../service/determinism/resultCopy.ts"
 import * as ClientStreams from "../service/watch/clientStreams.ts"
 import { releaseBestEffort } from "./bestEffortRelease.ts"
 import * as RefState from "./refState.ts"
@@ -133,7 +132,7 @@ export const modify = <A, B, E, R>(
           const original = copyOf(value)
           const computed = Effect.suspend(() => compute(value))
           const [reply, next] = yield* isQueued ? Effect.raceFirst(computed, keepAlive(ref, name)) : computed
-          if (Object.is(next, value) && Equal.equals(original, value)) return reply
+          if (Object.is(next, value) && !wasMutated(value, original)) return reply
           if (yield* ref.Write({ name, after: write, value: next })) {
             isQueued = false
             return reply

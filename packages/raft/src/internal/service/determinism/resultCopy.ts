@@ -4,6 +4,7 @@
  * `HashMap`, `HashSet` and `SortedMap` are returned as they are, because a query would otherwise cost as much as the
  * collection is large. So are instances of classes other than `Schema.Class`, which cannot be copied from outside.
  */
+import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
@@ -56,4 +57,20 @@ const copyObject = (value: object, depth: number, seen: Seen): unknown => {
     // The instance does not match its schema.
     return value
   }
+}
+
+/** Whether a value differs from an earlier copy of it. Unlike `Equal.equals`, this also compares the order of keys. */
+export const wasMutated = (value: unknown, copy: unknown): boolean =>
+  !Equal.equals(copy, value) || isReordered(value, copy)
+
+const entriesOf = (value: object): ReadonlyArray<readonly [unknown, unknown]> =>
+  value instanceof Map || value instanceof Set ? [...value.entries()] : Object.entries(value)
+
+/** Compares the order of keys in two equal values. */
+const isReordered = (value: unknown, copy: unknown): boolean => {
+  if (value === copy || !isObject(value) || !isObject(copy) || ArrayBuffer.isView(value)) return false
+  const copied = entriesOf(copy)
+  return entriesOf(value).some(([key, part], i) =>
+    !Equal.equals(copied[i]?.[0], key) || isReordered(part, copied[i]?.[1])
+  )
 }
