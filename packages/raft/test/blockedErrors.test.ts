@@ -1,9 +1,32 @@
 /** Tests that a node which has stopped applying entries does not ask callers to wait for it. */
+import * as TestCluster from "@effect-raft/testing/TestCluster"
 import { assert, it } from "@effect/vitest"
+import { Effect, Logger, Schema } from "effect"
+import { Raft, Replicated } from "effect-raft"
 import { errorOf } from "../src/internal/commands/commandResult.ts"
 
 it.each(["DidNotHappen", "MayHaveHappened"] as const)("a command that timed out on a blocked node: %s", (outcome) => {
   const { message } = errorOf({ outcome, position: undefined, isBehind: true, isBlocked: true })
   assert.match(message, /has stopped applying its log/)
   assert.notMatch(message, /try again|still/)
+})
+
+it.effect("a snapshot request on a blocked node fails with the reason why the node is blocked", () => {
+  const version = (amount: typeof Schema.Int) =>
+    Replicated.Service()("app/Counter", {
+      state: Schema.Int,
+      commands: { Add: Replicated.command({ payload: { amount } }) },
+      queries: {}
+    })
+  const [Current, Strict] = [version(Schema.Int), version(Schema.Int.check(Schema.isGreaterThan(5)))]
+  const layer = (options: Raft.Options) =>
+    (options.id === "n3" ? Strict : Current).toLayer(0, { Add: (total) => [total + 1, undefined] })(options)
+  return TestCluster.scenario(layer, (cluster) =>
+    Effect.gen(function*() {
+      yield* cluster.node("n1").run(Raft.Raft.use((raft) => raft.transfer("n1")).pipe(Effect.ignore))
+      yield* cluster.node("n1").run(Current.use(({ Add }) => Add({ amount: 1 })))
+      yield* Effect.sleep("1 second")
+      const { message } = yield* cluster.node("n3").run(Raft.Raft.use((raft) => Effect.flip(raft.snapshot)))
+      assert.match(message, /has stopped applying entries.*the payload of Add/)
+    })).pipe(Effect.provide(Logger.layer([])))
 })

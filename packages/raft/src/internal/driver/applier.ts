@@ -244,6 +244,11 @@ export class Applier {
     return this.options.snapshots.failure()
   }
 
+  /** Why this node has stopped applying entries; undefined if it has not. */
+  get blockedReason(): string | undefined {
+    return this.log.blocked
+  }
+
   /** Whether this node's snapshot may contain a diverged state. `Disputed`: states differ, and no majority decides. */
   get snapshotTrust(): "Trusted" | "Disputed" | "Diverged" {
     if (this.isDiverged || this.rebuild?.hasSuspectSnapshot === true) return "Diverged"

@@ -185,7 +185,8 @@ export const assemble = Effect.fnUntraced(
     const reads = new Reads(config, inbox.wake, applier, checkStaleness)
     // Sending a snapshot to a member counts as progress, because a new snapshot must wait for it.
     const progress = () => snapshotChunks + SnapshotSending.movedAt(current.state)
-    const status = { progress, failure: () => applier.snapshotFailure, isBackingOff: () => isBackingOff }
+    const failure = () => applier.blockedReason ?? applier.snapshotFailure
+    const status = { progress, failure, isBackingOff: () => isBackingOff }
     const operations = new AdminRequests(config, inbox.wake, status)
 
     const writer = LogWriter.make({

@@ -31,7 +31,8 @@ const maxNames = 3
 export class StateMachineLog {
   private readonly options: Options
   private lines: Array<Effect.Effect<void>> = []
-  private blocked: string | undefined
+  /** Why the state machine has stopped applying entries. */
+  blocked: string | undefined
   private slowest: { readonly message: string; readonly at: number } | undefined
   /** When the state machine last blocked the event loop. */
   blockedLoopAt = Number.NEGATIVE_INFINITY

@@ -82,7 +82,7 @@ const isNotLeader = (outcome: Outcome): boolean =>
 export interface SnapshotStatus {
   /** A counter that changes while a snapshot makes progress. */
   readonly progress: () => number
-  /** Why the last snapshot failed; undefined if it succeeded. */
+  /** Why the node cannot take a snapshot, or why its last snapshot failed. */
   readonly failure: () => string | undefined
   /** Whether a snapshot has failed and the next attempt has not started. */
   readonly isBackingOff?: () => boolean
