@@ -2,7 +2,7 @@ import { RunningClock } from "@effect-raft/testing"
 import * as PersistedQueueStoreTest from "@effect-raft/testing/PersistedQueueStoreTest"
 import * as StateMachineTest from "@effect-raft/testing/StateMachineTest"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Fiber, Layer, Schema } from "effect"
+import { Effect, Fiber, Layer, Schedule, Schema } from "effect"
 import { MemoryNetwork } from "effect-raft"
 import { PersistedQueue } from "effect/persistence"
 import { Queues } from "../src/internal/queue/queuesService.ts"
@@ -50,4 +50,28 @@ describe("a remote worker", () => {
       }
       assert.strictEqual(yield* Effect.timeout(queue.take(Effect.succeed), "1 second"), 1)
     }).pipe(Effect.scoped, Effect.provide([MemoryNetwork.layer({ delay: [1, 1] }), RunningClock.layer])))
+})
+
+describe("maxAttempts", () => {
+  it.effect.each([[0, 0], [-1, 0], [0.5, 1], [1.5, 2], [Number.NaN, 3]] as const)(
+    "of %f allows %i of three attempts, as in Effect's in-memory store",
+    ([maxAttempts, expected]) =>
+      Effect.gen(function*() {
+        const attempts = Effect.gen(function*() {
+          const retrySchedule = Schedule.spaced("10 millis")
+          const queue = yield* PersistedQueue.make({ name: "q", schema: Schema.Number, maxAttempts, retrySchedule })
+          yield* queue.offer(1)
+          let count = 0
+          const take = queue.take(() => Effect.suspend(() => Effect.fail(++count)))
+          yield* Effect.replicateEffect(Effect.ignore(Effect.timeout(take, "3 seconds")), 3)
+          return count
+        })
+        const inMemory = yield* Effect.provide(
+          attempts,
+          Layer.provide(PersistedQueue.layer, PersistedQueue.layerStoreMemory)
+        )
+        const replicated = yield* Effect.provide(attempts, Layer.provide(PersistedQueue.layer, TestStores.singleNode))
+        assert.deepStrictEqual([inMemory, replicated], [expected, expected])
+      }).pipe(Effect.provide(RunningClock.layer))
+  )
 })

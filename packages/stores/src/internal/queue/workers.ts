@@ -54,7 +54,9 @@ export class Workers {
 
   /** Waits for an element, which this worker holds until the scope closes. */
   readonly take: Take = Effect.fnUntraced({ self: this }, function*(options) {
-    const { name } = options
+    const { maxAttempts, name } = options
+    // As in Effect's stores, no element has an attempt left.
+    if (maxAttempts <= 0) return yield* Effect.never
     const semaphore = this.semaphores.get(name) ?? Semaphore.makeUnsafe(1)
     this.semaphores.set(name, semaphore)
     return yield* Effect.uninterruptibleMask(Effect.fnUntraced({ self: this }, function*(restore) {
@@ -84,7 +86,8 @@ export class Workers {
   /** Requests an element until one is available. An outage only delays the worker. */
   private readonly next = Effect.fnUntraced({ self: this }, function*({ maxAttempts, name }: Options, ticket: string) {
     const { lease, queues } = this
-    const request = { queue: name, ticket, lease, maxAttempts: Math.min(Number.MAX_SAFE_INTEGER, maxAttempts) }
+    const limit = maxAttempts < Number.MAX_SAFE_INTEGER ? Math.ceil(maxAttempts) : Number.MAX_SAFE_INTEGER
+    const request = { queue: name, ticket, lease, maxAttempts: limit }
     const taken = Effect.map(queues.Next(request), (element) => ({ element, isWaiting: true }))
     const fallback = Effect.map(queues.Take(request), (element) => ({ element, isWaiting: false }))
     let attempt = orFallback(taken, fallback)
