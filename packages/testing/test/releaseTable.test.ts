@@ -157,6 +157,27 @@ it.effect("a version must keep the timed changes of the previous one", () =>
     assert.isFalse(yield* passes(shop(orders, ending), shop(orders, { due: () => Infinity })))
   }))
 
+describe("a new value in an existing command", () => {
+  const paying = (...currencies: ReadonlyArray<string>) =>
+    shop({ Order: [{ ...euros, currency: Schema.Literals(currencies) }, add] })
+  const positive = shop({ Order: [{ euros: Int.check(Schema.isGreaterThan(0)) }, add] })
+
+  it.effect.each<[string, Services, Services]>([
+    ["a literal", paying("EUR"), paying("EUR", "USD")],
+    ["a removed check", positive, first]
+  ])("fails the test, because it blocks the nodes that are not upgraded yet: %s", ([, before, after]) =>
+    Effect.map(
+      Effect.exit(ReleaseTest.check(before, after)),
+      (exit) => assert.match(String(exit), /a node on the old version stops applying after\s+Order /)
+    ))
+
+  it.effect("passes if the given payloads do not use it", () =>
+    Effect.map(
+      passes(paying("EUR"), paying("EUR", "USD"), { payloads: { Order: [{ euros: 1, currency: "EUR" }] } }),
+      (result) => assert.isTrue(result)
+    ))
+})
+
 describe("a rollback", () => {
   it.effect.each(["add a command", "add an optional field", "remove a field"])(
     "is possible after you %s",

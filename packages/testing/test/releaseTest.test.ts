@@ -254,7 +254,7 @@ describe("payloads", () => {
   )
 })
 
-it.effect("commands that the old version cannot read are sent only after all nodes are upgraded", () => {
+it.effect("a changed range of values stops the version with the smaller range", () => {
   const level = (max: number) =>
     Replicated.Service()("app/Level", {
       state: Int,
@@ -264,7 +264,7 @@ it.effect("commands that the old version cannot read are sent only after all nod
       queries: {}
     }).toLayer(0, { Set: (_: number, { level }: { readonly level: number }) => [level, undefined] })
   return Effect.gen(function*() {
-    assert.strictEqual(yield* messageOf(level(5), level(9)), "passes")
+    assert.match(yield* messageOf(level(5), level(9)), /old version stops applying/)
     assert.match(yield* messageOf(level(9), level(5)), /new version stops applying after\n\n {2}Set \{"level":6\}/)
   })
 })

@@ -295,6 +295,7 @@ export const describe = (layers: ReadonlyArray<NodeLayer<never>>): Description =
   return {
     machine: machineOf(parts),
     payloads: Object.fromEntries(commandsOf(parts).map(([tag, { payload }]) => [tag, payload])),
-    encodeCommand: (tag, payload) => Text.encode(codecs.encodeCommand(tag, payload))
+    encodeCommand: (tag, payload) => Text.encode(codecs.encodeCommand(tag, payload)),
+    attributes: CommandCompatibility.withCommands(commandsIn(parts))
   }
 }

@@ -325,6 +325,8 @@ export interface Description {
   readonly payloads: Readonly<Record<string, Codec>>
   /** Encodes a command in its log format. */
   readonly encodeCommand: (name: string, payload: unknown) => Uint8Array
+  /** The peer metadata in which a node advertises its commands to the other members' admission checks. */
+  readonly attributes?: Readonly<Record<string, string>>
 }
 
 /**
