@@ -88,6 +88,16 @@ it.effect("a failing item is not retried once it has been removed from the state
     assert.deepStrictEqual(attempts, ["bad", "bad", "a"])
   }))
 
+it.effect("removed items do not block later items, although the retry schedule never ends", () =>
+  Effect.gen(function*() {
+    const attempts = yield* run(
+      ["bad1", "bad2", "bad3", "a"],
+      { work: (item) => item === "a" ? Effect.void : Effect.andThen(remove(item), Effect.fail("no")) },
+      { retry: Schedule.spaced("100 millis"), deadLetter: () => Effect.void }
+    )
+    assert.strictEqual(attempts.at(-1), "a")
+  }))
+
 it.effect("a failing item from another source is retried although a watch has changed", () =>
   Effect.gen(function*() {
     let failures = 0
@@ -100,16 +110,22 @@ it.effect("a failing item from another source is retried although a watch has ch
 const failsVisibly = (item: string) =>
   item.startsWith("bad") ? Effect.andThen(Mails.use(({ Failed }) => Failed()), Effect.fail("no")) : Effect.void
 
-it.effect("a failing item that changes with each attempt becomes a dead letter", () =>
-  Effect.gen(function*() {
-    const letters: Array<string> = []
-    const attempts = yield* run(
-      ["bad", "a"],
-      { work: failsVisibly, done: () => Mails.use(({ Next }) => Effect.flatMap(Next(), (item) => remove(item ?? ""))) },
-      { retry: Schedule.recurs(3), deadLetter: (item) => Effect.sync(() => letters.push(item)) }
-    )
-    assert.deepStrictEqual([letters.length, attempts.at(-1)], [1, "a"])
-  }))
+it.effect.each([3, 15])(
+  "a failing item that changes with each attempt becomes a dead letter after %i retries",
+  (retries) =>
+    Effect.gen(function*() {
+      const letters: Array<string> = []
+      const attempts = yield* run(
+        ["bad", "a"],
+        {
+          work: failsVisibly,
+          done: () => Mails.use(({ Next }) => Effect.flatMap(Next(), (item) => remove(item ?? "")))
+        },
+        { retry: Schedule.recurs(retries), deadLetter: (item) => Effect.sync(() => letters.push(item)) }
+      )
+      assert.deepStrictEqual([letters.length, attempts.at(-1)], [1, "a"])
+    })
+)
 
 it.effect("a failing item that changes with each attempt is retried with backoff", () =>
   Effect.map(run(["bad"], { work: failsVisibly }), ({ length }) => assert.isBelow(length, 10)))
