@@ -49,6 +49,7 @@ const tasks = {
     Effect.flatMap(mails, (queue) => Effect.forEach(["a", "b", "c"], (mail) => queue.offer(mail, { id: mail })))
   ]),
   take: Effect.flatMap(mails, (queue) => queue.take(Effect.succeed)),
+  vacuum: withSql((sql) => sql`VACUUM`),
   state,
   withoutSql,
   status: Raft.Raft.use((raft) => raft.status),

@@ -8,50 +8,14 @@ import { TcpTransport } from "@effect-raft/transport"
 import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Layer, Logger, Schedule, Stream } from "effect"
 import { Locks, Operator, Replicated } from "effect-raft"
-import { execFileSync, spawn } from "node:child_process"
-import { once } from "node:events"
+import { execFileSync } from "node:child_process"
 import { linkSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
-import { createInterface } from "node:readline"
 import * as AuditLog from "../../examples/audit/src/AuditLog.ts"
 import { temporaryDirectory } from "../../packages/sql/test/temporaryDirectory.ts"
 import { freePorts } from "../freePorts.ts"
-import { programOf } from "../programs.ts"
-import type { Settings, Tasks } from "./Member.ts"
+import { leaderOf, type Member, start, until } from "./Processes.ts"
 import { Counter, state, withoutSql, withSql, writes } from "./Services.ts"
-
-const start = Effect.fnUntraced(function*(settings: Settings) {
-  const child = spawn(process.execPath, [programOf("mixed"), JSON.stringify(settings)])
-  const closed = once(child, "close")
-  const kill = Effect.asVoid(Effect.promise(() => (child.kill("SIGKILL"), closed)))
-  yield* Effect.addFinalizer(() => kill)
-  let [log, last] = ["", 0]
-  child.stderr.on("data", (chunk) => log += chunk)
-  child.stdin.on("error", () => {})
-  const lines = createInterface({ input: child.stdout })
-  lines.on("line", (line) => lines.emit(`result ${JSON.parse(line)[0]}`, JSON.parse(line)[1]))
-  const run = <Name extends keyof Tasks>(name: Name): Effect.Effect<Tasks[Name]> =>
-    Effect.promise(async () => {
-      child.stdin.write(`${JSON.stringify([++last, name])}\n`)
-      const exited = closed.then(() => assert.fail(`${settings.id} exited during ${name}:\n${log}`))
-      return (await Promise.race([once(lines, `result ${last}`), exited]))[0]
-    })
-  return { settings, run, kill, log: () => log, pathOf: (name: string) => join(settings.directory, name) }
-})
-
-type Member = Effect.Success<ReturnType<typeof start>>
-
-const until = <A, E, R>(effect: Effect.Effect<A, E, R>, isMet: (value: A) => boolean) =>
-  Effect.repeat(effect, { until: isMet, schedule: Schedule.spaced(50) })
-
-const leaderOf = (members: ReadonlyArray<Member>) =>
-  until(
-    Effect.map(
-      Effect.forEach(members, ({ run }) => run("status")),
-      (all) => all.findIndex(({ role }) => role === "leader")
-    ),
-    (at) => at >= 0
-  )
 
 /** Returns a check that the files are still the same ones. A second name keeps an inode from being reused. */
 const pin = (files: ReadonlyArray<string>) => {
