@@ -4,6 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Option } from "effect"
 import * as Entries from "effect-raft/Entries"
 import { Storage } from "effect-raft/Storage"
+import { rmSync } from "node:fs"
 import { encodeV2 } from "../../sql/src/internal/protocol/commandCodec.ts"
 import { contentOf } from "../../sql/test/plainFiles.ts"
 import { endless } from "../../sql/test/runaway.ts"
@@ -64,6 +65,22 @@ it.live("a backup replaces the snapshot that a SqliteStorage no longer has, if t
     yield* reject(/the log does not continue the backup/, ...recover, "--backup", path("old.backup"))
     yield* succeed(...recover, "--backup", path("new.backup"))
     assert.deepStrictEqual(namesIn(path("before.db")), ["in the log"])
+  }))
+
+it.live("a backup of an earlier cluster with the same name is rejected, although its index and term are in the log", () =>
+  Effect.gen(function*() {
+    const { path, reject, start, succeed } = yield* SqlNodes.make
+    const earlier = yield* start("app")
+    yield* earlier.sql`CREATE TABLE accounts AS SELECT 'earlier' AS name`
+    yield* succeed("backup", path("earlier.backup"), ...earlier.flags)
+    yield* earlier.stop
+    for (const name of ["app", "app.replica"]) rmSync(path(name), { recursive: true })
+
+    const { directory, raft, sql } = yield* start("app")
+    yield* sql`CREATE TABLE accounts AS SELECT 'current' AS name`
+    for (const _ of Array(4)) yield* sql`INSERT INTO accounts VALUES ('later')`
+    const recover = ["sql", "recover", directory, path("before.db"), "--before", `${yield* raft.snapshot}`]
+    yield* reject(/another cluster that is also named app/, ...recover, "--backup", path("earlier.backup"))
   }))
 
 describe("a listed write", () => {

@@ -28,10 +28,16 @@ const tryOthers = "Try another node, or start from an older backup that the log 
 /** Returns a backup as a snapshot, if the log continues it. */
 export const fromBackup = (
   { log, owner }: RetainedLog,
-  { bytes, description: { cluster, index, madeAt, term } }: Backup
+  { bytes, description: { cluster, index, madeAt, origin, term } }: Backup
 ): Effect.Effect<Snapshot, SqlFileError> => {
   if (cluster !== owner.cluster) {
     const detail = `the backup is of cluster ${cluster}, but the log is of cluster ${owner.cluster}`
+    return new SqlFileError({ reason: "Source", detail })
+  }
+  // Two clusters' logs can have the same index and term, so these alone do not prove that the log continues the backup.
+  const logOrigin = Log.membership(log).origin
+  if (origin !== undefined && logOrigin !== undefined && origin !== logOrigin) {
+    const detail = `the backup is of another cluster that is also named ${cluster}. Use a backup of this cluster`
     return new SqlFileError({ reason: "Source", detail })
   }
   if (Log.holds(log, { index, term })) return Effect.succeed({ index, takenAt: Date.parse(madeAt), bytes })

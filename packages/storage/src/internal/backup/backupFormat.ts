@@ -37,7 +37,9 @@ export const Description = Schema.Struct({
   size: Count,
   checksum: Count,
   /** The `format` of the cluster's membership, if it has one. */
-  clusterFormat: Schema.optionalKey(Schema.Literal(1))
+  clusterFormat: Schema.optionalKey(Schema.Literal(1)),
+  /** The cluster ID, which distinguishes clusters with the same name. Older versions omit and ignore it. */
+  origin: Schema.optionalKey(Count)
 })
 
 const Line = Schema.fromJsonString(
