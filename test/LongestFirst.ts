@@ -17,6 +17,7 @@ const long = [
   "examples/orders/test/orders",
   "packages/stores/test/month",
   "test/mixed/mixed",
+  "test/mixed/sqlOperations",
   "test/upgrade/cluster",
   "test/grow",
   "examples/kv/test/program",

@@ -1,6 +1,6 @@
 /**
- * Follows `docs/guide/sql-operations.md` with the CLI, against three processes that take writes the whole time. The steps
- * share one cluster, because each starts from the files that the previous one left.
+ * Follows `docs/guide/sql-operations.md` with the CLI, against three processes that take writes the whole time. The
+ * steps share one cluster, because each starts from the files that the previous one left.
  */
 import * as Sql from "@effect-raft/sql"
 import { TcpTransport } from "@effect-raft/transport"
@@ -61,10 +61,13 @@ const startLoad = Effect.gen(function*() {
   const write = Effect.suspend(() => {
     const n = ++last
     const insert = run("INSERT INTO events VALUES (?)", [n])
-    return Effect.match(n % 2 === 0 ? withSql((sql) => sql.withTransaction(Effect.andThen(writes.transactions, insert))) : insert, {
-      onSuccess: () => void acknowledged.push(n),
-      onFailure: ({ reason }) => void (reason._tag === "ConnectionError" && unknown.add(n))
-    })
+    return Effect.match(
+      n % 2 === 0 ? withSql((sql) => sql.withTransaction(Effect.andThen(writes.transactions, insert))) : insert,
+      {
+        onSuccess: () => void acknowledged.push(n),
+        onFailure: ({ reason }) => void (reason._tag === "ConnectionError" && unknown.add(n))
+      }
+    )
   })
   const fiber = yield* Effect.forkChild(Effect.repeat(write, { until: () => isDone, schedule: Schedule.spaced(50) }))
   const progress = Effect.suspend(() => {
