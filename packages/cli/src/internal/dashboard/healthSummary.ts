@@ -8,7 +8,7 @@ export interface HealthSummary {
 }
 
 /** Alarm kinds, most severe first. Newer versions may add others. */
-const kinds = ["stuck", "state", "disk", "room", "command"]
+const kindsBySeverity = ["stuck", "state", "disk", "room", "command"]
 
 const list = (names: ReadonlyArray<string>): string =>
   names.length < 2 ? names.join() : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`
@@ -24,7 +24,7 @@ const failureTolerance = ({ members }: StatusReport): number => {
 /** Matches the timestamp at the end of a member's note, which the summary omits. */
 const timeAtEnd = / \([\d-]+ [\d:]+Z\)$/
 
-const ofUnreachable = (report: StatusReport): string | undefined => {
+const describeUnreachable = (report: StatusReport): string | undefined => {
   const unreachable = report.members.filter(({ role }) => role === null)
   const [first] = unreachable
   if (first === undefined) return undefined
@@ -37,8 +37,8 @@ const ofUnreachable = (report: StatusReport): string | undefined => {
   return `${subject}${quorumWarning}.`
 }
 
-const ofAlarms = ({ alarms }: StatusReport): string | undefined => {
-  const rankOf = (kind: string) => (kinds.indexOf(kind) + 1) || kinds.length + 1
+const describeAlarms = ({ alarms }: StatusReport): string | undefined => {
+  const rankOf = (kind: string) => (kindsBySeverity.indexOf(kind) + 1) || kindsBySeverity.length + 1
   const [worst] = [...alarms].sort((one, other) => rankOf(one.kind) - rankOf(other.kind))
   if (worst === undefined) return undefined
   const others = alarms.length === 1 ? "" : ` ${alarms.length - 1} more ${alarms.length === 2 ? "alarm" : "alarms"}.`
@@ -48,7 +48,7 @@ const ofAlarms = ({ alarms }: StatusReport): string | undefined => {
 /** The replication lag, in entries, at which the delay becomes noticeable. */
 const lagThreshold = 10_000
 
-const ofLag = ({ members }: StatusReport): string | undefined => {
+const describeLag = ({ members }: StatusReport): string | undefined => {
   const lagging = members.filter(({ lag }) => lag !== null && lag >= lagThreshold)
   return lagging.length === 0
     ? undefined
@@ -65,7 +65,7 @@ export const of = (report: StatusReport): HealthSummary => {
       : `Reported leader ${absentLeader} is unreachable`
     return { grade: "bad", message: `${headline}${reason === undefined ? "" : `: ${reason}`}.` }
   }
-  const problem = ofUnreachable(report) ?? ofAlarms(report) ?? ofLag(report)
+  const problem = describeUnreachable(report) ?? describeAlarms(report) ?? describeLag(report)
   if (problem !== undefined) return { grade: "poor", message: problem }
   const all = members.length === 1 ? "" : ` and all ${members.length} members are reachable`
   return { grade: "good", message: `Healthy: ${leader} is the leader${all}.` }

@@ -1,6 +1,6 @@
 /**
- * A member's results of recent `verify` commands, for `effect-raft compare`. They are kept in memory, so they outlast
- * the rebuild of a diverged database.
+ * A cache of this member's row hashes from recent `verify` commands, for `effect-raft compare`. It is in memory, so it
+ * survives the rebuild of a diverged database.
  */
 import type { Raft } from "effect-raft/Raft"
 import { Busy } from "effect-raft/RaftError"
@@ -12,9 +12,9 @@ import { decode, encodeV2, isVerify } from "../protocol/commandCodec.ts"
 import type { FormatUpgrade } from "../replica/formatUpgrade.ts"
 import { Pending } from "../workers/applyPipeline.ts"
 
-const maxKept = 16
+const maxEntries = 16
 
-interface Kept {
+interface CacheEntry {
   readonly index: number
   /** The ID of the command. Members do not deduplicate it. */
   readonly key: string | undefined
@@ -23,8 +23,8 @@ interface Kept {
 
 const unavailable = (reason: string) => new Busy({ kind: "Unavailable", retryAfter: 250, reason })
 
-/** Null if the member has skipped the command, or had applied it before a restart. */
-const hashOf = ({ reply }: Kept): Effect.Effect<string | null, Failure> =>
+/** The hash in a reply, or null if the member skipped the command or had applied it before a restart. */
+const hashOf = ({ reply }: CacheEntry): Effect.Effect<string | null, Failure> =>
   Effect.map(
     reply instanceof Pending ? replyOf(reply) : Effect.orElseSucceed(replyOf(reply), () => undefined),
     (reply) => {
@@ -34,23 +34,23 @@ const hashOf = ({ reply }: Kept): Effect.Effect<string | null, Failure> =>
   )
 
 export class RecentHashes {
-  #kept: ReadonlyArray<Kept> = []
+  #entries: ReadonlyArray<CacheEntry> = []
 
   observe(machine: StateMachine["Service"]): StateMachine["Service"] {
     return {
       ...machine,
       apply: (commands) =>
         commands.some(({ payload }) => isVerify(payload))
-          ? Effect.tap(machine.apply(commands), (replies) => Effect.sync(() => this.#keep(commands, replies)))
+          ? Effect.tap(machine.apply(commands), (replies) => Effect.sync(() => this.#record(commands, replies)))
           : machine.apply(commands)
     }
   }
 
-  #keep(commands: ReadonlyArray<Command>, replies: ReadonlyArray<unknown>): void {
+  #record(commands: ReadonlyArray<Command>, replies: ReadonlyArray<unknown>): void {
     const added = commands.slice(0, replies.length).flatMap(({ payload, position: { index } }, at) =>
       isVerify(payload) ? [{ index, key: decode(payload)?.id, reply: replies[at] }] : []
     )
-    this.#kept = [...this.#kept, ...added].slice(-maxKept)
+    this.#entries = [...this.#entries, ...added].slice(-maxEntries)
   }
 
   /** Appends a `verify` command, and returns its index once this member has its hash. */
@@ -63,19 +63,19 @@ export class RecentHashes {
         return yield* new Busy({ kind: "Unsupported", retryAfter: 1000, reason })
       }
       yield* replyOf(yield* raft.propose(encodeV2({ kind: "verify", id: key })))
-      const kept = this.#kept.findLast((each) => each.key === key)
-      return kept === undefined ? yield* unavailable("too many comparisons are running") : kept.index
+      const cached = this.#entries.findLast((each) => each.key === key)
+      return cached === undefined ? yield* unavailable("too many comparisons are running") : cached.index
     }
   )
 
-  /** See `hashAt` in `operations.ts`. The command must be committed. */
+  /** Returns the hash from the committed `verify` command at `index`, or null if this member has none. */
   hashAt(raft: Pick<Raft["Service"], "read">, index: number): Effect.Effect<string | null, Failure> {
-    const keptOr = (otherwise: Effect.Effect<string | null, Failure>) =>
+    const cachedOr = (otherwise: Effect.Effect<string | null, Failure>) =>
       Effect.suspend(() => {
-        const kept = this.#kept.find((each) => each.index === index)
-        return kept === undefined ? otherwise : hashOf(kept)
+        const cached = this.#entries.find((each) => each.index === index)
+        return cached === undefined ? otherwise : hashOf(cached)
       })
-    // A member that has diverged rejects the read, possibly because of this very hash.
-    return keptOr(Effect.flatMap(Effect.exit(raft.read(undefined, {})), (read) => keptOr(Effect.as(read, null))))
+    // The read waits for the command. A diverged member rejects the read but may have the hash, so check again.
+    return cachedOr(Effect.flatMap(Effect.exit(raft.read(undefined, {})), (read) => cachedOr(Effect.as(read, null))))
   }
 }

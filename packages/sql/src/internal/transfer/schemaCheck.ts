@@ -14,13 +14,13 @@ interface Definition {
   readonly isVirtual: boolean
 }
 
-/** Shadow tables belong to the module of their virtual table. */
-const ownDefinitions = `SELECT type, name, rootpage, sql FROM sqlite_schema WHERE sql NOT NULL
+/** Selects all definitions except shadow tables, which their virtual table's module manages. */
+const definitionsQuery = `SELECT type, name, rootpage, sql FROM sqlite_schema WHERE sql NOT NULL
   AND NOT (type = 'table' AND name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow'))`
 
 const definitionsIn = (database: DatabaseSync): ReadonlyArray<Definition> => {
   const hasInternalTables = isReplica(database)
-  return database.prepare(ownDefinitions).all()
+  return database.prepare(definitionsQuery).all()
     .map(({ name, rootpage, sql, type }) => ({
       type: String(type),
       name: String(name),
@@ -30,7 +30,7 @@ const definitionsIn = (database: DatabaseSync): ReadonlyArray<Definition> => {
     .filter(({ name }) => !name.startsWith("sqlite_") && !(hasInternalTables && isInternal(name)))
 }
 
-/** The rules that members apply to a new definition. */
+/** The reason why members would reject this definition, if any. */
 const denialOf = ({ isVirtual, name, sql }: Definition): string | undefined => {
   if (isInternal(name)) return `names that start with ${ownTable} are reserved`
   const tokens = isVirtual ? tokensOf(sql) : []
@@ -38,7 +38,7 @@ const denialOf = ({ isVirtual, name, sql }: Definition): string | undefined => {
   return tableDenial(moduleName) ?? schemaDenial(sql)
 }
 
-/** Compiling these also compiles the table's defaults, checks, indexes, triggers and foreign keys. */
+/** DML for a table. Compiling it also compiles the table's defaults, checks, indexes, triggers and foreign keys. */
 const writesTo = (database: DatabaseSync, table: string): ReadonlyArray<string> => {
   const assignments = database.prepare("SELECT name FROM pragma_table_xinfo(?) WHERE hidden = 0").all(table)
     .map(({ name }) => `${quote(String(name))} = ${quote(String(name))}`)
@@ -46,7 +46,7 @@ const writesTo = (database: DatabaseSync, table: string): ReadonlyArray<string> 
   return [`INSERT INTO ${name} DEFAULT VALUES`, `UPDATE ${name} SET ${assignments.join()}`, `DELETE FROM ${name}`]
 }
 
-/** Finds what only the original application has, such as its own functions, collations and extensions. */
+/** Detects dependencies that members lack, such as user-defined functions, collations and extensions. */
 const compileErrorOf = (database: DatabaseSync, { isVirtual, name, type }: Definition): string | undefined => {
   if (type !== "table" && type !== "view") return undefined
   try {
@@ -59,7 +59,7 @@ const compileErrorOf = (database: DatabaseSync, { isVirtual, name, type }: Defin
   }
 }
 
-/** Finds what SQLite accepts only in an existing file, such as a string in double quotes. A copy would fail on it. */
+/** Detects legacy syntax that SQLite loads from an existing file but cannot recreate, such as double-quoted strings. */
 const creationErrorsOf = (definitions: ReadonlyArray<Definition>): ReadonlyMap<Definition, string> => {
   const errors = new Map<Definition, string>()
   const empty = new DatabaseSync(":memory:")
@@ -68,7 +68,7 @@ const creationErrorsOf = (definitions: ReadonlyArray<Definition>): ReadonlyMap<D
     try {
       empty.prepare(definition.sql).run()
     } catch (error) {
-      // The table of an index has its own error.
+      // If an index's table is missing, the error is already recorded for that table.
       if (!messageOf(error).startsWith("no such table")) errors.set(definition, messageOf(error))
     }
   }

@@ -103,7 +103,7 @@ const covers = (last: LogPosition.LogPosition, survivor: Summary): boolean =>
 /** Whether an earlier forced reconfiguration fenced this survivor out of elections (`Roles.isFenced`). */
 const isFenced = ({ last, term }: Summary): boolean => LogPosition.epochOf(term) > LogPosition.epochOf(last.term)
 
-/** Whether a survivor can be the leader: it remains a member and has the log's payloads. */
+/** Whether a survivor can be the leader: it is still a member and is not a witness. */
 const mayLead = ({ id, membership }: Summary): boolean =>
   Membership.isMember(membership, id) && !Membership.isWitness(membership, id)
 
@@ -148,7 +148,7 @@ export const plan = (summaries: ReadonlyArray<Summary>): Plan | string => {
     return "a quorum of voters remains. It can elect a leader and change the membership"
   }
   const lost = Membership.reachable(membership).map(({ id }) => id).filter((id) => !survivors.includes(id))
-  // Entries that a corrupted disk had and the leader lacks are lost, as if that node were lost.
+  // A corrupted survivor counts as lost if it once had entries that the new leader lacks.
   const incomplete = summaries.filter((each) => !covers(last, each)).map(({ id }) => id)
   const committed = summaries.reduce((highest, { commit }) => Math.max(highest, commit), 0)
   const term = summaries.reduce((highest, each) => Math.max(highest, each.term), 0)

@@ -1,8 +1,8 @@
 /**
  * Tracks the results of watched queries that this member has sent since the state last changed.
  *
- * A query that uses the time returns a different result on every request. That is not an update for a client that
- * already has a result for the same state; treating it as one would make the client poll in a tight loop.
+ * A time-dependent query returns a different result on every request. If each counted as an update, the client would
+ * poll in a tight loop, so a client that has a result for the current state revision gets no update.
  */
 import * as MutableHashMap from "effect/MutableHashMap"
 import * as Option from "effect/Option"

@@ -1,8 +1,8 @@
 /**
- * The shape of a schema: the one description of how each kind of schema divides its values into parts.
+ * The shape of a schema: how its values decompose into parts, such as fields, elements and map entries.
  *
  * A value round-trips through a snapshot if each of its parts does, so normalization and hashing handle the parts
- * separately. A schema whose JSON need not consist of its parts' JSON is `Opaque`.
+ * separately. A schema is `Opaque` if its JSON may differ from the combined JSON of its parts.
  */
 import * as SchemaAST from "effect/SchemaAST"
 import { schemaId } from "../../sortedMap/sortedMap.ts"
@@ -26,7 +26,7 @@ export type Shape =
   }
   | { readonly _tag: "Option"; readonly value: AST }
   | { readonly _tag: "Class"; readonly struct: SchemaAST.Objects }
-  /** `indexOf` returns the index of a value's member. It returns -1 for a scalar, which is opaque. */
+  /** `indexOf` returns the index of the union member that a value matches. It returns -1 for a scalar. */
   | { readonly _tag: "Union"; readonly members: ReadonlyArray<AST>; readonly indexOf: (value: unknown) => number }
   | { readonly _tag: "Opaque" }
 
@@ -105,7 +105,10 @@ const ofDeclaration = (ast: SchemaAST.Declaration): Shape => {
 
 const scalars = ["Null", "Undefined", "Void", "String", "Number", "Boolean", "BigInt", "Literal", "Enum"]
 
-/** Scalars with one object type, or with structs that have a discriminant. An object's JSON is never a scalar's. */
+/**
+ * A union is `Opaque` unless its non-scalar members are a single object type, or structs with a discriminant. Scalar
+ * members are unambiguous, because an object never encodes to a JSON scalar.
+ */
 const ofUnion = ({ types }: SchemaAST.Union): Shape => {
   const members = types.filter(({ _tag, encoding }) => encoding !== undefined || !scalars.includes(_tag))
   const [only, ...others] = members
