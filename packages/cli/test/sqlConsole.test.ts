@@ -88,6 +88,7 @@ it.live("the console reads exact values from a mixed node, and writes only with 
     const inTransaction = "BEGIN; UPDATE t SET a = 2; SELECT a, 3 AS a FROM t; ROLLBACK; SELECT a FROM t"
     assert.strictEqual(yield* succeed("sql", inTransaction, "--write", "--csv"), `"a","a:1"\n2,3\n"a"\n1\n`)
     yield* fail(2, /Pass a script with --file/, "sql", "fix.sql")
+    yield* fail(2, /has no statement/, "sql")
   }))
 
 it.live("a script runs with its triggers and transactions, and its exit code says what was committed", () =>

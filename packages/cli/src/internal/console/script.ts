@@ -11,6 +11,7 @@ export type Step = { readonly place: string } & ({ readonly item: Item } | { rea
 
 /** Groups a script's items into steps. Fails before anything has run if a transaction or a dot command is invalid. */
 export const plan = Effect.fnUntraced(function*(items: ReadonlyArray<Item>) {
+  if (items.length === 0) return yield* nothingChanged("the input has no statement")
   const steps: Array<Step> = []
   const stepOf = (item: Item): Step => ({ place: `line ${item.line}`, item })
   let open: { readonly begin: Item; readonly body: Array<Item> } | undefined

@@ -46,7 +46,7 @@ class Input {
     })
     this.#readline.on("SIGINT", () => {
       // Moves to the end of the line and deletes it.
-      for (const name of ["e", "u"]) this.#readline.write(null, { ctrl: true, name })
+      if (this.#readline.line !== "") ["e", "u"].forEach((name) => this.#readline.write(null, { ctrl: true, name }))
       prompts.write("^C\n")
       this.buffer = ""
       if (this.running === undefined) this.#showPrompt()
@@ -61,7 +61,7 @@ class Input {
 
   /** Returns the next line, or undefined after Ctrl-D. */
   readonly next = Effect.suspend(() => {
-    this.#showPrompt()
+    if (Queue.sizeUnsafe(this.#lines) === 0) this.#showPrompt()
     return Queue.take(this.#lines)
   })
 
