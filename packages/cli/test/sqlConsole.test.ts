@@ -19,7 +19,7 @@ const mixed: typeof Sql.layer = (options) => Replicated.node([Counter.layer, Sql
 
 /** Starts members. Those in `inFiles` have a database file. */
 const start = Effect.fnUntraced(
-  function*(ids: ReadonlyArray<string>, inFiles: ReadonlyArray<string>, layer = Sql.layer) {
+  function*(ids: ReadonlyArray<string>, inFiles: ReadonlyArray<string>, layer: typeof Sql.layer = Sql.layer) {
     const root = yield* temporary
     const network = Context.get(yield* Layer.build(MemoryNetwork.layer()), MemoryNetwork.MemoryNetwork)
     const transport = Layer.succeed(Transport, { join: network.join })
