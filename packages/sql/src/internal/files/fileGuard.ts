@@ -70,6 +70,11 @@ export class FileGuard {
   readonly #descriptor: number
   #rootPage: number | undefined
   #binding: Binding | undefined
+  /**
+   * The disk ID including the WAL, when the database was opened. An older version installs a snapshot with the
+   * sender's disk ID, which stays in the main file until the next checkpoint.
+   */
+  readonly #ownLog: unknown
   /** The stamp at the last successful check. */
   stamp: Stamp
 
@@ -81,6 +86,7 @@ export class FileGuard {
     this.#descriptor = openSync(file, "r")
     this.stamp = stampOf(file)
     this.#binding = this.#readBinding(this.#read(0, headerBytes))
+    this.#ownLog = this.#binding && database.prepare(`SELECT abs(log) AS log FROM ${ownTable}`).get()?.["log"]
   }
 
   /** Throws `FileReplaced` unless the files are as this connection has left them. */
@@ -93,7 +99,8 @@ export class FileGuard {
       if (stamp.size < this.stamp.size) throw this.#error("was truncated or overwritten")
     } else if (this.#rootPage !== this.#findRootPage()) this.#binding = undefined
     const [before, now] = [this.#binding, this.#readBinding(header)]
-    const isBehind = before !== undefined && (now?.log !== before.log || now.index < before.index)
+    const isBehind = before !== undefined &&
+      (now === undefined || ![before.log, this.#ownLog].includes(now.log) || now.index < before.index)
     if (header[18] !== walMode || isBehind) throw this.#error("was overwritten")
     this.#binding = now
     this.stamp = stamp
