@@ -8,7 +8,7 @@ import type { Scope } from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Raft from "../../Raft.ts"
 import { RaftConfig } from "../../RaftConfig.ts"
-import { Busy, type Fatal } from "../../RaftError.ts"
+import { Busy, type Fatal, type NotLeader } from "../../RaftError.ts"
 import * as Text from "../../shared/Text.ts"
 import { StateMachine } from "../../StateMachine.ts"
 import * as ChangeNotifier from "../commands/changes/changeNotifier.ts"
@@ -91,7 +91,7 @@ const sourceOf = (
 export interface Gate {
   readonly isOpen: () => boolean
   /** Waits until the gate is open, for up to `requestTimeout`. */
-  readonly wait: Effect.Effect<void, Busy | Fatal>
+  readonly wait: Effect.Effect<void, Busy | Fatal | NotLeader>
 }
 
 const gated = Effect.fnUntraced(function*(propose: TypedClient.Propose, { isOpen, wait }: Gate) {

@@ -1,7 +1,7 @@
 /** Proposals and queries on a node with parts: they wait for the rolling upgrade and for the apply queues. */
 import * as Effect from "effect/Effect"
 import type { Raft } from "../../Raft.ts"
-import { Busy, type Fatal } from "../../RaftError.ts"
+import { Busy, type Fatal, NotLeader } from "../../RaftError.ts"
 import * as Text from "../../shared/Text.ts"
 import type { ChangeNotifier } from "../commands/changes/changeNotifier.ts"
 import * as Readiness from "../driver/requests/readiness.ts"
@@ -25,13 +25,21 @@ export interface Options {
 const retryAfter = 1000
 
 /** Lets the commands of a state machine wait until all members run it. */
-export const gateOf = ({ feed, requestTimeout, router }: Options, id: string): Gate => {
+export const gateOf = ({ feed, raft, requestTimeout, router }: Options, id: string): Gate => {
   const isOpen = () => router?.isCommon(id) !== false
   const opened: Effect.Effect<void, Fatal> = Effect.suspend(() =>
     isOpen() ? Effect.void : feed.stopped ?? Effect.andThen(feed.changed(feed.version), opened)
   )
   const orElse = () => Effect.fail(new Busy({ kind: "ServicePending", retryAfter, reason: pendingReason(id) }))
-  return { isOpen, wait: Effect.timeoutOrElse(opened, { duration: requestTimeout, orElse }) }
+  // A witness applies no entries, so its gates never open.
+  const wait: Gate["wait"] = Effect.flatMap(
+    raft.status,
+    ({ id: own, leader, members }): Gate["wait"] =>
+      members.some((member) => member.id === own && member.isWitness === true)
+        ? Effect.fail(new NotLeader({ leader }))
+        : Effect.timeoutOrElse(opened, { duration: requestTimeout, orElse })
+  )
+  return { isOpen, wait }
 }
 
 /** Proposes a command in its log format. `queue` is that of its part, if it has one. */
