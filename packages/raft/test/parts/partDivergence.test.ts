@@ -87,3 +87,16 @@ it.effect("a part that was too slow for a comparison is compared at the same ent
     yield* run(words.propose("slow 15000"))
     assert.isTrue(yield* run(disk.control!.awaitAgreement))
   })))
+
+it.effect("a part that was too slow for its first comparison is compared without another entry", () =>
+  seeded(Effect.gen(function*() {
+    const { alarms, followers: [follower], leader, start, stop } = yield* MixedCluster.make()
+    yield* stop(follower!.id)
+    yield* run(leader.words.propose("a"))
+    follower!.disk.content.items.push("wrong")
+    follower!.disk.delay = 25_000
+    yield* start(follower!.id)
+    yield* TestClock.adjust(24_000)
+    assert.deepStrictEqual(yield* alarms, [])
+    yield* eventually(Effect.sync(() => follower!.disk.discards === 1))
+  })))

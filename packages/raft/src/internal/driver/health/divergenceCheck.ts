@@ -337,7 +337,7 @@ export class DivergenceCheck {
     const after = this.machines === undefined ? undefined : leaderLastIndex()
     if (after === undefined) return never
     const isNew = after > this.lastRequest.after
-    if (!isNew && !this.isUrgent && this.hashes.isComplete(after, membership())) return never
+    if (!isNew && !this.isUrgent && this.isComplete(after)) return never
     const now = clock.now()
     const at = this.isUrgent
       ? this.lastRequest.at + (isNew && this.hashes.hasQuorum(this.lastRequest.after, membership()) ? 0 : urgentTimeout)
@@ -358,25 +358,30 @@ export class DivergenceCheck {
    * responded. Returns the milliseconds until the next request.
    */
   private requestAfterStartup(): number {
-    const { clock, id, lastAtStart: after, membership } = this.options
+    const { clock, id, lastAtStart: after } = this.options
     const isAtStartupIndex = this.machines !== undefined && after > 0 && this.lastApplied === after &&
       this.members.includes(id)
-    if (!isAtStartupIndex || this.hashes.isComplete(after, membership())) return never
+    if (!isAtStartupIndex || this.isComplete(after)) return never
     const now = clock.now()
     this.nextRequestAt ??= now + this.startupBackoff.failed(now)
     if (now < this.nextRequestAt) return this.nextRequestAt - now
     this.nextRequestAt = now + this.startupBackoff.failed(now)
     this.handleRequest(after)
     // Broadcast the new hash first. Otherwise the peers would compare the hash from before the restart again.
-    if (this.hashes.get(after, id) !== undefined) this.send({ after })
+    if (this.hashes.get(after, id).length > 0) this.send({ after })
     return this.nextRequestAt - now
   }
 
-  /** Handles a request for this node's hash at index `after`. */
+  private isComplete(after: Index): boolean {
+    return this.hashes.isComplete(this.inUse, after, this.options.membership())
+  }
+
+  /** Handles a request for this node's hashes at index `after`. If one is missing, the capture is repeated. */
   private handleRequest(after: Index): void {
     const hashes = this.hashes.get(after, this.options.id)
-    if (hashes !== undefined) this.recordHash(this.options.id, { after, hashes })
-    else if (after >= this.lastApplied && (this.stop === never || after < this.captureAt)) {
+    if (hashes.length > 0) this.recordHash(this.options.id, { after, hashes })
+    const hasAll = hashes.length > 0 && this.inUse.every((id) => hashes.some(([machine]) => machine === id))
+    if (!hasAll && after >= this.lastApplied && (this.stop === never || after < this.captureAt)) {
       this.captureAt = after
       this.options.onHashRequested()
     }
@@ -439,6 +444,10 @@ export class DivergenceCheck {
     for (const member of this.members) if (member !== id) notes.send(member, messages.write(message))
   }
 
+  private get inUse(): ReadonlyArray<string> {
+    return this.machines?.inUse() ?? [sole]
+  }
+
   private get members(): ReadonlyArray<NodeId> {
     return membersOf(this.options.membership())
   }
@@ -469,7 +478,7 @@ export class DivergenceCheck {
   }
 
   private lastAgreement(ids: ReadonlyArray<NodeId>): Index {
-    return this.hashes.lastAgreement(this.machines?.inUse() ?? [sole], ids, this.options.membership())
+    return this.hashes.lastAgreement(this.inUse, ids, this.options.membership())
   }
 
   private setUnconfirmed(isUnconfirmed: boolean): void {

@@ -33,17 +33,12 @@ export class MachineHashes {
     for (const [machine, state] of hashes) this.byMachine.get(machine)?.add(after, id, state, now)
   }
 
-  /**
-   * Returns undefined if the member lacks a hash of a state machine that it has hashed at another index. A part may
-   * have been too slow for the capture, and the node then repeats it.
-   */
-  get(after: Index, id: NodeId): Hashes | undefined {
-    const found = [...this.byMachine].flatMap(([machine, hashes]) => {
+  /** Returns the hashes that a member has reported. A part may have been too slow for the capture. */
+  get(after: Index, id: NodeId): Hashes {
+    return [...this.byMachine].flatMap(([machine, hashes]) => {
       const state = hashes.get(after, id)
       return state === undefined ? [] : [[machine, state] as const]
     })
-    const isPartial = this.all.some((hashes) => hashes.get(after, id) === undefined && hashes.hasAny(id))
-    return found.length === 0 || isPartial ? undefined : found
   }
 
   forget(id: NodeId): void {
@@ -65,8 +60,10 @@ export class MachineHashes {
     return this.all.some((hashes) => hashes.hasQuorum(after, membership))
   }
 
-  isComplete(after: Index, membership: Membership): boolean {
-    return this.all.some((hashes) => hashes.isComplete(after, membership))
+  /** Whether all members have reported a hash, and one of each of these state machines. */
+  isComplete(machines: ReadonlyArray<string>, after: Index, membership: Membership): boolean {
+    return this.all.some((hashes) => hashes.isComplete(after, membership)) &&
+      machines.every((machine) => this.byMachine.get(machine)?.isComplete(after, membership) === true)
   }
 
   nextDeadline(id: NodeId): number {

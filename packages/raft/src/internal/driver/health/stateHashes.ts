@@ -49,10 +49,6 @@ export class StateHashes {
     return this.all.get(after)?.states.get(id)
   }
 
-  hasAny(id: NodeId): boolean {
-    return [...this.all.values()].some(({ states }) => states.has(id))
-  }
-
   /** Removes a member's hashes, because its state has been replaced. */
   forget(id: NodeId): void {
     for (const { states } of this.all.values()) states.delete(id)
